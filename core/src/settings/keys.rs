@@ -76,6 +76,7 @@ impl<'a> Keys<'a> {
 
     /// Reads the value of a key. If the key is missing, returns `default`, or adds a problem if there is
     /// none.
+    #[inline(never)]
     pub fn field<T: Setting>(&mut self, name: &'static str, default: Option<T>) -> Option<T> {
         match self.node(name) {
             Some(node) => T::read(node, self.problems),
@@ -84,6 +85,7 @@ impl<'a> Keys<'a> {
     }
 
     /// Like [`field`](Self::field), but the value must lie in `range`.
+    #[inline(never)]
     pub fn limited<T: Limits>(
         &mut self,
         name: &'static str,
@@ -93,25 +95,41 @@ impl<'a> Keys<'a> {
         let Some(node) = self.node(name) else { return self.or_missing(name, default, &T::limited(range)) };
         let found = self.problems.list().len();
         let value = T::read(node, self.problems);
-        let (shape, limited) = (T::shape().to_string(), T::limited(range).to_string());
         if value.as_ref().is_some_and(|value| !value.within(range)) {
-            let message = format!("{} is out of range", node.value.describe());
-            self.problems.push(Problem::new(node.span, message).expected(limited));
+            self.out_of_range(node, &T::limited(range));
             return None;
         }
-        let of_this = |problem: &&mut Problem| problem.expected.as_ref() == Some(&shape);
-        for problem in self.problems.list_mut()[found..].iter_mut().filter(of_this) {
-            problem.expected = Some(limited.clone());
-        }
+        self.name_range(found, &T::shape(), &T::limited(range));
         value
+    }
+
+    #[inline(never)]
+    fn out_of_range(&mut self, node: &Node, limited: &Shape) {
+        let message = format!("{} is out of range", node.value.describe());
+        self.problems.push(Problem::new(node.span, message).expected(limited.to_string()));
+    }
+
+    /// Adds the range to what the problems from `first` on expect.
+    #[inline(never)]
+    fn name_range(&mut self, first: usize, shape: &Shape, limited: &Shape) {
+        for problem in &mut self.problems.list_mut()[first..] {
+            if problem.expected == Some(shape.to_string()) {
+                problem.expected = Some(limited.to_string());
+            }
+        }
     }
 
     fn or_missing<T>(&mut self, name: &'static str, default: Option<T>, shape: &Shape) -> Option<T> {
         if default.is_none() {
-            let problem = Problem::new(self.span, format!("missing key `{name}`"));
-            self.problems.push(problem.expected(shape.to_string()));
+            self.missing(name, shape);
         }
         default
+    }
+
+    #[inline(never)]
+    fn missing(&mut self, name: &str, shape: &Shape) {
+        let problem = Problem::new(self.span, format!("missing key `{name}`"));
+        self.problems.push(problem.expected(shape.to_string()));
     }
 
     /// Reads the key `tag`, and returns the index of its value in `variants`.

@@ -11,7 +11,7 @@
 //! `name alias "old": Type` also accepts an older name of the key, and `enum Name by "tag" alias "old"` an
 //! older name of the tag. Messages, listings and written files have only the new name.
 
-/// The functions that the expanded macros call.
+/// The functions that the expanded macros call. There is a call for each of some thousand keys, so none is inlined.
 #[doc(hidden)]
 pub mod support {
     pub use crate::settings::names::{about, kebab, kebab_len, plain};
@@ -44,6 +44,7 @@ pub mod support {
     }
 
     /// Writes one key.
+    #[inline(never)]
     pub fn put<T: Setting>(table: &mut Table, name: &str, value: &T) {
         if let Some(value) = value.write() {
             table.insert(name, Span::default(), Node::unwritten(value));
@@ -51,15 +52,28 @@ pub mod support {
     }
 
     /// Describes one key.
+    #[inline(never)]
     pub fn describe<T: Setting>(
         fields: &mut Fields,
         name: &str,
-        about: String,
+        doc: &[&str],
         shape: Shape,
         default: Option<T>,
     ) {
         let required = default.is_none();
-        let default = default.and_then(|default| default.write()).map(|value| value.to_string());
+        add_field(fields, name, doc, shape, required, default.and_then(|default| default.write()));
+    }
+
+    #[inline(never)]
+    fn add_field(
+        fields: &mut Fields,
+        name: &str,
+        doc: &[&str],
+        shape: Shape,
+        required: bool,
+        default: Option<Value>,
+    ) {
+        let (about, default) = (about(doc), default.map(|value| value.to_string()));
         fields.plain.push(Field { name: name.into(), aliases: Vec::new(), about, shape, required, default });
     }
 }
@@ -438,11 +452,11 @@ macro_rules! __describe {
     ($fields:ident, $field:ident : $type:ty, [], [flat], $attrs:tt) => {
         $fields.extend(<$type as $crate::settings::Settings>::fields())
     };
-    ($fields:ident, $field:ident : $type:ty, [$($default:expr)?], [$(in $range:expr)?], [$($attr:tt)*]) => {
+    ($fields:ident, $field:ident : $type:ty, [$($default:expr)?], [$(in $range:expr)?], [$([$attr:ident $($rest:tt)*])*]) => {
         $crate::settings::support::describe::<$type>(
             &mut $fields,
             $crate::settings::support::plain(stringify!($field)),
-            $crate::__about!($($attr)*),
+            &[$( $crate::__line!($attr $($rest)*) ),*],
             $crate::__shape!($type $(, $range)?),
             $crate::__optional!($($default)?),
         )

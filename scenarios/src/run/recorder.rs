@@ -1,9 +1,8 @@
 //! The check `linearizable`: what clients asked and were told, judged when the run is over.
 
-use std::collections::BTreeMap;
-
 use seedbed_core::contract::{Check, CommandId, Dice, Findings, Keys, Life, NodeId, Subject, Time, Turn};
 use seedbed_core::history::{History, Outcome, Verdict};
+use seedbed_core::ordered::OrderedMap;
 
 use super::failure::{RunFailure, RunGuarantee};
 use super::prepare::Plan;
@@ -25,7 +24,7 @@ const SAMPLE: u64 = 100;
 pub(crate) struct Recorder<P: Subject> {
     history: History,
     /// The commands whose clients wait for an answer, with the numbers of their operations.
-    waiting: BTreeMap<CommandId, (u32, P::Command)>,
+    waiting: OrderedMap<CommandId, (u32, P::Command)>,
     /// Whether there were more operations than are recorded.
     is_full: bool,
 }
@@ -53,7 +52,7 @@ pub(super) fn is_named<P: Subject>(loads: &[P::Load]) -> bool {
 
 impl<P: Subject> Recorder<P> {
     pub(super) fn new() -> Self {
-        Self { history: History::default(), waiting: BTreeMap::new(), is_full: false }
+        Self { history: History::default(), waiting: OrderedMap::new(), is_full: false }
     }
 
     /// A client sends a command.

@@ -25,50 +25,59 @@ impl<P: Protocol> World<P> {
         if slot.is_rare && self.rare_of(to).is_some_and(|rare| rare.held.any()) {
             return self.enqueue_or_take(route, body, watch);
         }
-        self.take(route, body, false, watch);
-    }
-
-    /// `has_arrived` says of a message that it waited at its node: what is cut since then cannot stop it.
-    #[inline(always)]
-    fn take(&mut self, route: Route, body: Body<P>, has_arrived: bool, watch: &mut impl Watch<P>) {
-        let (to, source) = (route.to(), route.source());
         match body {
             Body::Message { message } => {
                 self.digest.fold(self.now, route.0);
-                self.deliver(to, NodeId(source), message, None, has_arrived, watch);
+                let from = NodeId(route.source());
+                if self.arrives(to, from, &message, false, watch) {
+                    self.step_inlined(to, Input::Message { from, message, blob: None }, watch);
+                }
             }
             Body::Timer { index } => self.timer(to, index, watch),
-            Body::Other(other) => {
-                // A message is a message, whether it travels as a value or as bytes.
-                let kind = if source == NOBODY { OTHER } else { 0 };
-                self.digest.fold(self.now, route.0 | kind);
-                self.take_other(to, source, *other, has_arrived, watch);
-            }
+            Body::Other(other) => self.take_other(route, *other, false, watch),
         }
     }
 
+    /// Whether a message reaches its node. `has_waited` says that it waited there: what is cut since then cannot stop it.
     #[inline(always)]
-    fn deliver(
+    fn arrives(
         &mut self,
         to: NodeId,
         from: NodeId,
-        message: P::Message,
-        blob: Option<seedbed_core::contract::Blob>,
-        has_arrived: bool,
+        message: &P::Message,
+        has_waited: bool,
         watch: &mut impl Watch<P>,
-    ) {
-        if !has_arrived && !self.network.is_linked(from, to) {
-            return self.drop_message(from, to, Drop::Cut, watch);
+    ) -> bool {
+        if !has_waited && !self.network.is_linked(from, to) {
+            self.drop_message(from, to, Drop::Cut, watch);
+            return false;
         }
         if !self.slots[to.0 as usize].is_up {
-            return self.drop_message(from, to, Drop::Down, watch);
+            self.drop_message(from, to, Drop::Down, watch);
+            return false;
         }
         self.traffic.delivered += 1;
         if self.modes.is_audit {
-            self.digest.encode(&message);
+            self.digest.encode(message);
         }
-        watch.delivered(self, from, to, &message);
-        self.step(to, Input::Message { from, message, blob }, watch);
+        watch.delivered(self, from, to, message);
+        true
+    }
+
+    /// Hands over a message that has waited, or that did not travel as a plain value.
+    #[inline(never)]
+    fn deliver(
+        &mut self,
+        route: Route,
+        message: P::Message,
+        blob: Option<seedbed_core::contract::Blob>,
+        has_waited: bool,
+        watch: &mut impl Watch<P>,
+    ) {
+        let (to, from) = (route.to(), NodeId(route.source()));
+        if self.arrives(to, from, &message, has_waited, watch) {
+            self.step(to, Input::Message { from, message, blob }, watch);
+        }
     }
 
     pub(super) fn drop_message(&mut self, from: NodeId, to: NodeId, why: Drop, watch: &mut impl Watch<P>) {
@@ -84,22 +93,29 @@ impl<P: Protocol> World<P> {
         self.fire(node, index, due, watch);
     }
 
-    #[inline]
+    #[inline(never)]
     fn fire(&mut self, node: NodeId, index: u32, due: Expiry<P::Timer>, watch: &mut impl Watch<P>) {
         match due {
             Expiry::Fire(timer) => {
                 self.digest.fold(self.now ^ TIMER, u64::from(node.0) << 32 | u64::from(index));
                 watch.timer(self, node, &timer);
-                self.step(node, Input::Timer { timer }, watch);
+                self.step_inlined(node, Input::Timer { timer }, watch);
             }
             Expiry::Later(at) => self.push(at, node, NOBODY, Body::Timer { index }),
             Expiry::Stale => {}
         }
     }
 
+    /// A step for any input but a plain message or a timer. All such inputs share one copy of the code, which is compiled
+    /// anew for each protocol.
+    #[inline(never)]
+    pub(super) fn step(&mut self, node: NodeId, input: InputOf<P>, watch: &mut impl Watch<P>) {
+        self.step_inlined(node, input, watch);
+    }
+
     /// One step of a node, and its effects.
     #[inline(always)]
-    pub(super) fn step(&mut self, node: NodeId, input: InputOf<P>, watch: &mut impl Watch<P>) {
+    fn step_inlined(&mut self, node: NodeId, input: InputOf<P>, watch: &mut impl Watch<P>) {
         watch.step(self, node, &input);
         let (now, wall) = self.clocks(node);
         let slot = &mut self.slots[node.0 as usize];
@@ -147,23 +163,19 @@ impl<P: Protocol> World<P> {
     }
 
     #[cold]
-    fn take_other(
-        &mut self,
-        to: NodeId,
-        source: u32,
-        other: Other<P>,
-        has_arrived: bool,
-        watch: &mut impl Watch<P>,
-    ) {
+    fn take_other(&mut self, route: Route, other: Other<P>, has_waited: bool, watch: &mut impl Watch<P>) {
+        let (to, source) = (route.to(), route.source());
+        // A message is a message, whether it travels as a value or as bytes.
+        self.digest.fold(self.now, route.0 | if source == NOBODY { OTHER } else { 0 });
         let slot = &self.slots[to.0 as usize];
         let (is_up, now_life) = (slot.is_up, slot.life);
         match other {
             Other::MessageWithBlob { message, blob } => {
-                self.deliver(to, NodeId(source), message, Some(blob), has_arrived, watch);
+                self.deliver(route, message, Some(blob), has_waited, watch);
             }
             Other::Frame { bytes, blob } => match frame::decode(&bytes) {
                 Ok((_, message, _)) => {
-                    self.deliver(to, NodeId(source), message, blob, has_arrived, watch);
+                    self.deliver(route, message, blob, has_waited, watch);
                 }
                 Err(_) => self.drop_message(NodeId(source), to, Drop::Damaged, watch),
             },
@@ -216,8 +228,8 @@ impl<P: Protocol> World<P> {
                     | Other::Full { .. }
             )
         };
-        match &body {
-            Body::Other(other) if is_urgent(other) => self.take(route, body, false, watch),
+        match body {
+            Body::Other(other) if is_urgent(&other) => self.take_other(route, *other, false, watch),
             _ => self.enqueue(route, body, watch),
         }
     }
@@ -271,7 +283,11 @@ impl<P: Protocol> World<P> {
                     let due = self.slot(node).timers.check(index, now);
                     self.fire(node, index, due, watch);
                 }
-                other => self.take(route, other, true, watch),
+                Body::Message { message } => {
+                    self.digest.fold(self.now, route.0);
+                    self.deliver(route, message, None, true, watch);
+                }
+                Body::Other(other) => self.take_other(route, *other, true, watch),
             }
         }
     }

@@ -21,6 +21,7 @@ use crate::http::Resources;
 
 /// The REST resources of replicas.
 #[must_use]
+#[inline(never)] // Otherwise, each crate that calls this compiles all handlers.
 pub fn resources() -> Resources<Replica> {
     Resources { routes: routes::ROUTES, schemas: routes::schemas }
 }

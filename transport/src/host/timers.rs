@@ -1,21 +1,22 @@
 //! The timers of one node, by its own steady clock.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use seedbed_core::contract::{Data, Time};
+use seedbed_core::ordered::OrderedMap;
 
 /// The timers of one node, by its own steady clock. Of those due, the earliest comes first.
 #[derive(Debug)]
 pub(super) struct Timers<T> {
     /// Deadlines, with a number that tells apart those of the same moment.
-    queue: BTreeMap<(Time, u64), T>,
+    queue: OrderedMap<(Time, u64), T>,
     set: HashMap<T, (Time, u64)>,
     numbered: u64,
 }
 
 impl<T> Default for Timers<T> {
     fn default() -> Self {
-        Self { queue: BTreeMap::new(), set: HashMap::new(), numbered: 0 }
+        Self { queue: OrderedMap::new(), set: HashMap::new(), numbered: 0 }
     }
 }
 

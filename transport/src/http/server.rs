@@ -68,10 +68,15 @@ impl HttpServer {
         let failed = |error| HttpServerError::Listen { address, error };
         let listener = TcpListener::bind(address).await.map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
+        Ok(Self::spawn(listener, address, settings, node))
+    }
+
+    /// Not `async`, so that this crate compiles the server, and not each one that starts it.
+    fn spawn(listener: TcpListener, address: SocketAddr, settings: Settings, node: Arc<dyn Node>) -> Self {
         let (stop, signal) = StopSignal::new();
         let app = Arc::new(App::new(settings, address, node, signal.clone()));
         let task = tokio::spawn(serve(listener, app, signal));
-        Ok(Self { address, stop, task })
+        Self { address, stop, task }
     }
 
     /// Where it listens.

@@ -16,6 +16,7 @@ use crate::http::Resources;
 
 /// The REST resources of nodes that replicate keys and values.
 #[must_use]
+#[inline(never)] // Otherwise, each crate that calls this compiles all handlers.
 pub fn resources() -> Resources<Kv> {
     Resources { routes: routes::ROUTES, schemas: routes::schemas }
 }

@@ -22,6 +22,7 @@ pub use submission::SUBMITTED_MAX;
 
 /// The REST resources of hubs and workers. A worker answers that the hub is to be asked.
 #[must_use]
+#[inline(never)] // Otherwise, each crate that calls this compiles all handlers.
 pub fn resources() -> Resources<Cluster> {
     Resources { routes: routes::ROUTES, schemas: routes::schemas }
 }

@@ -45,7 +45,9 @@ mod cli;
 
 pub use check::{Check, check, check_str};
 pub use cli::{Cli, cli};
-pub use seedbed_core::{choice, chunks, contract, election, history, settings, variants, written};
+pub use seedbed_core::{
+    choice, chunks, contract, election, history, ordered, replication, settings, variants, written,
+};
 pub use seedbed_reports as reports;
 pub use seedbed_scenarios as scenarios;
 pub use seedbed_sim as sim;

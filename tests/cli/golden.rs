@@ -10,7 +10,7 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 5;
+const MODEL_VERSION: u32 = 6;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 11] = [
@@ -25,8 +25,8 @@ const GOLDEN: [(&str, &[&str]); 11] = [
         "districloud",
         &["de1e6340f159a1db", "afe5f7d668682251", "59f98df58ca45deb", "e222ead04b7ffbc4", "e0b8de96530066f6"],
     ),
-    ("kv", &["60c93caa87940cbf", "080d5664b140dee6"]),
-    ("hubs", &["b68fa4a4c1fcfc8e", "e8122d9003eb54f1"]),
+    ("kv", &["c42904fe9907a24b", "319d5fe5bddb5764"]),
+    ("hubs", &["76444257f07a12ad", "1bb78474459c72cf"]),
     (
         "scheduler",
         &[

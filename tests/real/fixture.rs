@@ -169,6 +169,27 @@ impl Fixture {
         fs::write(self.seat(node, "pid"), process.to_string()).expect("a file of the test");
     }
 
+    /// Backs up the running cluster.
+    pub(crate) fn back_up(&self) {
+        self.succeed(&["backup", self.cluster, "copy.tar"]);
+    }
+
+    /// Replaces the whole cluster by its backup, and starts it.
+    pub(crate) fn restore(&self) {
+        self.succeed(&["down", "--dir", self.cluster]);
+        fs::remove_dir_all(self.path(self.cluster)).expect("the cluster's folder");
+        self.succeed(&["restore", "copy.tar", self.cluster]);
+        self.succeed(&["up", &format!("{}.toml", self.cluster), "--dir", self.cluster, "--detach"]);
+    }
+
+    /// What a command prints that must work.
+    #[track_caller]
+    pub(crate) fn succeed(&self, arguments: &[&str]) -> String {
+        let output = self.seedbed(arguments);
+        assert_eq!(output.code, Some(0), "{arguments:?}: {output:?}");
+        output.out.trim_end().to_owned()
+    }
+
     /// Kills a node with SIGKILL.
     pub(crate) fn kill(&mut self, node: u32) {
         let process = self.process(node).unwrap_or_else(|| panic!("n{node} does not run"));

@@ -38,20 +38,34 @@ fn summary(fixture: &Fixture) -> Option<Value> {
     HUBS.into_iter().find_map(|hub| fixture.ask(hub, "/api/v1/summary"))
 }
 
-#[test]
-fn running_tasks_go_on_when_the_leading_hub_is_killed() {
-    let mut fixture = Fixture::up_with("hubs", "hubs", FILE, &[]);
-    let first = leader(&fixture);
-    within("three workers", || summary(&fixture).filter(|it| it["free_cores"] == 12));
+fn start_twelve_tasks(fixture: &Fixture, hub: u32) {
+    within("three workers", || summary(fixture).filter(|it| it["free_cores"] == 12));
     let task = |_| json!({ "service": "stand-in", "work": "3s" });
     let tasks = Value::from((0..12).map(task).collect::<Vec<_>>());
-    // Any hub takes them.
-    let api = fixture.api((first + 1) % 3).expect("an HTTP API");
+    let api = fixture.api(hub).expect("an HTTP API");
     let request = agent().post(format!("http://{api}/api/v1/tasks"));
     let request = request.header("Authorization", format!("Bearer {}", fixture.token()));
     let taken = request.header("Content-Type", "application/json").send(tasks.to_string());
     assert_eq!(taken.expect("the tasks are accepted").status(), 201);
-    within("all cores to be busy", || summary(&fixture).filter(|it| it["free_cores"] == 0));
+    within("all cores to be busy", || summary(fixture).filter(|it| it["free_cores"] == 0));
+}
+
+#[test]
+fn a_backup_holds_the_running_tasks_of_three_hubs() {
+    let fixture = Fixture::up_with("hubs-backup", "hubs", FILE, &[]);
+    start_twelve_tasks(&fixture, leader(&fixture));
+    fixture.back_up();
+    fixture.restore();
+    let ended = within("the tasks to end", || summary(&fixture).filter(|it| it["open"] == 0));
+    assert_eq!([&ended["submitted"], &ended["validated"]], [12, 12]);
+}
+
+#[test]
+fn running_tasks_go_on_when_the_leading_hub_is_killed() {
+    let mut fixture = Fixture::up_with("hubs", "hubs", FILE, &[]);
+    let first = leader(&fixture);
+    // Any hub takes them.
+    start_twelve_tasks(&fixture, (first + 1) % 3);
     fixture.kill(first);
     within("the tasks to be validated", || summary(&fixture).filter(|it| it["validated"] == 12));
     assert_ne!(leader_of_two(&fixture, first), first);

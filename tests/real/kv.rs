@@ -143,19 +143,15 @@ fn voters_come_and_go_while_the_cluster_runs() {
 
 #[test]
 fn a_backup_holds_the_log() {
-    let fixture = Fixture::up_with("kv-backup", "kv", THREE, &[]);
+    let fixture = Fixture::up_with("kv-backup", "kv", THREE, &["--set", "params.checkpoint=1KiB"]);
     leader(&fixture, &[0, 1, 2]);
-    for number in 0..20 {
+    for number in 0..40 {
         done(&fixture, &[number % 3], &["kv", "put", &format!("k{number}"), &number.to_string()]);
     }
-    let saved = fixture.seedbed(["backup", "kv", "copy.tar"]);
-    assert_eq!(saved.code, Some(0), "{saved:?}");
+    fixture.back_up();
     done(&fixture, &[0], &["kv", "put", "k0", "later"]);
-    assert_eq!(fixture.seedbed(["down", "kv.toml", "--dir", "kv"]).code, Some(0));
-    std::fs::remove_dir_all(fixture.path("kv")).expect("the cluster's folder");
-    let restored = fixture.seedbed(["restore", "copy.tar", "kv"]);
-    assert_eq!(restored.code, Some(0), "{restored:?}");
-    assert_eq!(fixture.seedbed(["up", "kv.toml", "--dir", "kv", "--detach"]).code, Some(0));
+    fixture.restore();
     leader(&fixture, &[0, 1, 2]);
-    assert_eq!(done(&fixture, &[1], &["kv", "list"]).lines().count(), 20);
+    assert_eq!(done(&fixture, &[1], &["kv", "list"]).lines().count(), 40);
+    assert_eq!(done(&fixture, &[2], &["kv", "get", "k0"]), "0");
 }

@@ -10,6 +10,7 @@ mod join;
 mod keys;
 mod kv;
 mod kv_mishaps;
+mod log_upgrades;
 mod mishaps;
 mod node;
 mod tasks;

@@ -9,12 +9,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use seedbed::contract::*;
+use seedbed::replication::Group;
 use seedbed::scenarios::deploy::ClusterPlan;
 use seedbed::scenarios::run::Registry;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::fixture::{Fixture, agent, within};
+use crate::log_upgrades::Sum;
 
 const FILE: &str = "name = \"numbers\"\nprotocol = \"numbers\"\nnodes = 3\n";
 const NODES: u32 = 3;
@@ -38,7 +40,7 @@ enum Second {
 impl Wire for Second {}
 
 /// The words of a version.
-trait Words:
+pub(crate) trait Words:
     Wire + Clone + Debug + Eq + std::hash::Hash + Serialize + DeserializeOwned + Send + Sync + 'static
 {
     const VERSION: u16;
@@ -145,8 +147,8 @@ impl<W: Words> Subject for Numbers<W> {
 
 fn registry(version: &str) -> Registry {
     match version {
-        "1" => Registry::ours().with::<Numbers<First>>("numbers"),
-        _ => Registry::ours().with::<Numbers<Second>>("numbers"),
+        "1" => Registry::ours().with::<Numbers<First>>("numbers").with::<Group<Sum<First>>>("sum"),
+        _ => Registry::ours().with::<Numbers<Second>>("numbers").with::<Group<Sum<Second>>>("sum"),
     }
 }
 
@@ -171,7 +173,26 @@ fn start(fixture: &mut Fixture, node: u32, version: &str) -> usize {
     fixture.launch(command, &format!("numbers/n{node}/log"))
 }
 
-fn fact(fixture: &Fixture, node: u32, name: &str) -> Option<u64> {
+/// A cluster of version 1, and its processes.
+pub(crate) fn first_version(protocol: &str, file: &str) -> (Fixture, Vec<usize>) {
+    let mut fixture = Fixture::of(&format!("upgrades-{protocol}"), "numbers", registry("2"));
+    fixture.write("numbers.toml", file);
+    let plan = ClusterPlan::load(&fixture.path("numbers.toml"), &[], &registry("1")).expect("a cluster");
+    let _lock = fixture.home().lock().expect("nobody else starts nodes here");
+    fixture.home().settle(&plan, &registry("1")).expect("the folders of its nodes");
+    let children = (0..NODES).map(|node| start(&mut fixture, node, "1")).collect();
+    (fixture, children)
+}
+
+/// Stops a node, and starts it in version 2.
+pub(crate) fn upgrade(fixture: &mut Fixture, children: &mut [usize], node: u32) {
+    let child = &mut children[node as usize];
+    fixture.child(*child).ask_to_stop();
+    assert_eq!(fixture.end(*child), Some(0), "{}", fixture.read(&format!("numbers/n{node}/log")));
+    *child = start(fixture, node, "2");
+}
+
+pub(crate) fn fact(fixture: &Fixture, node: u32, name: &str) -> Option<u64> {
     fixture.status(node)?["facts"][name].as_str()?.parse().ok()
 }
 
@@ -193,12 +214,7 @@ fn write(apis: &[String], token: &str, is_over: &AtomicBool) -> BTreeSet<u64> {
 
 #[test]
 fn a_cluster_is_upgraded_node_by_node_under_load() {
-    let mut fixture = Fixture::of("upgrades", "numbers", registry("2"));
-    fixture.write("numbers.toml", FILE);
-    let plan = ClusterPlan::load(&fixture.path("numbers.toml"), &[], &registry("1")).expect("a cluster");
-    let _lock = fixture.home().lock().expect("nobody else starts nodes here");
-    fixture.home().settle(&plan, &registry("1")).expect("the folders of its nodes");
-    let mut children: Vec<usize> = (0..NODES).map(|node| start(&mut fixture, node, "1")).collect();
+    let (mut fixture, mut children) = first_version("numbers", FILE);
     let all = |fixture: &Fixture, name: &str, value: u64| {
         within(&format!("all nodes to have the {name} {value}"), || {
             (0..NODES).all(|node| fact(fixture, node, name) == Some(value)).then_some(())
@@ -212,9 +228,7 @@ fn a_cluster_is_upgraded_node_by_node_under_load() {
         let writer = scope.spawn(|| write(&apis, &token, &is_over));
         for node in 0..NODES {
             thread::sleep(std::time::Duration::from_millis(200));
-            fixture.child(children[node as usize]).ask_to_stop();
-            assert_eq!(fixture.end(children[node as usize]), Some(0), "{}", fixture.read("numbers/n0/log"));
-            children[node as usize] = start(&mut fixture, node, "2");
+            upgrade(&mut fixture, &mut children, node);
             within("the new version to run", || fact(&fixture, node, "version"));
         }
         all(&fixture, "version", 2);

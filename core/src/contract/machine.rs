@@ -16,6 +16,13 @@ use super::{Data, Time};
 pub trait Machine: Clone + Serialize + Send + 'static {
     /// The version of entries and pages: start with 1.
     const VERSION: u16;
+    /// The oldest version whose replicas can be in the same group, so that it can be upgraded node by node. By default, only
+    /// replicas of the same version connect.
+    ///
+    /// Set it to the previous version if entries and queries have only gained variants at their ends, and name these in
+    /// [`entry_version`](Self::entry_version) and [`query_version`](Self::query_version). Old entries must keep their effect
+    /// and lead to the same pages, because replicas of both versions compare them.
+    const OLDEST: u16 = Self::VERSION;
     /// What all replicas must know before they begin, such as limits.
     type Rules: Clone + std::fmt::Debug + Send + Sync + 'static;
     /// A change, as a client or the protocol around the machine proposes it.
@@ -36,6 +43,18 @@ pub trait Machine: Clone + Serialize + Send + 'static {
     /// [`advance`](Self::advance).
     fn apply(&mut self, moment: Moment, entry: &Self::Entry, outputs: &mut Vec<Self::Output>)
     -> Self::Answer;
+
+    /// The version that has added this kind of entry. The group refuses it until all members read that version.
+    fn entry_version(entry: &Self::Entry) -> u16 {
+        let _ = entry;
+        Self::OLDEST
+    }
+
+    /// The version that has added this kind of query.
+    fn query_version(query: &Self::Query) -> u16 {
+        let _ = query;
+        Self::OLDEST
+    }
 
     /// The first change by a new leader, such as the rules that it has. Nothing else changes the machine before. By default,
     /// there is none.

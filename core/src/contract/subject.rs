@@ -26,6 +26,9 @@ pub trait Subject: Protocol {
     /// to false if records are large or frequent, so that they do not hide other events: the stream then
     /// leaves them out, and shows of a checkpoint only how many records it has.
     const TELLS_RECORDS: bool = true;
+    /// Whether no step takes more than a few milliseconds, however large the state is. On a small machine, such a node shares
+    /// one thread with its connections, which saves the time to wake another thread for each request.
+    const HAS_SHORT_STEPS: bool = false;
     /// The name of the parameter that holds a secret of the cluster's members, if there is one. If a cluster
     /// file does not set it, Seedbed draws a random text and gives it to every member.
     const SECRET: Option<&'static str> = None;

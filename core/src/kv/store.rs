@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Answer, Change, Entry, Item, KEY_MAX, LEASE_KEYS_MAX, LEASE_TIME, LIST_MAX, Limit, Query, VALUE_MAX,
 };
-use crate::contract::{Duration, Machine, Moment, Page, Time};
+use crate::contract::{Duration, Machine, Moment, Never, Page, Time};
 use crate::ordered::{OrderedSet, SharedMap};
 
 /// The changes that the store remembers: so many, and so many bytes.
@@ -60,7 +60,7 @@ impl Machine for Store {
     type Entry = Entry;
     type Answer = Answer;
     type Query = Query;
-    type Output = ();
+    type Output = Never;
 
     fn new(rules: &Arc<Rules>) -> Self {
         Self {
@@ -77,7 +77,7 @@ impl Machine for Store {
         }
     }
 
-    fn apply(&mut self, _: Moment, entry: &Entry, _: &mut Vec<()>) -> Answer {
+    fn apply(&mut self, _: Moment, entry: &Entry, _: &mut Vec<Never>) -> Answer {
         match entry {
             Entry::Put { key, value, lease, expected } => {
                 self.put(key, value, *lease, *expected).unwrap_or_else(|refusal| refusal)
@@ -98,14 +98,17 @@ impl Machine for Store {
     /// The limit of the size is a parameter, which may differ between nodes.
     fn refuse(&self, entry: &Entry) -> Option<Answer> {
         let Entry::Put { key, value, .. } = entry else { return None };
-        let old = self.items.get(key).map_or(0, |old| weight(key, &old.value));
         let new = weight(key, value);
+        if self.size + new <= self.rules.size {
+            return None;
+        }
+        let old = self.items.get(key).map_or(0, |old| weight(key, &old.value));
         let is_full = new > old && self.size - old + new > self.rules.size;
         is_full.then_some(Answer::Refused(Limit::Size))
     }
 
     /// Ends the leases that are due. After many keys, the rest waits for the next entry.
-    fn advance(&mut self, moment: Moment, _: &mut Vec<()>) {
+    fn advance(&mut self, moment: Moment, _: &mut Vec<Never>) {
         (self.version, self.now) = (moment.index, moment.now);
         let mut room = LEASE_KEYS_MAX;
         while let Some((ends, lease)) = self.ends.first().copied()
@@ -175,11 +178,9 @@ impl Store {
 
     /// Refuses a change if the key has another version than expected.
     fn expect(&self, key: &str, expected: Option<u64>) -> Result<(), Answer> {
+        let Some(expected) = expected else { return Ok(()) };
         let version = self.items.get(key).map_or(0, |item| item.version);
-        match expected {
-            Some(expected) if expected != version => Err(Answer::Conflict { version }),
-            _ => Ok(()),
-        }
+        if expected == version { Ok(()) } else { Err(Answer::Conflict { version }) }
     }
 
     fn put(

@@ -1,10 +1,10 @@
 //! Replicated keys and values as a subject of experiments and clusters.
 
 use super::store::Rules;
-use super::{Answer, Kv, Load, Store};
-use crate::contract::{self, Check, Dice, Gauge, Metric, Subject, Turn};
+use super::{Answer, Entry, Load, Query, Store};
+use crate::contract::{Dice, Gauge, Turn};
 use crate::history::Operation;
-use crate::replication::{self, Config, GroupProbe, Notice, Outcome};
+use crate::replication::{self, Command, MachineSubject, Outcome};
 use crate::settings;
 use crate::settings::Bytes;
 
@@ -19,85 +19,43 @@ settings! {
     }
 }
 
-impl Subject for Kv {
+impl MachineSubject for Store {
     type Settings = Parameters;
     type Load = Load;
-    type Probe = GroupProbe<Store>;
+
     const ABOUT: &'static str =
         "keys and values, replicated with Raft: versions, conditions, leases, changes";
-    const TELLS_RECORDS: bool = false;
+    const CAVEATS: &'static [&'static str] = &[
+        "A majority of the voters must be up and reach each other. Otherwise, the store answers only reads \
+         that may be old.",
+        "Each replica holds all keys and values in memory.",
+    ];
 
-    fn config(parameters: &Parameters, nodes: u32) -> Result<Config<Rules>, String> {
-        Config::new(&parameters.log, nodes, Rules { size: parameters.size.0 })
-    }
-
-    fn metrics() -> Vec<Metric> {
-        replication::METRICS.to_vec()
-    }
-
-    fn checks() -> Vec<Check> {
-        replication::PROMISES.to_vec()
-    }
-
-    fn conditions() -> Vec<Check> {
-        replication::CONDITIONS.to_vec()
-    }
-
-    fn roles() -> &'static [&'static str] {
-        replication::ROLES
+    fn rules(parameters: &Parameters) -> (&replication::Parameters, Rules) {
+        (&parameters.log, Rules { size: parameters.size.0 })
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {
-        let mut facts = self.group_facts();
-        facts.push(("keys", self.machine().len().to_string()));
-        facts
-    }
-
-    fn unready(&self) -> Option<String> {
-        Self::unready(self)
+        vec![("keys", self.len().to_string())]
     }
 
     fn gauges(&self) -> Vec<Gauge> {
-        let store = self.machine();
         vec![
-            Gauge::number("seedbed_log_committed", "The last committed entry of the log.", self.committed()),
-            Gauge::number(
-                "seedbed_log_applied",
-                "The last entry that this node has applied.",
-                self.applied(),
-            ),
-            Gauge::number("seedbed_kv_keys", "Keys.", store.len() as u64),
-            Gauge::number("seedbed_kv_bytes", "Bytes of all keys and values.", store.size()),
-            Gauge::number("seedbed_kv_leases", "Leases.", store.leases() as u64),
+            Gauge::number("seedbed_kv_keys", "Keys.", self.len() as u64),
+            Gauge::number("seedbed_kv_bytes", "Bytes of all keys and values.", self.size()),
+            Gauge::number("seedbed_kv_leases", "Leases.", self.leases() as u64),
         ]
     }
 
-    fn is_routine(notice: &Notice) -> bool {
-        matches!(notice, Notice::Checkpoint { .. })
-    }
-
-    fn caveats() -> &'static [&'static str] {
-        &[
-            "A majority of the voters must be up and reach each other. Otherwise, the store answers only reads \
-             that may be old.",
-            "Each replica holds all keys and values in memory.",
-        ]
-    }
-
-    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Self::Command> {
+    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command<Entry, Query>> {
         Some(load.command(turn, dice))
     }
 
-    fn operation(command: &Self::Command, reply: Option<&Self::Reply>) -> Option<Operation> {
+    fn operation(command: &Command<Entry, Query>, reply: Option<&Outcome<Answer>>) -> Option<Operation> {
         super::operation::named(command, reply)
     }
 
-    fn answer(reply: &Outcome<Answer>) -> contract::Answer {
-        match reply {
-            Outcome::Refused(_) | Outcome::Done { answer: Answer::Refused(_), .. } => {
-                contract::Answer::Failed
-            }
-            _ => contract::Answer::Done,
-        }
+    fn is_failure(answer: &Answer) -> bool {
+        matches!(answer, Answer::Refused(_))
     }
 }

@@ -98,6 +98,7 @@ impl<M: Machine> Group<M> {
             self.answer_local_reads(false, cx);
             self.answer_reads(cx);
             self.set_wake(cx);
+            self.forget_entries();
             self.ask_for_checkpoint(cx);
         }
     }

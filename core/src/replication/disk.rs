@@ -205,7 +205,7 @@ impl<M: Machine> Group<M> {
     pub(super) fn save_state(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
             self.disk.checkpoint = (self.state.at.index, 0);
-            return self.log.forget(self.state.at.index, 0);
+            return self.forget_entries();
         }
         if self.disk.saving.is_some() || self.installing.is_some() {
             return;
@@ -246,12 +246,17 @@ impl<M: Machine> Group<M> {
         self.disk.drop_earlier(cx);
         self.disk.checkpoint = (at.index, self.disk.bytes);
         self.disk.checked = Some((at.index, hash));
-        self.log.forget(at.index, KEPT_BYTES);
-        self.members.forget(self.log.base().index);
+        self.forget_entries();
         cx.notify(Notice::Checkpoint { index: at.index, pages: self.disk.pages });
         if let Some(leader) = self.leader() {
             cx.send_now(leader, Message::Checked { index: at.index, hash });
         }
+    }
+
+    /// Frees some more of the entries that the last checkpoint covers.
+    pub(super) fn forget_entries(&mut self) {
+        self.log.forget(self.disk.checkpoint.0, if self.config.is_volatile { 0 } else { KEPT_BYTES });
+        self.members.forget(self.log.base().index);
     }
 
     /// Most replicas have another state than this one.

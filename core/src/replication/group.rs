@@ -107,6 +107,7 @@ impl LogClock {
 
 impl<M: Machine> Protocol for Group<M> {
     const VERSION: u16 = M::VERSION;
+    const OLDEST: u16 = M::OLDEST;
     type Config = Config<M::Rules>;
     type Message = Message<M::Entry, M::Query, M::Answer>;
     type Timer = Timer;
@@ -163,6 +164,8 @@ impl<M: Machine> Protocol for Group<M> {
                 }
             }
             Input::Timer { timer: Timer::Retry } => self.retry(cx),
+            Input::Timer { timer: Timer::Linger } if self.leads() => self.replicate(cx),
+            Input::Timer { timer: Timer::Linger } => {}
             Input::Timer { timer: Timer::Wake } => {
                 self.wakes = None;
                 self.wake(cx);

@@ -3,23 +3,26 @@
 use std::collections::VecDeque;
 
 use serde::Serialize;
+use smallvec::SmallVec;
 
 use super::apply::Read;
 use super::entry::{Asker, Entry, Payload};
 use super::group::{Cx, Group};
 use super::members::{MemberChange, MemberError, Membership};
-use super::messages::{GroupStatus, Message, Outcome, Tip};
+use super::messages::{GroupStatus, Message, Outcome, Timer, Tip};
 use super::parameters::Flaw;
 use super::refusal::Refusal;
 use super::state::State;
 use crate::contract::{Duration, Machine, NodeId, Opening, Time};
 use crate::election::raft::{Position, Raft};
-use crate::ordered::{OrderedMap, OrderedSet};
+use crate::ordered::OrderedMap;
 
 /// Entries of one message: so many, and so many bytes.
 const BATCH: (usize, usize) = (1024, 64 << 10);
 /// The most messages with entries on their way to one follower. What is proposed meanwhile goes together into the next one.
 const WINDOW: u32 = 2;
+/// The shortest wait for a batch. A timer may run out a moment early, and must not be set again for no time at all.
+const LINGER_MIN: Duration = Duration::from_micros(10);
 /// A learner gets its vote once it lacks no more entries than this.
 const CAUGHT_UP: u64 = 256;
 /// A disk that does not answer for so many election timeouts hangs. Now and then, a store takes long to tidy up.
@@ -75,6 +78,8 @@ struct Progress {
     is_probing: bool,
     /// Whether the follower gets the leader's state.
     is_installing: bool,
+    /// Whether its last acknowledgement came when the entries were committed already: the quorum is faster without it.
+    is_spare: bool,
 }
 
 impl Progress {
@@ -88,6 +93,7 @@ impl Progress {
             sent: now,
             is_probing: true,
             is_installing: false,
+            is_spare: false,
         }
     }
 
@@ -172,11 +178,23 @@ impl<M: Machine> Group<M> {
         self.store_own(cx);
         let Some(leading) = &self.leading else { return };
         let last = self.log.last().index;
-        let ready = |(node, progress): (&NodeId, &Progress)| {
+        let mut ready = SmallVec::<[NodeId; 4]>::new();
+        let mut next_batch = Time::MAX;
+        for (node, progress) in &leading.followers {
             let has_room = progress.on_their_way < if progress.is_probing { 1 } else { WINDOW };
-            (progress.next <= last && has_room && !progress.is_installing).then_some(*node)
-        };
-        let ready: OrderedSet<NodeId> = leading.followers.iter().filter_map(ready).collect();
+            if progress.next > last || !has_room || progress.is_installing {
+                continue;
+            }
+            let due = progress.sent + self.config.parameters.linger;
+            let lingers = progress.is_spare && !progress.is_probing && cx.now < due;
+            match lingers && self.log.bytes_after(progress.next - 1) < BATCH.1 {
+                true => next_batch = next_batch.min(due),
+                false => ready.push(*node),
+            }
+        }
+        if next_batch < Time::MAX {
+            cx.set(Timer::Linger, next_batch.since(cx.now).max(LINGER_MIN));
+        }
         for node in ready {
             self.send_entries(node, cx);
         }
@@ -258,6 +276,7 @@ impl<M: Machine> Group<M> {
         progress.matched = progress.matched.max(matched);
         progress.promised = progress.promised.max(matched);
         progress.counts = counts;
+        progress.is_spare = matched <= self.committed;
         progress.next = progress.next.max(progress.matched + 1);
         (progress.is_probing, progress.is_installing) = (false, false);
         if !leading.followers.values().any(|progress| progress.is_installing) {
@@ -423,6 +442,9 @@ impl<M: Machine> Group<M> {
                 next.joining.insert(node);
                 Ok(next)
             }
+            MemberChange::Remove(node) | MemberChange::AddLearner(node) if self.needs(node, cx.now) => {
+                Err(MemberError::NoQuorum)
+            }
             MemberChange::Remove(node) | MemberChange::AddLearner(node)
                 if node == self.me && members.voters.len() > 1 =>
             {
@@ -447,6 +469,14 @@ impl<M: Machine> Group<M> {
             }
             Err(error) => self.answer(asker, Outcome::Refused(Refusal::Members(error)), cx),
         }
+    }
+
+    /// Whether the other voters would be without a quorum if this one lost its vote. They could not even undo the change.
+    fn needs(&self, voter: NodeId, now: Time) -> bool {
+        let voters = &self.members.current().voters;
+        let is_up = |node: &&NodeId| **node == self.me || self.raft.hears(**node, now);
+        let up = voters.iter().filter(|node| **node != voter).filter(is_up).count();
+        voters.contains(&voter) && voters.len() > 1 && 2 * up < voters.len()
     }
 
     /// Whether the members can change: a leader must have committed an entry of its own before, or two majorities could

@@ -7,6 +7,9 @@ use serde::Serialize;
 use super::entry::Shared;
 use crate::election::raft::Position;
 
+/// The most entries that a log forgets at once: freeing all that a checkpoint covers would take too long for one step.
+const FORGOTTEN_MAX: u64 = 4096;
+
 /// Consecutive entries, after a base that a checkpoint covers.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Log<E> {
@@ -96,9 +99,10 @@ impl<E: Serialize> Log<E> {
         self.entries.truncate(usize::try_from(keeps).unwrap_or(usize::MAX));
     }
 
-    /// Forgets the entries up to this index, except for the last `keep` bytes of them.
+    /// Forgets the entries up to this index, except for the last `keep` bytes of them, and at most [`FORGOTTEN_MAX`].
     pub(super) fn forget(&mut self, upto: u64, keep: usize) {
         let end = self.end(upto).saturating_sub(keep);
+        let upto = upto.min(self.base.index + FORGOTTEN_MAX);
         while self.base.index < upto
             && let Some(held) = self.entries.pop_front_if(|held| held.end <= end)
         {

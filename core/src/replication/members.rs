@@ -57,6 +57,11 @@ pub enum MemberError {
     /// Such a step needs a joint change.
     #[error("more than one voter cannot change at once without a joint change")]
     TooMany,
+    /// The group would stop.
+    #[error(
+        "no majority of the remaining voters is up: start the others first, or remove those that are down"
+    )]
+    NoQuorum,
 }
 
 impl Membership {

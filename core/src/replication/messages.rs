@@ -252,6 +252,8 @@ pub enum Timer {
     Retry,
     /// The machine has something to do.
     Wake,
+    /// A batch of entries is due for a follower that the quorum does not need.
+    Linger,
 }
 
 /// A record in the log of a node.

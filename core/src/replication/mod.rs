@@ -26,6 +26,7 @@
 //! - A change of more than 64 KiB takes several consecutive entries. It counts once the last of them is committed.
 //! - At most two messages with entries are on their way to each follower. What is proposed in the meantime goes together
 //!   into the next one.
+//! - A follower whose acknowledgement the quorum did not need gets the next entries in a batch: see [`Parameters::linger`].
 //! - Every message of the election says where the sender's log ends and what is committed. So heartbeats show who lacks
 //!   entries, and no node votes for one that lacks a committed entry, even if it lacks that entry itself.
 //! - A node that starts first asks the other voters what it must have had: its folder may have been replaced by an older
@@ -49,6 +50,7 @@ mod refusal;
 mod requests;
 mod sessions;
 mod state;
+mod subject;
 #[cfg(test)]
 mod tests;
 
@@ -59,3 +61,4 @@ pub use messages::{Ask, Command, GroupStatus, Message, Notice, Outcome, Record, 
 pub use parameters::{Config, Flaw, Parameters};
 pub use probe::{CONDITIONS, GroupProbe, METRICS, PROMISES};
 pub use refusal::Refusal;
+pub use subject::MachineSubject;

@@ -34,6 +34,9 @@ pub enum Refusal {
     /// The members cannot be changed so.
     #[error(transparent)]
     Members(#[from] MemberError),
+    /// Some members could not read the request.
+    #[error("some members run an earlier version, which lacks this request: upgrade them first")]
+    TooNew,
 }
 
 impl Refusal {

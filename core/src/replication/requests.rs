@@ -107,6 +107,14 @@ impl<M: Machine> Group<M> {
         if self.requests.waiting.len() >= WAITING_MAX {
             return cx.reply_now(id, Outcome::Refused(Refusal::Busy));
         }
+        let version = match &command {
+            Command::Change { entry, .. } => M::entry_version(entry),
+            Command::Query(query) | Command::ReadLocal(query) => M::query_version(query),
+            Command::Members(_) | Command::Status | Command::Transfer(_) => M::OLDEST,
+        };
+        if version > cx.version {
+            return cx.reply_now(id, Outcome::Refused(Refusal::TooNew));
+        }
         self.requests.last += 1;
         let number = self.requests.last;
         let ask = self.requests.ask(number, command);

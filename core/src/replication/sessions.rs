@@ -1,5 +1,7 @@
 //! The answers that a group remembers, so that a repeated request has no second effect (thesis, section 6.3).
 
+use std::collections::VecDeque;
+
 use serde::{Deserialize, Serialize};
 
 use super::entry::Request;
@@ -10,6 +12,8 @@ use crate::ordered::SharedMap;
 const CLIENTS_MAX: usize = 100_000;
 /// A client that has sent nothing for so long is forgotten when there is no room.
 const REMEMBERED: Duration = Duration::from_secs(600);
+/// The most clients that one entry forgets, so that no step takes long.
+const FORGOTTEN_MAX: usize = 2048;
 
 /// The clients of a group, with the answers that they may not have received.
 #[derive(Clone, Debug, Serialize)]
@@ -27,7 +31,7 @@ pub(super) struct Session<A> {
     /// All requests below this number are answered.
     pub(super) answered: u64,
     /// The answers by the number of the request, each with the index of its entry, in ascending order.
-    pub(super) answers: Vec<(u64, u64, A)>,
+    pub(super) answers: VecDeque<(u64, u64, A)>,
 }
 
 /// What is known of a request.
@@ -77,6 +81,7 @@ impl<A: Clone> Sessions<A> {
             .iter()
             .filter(|(_, session)| now.since(session.used) >= REMEMBERED)
             .map(|(client, _)| *client)
+            .take(FORGOTTEN_MAX)
             .collect();
         for client in &old {
             self.clients.remove(client);
@@ -89,13 +94,13 @@ impl<A: Clone> Sessions<A> {
 
     pub(super) fn remember(&mut self, request: Request, now: Time, index: u64, answer: A) {
         if self.clients.get(&request.client).is_none() {
-            self.clients.insert(request.client, Session { used: now, answered: 0, answers: Vec::new() });
+            self.clients.insert(request.client, Session { used: now, answered: 0, answers: VecDeque::new() });
         }
         let Some(session) = self.clients.get_mut(&request.client) else { return };
         session.used = now;
         session.answered = session.answered.max(request.answered);
         let answered = session.answered;
-        session.answers.retain(|(number, ..)| *number >= answered);
+        while session.answers.pop_front_if(|(number, ..)| *number < answered).is_some() {}
         if let Err(place) = session.answers.binary_search_by_key(&request.number, |(number, ..)| *number) {
             session.answers.insert(place, (request.number, index, answer));
         }

@@ -46,6 +46,7 @@ pub struct NodeRunner {
     begin: Begin,
     /// The oldest and the newest version of the protocol that it reads.
     versions: (u16, u16),
+    has_short_steps: bool,
     about: About,
     plan: NodePlan,
 }
@@ -88,7 +89,13 @@ impl NodeRunner {
             let handle = host::start(setup, link, opened, (observer, recorder));
             (handle.life().clone(), typed_api(handle, resources))
         };
-        Self { begin: Box::new(begin), versions: (P::OLDEST, P::VERSION), about, plan: plan.clone() }
+        Self {
+            begin: Box::new(begin),
+            versions: (P::OLDEST, P::VERSION),
+            has_short_steps: P::HAS_SHORT_STEPS,
+            about,
+            plan: plan.clone(),
+        }
     }
 
     /// Runs it, until SIGINT or SIGTERM stops it in good order. A second signal ends the process at once.
@@ -96,7 +103,13 @@ impl NodeRunner {
     /// # Errors
     /// What kept it from starting, or how its life ended otherwise.
     pub fn serve(self) -> Result<(), ServeError> {
-        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+        // Of two cores, the disk's thread and the kernel keep one busy.
+        let is_small = std::thread::available_parallelism().is_ok_and(|cores| cores.get() <= 2);
+        let mut builder = match self.has_short_steps && is_small {
+            true => tokio::runtime::Builder::new_current_thread(),
+            false => tokio::runtime::Builder::new_multi_thread(),
+        };
+        let runtime = builder.enable_all().build();
         let runtime = runtime.map_err(|error| ServeError::System(error.to_string()))?;
         runtime.block_on(live(self))
     }
@@ -319,7 +332,7 @@ impl Connections {
 
 /// Puts a node together, from its key to its HTTP server.
 async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
-    let NodeRunner { begin, versions, about, ref plan } = node;
+    let NodeRunner { begin, versions, about, ref plan, .. } = node;
     let (file, me) = (&plan.file, NodeId(*plan.file.node));
     let data = Data::open(plan, versions)?;
     note_this_process(&plan.path(""));

@@ -69,7 +69,7 @@ impl From<Refusal> for Problem {
         let status = match refusal {
             Refusal::Unknown => StatusCode::GATEWAY_TIMEOUT,
             Refusal::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
-            Refusal::Repeated | Refusal::Members(_) => StatusCode::CONFLICT,
+            Refusal::Repeated | Refusal::Members(_) | Refusal::TooNew => StatusCode::CONFLICT,
             Refusal::NoLeader | Refusal::Busy => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::Diverged | Refusal::Unreadable => StatusCode::INTERNAL_SERVER_ERROR,
         };

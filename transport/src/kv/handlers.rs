@@ -6,6 +6,7 @@ use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
 use seedbed_core::contract::Duration;
 use seedbed_core::kv::{Answer, Entry, Item, Kv, LIST_MAX, Query, VALUE_MAX};
 use seedbed_core::replication::Command;
@@ -137,7 +138,8 @@ pub(super) async fn put(State(api): State<ApiState<Kv>>, path: KeyPath, request:
     let lease = asked.first().map(|(_, value)| rest::natural("`lease`:", value)).transpose()?;
     let headers = request.headers().clone();
     let expected = version(&api, &headers, &key).await?;
-    let value = api.body(request, &[], VALUE_MAX).await?.bytes;
+    // A copy: the body is a part of the connection's buffer, and would keep all of it in memory as long as the value lives.
+    let value = Bytes::copy_from_slice(&api.body(request, &[], VALUE_MAX).await?.bytes);
     match change(&api, &headers, Entry::Put { key, value, lease, expected }).await? {
         Answer::Written { version, is_new } => {
             let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };

@@ -136,6 +136,12 @@ impl Raft {
         }
     }
 
+    /// Whether this node leads, and a follower has answered it within an election timeout.
+    pub(crate) fn hears(&self, follower: NodeId, now: Time) -> bool {
+        let Role::Leader(leadership) = &self.role else { return false };
+        leadership.heard(follower).is_some_and(|at| now.since(at) < self.config.parameters.timeout_max)
+    }
+
     /// The latest time at which a majority is known to have followed this leader, by its own clock.
     pub(crate) fn followed_at(&self) -> Option<Time> {
         match &self.role {

@@ -48,6 +48,11 @@ impl Leadership {
         }
     }
 
+    /// The start of the latest round that a follower has answered.
+    pub(super) fn heard(&self, follower: NodeId) -> Option<Time> {
+        self.answered.get(&follower).copied()
+    }
+
     /// Finds the latest round that a majority, including the leader, has answered.
     pub(super) fn update_majority(&mut self, voters: &Voters, me: NodeId) {
         let latest = |voter| match voter == me {

@@ -75,9 +75,14 @@ pub(super) struct Network {
     commands: u64,
 }
 
+/// Parameters with which no entry waits for a timer.
+pub(super) fn at_once() -> Parameters {
+    Parameters { linger: Duration::ZERO, ..Parameters::default() }
+}
+
 impl Network {
     pub(super) fn new(nodes: u32) -> Self {
-        Self::with(nodes, Parameters::default())
+        Self::with(nodes, at_once())
     }
 
     pub(super) fn with(nodes: u32, parameters: Parameters) -> Self {
@@ -276,4 +281,24 @@ fn a_group_of_one_leads_at_once_and_keeps_what_it_has_answered() {
     let read = network.ask(0, Command::Query(()));
     network.run();
     assert!(matches!(network.reply(read), Some(Outcome::Done { answer: 5, .. })));
+}
+
+#[test]
+fn the_slower_follower_gets_batches_until_the_quorum_needs_it() {
+    let mut network = Network::with(3, Parameters::default());
+    network.campaign(0);
+    let is_answered = |network: &mut Network| {
+        let written = network.write(0, 1);
+        network.run();
+        network.reply(written).is_some()
+    };
+    assert!(is_answered(&mut network) && is_answered(&mut network));
+    assert_eq!((network.terms(1).len(), network.terms(2).len()), (3, 1));
+    network.stop(1);
+    assert!(!is_answered(&mut network));
+    network.pass(Parameters::default().linger);
+    network.step(0, Input::Timer { timer: Timer::Linger });
+    network.run();
+    assert_eq!(network.list(0).len(), 3);
+    assert!(is_answered(&mut network));
 }

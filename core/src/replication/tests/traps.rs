@@ -1,9 +1,11 @@
 //! Mistakes that other implementations have made, each with where it was told.
 
-use super::network::Network;
+use super::network::{Network, at_once};
 use crate::contract::{Duration, Input, NodeId, Tag};
 use crate::election::raft::{self, Position};
-use crate::replication::{Command, Flaw, MemberChange, Message, Outcome, Parameters, Record, Timer};
+use crate::replication::{
+    Command, Flaw, MemberChange, MemberError, Message, Outcome, Parameters, Record, Timer,
+};
 use crate::settings::Bytes;
 
 /// canonical/raft #320: the disk of a leader refuses entries that its followers have already. Others at the same index and
@@ -136,7 +138,7 @@ fn members_change_while_the_group_works() {
 /// the middle.
 #[test]
 fn a_follower_that_lacks_forgotten_entries_gets_the_state() {
-    let parameters = Parameters { checkpoint: Bytes(1 << 10), ..Parameters::default() };
+    let parameters = Parameters { checkpoint: Bytes(1 << 10), ..at_once() };
     let mut network = Network::with(3, parameters);
     network.campaign(0);
     network.stop(2);
@@ -167,7 +169,7 @@ fn a_follower_that_lacks_forgotten_entries_gets_the_state() {
 /// etcd #13766: replicas drift apart silently. Each checkpoint compares them, and the odd one stops.
 #[test]
 fn a_replica_with_another_state_stops() {
-    let parameters = Parameters { checkpoint: Bytes(1 << 10), ..Parameters::default() };
+    let parameters = Parameters { checkpoint: Bytes(1 << 10), ..at_once() };
     let mut network = Network::with(3, parameters);
     network.campaign(0);
     network.write(0, 1);
@@ -206,7 +208,7 @@ fn a_node_with_an_old_copy_of_its_disk_does_not_vote_until_it_has_caught_up() {
 
 /// Node 0 leads and has answered a write that node 1 has forgotten. Only nodes 1 and 2 can reach each other.
 fn with_an_old_copy(flaw: Flaw) -> Network {
-    let mut network = Network::with(3, Parameters { flaw, ..Parameters::default() });
+    let mut network = Network::with(3, Parameters { flaw, ..at_once() });
     network.campaign(0);
     let copy = network.nodes[1].disk.clone();
     network.cut = vec![NodeId(2)];
@@ -327,4 +329,76 @@ fn a_copy_of_entries_that_was_cut_short_removes_none() {
     network.start(0);
     network.run();
     assert_eq!(network.list(0), [0, 1, 2, 3, 4]);
+}
+
+/// Of three voters, one is down. Without another one, the group could commit nothing, not even the end of the change.
+#[test]
+fn a_voter_stays_if_the_others_would_have_no_quorum() {
+    let mut network = Network::new(3);
+    network.campaign(0);
+    network.stop(2);
+    network.beat(0, 8);
+    let mut remove = |node| {
+        let asked = network.ask(0, Command::Members(MemberChange::Remove(NodeId(node))));
+        network.beat(0, 4);
+        network.reply(asked).cloned()
+    };
+    let refused = Some(Outcome::Refused(MemberError::NoQuorum.into()));
+    assert_eq!((remove(0), remove(1)), (refused.clone(), refused));
+    assert!(matches!(remove(2), Some(Outcome::Status(_))));
+}
+
+/// openraft #1796, etcd #8501: half of the voters have the longer log, the others the later term. Unless a refused pre-vote
+/// spreads the term, each half refuses the other for ever.
+#[test]
+fn a_refused_pre_vote_spreads_the_later_term() {
+    let mut network = Network::new(6);
+    network.campaign(0);
+    (3..6).for_each(|node| network.stop(node));
+    network.write(0, 7);
+    network.depose(0);
+    for node in 3..6 {
+        network.start(node);
+        network.run();
+    }
+    for node in 3..6 {
+        network.retry(node);
+        let message = Message::Appended { term: 9, matched: 0, counts: false };
+        network.step(node, Input::Message { from: NodeId(1), message, blob: None });
+    }
+    network.run();
+    assert_eq!((network.node(0).term(), network.node(3).term()), (1, 9));
+    network.campaign(0);
+    network.campaign(0);
+    assert!(network.node(0).leads());
+}
+
+/// etcd #10998: a learner has got a vote, and lacks the entry that says so. The others cannot elect a leader without it.
+#[test]
+fn a_learner_that_does_not_know_of_its_vote_votes() {
+    let mut network = Network::new(3);
+    network.campaign(0);
+    network.ask(0, Command::Members(MemberChange::AddLearner(NodeId(2))));
+    network.beat(0, 4);
+    network.cut = vec![NodeId(2)];
+    network.ask(0, Command::Members(MemberChange::Add(NodeId(2))));
+    network.beat(0, 4);
+    assert!(network.node(1).members().is_voter(NodeId(2)) && !network.node(2).members().is_voter(NodeId(2)));
+    network.stop(0);
+    network.cut.clear();
+    network.campaign(1);
+    assert!(network.node(1).leads());
+}
+
+/// braft #292, #340: a follower has missed the last entry, and no further one comes that would show it.
+#[test]
+fn a_follower_of_an_idle_group_catches_up() {
+    let mut network = Network::new(3);
+    network.campaign(0);
+    network.cut = vec![NodeId(2)];
+    network.write(0, 7);
+    network.run();
+    network.cut.clear();
+    network.beat(0, 8);
+    assert_eq!(network.list(2), [7]);
 }

@@ -1,0 +1,118 @@
+//! The replicas of a machine are upgraded node by node, while a client writes.
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::thread;
+
+use seedbed::contract::{Machine, Moment, Never, Page};
+use seedbed::replication::{MachineSubject, Parameters};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::fixture::{Fixture, agent, within};
+use crate::upgrades::{Words, fact, first_version, upgrade};
+
+/// With many checkpoints, so that replicas of both versions compare their states.
+const FILE: &str = "name = 'numbers'\nprotocol = 'sum'\nnodes = 3\nparams.checkpoint = '1KiB'\n";
+
+/// Adds numbers up.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Sum<W>(u64, PhantomData<W>);
+
+impl<W: Words> Machine for Sum<W> {
+    const VERSION: u16 = W::VERSION;
+    const OLDEST: u16 = 1;
+    type Rules = ();
+    type Entry = W;
+    type Answer = u64;
+    type Query = ();
+    type Output = Never;
+
+    fn new(_: &Arc<()>) -> Self {
+        Self(0, PhantomData)
+    }
+
+    fn entry_version(entry: &W) -> u16 {
+        if W::say(entry.clone().numbers(), 1).first() == Some(entry) { 1 } else { 2 }
+    }
+
+    fn apply(&mut self, _: Moment, entry: &W, _: &mut Vec<Never>) -> u64 {
+        self.0 += entry.clone().numbers().iter().sum::<u64>();
+        self.0
+    }
+
+    fn query(&self, (): &(), _: bool) -> Option<u64> {
+        Some(self.0)
+    }
+
+    fn page(&mut self, _: &[u8]) -> Page {
+        Page { bytes: self.0.to_le_bytes().to_vec().into(), next: None }
+    }
+
+    fn load(&mut self, page: &[u8]) -> bool {
+        page.try_into().map(|bytes| self.0 = u64::from_le_bytes(bytes)).is_ok()
+    }
+}
+
+impl<W: Words> MachineSubject for Sum<W> {
+    type Settings = Parameters;
+    type Load = ();
+    const ABOUT: &'static str = "a replicated sum";
+
+    fn rules(parameters: &Parameters) -> (&Parameters, ()) {
+        (parameters, ())
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        vec![("sum", self.0.to_string())]
+    }
+}
+
+/// Asks the nodes in turn.
+struct Client {
+    apis: Vec<String>,
+    token: String,
+}
+
+impl Client {
+    fn of(fixture: &Fixture) -> Self {
+        Self {
+            apis: (0..3).filter_map(|node| fixture.api(node)).collect(),
+            token: format!("Bearer {}", fixture.token()),
+        }
+    }
+
+    fn change(&self, node: usize, entry: &Value, key: u64) -> Option<Value> {
+        let request = agent().post(format!("http://{}/api/v1/commands", self.apis[node % 3]));
+        let request = request.header("Authorization", &self.token).header("Content-Type", "application/json");
+        let mut answer =
+            request.send(json!({ "Change": { "entry": entry, "key": key } }).to_string()).ok()?;
+        serde_json::from_str(&answer.body_mut().read_to_string().ok()?).ok()
+    }
+
+    /// Repeats a change until it is made, and returns the sum.
+    fn add(&self, entry: &Value, key: u64) -> u64 {
+        let mut nodes = key as usize..;
+        within("a change", || self.change(nodes.next()?, entry, key)?["Done"]["answer"].as_u64())
+    }
+}
+
+#[test]
+fn a_log_is_upgraded_node_by_node_under_load() {
+    let (mut fixture, mut children) = first_version("sum", FILE);
+    let (client, one, many) = (Client::of(&fixture), json!({ "One": 1 }), json!({ "Many": [10, 20] }));
+    assert_eq!(client.add(&one, 1), 1);
+    for node in 0..3 {
+        let sums = (2 + 100 * u64::from(node)..).take(100);
+        thread::scope(|scope| {
+            scope.spawn(|| sums.for_each(|sum| assert_eq!(client.add(&one, sum), sum)));
+            upgrade(&mut fixture, &mut children, node);
+        });
+        fixture.leader(&[0, 1, 2], |_, _| true);
+        if node < 2 {
+            assert_eq!(client.change(0, &many, 1000), Some(json!({ "Refused": "TooNew" })));
+        }
+    }
+    assert_eq!(client.add(&many, 1000), 331);
+    within("equal replicas", || (0..3).all(|node| fact(&fixture, node, "sum") == Some(331)).then_some(()));
+}

@@ -25,8 +25,8 @@ const GOLDEN: [(&str, &[&str]); 11] = [
         "districloud",
         &["de1e6340f159a1db", "afe5f7d668682251", "59f98df58ca45deb", "e222ead04b7ffbc4", "e0b8de96530066f6"],
     ),
-    ("kv", &["c42904fe9907a24b", "319d5fe5bddb5764"]),
-    ("hubs", &["76444257f07a12ad", "1bb78474459c72cf"]),
+    ("kv", &["5dc380a5423b3cc9", "d63b79cd8f5a273d"]),
+    ("hubs", &["922e4af623a17c36", "34fdb944727e8015"]),
     (
         "scheduler",
         &[

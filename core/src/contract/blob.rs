@@ -33,7 +33,12 @@ impl Blob {
     /// Makes a blob of these bytes, and computes its hash.
     #[must_use]
     pub fn new(bytes: impl Into<Box<[u8]>>) -> Self {
-        let bytes = Bytes::from(bytes.into());
+        Self::from_bytes(Bytes::from(bytes.into()))
+    }
+
+    /// The same without a copy.
+    #[must_use]
+    pub fn from_bytes(bytes: Bytes) -> Self {
         Self::shared(BlobId(*blake3::hash(&bytes).as_bytes()), bytes)
     }
 

@@ -80,7 +80,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.reserve_one().push_back(Effect::Persist { tag: part, record });
     }
 
-    /// Replaces one part of the log by these records. There must be one at least if the disk may be full.
+    /// Replaces one part of the log by these records. If there are none, the step must write a record afterwards: a full disk
+    /// can only refuse records.
     #[inline]
     pub fn checkpoint_in(&mut self, part: Tag, records: Vec<P::Record>) {
         self.reserve_one().push_back(Effect::Checkpoint { tag: part, records });

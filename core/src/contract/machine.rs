@@ -89,6 +89,12 @@ pub trait Machine: Clone + Serialize + Send + 'static {
     /// it needs for the next page.
     fn page(&mut self, place: &[u8]) -> Page;
 
+    /// Tells such a clone that nobody will ask for the pages before this place again. A large one frees their content now,
+    /// so that dropping it takes no long step. By default, nothing happens.
+    fn release(&mut self, place: &[u8]) {
+        let _ = place;
+    }
+
     /// Adds a page to this machine, which has loaded all pages before it and nothing else. Returns false if it cannot read
     /// the page.
     fn load(&mut self, page: &[u8]) -> bool;

@@ -9,6 +9,7 @@ mod iter;
 mod map;
 mod set;
 mod shared;
+mod shared_set;
 #[cfg(test)]
 mod tests;
 mod traits;
@@ -17,3 +18,4 @@ pub use iter::{IntoIter, Iter, IterMut, Keys, Values};
 pub use map::{Entry, OccupiedEntry, OrderedMap, VacantEntry};
 pub use set::{IntoMembers, Members, OrderedSet};
 pub use shared::SharedMap;
+pub(crate) use shared_set::SharedSet;

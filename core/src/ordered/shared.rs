@@ -143,6 +143,12 @@ impl<K: Clone + Ord, V: Clone> SharedMap<K, V> {
         runs.iter().flat_map(|run| run.iter()).skip(at).map(|(key, value)| (key, value))
     }
 
+    /// The least key.
+    #[must_use]
+    pub fn first_key(&self) -> Option<&K> {
+        Some(&self.runs.first()?.first()?.0)
+    }
+
     /// The entries in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
         self.runs.iter().flat_map(|run| run.iter()).map(|(key, value)| (key, value))

@@ -15,6 +15,8 @@ use crate::election::raft::Raft;
 
 /// The entries that one step applies, so that no step takes long.
 const APPLIED_MAX: u32 = 256;
+/// After so many bytes, it applies no further entry.
+const APPLIED_BYTES: usize = 16 << 10;
 /// The questions that wait for an answer of the machine.
 const LOCAL_READS_MAX: usize = 10_000;
 /// A question that waits is answered in any case after this time.
@@ -69,6 +71,9 @@ impl<M: Machine> Group<M> {
     pub(super) fn apply(&mut self, cx: &mut Cx<'_, M>) {
         let before = self.state.at.index;
         for _ in 0..APPLIED_MAX {
+            if self.log.bytes_between(before, self.state.at.index) >= APPLIED_BYTES {
+                break;
+            }
             let Some((index, entry)) = self.next_entry() else { break };
             let Some(entry) = entry else { return self.halt(Refusal::Unreadable, cx) };
             if self.has(Flaw::Repeats) {
@@ -98,7 +103,7 @@ impl<M: Machine> Group<M> {
             self.answer_local_reads(false, cx);
             self.answer_reads(cx);
             self.set_wake(cx);
-            self.forget_entries();
+            self.forget_entries(self.log.bytes_between(before, self.state.at.index));
             self.ask_for_checkpoint(cx);
         }
     }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use super::entry::Payload;
-use super::group::{Cx, Group};
+use super::group::{Cx, Group, VOTES};
 use super::log::Log;
 use super::members::{Membership, Memberships};
 use super::messages::{Message, Notice, Outcome, Record};
@@ -28,6 +28,8 @@ const WRITING_MAX: usize = 2;
 const RECORD_BYTES: usize = 1 << 20;
 /// After a checkpoint, so many bytes of the entries that it covers stay in memory for followers that lack them.
 const KEPT_BYTES: usize = 1 << 20;
+/// The bytes of entries that one step frees. All that a checkpoint covers would take too long.
+const FORGOTTEN_BYTES: usize = 128 << 10;
 /// The log grows to this size before a checkpoint, however large the state is.
 const LOG_MAX: usize = 64 << 20;
 
@@ -152,14 +154,25 @@ impl<M: Machine> Disk<M> {
     pub(super) fn drop_earlier(&mut self, cx: &mut Cx<'_, M>) {
         let generation = self.generation;
         for old in self.oldest..generation {
-            // A record stays in its place, because a full disk can only refuse records.
-            cx.checkpoint_in(part(old), vec![Record::Superfluous { generation: old }]);
+            cx.checkpoint_in(part(old), Vec::new());
+        }
+        // A full disk can only refuse records: this one stands for the removals.
+        cx.persist_in(part(generation), Record::Superfluous { generation: self.oldest });
+        if let Some(vote) = self.vote {
+            // Then nothing before this generation counts, and the store frees that room without rewriting the state.
+            cx.checkpoint_in(VOTES, vec![Record::Vote(vote)]);
         }
         self.oldest = generation;
     }
 }
 
 impl<M: Machine> Group<M> {
+    /// The last entry in the latest checkpoint.
+    #[must_use]
+    pub const fn last_checkpoint(&self) -> u64 {
+        self.disk.checkpoint.0
+    }
+
     /// Writes the entries that the disk does not have yet.
     pub(super) fn store_all(&mut self, cx: &mut Cx<'_, M>) {
         let last = self.log.last().index;
@@ -205,7 +218,7 @@ impl<M: Machine> Group<M> {
     pub(super) fn save_state(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
             self.disk.checkpoint = (self.state.at.index, 0);
-            return self.forget_entries();
+            return self.forget_entries(0);
         }
         if self.disk.saving.is_some() || self.installing.is_some() {
             return;
@@ -230,6 +243,7 @@ impl<M: Machine> Group<M> {
         let Some(mut saving) = self.disk.saving.take() else { return };
         let Some(place) = saving.place else { return self.end_saving(*saving, cx) };
         let Some(page) = saving.state.page(&place) else { return };
+        saving.state.release(&place);
         saving.hash.update(&page.bytes);
         self.disk.write_page(page.bytes, cx);
         if page.next.is_none() {
@@ -246,16 +260,17 @@ impl<M: Machine> Group<M> {
         self.disk.drop_earlier(cx);
         self.disk.checkpoint = (at.index, self.disk.bytes);
         self.disk.checked = Some((at.index, hash));
-        self.forget_entries();
+        self.forget_entries(0);
         cx.notify(Notice::Checkpoint { index: at.index, pages: self.disk.pages });
         if let Some(leader) = self.leader() {
             cx.send_now(leader, Message::Checked { index: at.index, hash });
         }
     }
 
-    /// Frees some more of the entries that the last checkpoint covers.
-    pub(super) fn forget_entries(&mut self) {
-        self.log.forget(self.disk.checkpoint.0, if self.config.is_volatile { 0 } else { KEPT_BYTES });
+    /// Frees some more of the entries that the last checkpoint covers: more bytes than the step has `applied`.
+    pub(super) fn forget_entries(&mut self, applied: usize) {
+        let keep = if self.config.is_volatile { 0 } else { KEPT_BYTES };
+        self.log.forget(self.disk.checkpoint.0, keep, FORGOTTEN_BYTES + applied);
         self.members.forget(self.log.base().index);
     }
 
@@ -288,6 +303,9 @@ impl<M: Machine> Group<M> {
                 self.disk.waits.clear();
                 return;
             }
+        } else if let Some(leading) = &self.leading {
+            // The protocol around a leader may have added entries in the same step.
+            self.disk.saved = self.disk.saved.min(leading.stored.max(self.disk.checkpoint.0));
         }
         if let Record::Superfluous { generation } = record {
             self.disk.oldest = self.disk.oldest.min(generation);
@@ -348,9 +366,8 @@ impl<M: Machine> Group<M> {
             (self.committed, self.verified, self.floor) = (at.index, at.index, at);
             from = generation;
         }
-        let is_there = |record: &&Record<M::Entry>| {
-            matches!(record, Record::Entries { .. } | Record::Page { .. } | Record::Checkpoint { .. })
-        };
+        let is_there =
+            |record: &&Record<M::Entry>| !matches!(record, Record::Vote(_) | Record::Diverged { .. });
         self.disk.oldest = log.iter().filter(is_there).map(Record::generation).min().unwrap_or(from);
         for record in log {
             match record {

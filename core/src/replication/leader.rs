@@ -40,7 +40,7 @@ pub(super) struct Leading<M: Machine> {
     pub(super) began: u64,
     followers: OrderedMap<NodeId, Progress>,
     /// The last entry that its own disk has.
-    stored: u64,
+    pub(super) stored: u64,
     /// Who waits for an entry, in the order of the entries.
     pub(super) askers: VecDeque<(u64, Asker)>,
     /// The questions that wait until a majority has confirmed that this node leads.
@@ -443,6 +443,10 @@ impl<M: Machine> Group<M> {
                 Ok(next)
             }
             MemberChange::Remove(node) | MemberChange::AddLearner(node) if self.needs(node, cx.now) => {
+                if self.raft.is_new_leader(cx.now) {
+                    // Not all have had the time to answer. The node of the client asks again.
+                    return;
+                }
                 Err(MemberError::NoQuorum)
             }
             MemberChange::Remove(node) | MemberChange::AddLearner(node)

@@ -7,9 +7,6 @@ use serde::Serialize;
 use super::entry::Shared;
 use crate::election::raft::Position;
 
-/// The most entries that a log forgets at once: freeing all that a checkpoint covers would take too long for one step.
-const FORGOTTEN_MAX: u64 = 4096;
-
 /// Consecutive entries, after a base that a checkpoint covers.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Log<E> {
@@ -79,7 +76,12 @@ impl<E: Serialize> Log<E> {
 
     /// The encoded length of the entries after this index.
     pub(super) fn bytes_after(&self, index: u64) -> usize {
-        self.end(self.last().index).saturating_sub(self.end(index))
+        self.bytes_between(index, self.last().index)
+    }
+
+    /// The same up to another index.
+    pub(super) fn bytes_between(&self, after: u64, upto: u64) -> usize {
+        self.end(upto).saturating_sub(self.end(after))
     }
 
     pub(super) fn push(&mut self, entry: Shared<E>) {
@@ -99,11 +101,12 @@ impl<E: Serialize> Log<E> {
         self.entries.truncate(usize::try_from(keeps).unwrap_or(usize::MAX));
     }
 
-    /// Forgets the entries up to this index, except for the last `keep` bytes of them, and at most [`FORGOTTEN_MAX`].
-    pub(super) fn forget(&mut self, upto: u64, keep: usize) {
+    /// Forgets the entries up to this index, except for the last `keep` bytes of them. Stops after `most` bytes.
+    pub(super) fn forget(&mut self, upto: u64, keep: usize, most: usize) {
         let end = self.end(upto).saturating_sub(keep);
-        let upto = upto.min(self.base.index + FORGOTTEN_MAX);
+        let before = self.forgotten;
         while self.base.index < upto
+            && self.forgotten - before < most
             && let Some(held) = self.entries.pop_front_if(|held| held.end <= end)
         {
             self.forgotten = held.end;

@@ -295,7 +295,7 @@ pub enum Record<E> {
         /// The checkpoint's entry.
         index: u64,
     },
-    /// All records of an earlier generation were removed.
+    /// The records of the earlier generations from this one on were removed.
     Superfluous {
         /// The generation.
         generation: u32,

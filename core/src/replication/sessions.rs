@@ -12,8 +12,6 @@ use crate::ordered::SharedMap;
 const CLIENTS_MAX: usize = 100_000;
 /// A client that has sent nothing for so long is forgotten when there is no room.
 const REMEMBERED: Duration = Duration::from_secs(600);
-/// The most clients that one entry forgets, so that no step takes long.
-const FORGOTTEN_MAX: usize = 2048;
 
 /// The clients of a group, with the answers that they may not have received.
 #[derive(Clone, Debug, Serialize)]
@@ -81,7 +79,6 @@ impl<A: Clone> Sessions<A> {
             .iter()
             .filter(|(_, session)| now.since(session.used) >= REMEMBERED)
             .map(|(client, _)| *client)
-            .take(FORGOTTEN_MAX)
             .collect();
         for client in &old {
             self.clients.remove(client);

@@ -129,6 +129,13 @@ impl<M: Machine> State<M> {
         }
     }
 
+    /// See [`Machine::release`].
+    pub(super) fn release(&mut self, place: &[u8]) {
+        if let Ok(Place::Machine(place)) = postcard::from_bytes(place) {
+            self.machine.release(&place);
+        }
+    }
+
     /// Adds a page to a new state. Returns false if this program cannot read it.
     pub(super) fn load(&mut self, page: &[u8]) -> bool {
         match postcard::from_bytes::<Part<M::Answer>>(page) {

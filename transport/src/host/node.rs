@@ -349,12 +349,20 @@ impl<P: Protocol> Node<P> {
         Ok(())
     }
 
-    /// The disk had no room for these writes, nor for what came after them. Of each step the node hears of the first.
+    /// The disk had no room for these writes, nor for what came after them. Of each step the node hears of the first
+    /// record.
     fn refused(&mut self, mut writes: Vec<Write>) -> Result<(), ExitReason> {
         writes.append(&mut self.disk.accept());
         let unanswered = self.gate.refuse();
         self.counters.refused += writes.len() as u64;
-        writes.dedup_by_key(|write| write.step);
+        writes.dedup_by(|next, first| {
+            if next.step == first.step
+                && matches!(&first.change, Change::Replace(records) if records.is_empty())
+            {
+                std::mem::swap(next, first);
+            }
+            next.step == first.step
+        });
         for write in writes {
             let bytes = match write.change {
                 Change::Append(record) => Some(record),

@@ -136,6 +136,11 @@ impl Raft {
         }
     }
 
+    /// Whether this node has led for less than an election timeout.
+    pub(crate) fn is_new_leader(&self, now: Time) -> bool {
+        matches!(&self.role, Role::Leader(it) if now.since(it.since) < self.config.parameters.timeout_max)
+    }
+
     /// Whether this node leads, and a follower has answered it within an election timeout.
     pub(crate) fn hears(&self, follower: NodeId, now: Time) -> bool {
         let Role::Leader(leadership) = &self.role else { return false };

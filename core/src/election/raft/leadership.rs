@@ -19,7 +19,7 @@ pub(super) struct Leadership {
     answered: OrderedMap<NodeId, Time>,
     /// The start of the latest round that a majority has answered.
     majority: Option<Time>,
-    since: Time,
+    pub(super) since: Time,
 }
 
 impl Leadership {

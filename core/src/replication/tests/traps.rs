@@ -104,7 +104,9 @@ fn a_new_leader_changes_members_only_after_its_first_entry_is_committed() {
     let change = network.ask(0, Command::Members(MemberChange::Remove(NodeId(2))));
     assert!(network.reply(change).is_none() && !network.node(0).members().is_joint());
     network.beat(0, 8);
-    network.retry(0);
+    network.beat(0, 20);
+    network.step(0, Input::Timer { timer: Timer::Retry });
+    network.run();
     network.beat(0, 8);
     assert!(matches!(network.reply(change), Some(Outcome::Status(_))), "{:?}", network.reply(change));
     assert!(!network.node(0).members().contains(NodeId(2)));
@@ -148,7 +150,7 @@ fn a_follower_that_lacks_forgotten_entries_gets_the_state() {
     }
     // The memory holds a part of the log longer than the disk.
     let upto = network.node(0).applied();
-    network.nodes[0].node.as_mut().unwrap().log.forget(upto, 0);
+    network.nodes[0].node.as_mut().unwrap().log.forget(upto, 0, usize::MAX);
     network.start(2);
     for _ in 0..40 {
         let Some((from, to, message)) = network.queue.pop_front() else { break };

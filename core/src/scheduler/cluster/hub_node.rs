@@ -132,6 +132,7 @@ impl HubNode {
     }
 
     pub(super) fn step(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
+        let checkpoint = self.log.last_checkpoint();
         match input {
             Input::Start { log } => self.start(log, cx),
             Input::Command { id, command } => self.command(id, command, cx),
@@ -150,6 +151,10 @@ impl HubNode {
                 cx.set(Timer::Convert, FULL_PAUSE);
             }
             Input::Full { record: Record::Log(record) } => self.step_log(Input::Full { record }, cx),
+            // Promises of the shared log may have waited behind it.
+            Input::Full { record: Record::Converted } => {
+                self.step_log(Input::Full { record: replication::Record::Vote(Default::default()) }, cx);
+            }
             Input::Ran { job, outcome } => {
                 self.computing = None;
                 let outcome = self.read(outcome);
@@ -161,6 +166,11 @@ impl HubNode {
         if self.leads && self.log.is_followed(cx.now) {
             self.check_clock(cx);
             self.set_silence_timer(cx);
+        }
+        if self.config.parameters.durable && (1..self.log.last_checkpoint()).contains(&checkpoint) {
+            // An old record would keep the store from freeing the start of its log. It comes last in the step, because a
+            // full disk names only the first record that it refuses.
+            cx.checkpoint(vec![Record::Converted]);
         }
     }
 

@@ -185,6 +185,10 @@ impl Machine for ReplicatedHub {
         hub.page(place, || rest.get_or_insert_with(|| hub.rest(&(&*begun, *draw))).clone())
     }
 
+    fn release(&mut self, place: &[u8]) {
+        self.hub.release(place);
+    }
+
     fn load(&mut self, page: &[u8]) -> bool {
         match self.loader.load(page) {
             Ok(Some((hub, (begun, draw)))) => {

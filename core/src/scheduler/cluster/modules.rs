@@ -44,12 +44,12 @@ struct Storing {
 
 impl HubNode {
     /// A client stores a module.
-    pub(super) fn keep(&mut self, id: CommandId, module: &[u8], cx: &mut Cx<'_>) {
+    pub(super) fn keep(&mut self, id: CommandId, module: &bytes::Bytes, cx: &mut Cx<'_>) {
         if self.modules.storing.len() >= STORING_MAX {
             let busy = Refusal::Busy("too many modules are being stored".into());
             return cx.reply_now(id, Reply::Refused(busy));
         }
-        let (blob, since) = (Blob::new(module.to_vec()), cx.now);
+        let (blob, since) = (Blob::from_bytes(module.clone()), cx.now);
         let new = || Storing { blob: blob.clone(), since, clients: Vec::new(), stored: OrderedSet::new() };
         self.modules.storing.entry(blob.id()).or_insert_with(new).clients.push(id);
         cx.store(blob);

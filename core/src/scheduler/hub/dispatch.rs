@@ -2,7 +2,6 @@
 
 use crate::ordered::{OrderedMap, OrderedSet};
 use std::mem;
-use std::ops::Bound;
 use std::sync::Arc;
 
 use smallvec::SmallVec;
@@ -127,9 +126,7 @@ impl Transition<'_> {
         let nexts = self.state.queue.busy().filter_map(|(id, lane)| {
             let next = match cursors.get(&id) {
                 Some(cursor) if cursor.misses >= MISSES_MAX => None,
-                Some(Cursor { after: Some(after), .. }) => {
-                    lane.queue.range((Bound::Excluded(*after), Bound::Unbounded)).next()
-                }
+                Some(Cursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
                 _ => lane.queue.first(),
             }?;
             self.has_room(workers_with_room, lane).then_some((*next, id))
@@ -145,7 +142,7 @@ impl Transition<'_> {
         let open = workers_with_room.iter().filter(|who| self.fits(**who, lane));
         let had: Option<Vec<&OrderedSet<TaskId>>> = open.map(|who| self.state.seats.get(who)).collect();
         let (Some(had), Some(after)) = (had.filter(|had| !had.is_empty()), cursor.after) else { return };
-        for next in lane.queue.range((Bound::Excluded(after), Bound::Unbounded)) {
+        for next in lane.queue.after(after) {
             if cursor.misses >= MISSES_MAX || !had.iter().all(|tasks| tasks.contains(&next.1)) {
                 return;
             }

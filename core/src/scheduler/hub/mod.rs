@@ -48,6 +48,7 @@ mod checks;
 mod dispatch;
 mod easy;
 mod entry;
+mod finished;
 mod health;
 mod history;
 mod life;

@@ -8,7 +8,6 @@
 //! for the others. Then the order needs no care, and `dispatch` considers only what has changed.
 
 use std::mem;
-use std::ops::Bound;
 
 use super::Transition;
 use super::easy::Reservation;
@@ -96,7 +95,7 @@ impl Transition<'_> {
             }
             let Some(lane) = self.state.queue.lane(id) else { continue };
             if is_patient && (*missed == 0 || self.has_room_for(task)) {
-                let next = lane.queue.range((Bound::Excluded(place), Bound::Unbounded)).next();
+                let next = lane.queue.after(place).next();
                 firsts.extend(next.map(|next| (*next, id)));
             }
         }

@@ -2,19 +2,18 @@
 //!
 //! Whatever grows with the number of tasks has pages of its own. The rest comes last, in one piece that is cut up.
 
-use std::collections::VecDeque;
-
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::entry::{CopyId, Event, TaskId};
+use super::finished::Finished;
 use super::history::{Submissions, TaskHistory};
 use super::queue::{Key, LaneId};
 use super::state::{Alarm, Assignment, State, Task};
 use super::tasks::Tasks;
 use super::{Hub, Rules};
 use crate::contract::{Page, Time};
-use crate::ordered::{OrderedMap, OrderedSet};
+use crate::ordered::{OrderedMap, SharedSet};
 
 /// A page ends after so many bytes.
 const PAGE: usize = 64 << 10;
@@ -39,9 +38,9 @@ enum Place {
 pub struct HubLoader {
     tasks: Tasks,
     copies: OrderedMap<CopyId, Assignment>,
-    alarms: OrderedSet<(Time, Alarm)>,
+    alarms: SharedSet<(Time, Alarm)>,
     queue: Vec<(LaneId, Key, TaskId)>,
-    done: VecDeque<TaskId>,
+    done: Finished,
     submissions: Submissions,
     rest: Vec<u8>,
 }
@@ -102,7 +101,7 @@ impl Hub {
                 (bytes, Some(next.map_or(Place::Done(0), |(lane, key, id)| Place::Queue(lane, key, id))))
             }
             Place::Done(from) => {
-                let done = state.done.range(from.min(state.done.len())..);
+                let done = state.done.after(from);
                 let (bytes, next) = fill(3, (from..).zip(done));
                 (bytes, Some(next.map_or(Place::Keys(0), Place::Done)))
             }
@@ -120,6 +119,13 @@ impl Hub {
         };
         let next = next.and_then(|place| postcard::to_allocvec(&place).ok()).map(Bytes::from);
         Page { bytes: bytes.into(), next }
+    }
+
+    /// Frees the tasks before this place. Afterwards, the hub is good for nothing but its further pages.
+    pub(crate) fn release(&mut self, place: &[u8]) {
+        if let Ok(Place::Tasks(from)) = postcard::from_bytes(place) {
+            self.state.tasks.release(from);
+        }
     }
 
     /// The rules, something more, and the part of the state that has no pages of its own.
@@ -191,13 +197,13 @@ impl State {
             copies: OrderedMap::new(),
             workers: self.workers.clone(),
             queue: self.queue.without_tasks(),
-            alarms: OrderedSet::new(),
+            alarms: SharedSet::default(),
             seats: self.seats.clone(),
             planned: self.planned.clone(),
             known_answers: self.known_answers.clone(),
             reference_run: self.reference_run.clone(),
             checks_since: self.checks_since,
-            done: VecDeque::new(),
+            done: Finished::default(),
             open: self.open,
             ended: self.ended,
             users: self.users.clone(),

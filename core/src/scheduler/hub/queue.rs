@@ -9,7 +9,7 @@
 //! fixed on arrival. `edf` is by Liu and Layland (1973). `fair` is start-time fair queueing (Goyal, Vin,
 //! Cheng 1996) with equal weights.
 
-use crate::ordered::{OrderedMap, OrderedSet};
+use crate::ordered::{OrderedMap, OrderedSet, SharedSet};
 use serde::{Deserialize, Serialize};
 
 use super::entry::{NEEDS_MAX, Needs, Spec, TaskId, UserId};
@@ -148,7 +148,7 @@ pub(super) struct Lane {
     pub(super) shape: Shape,
     /// The number of unfinished tasks in the lane, queued or not.
     open: u32,
-    pub(super) queue: OrderedSet<(Key, TaskId)>,
+    pub(super) queue: SharedSet<(Key, TaskId)>,
     /// Whether no worker has room for tasks of this lane, so that a new one need not search.
     pub(super) is_blocked: bool,
 }
@@ -184,7 +184,7 @@ impl Queue {
             self.next_lane = self.next_lane.wrapping_add(1);
             LaneId(self.next_lane)
         });
-        let empty = || Lane { shape, open: 0, queue: OrderedSet::new(), is_blocked: false };
+        let empty = || Lane { shape, open: 0, queue: SharedSet::default(), is_blocked: false };
         self.lanes.entry(id).or_insert_with(empty).open += 1;
         id
     }
@@ -249,7 +249,7 @@ impl Queue {
 
     /// A copy without the queued tasks.
     pub(super) fn without_tasks(&self) -> Self {
-        let empty = |lane: &Lane| Lane { queue: OrderedSet::new(), shape: lane.shape.clone(), ..*lane };
+        let empty = |lane: &Lane| Lane { queue: SharedSet::default(), shape: lane.shape.clone(), ..*lane };
         Self {
             lanes: self.lanes.iter().map(|(id, lane)| (*id, empty(lane))).collect(),
             by_shape: self.by_shape.clone(),

@@ -1,6 +1,6 @@
 //! The state of a hub.
 
-use crate::ordered::{OrderedMap, OrderedSet};
+use crate::ordered::{OrderedMap, OrderedSet, SharedSet};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::entry::{CopyId, Needs, Spec, TaskId, UserId};
+use super::finished::Finished;
 use super::history::{Submissions, TaskHistory};
 use super::plan::Place;
 use super::profile::Extras;
@@ -31,7 +32,7 @@ pub struct State {
     pub(super) copies: OrderedMap<CopyId, Assignment>,
     pub(super) workers: Workers,
     pub(super) queue: Queue,
-    pub(super) alarms: OrderedSet<(Time, Alarm)>,
+    pub(super) alarms: SharedSet<(Time, Alarm)>,
     /// For each worker, the undecided tasks in whose votes it has a seat.
     pub(super) seats: OrderedMap<Identity, OrderedSet<TaskId>>,
     /// For each worker, the tasks that are planned for it and that it has not got yet.
@@ -43,7 +44,7 @@ pub struct State {
     /// The number of spot-checks since the last reference run.
     pub(super) checks_since: u32,
     /// The finished tasks, in the order in which they ended.
-    pub(super) done: VecDeque<TaskId>,
+    pub(super) done: Finished,
     /// The number of unfinished tasks.
     pub(super) open: u32,
     /// The numbers of validated, failed and cancelled tasks, including forgotten ones.
@@ -189,13 +190,13 @@ impl State {
             copies: OrderedMap::new(),
             workers: Workers::default(),
             queue: Queue::default(),
-            alarms: OrderedSet::new(),
+            alarms: SharedSet::default(),
             seats: OrderedMap::new(),
             planned: OrderedMap::new(),
             known_answers: VecDeque::new(),
             reference_run: None,
             checks_since: 0,
-            done: VecDeque::new(),
+            done: Finished::default(),
             open: 0,
             ended: [0; 3],
             users: OrderedMap::new(),

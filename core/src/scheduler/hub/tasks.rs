@@ -65,6 +65,13 @@ impl Tasks {
         Some(*task)
     }
 
+    /// Removes the whole pages before a task.
+    pub(super) fn release(&mut self, before: TaskId) {
+        while let Some(first) = self.pages.first_entry().filter(|first| *first.key() < place(before).0) {
+            self.len -= first.remove().iter().flatten().count();
+        }
+    }
+
     /// All tasks, in ascending order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (TaskId, &Task)> {
         self.range(TaskId(0)..)

@@ -53,6 +53,14 @@ impl File {
     }
 
     fn rotate(&mut self) -> io::Result<()> {
+        // The node waits meanwhile. A rename that replaces a file makes ext4 write the new one out, and whoever closes a
+        // removed file last frees its blocks: both can take longer than an election timeout.
+        if self.path.exists()
+            && let Ok(oldest) = fs::File::open(old(&self.path))
+        {
+            fs::remove_file(old(&self.path))?;
+            let _ = std::thread::Builder::new().spawn(move || drop(oldest));
+        }
         match fs::rename(&self.path, old(&self.path)) {
             // The last attempt came this far.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}

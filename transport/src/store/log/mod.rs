@@ -10,7 +10,8 @@
 //! Appending over zeros that are on disk already makes a sync write data alone, which is twice as fast as a
 //! sync of a file that grows. A checkpoint takes the place of the records before it: one entry, or several of
 //! which the last one counts. When a segment is full and more than half of the log is out of date, what
-//! counts is written into new segments, and the marker is changed to them.
+//! counts is written into new segments, and the marker is changed to them. That takes seconds for a large log.
+//! A protocol avoids it if it replaces all of its tags now and then: the oldest segments are then simply removed.
 //!
 //! What is appended waits in memory for the next sync, at most [`WRITE_MAX`] bytes of it: a store that is
 //! dropped instead loses it, as if the power had gone.
@@ -19,6 +20,7 @@ mod blobs;
 mod copy;
 mod entry;
 mod manifest;
+mod prefix;
 mod recover;
 mod segment;
 #[cfg(test)]
@@ -36,6 +38,7 @@ use self::blobs::Blobs;
 pub use self::copy::copy;
 use self::entry::Kind;
 use self::manifest::{Manifest, StoreId};
+use self::prefix::Prefix;
 use self::writer::Writer;
 use super::files::{self, damaged, failed, refused};
 use super::{Ledger, OpenedStore, Store, StoreError, weight};
@@ -104,6 +107,7 @@ pub struct Log {
     live: Ledger,
     /// The same at the last sync.
     durable: Ledger,
+    prefix: Prefix,
     blobs: Blobs,
     /// An operation has failed, and what is on disk is unknown.
     is_broken: bool,
@@ -148,9 +152,20 @@ impl Log {
         let live = recovered.replay.ledger();
         let log = recovered.replay.into_records();
         let dir = dir.to_owned();
+        let prefix = Prefix::new(log.iter().map(|(tag, _)| *tag), manifest.first);
         let durable = live.clone();
-        let store =
-            Self { dir, options, manifest, writer, live, durable, blobs, is_broken: false, _lock: lock };
+        let store = Self {
+            dir,
+            options,
+            manifest,
+            writer,
+            live,
+            durable,
+            prefix,
+            blobs,
+            is_broken: false,
+            _lock: lock,
+        };
         Ok(OpenedStore { store, log, life })
     }
 
@@ -188,19 +203,58 @@ impl Log {
             return Ok(());
         }
         self.tidy()?;
-        self.go_on(payload)
+        if !self.writer.fits(payload) {
+            self.go_on(payload)?;
+            self.prefix.add_cut(self.writer.number(), self.writer.used);
+        }
+        Ok(())
+    }
+
+    /// Removes some of the oldest segments, if nothing in them counts. The log must be synced.
+    fn trim(&mut self) -> Result<(), StoreError> {
+        let Some((first, bytes)) = self.prefix.next_cut() else { return Ok(()) };
+        self.begin_at(Manifest { first, ..self.manifest.clone() })?;
+        self.prefix.cut(first, bytes);
+        self.writer.forget(bytes);
+        self.remove_earlier()
+    }
+
+    fn begin_at(&mut self, manifest: Manifest) -> Result<(), StoreError> {
+        manifest.save(&self.dir)?;
+        self.manifest = manifest;
+        Ok(())
+    }
+
+    /// Removes the segments before the first. One is kept: the next segment goes over it.
+    fn remove_earlier(&self) -> Result<(), StoreError> {
+        let folder = segments(&self.dir);
+        files::rename(&segment::path(&folder, self.manifest.first - 1), &segment::spare(&folder))?;
+        sweep(&folder, &self.manifest)
     }
 
     /// Leaves behind what does not count, if it is more than what does.
     fn tidy(&mut self) -> Result<(), StoreError> {
-        if self.writer.used <= self.live.total.saturating_mul(2) {
+        if !self.is_wasteful() {
             return Ok(());
         }
         self.writer.sync()?;
-        match self.compact() {
+        match self.shrink() {
             Err(StoreError::Full) => sweep(&segments(&self.dir), &self.manifest),
             done => done,
         }
+    }
+
+    const fn is_wasteful(&self) -> bool {
+        self.writer.used > self.live.total.saturating_mul(2)
+    }
+
+    /// Rewrites the synced log, unless it is enough to remove old segments.
+    fn shrink(&mut self) -> Result<(), StoreError> {
+        // If entries were given up, what they replaced still counts.
+        while self.is_wasteful() && !self.writer.is_short && self.prefix.next_cut().is_some() {
+            self.trim()?;
+        }
+        if self.is_wasteful() { self.compact() } else { Ok(()) }
     }
 
     /// As [`make_room`](Self::make_room), and leaves alone what is there.
@@ -227,7 +281,9 @@ impl Log {
         let recovered = recover::recover(&folder, &self.manifest)?;
         let (id, first) = (self.manifest.id, self.manifest.last + 1);
         let mut writer = Writer::start(&folder, id, first, recovered.next, &self.options)?;
-        for (tag, records) in batches(recovered.replay.into_records()) {
+        let records = recovered.replay.into_records();
+        let prefix = Prefix::new(records.iter().map(|(tag, _)| *tag), first);
+        for (tag, records) in batches(records) {
             let payload = entry::pack(&records);
             if !writer.fits(payload.len()) {
                 writer.sync()?;
@@ -239,13 +295,9 @@ impl Log {
         writer.sync()?;
         let manifest =
             Manifest { first, last: writer.number(), synced: writer.synced(), ..self.manifest.clone() };
-        manifest.save(&self.dir)?;
-        let old = segment::path(&folder, self.manifest.last);
-        self.manifest = manifest;
-        self.writer = writer;
-        // One is kept: the next segment goes over it.
-        files::rename(&old, &segment::spare(&folder))?;
-        sweep(&folder, &self.manifest)
+        self.begin_at(manifest)?;
+        (self.writer, self.prefix) = (writer, prefix);
+        self.remove_earlier()
     }
 }
 
@@ -258,6 +310,7 @@ impl Store for Log {
             }
             log.make_room(record.len())?;
             log.writer.push(tag, Kind::Record, record)?;
+            log.prefix.add(tag, log.writer.number());
             log.live.add(tag, weight);
             Ok(())
         })
@@ -275,6 +328,7 @@ impl Store for Log {
             if parts.len() > 1 {
                 log.tidy()?;
             }
+            let mut begun = None;
             for (nth, part) in parts.iter().enumerate() {
                 let (payload, is_last) = (entry::pack(part), nth + 1 == parts.len());
                 let kind = match (nth, is_last) {
@@ -290,6 +344,11 @@ impl Store for Log {
                     log.go_on(payload.len())?
                 }
                 log.writer.push(tag, kind, &payload)?;
+                begun.get_or_insert(log.writer.number());
+            }
+            log.prefix.clear(tag);
+            if let Some(segment) = begun.filter(|_| !records.is_empty()) {
+                log.prefix.add(tag, segment);
             }
             log.live.clear(tag);
             log.live.add(tag, weight);
@@ -302,11 +361,17 @@ impl Store for Log {
             let synced = log.writer.sync();
             if log.writer.take_short() {
                 log.live.clone_from(&log.durable);
+                log.prefix.roll_back();
                 return Err(StoreError::Full);
             }
             synced?;
             log.durable.clone_from(&log.live);
-            Ok(())
+            log.prefix.commit();
+            match log.trim() {
+                // The entries are durable all the same.
+                Err(StoreError::Full) => Ok(()),
+                trimmed => trimmed,
+            }
         })
     }
 

@@ -267,3 +267,33 @@ fn a_sync_without_room_takes_back_what_it_was_for() {
         assert_eq!(records, [b"first".to_vec(), vec![7; length]]);
     }
 }
+
+/// Rewriting the state of a large hub kept its disk busy for so long that it lost the lead.
+#[test]
+fn old_segments_go_without_a_rewrite_of_later_ones() {
+    let mut bench = Bench::new();
+    let fill = |bench: &mut Bench, tag, count| {
+        (0..count).for_each(|_| bench.apply(&Operation::Append { tag, length: 600 }).unwrap())
+    };
+    fill(&mut bench, 0, 100);
+    let begun = bench.log().writer.number();
+    fill(&mut bench, 1, 20);
+    bench.apply(&Operation::Checkpoint { tag: 0, lengths: Vec::new() }).unwrap();
+    assert_eq!(bench.log().manifest.first, 1, "nothing goes before the sync");
+    fill(&mut bench, 1, 20);
+    (0..3).for_each(|_| bench.apply(&Operation::Sync).unwrap());
+    assert_eq!(bench.log().manifest.first, begun);
+    bench.crash(&Tear::Nothing).unwrap();
+}
+
+#[test]
+fn a_log_never_begins_within_a_checkpoint() {
+    let mut bench = Bench::new();
+    for count in [100, 1, 70, 70, 0, 1] {
+        bench.apply(&Operation::Checkpoint { tag: 0, lengths: vec![190; count] }).unwrap();
+        bench.apply(&Operation::Sync).unwrap();
+        let log = bench.log();
+        super::recover::recover(&super::segments(&log.dir), &log.manifest).unwrap();
+    }
+    bench.crash(&Tear::Nothing).unwrap();
+}

@@ -33,7 +33,7 @@ pub(super) struct Writer {
     /// Up to here there may be entries that the disk had no room for, and that were given up.
     given_up: u64,
     /// Whether entries were given up since the last look.
-    is_short: bool,
+    pub(super) is_short: bool,
 }
 
 impl Writer {
@@ -139,6 +139,12 @@ impl Writer {
             self.next = self.synced + 1;
             self.is_short = true;
         }
+    }
+
+    /// Segments with so many bytes of durable entries were removed.
+    pub(super) const fn forget(&mut self, bytes: u64) {
+        self.used -= bytes;
+        self.durable.1 -= bytes;
     }
 
     /// Whether entries were given up since the last call.

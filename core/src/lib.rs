@@ -1,5 +1,6 @@
 //! The contract between protocols and their drivers, and all protocols.
 
+pub mod access;
 pub mod chunks;
 pub mod contract;
 pub mod distri;

@@ -61,7 +61,7 @@ const DATA: &[Builtin] =
     &[Builtin { name: "data/aws-one-way-ms.csv", text: include_str!("../data/aws-one-way-ms.csv") }];
 
 /// Every cluster of the library, in the order of their names.
-pub const CLUSTERS: &[Builtin] = texts!["../clusters/": "compute" "documents" "elections" "kv"];
+pub const CLUSTERS: &[Builtin] = texts!["../clusters/": "cloud" "compute" "documents" "elections" "kv"];
 
 /// Of some texts the one of this name.
 #[must_use]

@@ -2,6 +2,7 @@
 
 use anyhow::Context;
 use clap::Args;
+use seedbed_transport::http::rest::escaped;
 use serde_json::Value;
 
 use super::client::Endpoint;
@@ -20,6 +21,9 @@ Exit codes:
 pub(super) struct Ask {
     #[command(flatten)]
     endpoint: Endpoint,
+    /// In a cloud: the service that gets the command.
+    #[arg(long, value_name = "NAME")]
+    service: Option<String>,
     /// The command, as JSON. Its form depends on the protocol of the node.
     #[arg(value_name = "JSON")]
     command: String,
@@ -34,7 +38,9 @@ impl Ask {
             )
         })?;
         let client = self.endpoint.client()?;
-        match client.post("/api/v1/commands", &command) {
+        let query =
+            self.service.as_ref().map_or_else(String::new, |name| format!("?service={}", escaped(name)));
+        match client.post(&format!("/api/v1/commands{query}"), &command) {
             Ok(reply) => {
                 print(&format!("{reply}\n"))?;
                 Ok(Verdict::Holds)

@@ -26,10 +26,13 @@ const ANSWER_MAX: u64 = 16 << 20;
 /// The credentials of a client.
 #[derive(Args, Debug, Default)]
 pub(super) struct Credentials {
-    /// A file with the node's API token. Requests that change something need it. If the API listens on an
-    /// address other than loopback, reads need it, too.
+    /// A file with the node's API token, or with the key of a user. Requests that change something need it. If the API
+    /// listens on an address other than loopback, or the cluster has users, reads need it, too.
     #[arg(long, value_name = "FILE", env = "SEEDBED_TOKEN_FILE", hide_env_values = true)]
     token_file: Option<PathBuf>,
+    /// For HTTPS: a PEM file with the certificates to trust. Default: those of the system.
+    #[arg(long, value_name = "FILE", env = "SEEDBED_CA_FILE", hide_env_values = true)]
+    ca_file: Option<PathBuf>,
 }
 
 /// A node that a command talks to.
@@ -148,7 +151,9 @@ impl Client {
     pub(super) fn new(api: &str, credentials: &Credentials) -> anyhow::Result<Self> {
         let base = base(api)?;
         let token = credentials.token_file.as_deref().map(token).transpose()?;
+        let tls = base.starts_with("https:").then(|| super::tls::trusting(credentials.ca_file.as_deref()));
         let agent = direct()
+            .tls_config(tls.transpose()?.unwrap_or_default())
             .timeout_connect(Some(CONNECT))
             .timeout_recv_response(Some(ANSWER))
             .timeout_per_read(Some(SILENCE))
@@ -158,7 +163,8 @@ impl Client {
 
     /// The same with a limit for each answer.
     pub(super) fn within(self, limit: Duration) -> Self {
-        Self { agent: direct().timeout_global(Some(limit)).build().into(), ..self }
+        let tls = self.agent.config().tls_config().clone();
+        Self { agent: direct().tls_config(tls).timeout_global(Some(limit)).build().into(), ..self }
     }
 
     /// Where it is.
@@ -284,7 +290,7 @@ impl Client {
             return Err(self.stranger());
         };
         let help = match status.as_u16() {
-            401 => "; name the file with this token with --token-file",
+            401 if detail.starts_with("expected") => "; name the file with this token with --token-file",
             _ => "",
         };
         let message = format!("{} answers: {detail}{help}", self.base);
@@ -299,10 +305,16 @@ impl Client {
     }
 
     fn unreachable(&self, error: &ureq::Error) -> ClientError {
-        let message = format!(
-            "{} cannot be reached ({error}): check that the node runs, and that its file has this address in [api]",
-            self.base
-        );
+        let help = match error.to_string() {
+            text if text.contains("certificate") => {
+                "name the certificate to trust with --ca-file, and use a host name that it has"
+            }
+            text if text.contains("corrupt message") => {
+                "the port does not speak TLS, so begin the address with http://"
+            }
+            _ => "check that the node runs, and that its file has this address in [api]",
+        };
+        let message = format!("{} cannot be reached ({error}): {help}", self.base);
         ClientError { status: None, message }
     }
 
@@ -314,14 +326,9 @@ impl Client {
 
 /// `HOST:PORT` or `http://HOST:PORT/`, as `http://HOST:PORT`.
 fn base(api: &str) -> anyhow::Result<String> {
-    const EXPECTED: &str = "expected http://HOST:PORT, such as http://127.0.0.1:7200";
+    const EXPECTED: &str = "expected http://HOST:PORT or https://HOST:PORT, such as http://127.0.0.1:7200";
     let text = if api.contains("://") { api.to_owned() } else { format!("http://{api}") };
     let uri: Uri = text.parse().with_context(|| format!("`{api}` is not a valid address: {EXPECTED}"))?;
-    if uri.scheme_str() == Some("https") {
-        bail!(
-            "`{api}`: nodes serve plain HTTP, not HTTPS; {EXPECTED}, and use an SSH tunnel for other machines"
-        );
-    }
     let authority = uri.authority().filter(|authority| {
         // Nothing before the host, and nothing after it but a port.
         let rest = authority.as_str().strip_prefix(authority.host());
@@ -329,8 +336,10 @@ fn base(api: &str) -> anyhow::Result<String> {
         rest.is_some_and(|rest| rest.is_empty() || rest.strip_prefix(':').is_some_and(is_port))
     });
     match (uri.scheme_str(), authority, uri.path_and_query().map(|path| path.as_str())) {
-        (Some("http"), Some(authority), None | Some("/" | "")) if !authority.host().is_empty() => {
-            Ok(format!("http://{authority}"))
+        (Some(scheme @ ("http" | "https")), Some(authority), None | Some("/" | ""))
+            if !authority.host().is_empty() =>
+        {
+            Ok(format!("{scheme}://{authority}"))
         }
         _ => bail!("`{api}` is not the address of an HTTP API: {EXPECTED}"),
     }
@@ -376,8 +385,8 @@ mod tests {
         }
         assert_eq!(base("http://[::1]:7200").unwrap(), "http://[::1]:7200");
         assert_eq!(base("localhost:7200").unwrap(), "http://localhost:7200");
+        assert_eq!(base("https://localhost:7200/").unwrap(), "https://localhost:7200");
         let wrong = [
-            ("https://127.0.0.1:7200", "plain HTTP"),
             ("ftp://127.0.0.1", "expected http://HOST:PORT"),
             ("http://127.0.0.1:7200/api/v1/status", "expected http://HOST:PORT"),
             ("http://", "expected http://HOST:PORT"),

@@ -60,7 +60,7 @@ impl Down {
 /// not answer was started by us at the moment that we noted: it is asked to stop in any case.
 fn refuse_strangers(home: &Home, nodes: &[NodePlan], index: u32, process: &Process) -> anyhow::Result<()> {
     let Some(node) = nodes.iter().find(|node| *node.file.node == index) else { return Ok(()) };
-    let status = node.file.api.listen.as_ref().and_then(|api| StatusPoller::of(home).status(api));
+    let status = node.file.api.listen.as_ref().and_then(|api| StatusPoller::of(home, Some(node)).status(api));
     let Some(status) = status else { return Ok(()) };
     let (cluster, number) = (status["cluster"].as_str(), status["node"].as_u64());
     if (cluster, number) != (Some(node.file.cluster.as_str()), Some(index.into())) {

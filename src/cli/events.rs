@@ -113,9 +113,14 @@ fn told(event: &Value) -> String {
         event["node"],
         event["life"],
         event["step"].to_string(),
-        event["kind"].as_str().unwrap_or_default(),
+        kind(event),
     );
     plain(line.trim_end())
+}
+
+/// The kind of an event, behind its service if it has one.
+pub(super) fn kind(event: &Value) -> String {
+    ["service", "kind"].iter().filter_map(|key| event[key].as_str()).collect::<Vec<_>>().join(" ")
 }
 
 fn missed(gap: &Value) -> String {

@@ -23,6 +23,9 @@ Exit codes:
 pub(super) struct Members {
     #[command(subcommand)]
     verb: Verb,
+    /// In a cloud: the service whose log is meant.
+    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access"])]
+    service: String,
 }
 
 #[derive(Debug, Subcommand)]
@@ -69,33 +72,32 @@ fn node(text: &str) -> Result<u32, String> {
     text.strip_prefix('n').unwrap_or(text).parse().map_err(|_| "expected a node, such as n3".to_owned())
 }
 
-const PATH: &str = "/api/v1/voters";
-
 impl Members {
     pub(super) fn execute(&self) -> Done {
+        let path = if self.service == "access" { "/api/v1/access/voters" } else { "/api/v1/voters" };
         settle(match &self.verb {
-            Verb::List { endpoint, json } => list(endpoint, *json),
-            Verb::Add { endpoint, node, learner: false } => change(endpoint, &json!({ "add": node })),
-            Verb::Add { endpoint, node, .. } => change(endpoint, &json!({ "add_learner": node })),
-            Verb::Remove { endpoint, node } => change(endpoint, &json!({ "remove": node })),
-            Verb::Lead { endpoint, node } => lead(endpoint, *node),
+            Verb::List { endpoint, json } => list(endpoint, path, *json),
+            Verb::Add { endpoint, node, learner: false } => change(endpoint, path, &json!({ "add": node })),
+            Verb::Add { endpoint, node, .. } => change(endpoint, path, &json!({ "add_learner": node })),
+            Verb::Remove { endpoint, node } => change(endpoint, path, &json!({ "remove": node })),
+            Verb::Lead { endpoint, node } => lead(endpoint, path, *node),
         })
     }
 }
 
-fn list(endpoint: &Endpoint, json: bool) -> Done {
-    let group = endpoint.client()?.get(PATH)?;
+fn list(endpoint: &Endpoint, path: &str, json: bool) -> Done {
+    let group = endpoint.client()?.get(path)?;
     print(&if json { format!("{group}\n") } else { table(&group) })?;
     Ok(Verdict::Holds)
 }
 
-fn change(endpoint: &Endpoint, change: &Value) -> Done {
-    print(&table(&endpoint.client()?.post(PATH, change)?))?;
+fn change(endpoint: &Endpoint, path: &str, change: &Value) -> Done {
+    print(&table(&endpoint.client()?.post(path, change)?))?;
     Ok(Verdict::Holds)
 }
 
-fn lead(endpoint: &Endpoint, node: u32) -> Done {
-    endpoint.client()?.post(PATH, &json!({ "lead": node }))?;
+fn lead(endpoint: &Endpoint, path: &str, node: u32) -> Done {
+    endpoint.client()?.post(path, &json!({ "lead": node }))?;
     print(&format!("n{node} takes over\n"))?;
     Ok(Verdict::Holds)
 }
@@ -113,7 +115,7 @@ fn table(group: &Value) -> String {
         let behind = member["stored"]
             .as_u64()
             .map_or_else(|| "unknown".to_owned(), |stored| committed.saturating_sub(stored).to_string());
-        format!("n{:<4}  {role:<8}  {behind}\n", member["node"])
+        format!("n{:<4}  {role:<8}  {behind}\n", member["node"].to_string())
     };
     let rows = group["members"].as_array().into_iter().flatten().map(row);
     std::iter::once("node   role      entries behind\n".to_owned()).chain(rows).collect()

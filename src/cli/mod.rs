@@ -54,9 +54,13 @@ mod status;
 #[cfg(feature = "real")]
 mod task;
 #[cfg(feature = "real")]
+mod tls;
+#[cfg(feature = "real")]
 mod token;
 #[cfg(feature = "real")]
 mod up;
+#[cfg(feature = "real")]
+mod user;
 
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
@@ -125,6 +129,8 @@ enum Command {
     Task(task::Tasks),
     #[cfg(feature = "real")]
     Kv(kv::Kv),
+    #[cfg(feature = "real")]
+    User(user::Users),
     #[cfg(feature = "real")]
     Members(members::Members),
     #[cfg(feature = "real")]
@@ -212,6 +218,8 @@ impl Cli {
             Command::Task(task) => task.execute(),
             #[cfg(feature = "real")]
             Command::Kv(kv) => kv.execute(),
+            #[cfg(feature = "real")]
+            Command::User(users) => users.execute(),
             #[cfg(feature = "real")]
             Command::Members(members) => members.execute(),
             #[cfg(feature = "real")]

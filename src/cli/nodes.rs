@@ -2,6 +2,7 @@
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 
+use seedbed_transport::http::rest::escaped;
 use serde_json::Value;
 use ureq::http::Method;
 
@@ -94,9 +95,9 @@ impl Nodes {
         self.clients[self.turn].base()
     }
 
-    /// The version of the store as it is now.
-    pub(super) fn version(&mut self) -> Result<u64, ClientError> {
-        let page = self.ask(|client| client.get("/api/v1/kv?limit=1"))?;
+    /// The version of the store as it is now. A user can learn it only by asking for keys that a grant covers.
+    pub(super) fn version(&mut self, prefix: &str) -> Result<u64, ClientError> {
+        let page = self.get(&format!("/api/v1/kv?limit=1&prefix={}", escaped(prefix)))?;
         Ok(page["version"].as_u64().unwrap_or_default())
     }
 

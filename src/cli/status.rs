@@ -14,8 +14,6 @@ use super::{Done, Verdict, print};
   seedbed status --api 127.0.0.1:7200 --api 127.0.0.1:7201 --json | jq .facts.leader
   seedbed status --api http://10.0.0.5:7200 --token-file token
 
-Nodes serve plain HTTP. From another machine, use a tunnel: ssh -L 7200:127.0.0.1:7200 HOST
-
 Exit codes:
   0  all nodes that --api names are ready
   1  one of them is not ready
@@ -130,7 +128,9 @@ fn told(event: &Value) -> String {
         Value::Null => String::new(),
         what => words(what),
     };
-    format!("{} {} {what}", time.get(11..23).unwrap_or(&time), text(&event["kind"])).trim_end().to_owned()
+    format!("{} {} {what}", time.get(11..23).unwrap_or(&time), super::events::kind(event))
+        .trim_end()
+        .to_owned()
 }
 
 /// `2026-11-21 09:33:00Z`.
@@ -146,7 +146,7 @@ fn text(value: &Value) -> String {
 }
 
 /// Columns as wide as their widest cell.
-fn aligned(rows: &[Vec<String>]) -> String {
+pub(super) fn aligned(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column| {
         // The last cell of a short row may reach into the columns that it has not.

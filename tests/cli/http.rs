@@ -96,6 +96,7 @@ impl Stand {
 
     fn happens(&self, number: u64) {
         self.puppet.log.append(EventDetails {
+            service: None,
             node: self.puppet.node,
             life: Life(2),
             step: number,
@@ -184,8 +185,8 @@ fn another_server_is_told_from_a_node() {
             &[&format!("{closed} cannot be reached"), "[api]"],
         );
         refused(
-            &fixture.seedbed([command, "--api", "https://127.0.0.1"]),
-            &["plain HTTP", "http://HOST:PORT"],
+            &fixture.seedbed([command, "--api", "https://127.0.0.1", "--ca-file", "none.pem"]),
+            &["none.pem"],
         );
         refused(&fixture.seedbed([command, "--api", "http:///"]), &["http://HOST:PORT"]);
     }

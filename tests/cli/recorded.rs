@@ -87,7 +87,7 @@ fn a_recording_that_cannot_be_used_is_refused() {
     record(&fixture.path("other"), "chess", "");
     refused(
         &["replay", "other", "--node", "0"],
-        "the recording is of the protocol chess, but this program knows only bully",
+        "the recording is of the protocol chess, but this program knows only access",
     );
     refused(&["replay", "other", "--node", "7"], "other contains no recording of node 7, only of 0");
     refused(&["replay", "other", "--node", "0", "--seed", "1"], "cannot be used with");

@@ -15,6 +15,10 @@ use crate::upgrades::{Words, fact, first_version, upgrade};
 /// With many checkpoints, so that replicas of both versions compare their states.
 const FILE: &str = "name = 'numbers'\nprotocol = 'sum'\nnodes = 3\nparams.checkpoint = '1KiB'\n";
 
+/// The same beside another service.
+const CLOUD: &str =
+    "name = 'numbers'\nnodes = 3\nservice.sum.protocol = 'sum'\nservice.numbers.protocol = 'numbers'\n";
+
 /// Adds numbers up.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Sum<W>(u64, PhantomData<W>);
@@ -71,19 +75,21 @@ impl<W: Words> MachineSubject for Sum<W> {
 /// Asks the nodes in turn.
 struct Client {
     apis: Vec<String>,
+    query: &'static str,
     token: String,
 }
 
 impl Client {
-    fn of(fixture: &Fixture) -> Self {
+    fn of(fixture: &Fixture, query: &'static str) -> Self {
         Self {
+            query,
             apis: (0..3).filter_map(|node| fixture.api(node)).collect(),
             token: format!("Bearer {}", fixture.token()),
         }
     }
 
     fn change(&self, node: usize, entry: &Value, key: u64) -> Option<Value> {
-        let request = agent().post(format!("http://{}/api/v1/commands", self.apis[node % 3]));
+        let request = agent().post(format!("http://{}/api/v1/commands{}", self.apis[node % 3], self.query));
         let request = request.header("Authorization", &self.token).header("Content-Type", "application/json");
         let mut answer =
             request.send(json!({ "Change": { "entry": entry, "key": key } }).to_string()).ok()?;
@@ -100,7 +106,7 @@ impl Client {
 #[test]
 fn a_log_is_upgraded_node_by_node_under_load() {
     let (mut fixture, mut children) = first_version("sum", FILE);
-    let (client, one, many) = (Client::of(&fixture), json!({ "One": 1 }), json!({ "Many": [10, 20] }));
+    let (client, one, many) = (Client::of(&fixture, ""), json!({ "One": 1 }), json!({ "Many": [10, 20] }));
     assert_eq!(client.add(&one, 1), 1);
     for node in 0..3 {
         let sums = (2 + 100 * u64::from(node)..).take(100);
@@ -115,4 +121,47 @@ fn a_log_is_upgraded_node_by_node_under_load() {
     }
     assert_eq!(client.add(&many, 1000), 331);
     within("equal replicas", || (0..3).all(|node| fact(&fixture, node, "sum") == Some(331)).then_some(()));
+}
+
+#[test]
+fn each_service_of_a_cloud_agrees_on_its_own_version() {
+    let (mut fixture, mut children) = first_version("cloud", CLOUD);
+    let (client, many) = (Client::of(&fixture, "?service=sum"), json!({ "Many": [10, 20] }));
+    for node in 0..3 {
+        within("all nodes", || (0..3).all(|node| fixture.text(node, "/readyz").is_some()).then_some(()));
+        client.add(&json!({ "One": 1 }), u64::from(node) + 1);
+        if node > 0 {
+            assert_eq!(client.change(0, &many, 9), Some(json!({ "Refused": "TooNew" })));
+        }
+        upgrade(&mut fixture, &mut children, node);
+    }
+    assert_eq!(client.add(&many, 9), 33);
+    within("the version on disk", || {
+        fixture.read("numbers/n0/data/services/sum/format").ends_with("sum 2\n").then_some(())
+    });
+}
+
+#[test]
+fn a_panic_ends_one_service_and_no_other() {
+    let (fixture, _) = first_version("panic", CLOUD);
+    let client = Client::of(&fixture, "?service=sum");
+    for (node, api) in (0..).zip(&client.apis) {
+        within("the node", || fixture.status(node));
+        let ask = [
+            "ask",
+            "--api",
+            api,
+            "--token-file",
+            "numbers/token",
+            "--service",
+            "numbers",
+            &u64::MAX.to_string(),
+        ];
+        assert_eq!(fixture.seedbed(ask).code, Some(1));
+        within("the service to be down", || {
+            fixture.status(node).filter(|it| it["facts"]["numbers"] == "down")
+        });
+    }
+    assert_eq!(client.add(&json!({ "One": 5 }), 1), 5);
+    within("the log to tell", || fixture.read("numbers/n0/log").find("numbers: the service is down"));
 }

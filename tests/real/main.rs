@@ -1,5 +1,6 @@
 //! Real processes: a cluster as a user starts it, killed, cut apart, stopped and started again.
 
+mod cloud;
 mod command;
 mod documents;
 mod elections;
@@ -14,4 +15,6 @@ mod log_upgrades;
 mod mishaps;
 mod node;
 mod tasks;
+mod tls;
 mod upgrades;
+mod users;

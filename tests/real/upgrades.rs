@@ -118,6 +118,7 @@ impl<W: Words> Protocol for Numbers<W> {
                 return;
             }
             Input::Command { id, command } => {
+                assert!(command != u64::MAX, "a test asks for this panic");
                 cx.reply(id, command);
                 vec![command]
             }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use seedbed_core::contract::NodeId;
 
 use crate::host::LifeHandle;
-use crate::link::Peers;
+use crate::link::{Peers, ServiceVersions};
 
 /// Between two looks at the versions of the members.
 const LOOK: Duration = Duration::from_millis(500);
@@ -17,18 +17,19 @@ pub async fn agree<F: Future<Output = bool>>(
     peers: &Peers,
     life: &LifeHandle,
     others: impl Fn() -> Vec<NodeId>,
-    (mut agreed, newest): (u16, u16),
+    ServiceVersions { protocol, oldest: mut agreed, newest }: ServiceVersions,
     mut keep: impl FnMut(u16) -> F,
 ) {
     while agreed < newest {
         tokio::time::sleep(LOOK).await;
-        let versions: Option<Vec<u16>> = others().into_iter().map(|node| peers.version_of(node)).collect();
+        let versions: Option<Vec<u16>> =
+            others().into_iter().map(|node| peers.version_of(node, protocol)).collect();
         // A member that has not been seen yet may be of the oldest version.
         let Some(versions) = versions else { continue };
         let common = versions.into_iter().chain([newest]).min().unwrap_or(newest);
         if common > agreed && keep(common).await {
             agreed = common;
-            peers.require(agreed);
+            peers.require(protocol, agreed);
             life.speak(agreed);
         }
     }

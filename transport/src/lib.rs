@@ -5,6 +5,7 @@
 //! blobs, [`Watch`](host::Watch) looks on. The [`http`] API shows its state and takes commands. What tasks of a
 //! scheduler [`compute`] is done here, too.
 
+pub mod access;
 pub mod agreement;
 pub mod clock;
 pub mod compute;
@@ -20,5 +21,6 @@ pub mod recording;
 pub mod store;
 pub mod task;
 pub mod tasks;
+mod voters;
 
 pub use limits::Limits;

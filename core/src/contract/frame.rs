@@ -47,7 +47,7 @@ pub const KIND_LINK_MIN: u8 = 16;
 /// The header of a frame.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Header {
-    /// The number of the protocol, if several share a connection. Nodes use 0.
+    /// The number of the protocol, if several share a connection. Otherwise 0.
     pub protocol: u16,
     /// The life of the sender.
     pub life: Life,

@@ -13,8 +13,9 @@ use seedbed_transport::identity::{
     self, Configuration, JoinError, KeyFileError, LIFETIME_MAX, SecretKey, Token, TokenParseError, Welcome,
 };
 
-use super::home::{HomeError, NODE_FILE, kept_key, make_folder, replace};
-use super::{Address, AddressError, NodePlan, ports};
+use super::home::{HomeError, NODE_FILE, kept_key, kept_secret, make_folder, replace};
+use super::{Address, AddressError, NodeFile, NodePlan, ports};
+use crate::format::Document;
 
 /// Why a token cannot be issued, or a machine cannot join.
 #[derive(Debug, thiserror::Error)]
@@ -135,7 +136,14 @@ impl Joiner {
         let roster = data.join("roster.json");
         identity::remember(cluster, &welcome.statements, &welcome.revoked, &roster)
             .map_err(|error| AdmissionError::Failed { what: roster.display().to_string(), error })?;
-        let text = node_file(cluster, listen, api, welcome)?;
+        // With users, even reads need a token.
+        let has_users = Document::parse(NODE_FILE, &node_file(cluster, listen, api, false, welcome)?)
+            .and_then(|document| document.read::<NodeFile>())
+            .is_ok_and(|file| file.has_users());
+        if has_users {
+            kept_secret(&self.dir.join("token"))?;
+        }
+        let text = node_file(cluster, listen, api, has_users, welcome)?;
         Ok(replace(file, text.as_bytes())?)
     }
 }
@@ -145,6 +153,7 @@ fn node_file(
     cluster: &str,
     listen: &Address,
     api: &Address,
+    has_token: bool,
     welcome: &Welcome,
 ) -> Result<String, AdmissionError> {
     let configuration =
@@ -153,6 +162,9 @@ fn node_file(
     let mut file = format!("# Written by `seedbed join`.\n{settings}");
     // Writing into memory does not fail.
     let _ = writeln!(file, "\n[api]\nlisten = {}", text(api));
+    if has_token {
+        file += "token = \"token\"\n";
+    }
     // Its own admission is among the statements; here it stands because every node's file names itself.
     let own = welcome.statements.iter().find_map(|signed| match &signed.statement {
         identity::Statement::Admission { node, key, .. } if *node == welcome.node => Some(key),

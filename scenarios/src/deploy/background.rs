@@ -9,7 +9,7 @@ use seedbed_transport::agreement::agree;
 use seedbed_transport::host::LifeHandle;
 use seedbed_transport::http;
 use seedbed_transport::identity::{AcceptedConnection, Caller, ExchangeOutcome, RosterService};
-use seedbed_transport::link::Peers;
+use seedbed_transport::link::{Peers, ServiceVersions};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 
@@ -90,7 +90,7 @@ pub(super) async fn upgrade(
     roster_service: RosterService,
     peers: Peers,
     life: LifeHandle,
-    (format, newest): (DataFormat, u16),
+    (format, versions): (DataFormat, ServiceVersions),
     log: Log,
 ) {
     let others = || roster_service.others().into_iter().collect();
@@ -105,7 +105,7 @@ pub(super) async fn upgrade(
             saved.is_ok()
         }
     };
-    agree(&peers, &life, others, (format.agreed, newest), keep).await;
+    agree(&peers, &life, others, versions, keep).await;
 }
 
 /// Answers connections about membership.

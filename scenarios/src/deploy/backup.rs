@@ -21,7 +21,7 @@ use seedbed_transport::store::log as store;
 
 use super::home::NODE_FILE;
 use super::keyring::KeyFiles;
-use super::{Home, HomeError, NodePlan};
+use super::{Home, HomeError, NodePlan, service};
 use crate::format::{Document, Report};
 use crate::run::Registry;
 
@@ -154,6 +154,9 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
     let Some((_, first)) = nodes.first() else { return Err(BackupError::Nothing(folder.to_owned())) };
     let (cluster, protocol) = (first.file.cluster.value.clone(), first.file.protocol.value.clone());
     let epoch = first.file.epoch;
+    if first.file.has_users() {
+        secrets.push("the keys of all users".into());
+    }
     for (name, plan) in &nodes {
         let to = files.join(name);
         gather_node(plan, &to)?;
@@ -190,6 +193,7 @@ fn gather_settings(plan: &NodePlan, to: &Path) -> Result<bool, BackupError> {
         None => false,
     };
     (file.key, file.data) = ("key".into(), "data".into());
+    file.api = file.api.with_certificate_in(&plan.home);
     file.api.token = has_token.then(|| "token".into());
     let path = to.join(NODE_FILE);
     let head = "# Written by `seedbed backup`: its paths name the files of the backup.\n";
@@ -204,12 +208,21 @@ fn gather_node(plan: &NodePlan, to: &Path) -> Result<(), BackupError> {
         return Err(failed(&key)(io::ErrorKind::NotFound.into()));
     }
     copy(&KeyFiles::at(key).next_path(), &to.join("key.next"))?;
+    for name in plan.file.service.keys() {
+        gather_data(&service::folder(&data, name), &service::folder(&to.join("data"), name))?;
+    }
+    gather_data(&data, &to.join("data"))
+}
+
+/// Copies the data of a node, or of one of its services.
+fn gather_data(data: &Path, to: &Path) -> Result<(), BackupError> {
+    make(to)?;
     if data.join("store").exists() {
-        store::copy(&data.join("store"), &to.join("data/store"))?;
+        store::copy(&data.join("store"), &to.join("store"))?;
     }
     // The store comes first: what these say must not be older than it.
     for name in DATA {
-        copy(&data.join(name), &to.join("data").join(name))?;
+        copy(&data.join(name), &to.join(name))?;
     }
     Ok(())
 }

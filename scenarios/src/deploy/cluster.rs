@@ -1,13 +1,14 @@
 //! The file that describes a cluster to be run on this machine.
 
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use seedbed_core::settings;
 use seedbed_core::settings::{Aliases, Node, Problem, Problems, Setting, Spanned, Table, Value};
 
-use super::node::{NAMES_MAX, check_names, check_protocol};
-use super::{Limits, LogLevel};
+use super::node::{NAMES_MAX, check_names};
+use super::service::{self, Services};
+use super::{Api, Limits, LogLevel};
 use crate::format::{Document, Report};
 use crate::library;
 use crate::run::Registry;
@@ -25,10 +26,12 @@ settings! {
         /// Version of the list of voters. To change the voters, stop the cluster, raise `epoch` by one, and
         /// start it again.
         pub epoch: Spanned<u64> = 1u64.into(), in 1..=EPOCH_MAX;
-        /// The protocol that the nodes run: see `seedbed list`.
-        pub protocol: Spanned<String>;
+        /// The protocol that the nodes run: see `seedbed list`. Required, unless the file has services.
+        pub protocol: Spanned<String> = service::cloud();
         /// Parameters of the protocol.
         pub params: Option<Node> = None;
+        /// The services of a cloud by name, in the place of `protocol` and `params`.
+        pub service: Services = Services::new();
         /// Number of nodes.
         pub nodes: Spanned<u32>, in 1..=NODES_MAX;
         /// Number of hubs, from node 0 on, for a protocol that has the parameter `replicas`. It can be raised later, and not
@@ -50,6 +53,12 @@ settings! {
         /// Origins whose pages may use the HTTP APIs, such as `https://app.example.org`. As soon as one is set, reads need
         /// the token, too.
         pub api_origins: Vec<Spanned<String>> = Vec::new(), in 0..=NAMES_MAX;
+        /// PEM file with the certificate chain of the HTTP APIs, relative to this file. With it, they speak HTTPS only.
+        pub api_cert: Option<Spanned<String>> = None, in 1..=4096;
+        /// PEM file with the private key of that certificate.
+        pub api_key: Option<Spanned<String>> = None, in 1..=4096;
+        /// If true, the HTTP APIs may do without TLS on other addresses than loopback.
+        pub api_plain: bool = false;
         /// Limits and timeouts of the nodes.
         pub limits: Limits = Limits::default();
         /// If true, the nodes record every input, for `seedbed replay`.
@@ -71,6 +80,8 @@ pub struct ClusterPlan {
     pub file: ClusterFile,
     /// What it is called.
     pub name: String,
+    /// The folder of the file.
+    folder: PathBuf,
     document: Document,
 }
 
@@ -94,16 +105,24 @@ impl ClusterPlan {
             document.set(key, value)?;
         }
         let stem = path.file_stem().map_or_else(String::new, |stem| stem.to_string_lossy().into_owned());
-        Self::read(document, &stem, registry)
+        let folder = std::path::absolute(path).unwrap_or_default().with_file_name("");
+        Ok(Self { folder, ..Self::read(document, &stem, registry)? })
     }
 
     fn read(document: Document, stem: &str, registry: &Registry) -> Result<Self, Report> {
         let mut file: ClusterFile = document.read()?;
         let mut problems = Problems::default();
         set_replicas(&mut file);
-        check_protocol(&file.protocol, file.params.as_ref(), *file.nodes, registry, &mut problems);
+        service::check(
+            (&file.protocol, file.params.as_ref()),
+            &file.service,
+            *file.nodes,
+            registry,
+            &mut problems,
+        );
         check_voters(&file, &mut problems);
         check_names(&file.api_hosts, &file.api_origins, &mut problems);
+        super::api::check_pair(file.api_cert.as_ref(), file.api_key.as_ref(), &mut problems);
         check_ports(&file, &mut problems);
         let name = file.name.clone().unwrap_or_else(|| stem.to_owned().into());
         if !is_name(&name) {
@@ -114,9 +133,23 @@ impl ClusterPlan {
             );
         }
         match problems.is_empty() {
-            true => Ok(Self { file, name: name.value, document }),
+            true => Ok(Self { file, name: name.value, folder: PathBuf::new(), document }),
             false => Err(document.report(problems)),
         }
+    }
+
+    /// What the HTTP APIs of all nodes have in common.
+    pub(super) fn api(&self) -> Api {
+        let file = &self.file;
+        let api = Api {
+            hosts: file.api_hosts.clone(),
+            origins: file.api_origins.clone(),
+            cert: file.api_cert.clone(),
+            key: file.api_key.clone(),
+            plain: file.api_plain,
+            ..Api::default()
+        };
+        api.with_certificate_in(&self.folder)
     }
 
     /// Which nodes vote, in ascending order.
@@ -142,7 +175,9 @@ impl ClusterPlan {
 /// `replicas` is a parameter of the protocol that can also stand beside the number of nodes.
 fn set_replicas(file: &mut ClusterFile) {
     let Some(replicas) = &file.replicas else { return };
-    let params = file.params.get_or_insert_with(|| Node::unwritten(Value::Table(Table::default())));
+    let hubs = file.service.values_mut().find(|service| service.protocol.value == "scheduler");
+    let params = hubs.map_or(&mut file.params, |service| &mut service.params);
+    let params = params.get_or_insert_with(|| Node::unwritten(Value::Table(Table::default())));
     if let Value::Table(table) = &mut params.value {
         let value = Value::Integer(replicas.value.into());
         table.insert("replicas", replicas.span, Node { span: replicas.span, value });

@@ -6,7 +6,7 @@
 //! ```
 //! The first line is the version of the folder: the epoch, the list of members, the store and the events. The second one is
 //! the protocol whose records the store holds, and the version that all members read. Folders of version 0.1.0 have no such
-//! file.
+//! file. A node of a cloud has `cloud 1` there, and another such file in the folder of each service.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -83,6 +83,11 @@ impl DataFormat {
             }
         };
         Ok(Self { path, protocol: protocol.to_owned(), agreed })
+    }
+
+    /// Whether this folder has such a file.
+    pub(super) fn is_in(data: &Path) -> bool {
+        data.join(NAME).exists()
     }
 
     /// The same after an upgrade.

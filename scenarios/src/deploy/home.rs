@@ -222,7 +222,7 @@ impl Home {
         let before = self.nodes(registry)?;
         self.check_change(plan, &before)?;
         kept_secret(&self.token_path())?;
-        let params = self.params(plan, registry)?;
+        let plan = &self.with_secrets(plan, registry)?;
         let known = |index: u32| before.iter().find(|node| *node.file.node == index);
         let addresses = |node: &NodePlan| {
             [Some(node.file.listen.port()), node.file.api.listen.as_ref().map(Address::port)]
@@ -246,14 +246,28 @@ impl Home {
             node_folders.push(NodeFolder { index, folder, listen, api });
         }
         for node_folder in &node_folders {
-            write_node(plan, params.clone(), node_folder, &members)?;
+            write_node(plan, node_folder, &members)?;
         }
         Ok(node_folders)
     }
 
+    /// The plan with the members' secret among the parameters of all protocols that need it.
+    fn with_secrets(&self, plan: &ClusterPlan, registry: &Registry) -> Result<ClusterPlan, HomeError> {
+        let mut plan = plan.clone();
+        plan.file.params = self.params(&plan.file.protocol, plan.file.params.as_ref(), registry)?;
+        for service in plan.file.service.values_mut() {
+            service.params = self.params(&service.protocol, service.params.as_ref(), registry)?;
+        }
+        Ok(plan)
+    }
+
     /// The parameters as they are written, with the members' secret if they have one and none is written.
-    fn params(&self, plan: &ClusterPlan, registry: &Registry) -> Result<Option<Node>, HomeError> {
-        let (name, written) = (&plan.file.protocol.value, plan.file.params.as_ref());
+    fn params(
+        &self,
+        name: &str,
+        written: Option<&Node>,
+        registry: &Registry,
+    ) -> Result<Option<Node>, HomeError> {
         let Some(key) = registry.find(name).and_then(Entry::secret) else { return Ok(written.cloned()) };
         if registry.params(name, written).table().is_some_and(|table| table.find(key).is_some()) {
             return Ok(written.cloned());
@@ -394,7 +408,7 @@ pub(super) fn kept_key(path: &Path) -> Result<SecretKey, HomeError> {
 }
 
 /// A text that nobody can guess, in a file that nobody else can read: drawn the first time.
-fn kept_secret(path: &Path) -> Result<String, HomeError> {
+pub(super) fn kept_secret(path: &Path) -> Result<String, HomeError> {
     use std::io::Read;
     if path.exists() {
         let text = fs::read_to_string(path).map_err(|error| failed(path, error))?;
@@ -423,28 +437,19 @@ pub(super) fn replace(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
     write().map_err(|error| failed(path, error))
 }
 
-fn write_node(
-    plan: &ClusterPlan,
-    params: Option<Node>,
-    node_folder: &NodeFolder,
-    members: &[Member],
-) -> Result<(), HomeError> {
+fn write_node(plan: &ClusterPlan, node_folder: &NodeFolder, members: &[Member]) -> Result<(), HomeError> {
     let file = NodeFile {
         cluster: plan.name.clone().into(),
         epoch: *plan.file.epoch,
         node: node_folder.index.into(),
         name: None,
         protocol: plan.file.protocol.value.clone().into(),
-        params,
+        params: plan.file.params.clone(),
+        service: plan.file.service.clone(),
         key: "key".into(),
         data: "data".into(),
         listen: node_folder.listen.clone(),
-        api: Api {
-            listen: Some(node_folder.api.clone()),
-            token: Some(format!("../{TOKEN}")),
-            hosts: plan.file.api_hosts.clone(),
-            origins: plan.file.api_origins.clone(),
-        },
+        api: Api { listen: Some(node_folder.api.clone()), token: Some(format!("../{TOKEN}")), ..plan.api() },
         member: members.to_vec(),
         limits: plan.file.limits.clone(),
         record: plan.file.record.then(|| "recording".into()),

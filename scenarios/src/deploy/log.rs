@@ -11,6 +11,8 @@ use super::LogLevel;
 #[derive(Clone, Debug)]
 pub(super) struct Log {
     level: LogLevel,
+    /// Stands before each text.
+    prefix: Arc<str>,
     flood: Arc<Mutex<Flood>>,
 }
 
@@ -29,7 +31,16 @@ const PERIOD: Duration = Duration::from_secs(1);
 impl Log {
     pub(super) fn new(level: LogLevel) -> Self {
         let flood = Flood { since: Instant::now(), lines: 0, left_out: 0 };
-        Self { level, flood: Arc::new(Mutex::new(flood)) }
+        Self { level, prefix: "".into(), flood: Arc::new(Mutex::new(flood)) }
+    }
+
+    /// The same log, for the lines of a service.
+    pub(super) fn of(&self, service: &str) -> Self {
+        Self { prefix: format!("{service}: ").into(), ..self.clone() }
+    }
+
+    pub(super) fn error(&self, what: impl Display) {
+        self.write(LogLevel::Error, &what);
     }
 
     pub(super) fn warn(&self, what: impl Display) {
@@ -54,7 +65,7 @@ impl Log {
         if left_out > 0 {
             text += &line(LogLevel::Warn, &format!("{left_out} log lines omitted"));
         }
-        text += &line(level, &what.to_string());
+        text += &line(level, &format!("{}{what}", self.prefix));
         // Nobody may be listening.
         let _ = std::io::stderr().write_all(text.as_bytes());
     }

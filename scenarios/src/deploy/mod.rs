@@ -3,6 +3,7 @@
 
 mod address;
 mod admission;
+mod api;
 mod background;
 mod backup;
 mod cluster;
@@ -17,7 +18,9 @@ mod node;
 mod ports;
 mod process;
 mod reconfigure;
+mod runner;
 mod serve;
+mod service;
 mod signals;
 mod written;
 
@@ -33,6 +36,7 @@ pub use process::{Process, ProcessParseError};
 pub use seedbed_transport::Limits;
 pub use seedbed_transport::identity::{SecretKey, Token};
 pub use serve::{NodeRunner, ServeError};
+pub use service::Service;
 pub use signals::Signals;
 
 /// Names of version 0.1.0, for programs that use them.

@@ -8,6 +8,7 @@ use seedbed_core::{choice, settings};
 use seedbed_transport::http::axum::http::uri::Authority;
 use seedbed_transport::identity::{self, FIRST_JOINED, PublicKey, Validity};
 
+use super::service::{self, Services};
 use super::{Address, Limits, NodeRunner};
 use crate::format::{Document, Report};
 use crate::run::Registry;
@@ -28,10 +29,12 @@ settings! {
         pub node: Spanned<u32>;
         /// Name of the node in its status. Default: its number, such as n0.
         pub name: Option<String> = None, in 1..=64;
-        /// The protocol that the node runs: see `seedbed list`.
-        pub protocol: Spanned<String>;
+        /// The protocol that the node runs: see `seedbed list`. Required, unless the file has services.
+        pub protocol: Spanned<String> = service::cloud();
         /// Parameters of the protocol.
         pub params: Option<Node> = None;
+        /// The services of a cloud by name, in the place of `protocol` and `params`.
+        pub service: Services = Services::new();
         /// File with the secret key of the node. Only its owner may have access to it.
         pub key: String = "key".into(), in 1..=4096;
         /// Folder for the records, blobs and events of the node.
@@ -70,6 +73,13 @@ settings! {
         /// Origins whose pages may use the API, such as `https://app.example.org`. As soon as one is set, reads need the
         /// token, too.
         pub origins: Vec<Spanned<String>> = Vec::new(), in 0..=NAMES_MAX;
+        /// PEM file with the certificate chain. With it, the API speaks HTTPS only. The node reads it again when it changes.
+        pub cert: Option<Spanned<String>> = None, in 1..=4096;
+        /// PEM file with the private key of that certificate.
+        pub key: Option<Spanned<String>> = None, in 1..=4096;
+        /// If true, the API may do without TLS on another address than loopback. Otherwise, the node warns of that, and a
+        /// node with users does not start.
+        pub plain: bool = false;
     }
 }
 
@@ -157,8 +167,15 @@ impl NodePlan {
         let file: NodeFile = document.read()?;
         let mut problems = Problems::default();
         check_members(&file, &mut problems);
+        super::api::check_pair(file.api.cert.as_ref(), file.api.key.as_ref(), &mut problems);
         check_names(&file.api.hosts, &file.api.origins, &mut problems);
-        check_protocol(&file.protocol, file.params.as_ref(), nodes(&file), registry, &mut problems);
+        service::check(
+            (&file.protocol, file.params.as_ref()),
+            &file.service,
+            nodes(&file),
+            registry,
+            &mut problems,
+        );
         match problems.is_empty() {
             true => Ok(Self { file, home, alone: false, record: None, document }),
             false => Err(document.report(problems)),
@@ -170,12 +187,37 @@ impl NodePlan {
     /// # Errors
     /// What is wrong with its parameters.
     pub fn host(&self, registry: &Registry) -> Result<NodeRunner, Report> {
-        let protocol = &self.file.protocol;
+        if !self.is_cloud() {
+            return self.host_protocol(&self.file.protocol, self.file.params.as_ref(), registry);
+        }
+        let mut problems = Problems::default();
+        service::check_secret(&self.file.service, registry, &mut problems);
+        if !problems.is_empty() {
+            return Err(self.report(problems));
+        }
+        let mut services = Vec::new();
+        for (name, service) in &self.file.service {
+            let alone = self.host_protocol(&service.protocol, service.params.as_ref(), registry)?;
+            services.extend(alone.services.into_iter().map(|runner| runner.named(name, &service.protocol)));
+        }
+        Ok(NodeRunner { services, plan: self.clone() })
+    }
+
+    fn host_protocol(
+        &self,
+        protocol: &Spanned<String>,
+        params: Option<&Node>,
+        registry: &Registry,
+    ) -> Result<NodeRunner, Report> {
         let entry = registry.find(protocol).ok_or_else(|| {
             self.report(Problem::unknown(protocol.span, "protocol", protocol, registry.names()).into())
         })?;
-        let params = registry.params(protocol, self.file.params.as_ref());
+        let params = registry.params(protocol, params);
         entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))
+    }
+
+    pub(super) fn is_cloud(&self) -> bool {
+        !self.file.service.is_empty()
     }
 
     /// The members, as a roster takes them.

@@ -7,30 +7,25 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use seedbed_core::contract::{Life, Members, NodeId, Subject};
+use seedbed_core::contract::{NodeId, Subject};
 use seedbed_core::settings::Problem;
-use seedbed_transport::Limits;
-use seedbed_transport::host::{self, ExitReason, LifeHandle, Services, Setup};
-use seedbed_transport::http::events::{EventLog, Observer};
+use seedbed_transport::host::{ExitReason, LifeHandle, Services};
+use seedbed_transport::http::events::EventLog;
 use seedbed_transport::http::{
-    self, HttpServer, HttpServerError, Lanes, Resources, Settings, Token, TypedApi, typed_api,
+    self, CertificateError, Cloud, HostedNode, HttpServer, HttpServerError, Lanes, Resources,
 };
 use seedbed_transport::identity::{
     KeyFileError, Node, PeerAcceptor, RosterService, RosterServiceError, SecretKey,
 };
 use seedbed_transport::link::fault_injection::{Cuts, FaultyLink};
 use seedbed_transport::link::tls::Tls;
-use seedbed_transport::link::{BulkRuntime, Config, Link, StreamLink};
-use seedbed_transport::recording::{About, Recorder};
-use seedbed_transport::store::log::{Log as StoreLog, Options};
-use seedbed_transport::store::{OpenedStore, StoreError};
+use seedbed_transport::link::{BulkRuntime, Config, Link, Multiplexer, StreamLink};
+use seedbed_transport::recording::About;
+use seedbed_transport::store::StoreError;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::task::JoinHandle;
 
-use super::background::{
-    follow, follow_roster, log_readiness, log_refusal, membership, tell_summary, upgrade,
-};
+use super::background::{follow_roster, log_refusal, membership, tell_summary};
 use super::epoch::{EpochError, Epochs};
 use super::format::{DataFormat, FormatError};
 use super::home::note_this_process;
@@ -38,38 +33,20 @@ use super::keyring::{KeyFiles, Keyring};
 use super::link_log::LinkLog;
 use super::log::Log;
 use super::reconfigure::reconfigured;
-use super::{Address, NodePlan};
+use super::runner::{Opened, Runner, Shared};
+use super::{Address, NodePlan, api};
 use crate::format::Report;
 
 /// Runs a node until it is asked to stop: see [`Entry::host`](crate::run::Entry::host).
 pub struct NodeRunner {
-    begin: Begin,
-    /// The oldest and the newest version of the protocol that it reads.
-    versions: (u16, u16),
-    has_short_steps: bool,
-    about: About,
-    plan: NodePlan,
-}
-
-/// Begins a life. This alone depends on the protocol's types; all else in this file is compiled once for all
-/// protocols.
-type Begin = Box<dyn FnOnce(Foundation) -> (LifeHandle, Box<dyn TypedApi>) + Send>;
-
-/// The parts that a life needs.
-struct Foundation {
-    me: NodeId,
-    members: Members,
-    limits: Limits,
-    link: Box<dyn Link>,
-    opened: OpenedStore<StoreLog>,
-    observer: Observer,
-    recorder: Option<Recorder>,
-    version: u16,
+    /// Its protocol, or the services of a cloud in the order of their names.
+    pub(super) services: Vec<Runner>,
+    pub(super) plan: NodePlan,
 }
 
 impl std::fmt::Debug for NodeRunner {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("NodeRunner").field("about", &self.about).finish_non_exhaustive()
+        f.debug_struct("NodeRunner").field("protocol", &self.plan.file.protocol.value).finish_non_exhaustive()
     }
 }
 
@@ -82,20 +59,7 @@ impl NodeRunner {
         services: Services<P>,
         plan: &NodePlan,
     ) -> Self {
-        let begin = move |foundation| {
-            let Foundation { me, members, limits, link, opened, observer, recorder, version } = foundation;
-            let setup = Setup::new(me, Arc::new(config));
-            let setup = Setup { members: Some(members), limits, services, version, ..setup };
-            let handle = host::start(setup, link, opened, (observer, recorder));
-            (handle.life().clone(), typed_api(handle, resources))
-        };
-        Self {
-            begin: Box::new(begin),
-            versions: (P::OLDEST, P::VERSION),
-            has_short_steps: P::HAS_SHORT_STEPS,
-            about,
-            plan: plan.clone(),
-        }
+        Self { services: vec![Runner::new::<P>(config, about, resources, services)], plan: plan.clone() }
     }
 
     /// Runs it, until SIGINT or SIGTERM stops it in good order. A second signal ends the process at once.
@@ -105,7 +69,9 @@ impl NodeRunner {
     pub fn serve(self) -> Result<(), ServeError> {
         // Of two cores, the disk's thread and the kernel keep one busy.
         let is_small = std::thread::available_parallelism().is_ok_and(|cores| cores.get() <= 2);
-        let mut builder = match self.has_short_steps && is_small {
+        // In a cloud, services with long steps have threads of their own.
+        let has_short_steps = self.plan.is_cloud() || self.services[0].has_short_steps;
+        let mut builder = match has_short_steps && is_small {
             true => tokio::runtime::Builder::new_current_thread(),
             false => tokio::runtime::Builder::new_multi_thread(),
         };
@@ -139,6 +105,15 @@ pub enum ServeError {
     /// Its HTTP server.
     #[error(transparent)]
     Http(#[from] HttpServerError),
+    /// The certificate of its HTTP server.
+    #[error(transparent)]
+    Certificate(#[from] CertificateError),
+    /// Secrets would cross the network as plain text.
+    #[error(
+        "other machines can reach the HTTP API at {0} without TLS: set `cert` and `key` in `[api]`, or `plain = true` if \
+         the network is safe (in a cluster file: `api_cert`, `api_key`, `api_plain`)"
+    )]
+    Unencrypted(Address),
     /// Its token file holds no token.
     #[error("{} contains no valid token: expected one line with at least 16 letters and digits", .0.display())]
     Token(PathBuf),
@@ -194,6 +169,8 @@ impl ServeError {
     }
 }
 
+/// The version of what the services of a cloud share.
+const CLOUD_VERSION: u16 = 1;
 /// The longest file of events; there may be two.
 const EVENTS_FILE_MAX: u64 = 16 << 20;
 
@@ -201,34 +178,36 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
     let log = Log::new(node.plan.file.log);
     let mut stop = Stop::listen().map_err(|error| ServeError::System(error.to_string()))?;
     let plan = node.plan.clone();
-    let Running { life, server, tasks, bulk_runtime: _bulk_runtime, roster_service } =
+    let Running { lives, server, multiplexer, bulk_runtime: _bulk_runtime, roster_service } =
         start(node, &log).await?;
     let mut is_reconfigured = false;
     let ended = tokio::select! {
-        ended = life.ended() => ended,
+        ended = lives.ended() => ended,
         () = reconfigured(plan, roster_service, log.clone()) => {
             tokio::select! {
-                ended = life.stop() => {
+                ended = lives.stop() => {
                     is_reconfigured = true;
                     ended
                 }
                 // Then the node does not start again.
-                () = stop.asked() => life.ended().await,
+                () = stop.asked() => lives.ended().await,
             }
         }
         () = stop.asked() => {
             log.info("stopping");
             tokio::select! {
-                ended = life.stop() => ended,
+                ended = lives.stop() => ended,
                 () = stop.asked() => {
                     log.warn("stopping at once, after a second signal");
-                    life.kill();
-                    life.ended().await
+                    lives.0.iter().for_each(LifeHandle::kill);
+                    lives.ended().await
                 }
             }
         }
     };
-    tasks.iter().for_each(JoinHandle::abort);
+    if let Some(multiplexer) = multiplexer.filter(|_| matches!(ended, ExitReason::Stopped)) {
+        multiplexer.close().await;
+    }
     if let Some(server) = server {
         server.close().await;
     }
@@ -244,12 +223,36 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
 
 /// A node that lives.
 struct Running {
-    life: LifeHandle,
+    lives: Lives,
     server: Option<HttpServer>,
-    tasks: Vec<JoinHandle<()>>,
+    multiplexer: Option<Multiplexer>,
     /// Carries the bulk lanes as long as it is held.
     bulk_runtime: BulkRuntime,
     roster_service: RosterService,
+}
+
+/// The lives of a node's protocols.
+struct Lives(Vec<LifeHandle>);
+
+impl Lives {
+    /// Waits until all have ended. Returns the first reason that is no orderly stop.
+    async fn ended(&self) -> ExitReason {
+        let mut reason = ExitReason::Stopped;
+        for life in &self.0 {
+            let ended = life.ended().await;
+            if matches!(reason, ExitReason::Stopped) {
+                reason = ended;
+            }
+        }
+        reason
+    }
+
+    async fn stop(&self) -> ExitReason {
+        for life in self.0.clone() {
+            tokio::spawn(async move { life.stop().await });
+        }
+        self.ended().await
+    }
 }
 
 /// What a node has on its disk.
@@ -260,31 +263,39 @@ struct Data {
     /// The key that is to replace that of the node, if that was begun.
     next_key: Option<SecretKey>,
     roster_service: RosterService,
-    store: OpenedStore<StoreLog>,
+    services: Vec<Opened>,
 }
 
 impl Data {
     /// Opens it, and checks that this node can use it.
-    fn open(plan: &NodePlan, versions: (u16, u16)) -> Result<Self, ServeError> {
+    fn open(plan: &NodePlan, versions: (u16, u16), services: Vec<Runner>) -> Result<Self, ServeError> {
         let files = KeyFiles::at(plan.path(&plan.file.key));
         let path = plan.path(&plan.file.data);
-        // Everything that the node stores is for its owner alone.
-        let created = fs::DirBuilder::new().recursive(true).mode(0o700).create(&path);
-        created.map_err(|error| ServeError::Failed { path: path.clone(), error })?;
+        make_folder(&path)?;
         let format = DataFormat::check(&path, &plan.file.protocol, versions)?;
         let epochs = Epochs::check(&path, &plan.file)?;
         let (roster_service, next_key) = roster_service(plan, &files, &path)?;
-        let options = Options { create: !epochs.is_known(), ..Options::default() };
-        let store = StoreLog::open(&path.join("store"), options)?;
+        let services = services.into_iter().map(|runner| runner.open(path.clone(), epochs.is_known()));
+        let services = services.collect::<Result<_, _>>()?;
         epochs.remember()?;
         format.save()?;
-        Ok(Self { path, format, files, next_key, roster_service, store })
+        Ok(Self { path, format, files, next_key, roster_service, services })
     }
 
     fn events(&self) -> Result<EventLog, ServeError> {
         let path = self.path.join("events.jsonl");
         EventLog::open(&path, EVENTS_FILE_MAX).map_err(|error| ServeError::Failed { path, error })
     }
+}
+
+/// Makes a folder for its owner alone, and syncs the one above it: a power cut must not take it away with its store.
+pub(super) fn make_folder(path: &Path) -> Result<(), ServeError> {
+    if path.is_dir() {
+        return Ok(());
+    }
+    let sync = |()| fs::File::open(path.join("..")).map_or(Ok(()), |folder| folder.sync_all());
+    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
+    made.and_then(sync).map_err(|error| ServeError::Failed { path: path.into(), error })
 }
 
 /// The connections of a node to its peers.
@@ -308,7 +319,7 @@ impl Connections {
         let (file, roster_service) = (&plan.file, &data.roster_service);
         let config = Config {
             me: NodeId(*file.node),
-            life: data.store.life,
+            life: data.services[0].life(),
             // Nodes of different epochs count different voters: they must not talk.
             cluster: format!("{} (epoch {})", *file.cluster, file.epoch),
             protocol: file.protocol.value.clone(),
@@ -323,7 +334,8 @@ impl Connections {
         let tls = tls.with_others(membership(roster_service.clone(), log.clone()));
         let (lanes, acceptor) = (Lanes::default(), tls.acceptor());
         let events = LinkLog::new(log.clone(), lanes.clone(), roster_service.clone());
-        let link = StreamLink::start(config, tls, Arc::new(events));
+        let services = data.services.iter().filter(|_| plan.is_cloud()).map(Opened::versions).collect();
+        let link = StreamLink::with_services(config, services, tls, Arc::new(events));
         // At once: a member that connects before the link knows it would be refused as a stranger.
         follow_roster(roster_service, &link.peers());
         Ok(Self { link, lanes, acceptor, bulk_runtime })
@@ -332,81 +344,75 @@ impl Connections {
 
 /// Puts a node together, from its key to its HTTP server.
 async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
-    let NodeRunner { begin, versions, about, ref plan, .. } = node;
-    let (file, me) = (&plan.file, NodeId(*plan.file.node));
-    let data = Data::open(plan, versions)?;
+    let NodeRunner { services, ref plan } = node;
+    let file = &plan.file;
+    let versions = if plan.is_cloud() { (CLOUD_VERSION, CLOUD_VERSION) } else { services[0].versions };
+    let data = Data::open(plan, versions, services)?;
     note_this_process(&plan.path(""));
-    let settings = http_settings(plan).await?;
+    let settings = api::settings(plan, log).await?;
     let listener = listen(&file.listen).await?;
     let Connections { link, lanes, acceptor, bulk_runtime } =
         Connections::start(plan, &data, listener, versions.1, log)?;
     let events = data.events()?;
-    let Data { path, format, files, next_key, roster_service, store } = data;
-    let number = store.life;
-    let keyring = Keyring::new(files, roster_service.clone(), acceptor, log.clone(), next_key);
+    let Data { files, next_key, roster_service, services, .. } = data;
+    let number = services[0].life();
+    let keys = Box::new(Keyring::new(files, roster_service.clone(), acceptor, log.clone(), next_key));
     let (peers, counters, cuts) = (link.peers(), link.counters(), file.faults.then(Cuts::default));
-    let (observer, observed) = Observer::new(events.clone());
-    let recordings = plan.record.clone().or_else(|| file.record.as_ref().map(|dir| plan.path(dir)));
-    let recorder = recordings.map(|dir| record(&dir, me, number, about)).transpose()?;
-    let (life, api) = begin(Foundation {
-        me,
-        members: roster_service.roster().membership(),
-        limits: file.limits.clone(),
-        link: match &cuts {
-            None => Box::new(link),
-            Some(cuts) => Box::new(FaultyLink::with_cuts(link, cuts.clone())),
-        },
-        opened: store,
-        observer,
-        recorder,
-        version: format.agreed,
-    });
-    let (roster, unready) = (roster_service.clone(), observed.unready());
-    let mut tasks = vec![
-        tokio::spawn(follow(roster.clone(), peers.clone(), life.clone())),
-        tokio::spawn(upgrade(roster.clone(), peers.clone(), life.clone(), (format, versions.1), log.clone())),
-        tokio::spawn(log_readiness(unready, log.clone())),
-        tokio::spawn(log_refusal(roster.clone(), log.clone())),
-        tokio::spawn(async move { roster.spread().await }),
-    ];
-    let node: Arc<dyn http::Node> = Arc::new(http::HostedNode {
-        about: http::About {
-            node: me,
-            name: file.name.clone().unwrap_or_else(|| me.to_string()),
-            cluster: file.cluster.value.clone(),
-            protocol: file.protocol.value.clone(),
-        },
-        life: life.clone(),
-        api,
-        observed,
-        events,
-        lanes,
-        counters: Some(counters),
-        cuts,
-        keys: Some(Box::new(keyring)),
-        data: Some(path),
-        peers: Some(peers.clone()),
-    });
+    let shared = Shared { plan, log, roster_service: &roster_service, events, lanes, peers, counters, cuts };
+    let (mut hosted, multiplexer) = start_services(services, link, &shared)?;
+    let lives = Lives(hosted.iter().map(|service| service.life.clone()).collect());
+    let node: Arc<dyn http::Node> = match plan.is_cloud() {
+        true => Arc::new(Cloud { services: file.service.keys().cloned().zip(hosted).collect(), keys }),
+        false => Arc::new(HostedNode { keys: Some(keys), ..hosted.remove(0) }),
+    };
+    let roster = roster_service.clone();
+    tokio::spawn(log_refusal(roster.clone(), log.clone()));
+    tokio::spawn(async move { roster.spread().await });
+    if let Some(certificate) = settings.as_ref().and_then(|settings| settings.certificate.clone()) {
+        tokio::spawn(api::renew(certificate, log.clone()));
+    }
     let server = match settings {
         Some(settings) => Some(HttpServer::start(settings, Arc::clone(&node)).await?),
         None => None,
     };
     let api = server.as_ref().map(HttpServer::address);
-    tasks.push(tokio::spawn(tell_summary(node, peers, api)));
+    tokio::spawn(tell_summary(node, shared.peers, api));
     log.info(format_args!(
-        "{me} of {} runs {}, epoch {}, life {}; it listens on {}{}",
+        "n{} of {} runs {}, epoch {}, life {}; it listens on {}{}",
+        *file.node,
         *file.cluster,
         *file.protocol,
         file.epoch,
         number.0,
         file.listen,
-        api.map_or_else(String::new, |api| format!(", its HTTP API is http://{api}")),
+        api.map_or_else(String::new, |api| format!(", its HTTP API is {}://{api}", file.api.scheme())),
     ));
-    Ok(Running { life, server, tasks, bulk_runtime, roster_service })
+    Ok(Running { lives, server, multiplexer, bulk_runtime, roster_service })
 }
 
-fn record(dir: &Path, me: NodeId, life: Life, about: About) -> Result<Recorder, ServeError> {
-    Recorder::create(dir, me, life, about).map_err(|error| ServeError::Failed { path: dir.into(), error })
+/// Starts a single protocol on the link itself, or the services of a cloud on a share of it each.
+fn start_services(
+    services: Vec<Opened>,
+    link: StreamLink,
+    shared: &Shared<'_>,
+) -> Result<(Vec<HostedNode>, Option<Multiplexer>), ServeError> {
+    let link: Box<dyn Link> = match &shared.cuts {
+        None => Box::new(link),
+        Some(cuts) => Box::new(FaultyLink::with_cuts(link, cuts.clone())),
+    };
+    let (multiplexer, links) = if shared.plan.is_cloud() {
+        let numbers: Vec<u16> = services.iter().map(|service| service.versions().protocol).collect();
+        let (multiplexer, links) = Multiplexer::start(link, &numbers, Arc::clone(&shared.counters));
+        (Some(multiplexer), links)
+    } else {
+        (None, vec![link])
+    };
+    let started = services
+        .into_iter()
+        .zip(links)
+        .enumerate()
+        .map(|(nth, (service, link))| service.start(link, nth == 0, shared));
+    Ok((started.collect::<Result<_, _>>()?, multiplexer))
 }
 
 /// Who belongs: as the file has it, and as was heard since; and the key that is to replace the node's, if
@@ -447,28 +453,6 @@ fn roster_service(
 async fn listen(address: &Address) -> Result<TcpListener, ServeError> {
     let listener = TcpListener::bind(address.to_string()).await;
     listener.map_err(|error| ServeError::Listen { address: address.clone(), error })
-}
-
-async fn http_settings(plan: &NodePlan) -> Result<Option<Settings>, ServeError> {
-    let Some(address) = &plan.file.api.listen else { return Ok(None) };
-    let unresolved = |error| ServeError::Listen { address: address.clone(), error };
-    let found = tokio::net::lookup_host(address.to_string()).await.map_err(unresolved)?.next();
-    let socket = found.ok_or_else(|| unresolved(io::Error::other("the host name is unknown")))?;
-    let mut settings = Settings::new(socket);
-    settings.names.push(address.host().into());
-    let api = &plan.file.api;
-    settings.names.extend(api.hosts.iter().map(|host| host.value.clone()));
-    settings.origins = api.origins.iter().map(|origin| origin.value.clone()).collect();
-    settings.is_shared = !(api.hosts.is_empty() && api.origins.is_empty());
-    if let Some(name) = &plan.file.api.token {
-        settings = settings.with_token(token(&plan.path(name))?);
-    }
-    Ok(Some(settings))
-}
-
-fn token(path: &Path) -> Result<Token, ServeError> {
-    let text = fs::read_to_string(path).map_err(|error| ServeError::Failed { path: path.into(), error })?;
-    Token::new(&text).ok_or_else(|| ServeError::Token(path.into()))
 }
 
 /// Requests to stop.

@@ -66,7 +66,7 @@ pub(super) fn table(setting: &impl Setting) -> Table {
 }
 
 /// What a machine that joins is handed: the keys that are the same on all nodes.
-const SHARED: &[&str] = &["epoch", "protocol", "params", "limits", "faults"];
+const SHARED: &[&str] = &["epoch", "protocol", "params", "service", "limits", "faults"];
 
 impl NodeFile {
     /// As a file that a person can read; what is as usual is left out.
@@ -92,6 +92,7 @@ impl NodeFile {
             name: None,
             protocol: Spanned::default(),
             params: None,
+            service: Default::default(),
             key: String::new(),
             data: String::new(),
             listen: self.listen.clone(),

@@ -43,6 +43,7 @@ impl Registry {
             .with::<seedbed_core::districloud::DistriCloud>("districloud")
             .with_documents()
             .with_kv()
+            .with_access()
             .with_scheduler()
     }
 
@@ -72,6 +73,18 @@ impl Registry {
     #[cfg(not(feature = "real"))]
     fn with_kv(self) -> Self {
         self.with::<seedbed_core::kv::Kv>("kv")
+    }
+
+    /// The users of a cloud, with their REST resources.
+    #[cfg(feature = "real")]
+    fn with_access(self) -> Self {
+        self.with_resources(seedbed_core::access::NAME, seedbed_transport::access::resources())
+    }
+
+    /// Without clouds, there are no users.
+    #[cfg(not(feature = "real"))]
+    fn with_access(self) -> Self {
+        self
     }
 
     /// A hub and workers: the hub takes tasks over REST, and services of the workers compute them.

@@ -153,7 +153,7 @@ impl Lock {
     /// Waits until the key of the lock has changed, or for so many milliseconds.
     fn await_release(&self, nodes: &mut Nodes, key: &str, left: Option<u64>) -> anyhow::Result<()> {
         let (sender, changed) = std::sync::mpsc::channel();
-        let version = nodes.version()?;
+        let version = nodes.version(key)?;
         if nodes
             .ask(|client| client.download(&super::path(key)))
             .is_err_and(|error| error.status == Some(404))

@@ -231,7 +231,7 @@ impl Watch {
         let mut nodes = Nodes::new(&self.endpoints)?;
         let mut after = match self.after {
             Some(after) => after,
-            None => nodes.version()?,
+            None => nodes.version(&self.prefix)?,
         };
         loop {
             let path = format!("/api/v1/kv-changes?prefix={}&after={after}", escaped(&self.prefix));

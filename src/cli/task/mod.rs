@@ -145,7 +145,7 @@ impl Cancel {
         if hubs.has_repeated() && answer.as_ref().is_err_and(|error| error.status == Some(409)) {
             // The first request may have cancelled it, and its answer got lost with the hub.
             let task = hubs.get(&format!("/api/v1/tasks/{}", self.task))?;
-            if task["stage"] == "cancelled" && task["user"] == self.user {
+            if task["stage"] == "cancelled" && (self.user == 0 || task["user"] == self.user) {
                 return Ok(Verdict::Holds);
             }
         }

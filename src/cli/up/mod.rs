@@ -72,13 +72,15 @@ impl Up {
             home.refuse_running()?;
             home.settle(&plan, registry).map_err(told)?
         };
+        let poller = StatusPoller::of(&home, home.nodes(registry).map_err(told)?.first());
         let start = SystemTime::now();
         let fleet = Fleet::start(folders)?;
+        let services = plan.file.service.keys().cloned().collect::<Vec<_>>().join(" + ");
         let head = format!(
             "{}: {} nodes of {}, epoch {}, in {}",
             plan.name,
             *plan.file.nodes,
-            *plan.file.protocol,
+            if services.is_empty() { &plan.file.protocol.value } else { &services },
             *plan.file.epoch,
             home.path().display()
         );
@@ -92,8 +94,8 @@ impl Up {
             false => head,
         };
         match self.detach {
-            true => detach(fleet, &StatusPoller::of(&home), start, &signals, &head),
-            false => self.watch(fleet, &StatusPoller::of(&home), &signals, &head),
+            true => detach(fleet, &poller, start, &signals, &head),
+            false => self.watch(fleet, &poller, &signals, &head),
         }
     }
 
@@ -189,7 +191,7 @@ fn detach(mut fleet: Fleet, poller: &StatusPoller, start: SystemTime, signals: &
     }
     let mut text = format!("{head}\n");
     for member in &fleet.members {
-        text += &format!("n{}  http://{}", member.folder.index, member.folder.api);
+        text += &format!("n{}  {}://{}", member.folder.index, poller.scheme, member.folder.api);
         if let Some(row) = poller.row(&member.folder) {
             let links = row.links.map_or_else(String::new, |(up, all)| format!("  links {up}/{all}"));
             text += &format!("  {}{links}", row.role);

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use seedbed_scenarios::deploy::{Address, Home, NodeFolder};
+use seedbed_scenarios::deploy::{Address, Home, NodeFolder, NodePlan};
 use serde_json::Value;
 use ureq::Agent;
 
@@ -18,18 +18,25 @@ const ANSWER_MAX: u64 = 4 << 20;
 #[derive(Clone, Debug)]
 pub(in crate::cli) struct StatusPoller {
     agent: Agent,
+    /// `http` or `https`.
+    pub(super) scheme: &'static str,
     /// Nodes that can be reached from other machines want to see it.
     token: Option<String>,
 }
 
 impl StatusPoller {
-    /// Those of the cluster in this folder.
-    pub(in crate::cli) fn of(home: &Home) -> Self {
+    /// Those of the cluster in this folder, of which this node is one.
+    pub(in crate::cli) fn of(home: &Home, node: Option<&NodePlan>) -> Self {
         // What is asked of a node here goes to that node: never to a proxy, and not where it points.
-        let agent =
-            Agent::config_builder().proxy(None).max_redirects(0).timeout_global(Some(PATIENCE)).build();
+        let agent = Agent::config_builder()
+            .proxy(None)
+            .max_redirects(0)
+            .tls_config(crate::cli::tls::of_own_nodes())
+            .timeout_global(Some(PATIENCE))
+            .build();
         let token = std::fs::read_to_string(home.token_path()).ok().map(|text| text.trim().to_owned());
-        Self { agent: agent.into(), token }
+        let scheme = node.map_or("http", |node| node.file.api.scheme());
+        Self { agent: agent.into(), scheme, token }
     }
 
     /// Whether a node that was started after `start` says that it is up. Another cluster may have its address.
@@ -48,7 +55,7 @@ impl StatusPoller {
 
     /// What a node tells of itself.
     pub(in crate::cli) fn status(&self, api: &Address) -> Option<Value> {
-        let mut request = self.agent.get(format!("http://{api}/api/v1/status"));
+        let mut request = self.agent.get(format!("{}://{api}/api/v1/status", self.scheme));
         if let Some(token) = &self.token {
             request = request.header("Authorization", format!("Bearer {token}"));
         }
@@ -81,7 +88,7 @@ fn row(node: u32, status: &Value) -> Row {
             let time = event["wall"].as_str().and_then(|wall| wall.get(11..23)).unwrap_or_default();
             Some((
                 event["seq"].as_u64()?,
-                format!("{time} {} {}", text(&event["kind"]), words(&event["what"])),
+                format!("{time} {} {}", plain(&crate::cli::events::kind(event)), words(&event["what"])),
             ))
         }),
     }

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
+use seedbed_core::access::Level;
 use seedbed_core::sync::replica::{Command, DocumentView, Replica, Reply};
 use serde_json::json;
 
@@ -13,15 +14,19 @@ use super::target::{self, InCollection, InDocument, Key};
 use super::writing::Plan;
 use super::{errors, query};
 use crate::http::rest::{self, json_text};
-use crate::http::{ApiState, Problem};
+use crate::http::{ApiState, Caller, Problem};
 
 /// Whoever keeps a copy asks whether it is still true.
 const CACHE: HeaderValue = HeaderValue::from_static("private, no-cache");
 
-pub(super) async fn collections(State(api): State<ApiState<Replica>>) -> Result<Response, Problem> {
+pub(super) async fn collections(
+    State(api): State<ApiState<Replica>>,
+    caller: Caller,
+) -> Result<Response, Problem> {
     match api.ask(Command::ListCollections).await? {
         Reply::Collections(names) => {
-            let names: Vec<String> = names.iter().map(|name| format!("\"{name}\"")).collect();
+            let names = names.iter().filter(|name| caller.may(Level::Read, &name.to_string()));
+            let names: Vec<String> = names.map(|name| format!("\"{name}\"")).collect();
             Ok(json_text(format!("{{\"collections\":[{}]}}", names.join(","))))
         }
         other => Err(errors::unexpected(other)),

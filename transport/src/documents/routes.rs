@@ -11,7 +11,7 @@ use crate::http::rest::schema::{
     self, Schemas, described, list, map, natural, nullable, object, one_of, reference, text,
 };
 use crate::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
-use crate::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route};
+use crate::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
 
 const COLLECTIONS: &str = "/api/v1/collections";
 const COLLECTION: &str = "/api/v1/collections/{collection}";
@@ -145,7 +145,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             COLLECTIONS,
             "The names of the collections.",
             &[(200, "The names, in alphabetical order.", Body::Json("Collections")), NODE_DOWN, NO_REPLY],
-        ),
+        )
+        .within(Scope::Handler),
         handler: || get(reading::collections),
     },
     Route {
@@ -159,7 +160,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
                 NO_REPLY,
             ],
         )
-        .with(IN_COLLECTION),
+        .with(IN_COLLECTION)
+        .within(Scope::Path("collection")),
         handler: || get(reading::collection),
     },
     Route {
@@ -177,7 +179,9 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
         )
         .with(IN_COLLECTION)
         .taking(Body::Json("CollectionSchema"))
-        .optionally(),
+        .optionally()
+        .within(Scope::Path("collection"))
+        .for_admins(),
         handler: || put(writing::create),
     },
     Route {
@@ -187,7 +191,9 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             "Deletes a collection with all its documents.",
             &[(204, "The collection is deleted.", Body::Nothing), NO_COLLECTION, NODE_DOWN, NO_REPLY, DISK_FULL],
         )
-        .with(IN_COLLECTION),
+        .with(IN_COLLECTION)
+        .within(Scope::Path("collection"))
+        .for_admins(),
         handler: || delete(writing::drop),
     },
     Route {
@@ -202,7 +208,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
                 NO_REPLY,
             ],
         )
-        .with(QUERY),
+        .with(QUERY)
+        .within(Scope::Path("collection")),
         handler: || get(reading::documents),
     },
     Route {
@@ -222,7 +229,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
         )
         .with(WRITE_COLLECTION)
         .taking(Body::AnyJson)
-        .of_bytes(DOCUMENT_BODY_MAX),
+        .of_bytes(DOCUMENT_BODY_MAX)
+        .within(Scope::Path("collection")),
         handler: || post(writing::add),
     },
     Route {
@@ -243,7 +251,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
                 NO_REPLY,
             ],
         )
-        .with(READING),
+        .with(READING)
+        .within(Scope::Path("collection")),
         handler: || get(reading::document),
     },
     Route {
@@ -264,7 +273,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
         )
         .with(WRITE_DOCUMENT)
         .taking(Body::AnyJson)
-        .of_bytes(DOCUMENT_BODY_MAX),
+        .of_bytes(DOCUMENT_BODY_MAX)
+        .within(Scope::Path("collection")),
         handler: || put(writing::put),
     },
     Route {
@@ -284,7 +294,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
         )
         .with(WRITE_DOCUMENT)
         .taking(Body::MergePatch)
-        .of_bytes(DOCUMENT_BODY_MAX),
+        .of_bytes(DOCUMENT_BODY_MAX)
+        .within(Scope::Path("collection")),
         handler: || patch(writing::patch),
     },
     Route {
@@ -294,7 +305,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             "Deletes a document.",
             &[(204, "The document is deleted.", Body::Nothing), NO_DOCUMENT, CHANGED, NODE_DOWN, NO_REPLY, DISK_FULL],
         )
-        .with(WRITE_DOCUMENT),
+        .with(WRITE_DOCUMENT)
+        .within(Scope::Path("collection")),
         handler: || delete(writing::delete),
     },
     Route {
@@ -314,7 +326,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
         )
         .with(WRITE_COLLECTION)
         .taking(Body::JsonLines)
-        .of_bytes(bulk::BULK_BODY_MAX),
+        .of_bytes(bulk::BULK_BODY_MAX)
+        .within(Scope::Path("collection")),
         handler: || post(bulk::write),
     },
     Route {
@@ -332,7 +345,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
         )
         .with(WRITE_COLLECTION)
         .taking(Body::AnyJson)
-        .of_bytes(DOCUMENT_BODY_MAX),
+        .of_bytes(DOCUMENT_BODY_MAX)
+        .within(Scope::Path("collection")),
         handler: || post(writing::delete_matching),
     },
     Route {
@@ -358,7 +372,8 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
                 NO_REPLY,
             ],
         )
-        .with(FEED),
+        .with(FEED)
+        .within(Scope::Path("collection")),
         handler: || get(feed::changes),
     },
 ];

@@ -6,7 +6,7 @@ use seedbed_core::contract::{Blob, CommandId, Data, Effect, Lane, NodeId, Protoc
 use super::disk::{BlobTask, Change, Write};
 use super::gate::Promise;
 use super::jobs::JobAdmission;
-use super::node::{Node, PROTOCOL};
+use super::node::Node;
 use crate::link::{Link, SendError};
 
 /// Messages of one step are numbered within it by this many bits, as in the simulator.
@@ -80,7 +80,7 @@ impl<P: Protocol> Node<P> {
             Lane::Control => self.limits.control_frame_max.0 as usize,
             Lane::Bulk => self.limits.bulk_frame_max.0 as usize,
         };
-        let header = Header { protocol: PROTOCOL, life: self.life, ordinal };
+        let header = Header { protocol: self.protocol, life: self.life, ordinal };
         let mut fits = false;
         let sent = self.link.send(to, lane, &mut |out| {
             let start = out.len();

@@ -27,6 +27,8 @@ use crate::link::{Frames, Incoming, Link};
 /// A node, and everything that it stands on. Dropped in this order: the link first.
 pub(super) struct Node<P: Protocol> {
     pub(super) link: Box<dyn Link>,
+    /// The number in the header of its frames.
+    pub(super) protocol: u16,
     pub(super) state: P,
     pub(super) me: NodeId,
     pub(super) life: Life,
@@ -279,7 +281,7 @@ impl<P: Protocol> Node<P> {
         let from = frames.from;
         let mut rest = &frames.bytes[..];
         while !rest.is_empty() {
-            let size = match read(rest, &frames.bytes) {
+            let size = match read(rest, &frames.bytes, self.protocol) {
                 Ok(Frame { message, blob, size, header }) => {
                     self.counters.received += 1;
                     self.hear_refusals()?;
@@ -428,14 +430,11 @@ impl<P: Protocol> Node<P> {
     }
 }
 
-/// A host runs one protocol, and it is this one on its connections.
-pub(super) const PROTOCOL: u16 = 0;
-
 /// The first frame of these bytes, which are a part of all. One of another protocol is unknown here, and so is not looked
 /// into; a blob is what its address says, or the frame is damaged.
-fn read<M: Wire>(bytes: &[u8], all: &Bytes) -> Result<Frame<M>, FrameError> {
+fn read<M: Wire>(bytes: &[u8], all: &Bytes, protocol: u16) -> Result<Frame<M>, FrameError> {
     let sealed = frame::open(bytes)?;
-    if sealed.header.protocol != PROTOCOL {
+    if sealed.header.protocol != protocol {
         return Err(FrameError::UnknownKind { kind: sealed.kind, skip: sealed.size });
     }
     let frame = sealed.read_shared(all)?;

@@ -142,6 +142,7 @@ fn equip<P: Protocol>(
         JobLimits { running: limits.jobs_max, waiting: limits.jobs_waiting_max, time: limits.job.into() };
     watch.up(me, life, &key);
     let node = Node {
+        protocol: link.protocol(),
         link,
         state: P::boot(&config, me),
         me,

@@ -10,8 +10,10 @@ use axum::http::StatusCode;
 use serde_json::Value;
 
 use super::app_state::AppState;
+use super::credentials::Credentials;
 use super::error::NodeError;
 use super::figure::Figure;
+use super::history::History;
 use super::keys::Keys;
 use super::node::Node;
 use super::settings::{HttpLimits, Settings};
@@ -27,6 +29,8 @@ pub(super) struct App {
     state: AppState,
     connections: Connections,
     requests: Requests,
+    history: History,
+    credentials: Credentials,
     /// The OpenAPI document, once the routes are known.
     description: OnceLock<Value>,
 }
@@ -39,12 +43,34 @@ impl App {
         stop: StopSignal,
     ) -> Self {
         let state = AppState::new(settings.limits.clone(), stop);
-        let (connections, requests, description) = Default::default();
-        Self { settings, address, node, state, connections, requests, description }
+        let (connections, requests, history, credentials, description) = Default::default();
+        Self { settings, address, node, state, connections, requests, history, credentials, description }
     }
 
     pub(super) fn node(&self) -> &dyn Node {
         &*self.node
+    }
+
+    /// The services with their names. A node of a single protocol is its own service.
+    pub(super) fn services(&self) -> Vec<(String, &dyn Node)> {
+        let node = self.node();
+        match node.services().as_slice() {
+            [] => vec![(node.status().protocol, node)],
+            names => names.iter().filter_map(|name| Some((name.to_string(), node.service(name)?))).collect(),
+        }
+    }
+
+    /// The service that keeps the users, if there are any.
+    pub(super) fn access(&self) -> Option<&dyn Node> {
+        self.node.service(seedbed_core::access::NAME)
+    }
+
+    pub(super) fn credentials(&self) -> &Credentials {
+        &self.credentials
+    }
+
+    pub(super) fn history(&self) -> &History {
+        &self.history
     }
 
     pub(super) fn keys(&self) -> Result<&dyn Keys, NodeError> {
@@ -81,9 +107,9 @@ impl App {
     }
 
     /// Whether reads need no token: only programs on this machine can reach the server, and no proxy or page passes on
-    /// the requests of others.
+    /// the requests of others. Users must not get past their grants by leaving out their key.
     pub(super) fn is_private(&self) -> bool {
-        self.address.ip().is_loopback() && !self.settings.is_shared
+        self.address.ip().is_loopback() && !self.settings.is_shared && self.access().is_none()
     }
 }
 

@@ -1,7 +1,9 @@
 //! The part of a server's state that its handlers share, those of resources, too: bounds of bodies and
 //! streams.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+
+use seedbed_core::access::Grant;
 
 use axum::body::HttpBody;
 use axum::extract::{DefaultBodyLimit, FromRequest, Request};
@@ -14,6 +16,8 @@ use serde::de::DeserializeOwned;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::problem::Problem;
+use super::rest::excerpt;
+use super::route::{Operation, Scope};
 use super::settings::HttpLimits;
 use super::stop::StopSignal;
 
@@ -24,6 +28,8 @@ pub struct AppState(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     limits: HttpLimits,
+    /// All operations, service by service.
+    operations: OnceLock<Vec<(Arc<str>, &'static Operation)>>,
     stop: StopSignal,
     streams: Arc<Semaphore>,
     /// Room for long bodies, in KiB.
@@ -34,11 +40,35 @@ impl AppState {
     pub(super) fn new(limits: HttpLimits, stop: StopSignal) -> Self {
         let streams = Arc::new(Semaphore::new(limits.streams_max));
         let bodies = Arc::new(Semaphore::new(kib(limits.bodies_max) as usize));
-        Self(Arc::new(Shared { limits, stop, streams, bodies }))
+        Self(Arc::new(Shared { limits, operations: OnceLock::new(), stop, streams, bodies }))
     }
 
     pub(super) fn limits(&self) -> &HttpLimits {
         &self.0.limits
+    }
+
+    pub(super) fn set_operations(&self, operations: Vec<(Arc<str>, &'static Operation)>) {
+        let _ = self.0.operations.set(operations);
+    }
+
+    /// Refuses a grant that would allow nothing.
+    pub(super) fn check_grant(&self, grant: &Grant) -> Result<(), Problem> {
+        let (all, name) = (self.0.operations.get().into_iter().flatten(), excerpt(&grant.service));
+        let mut own = all.clone().filter(|(service, _)| **service == grant.service).peekable();
+        if own.peek().is_none() {
+            let mut known: Vec<&str> = all.map(|(service, _)| &**service).collect();
+            known.dedup();
+            return Err(Problem::bad_request(format!(
+                "there is no service `{name}`: expected {}",
+                known.join(", ")
+            )));
+        }
+        match grant.prefix.is_empty()
+            || own.any(|(_, it)| matches!(it.scope, Scope::Path(_) | Scope::Query(_)))
+        {
+            true => Ok(()),
+            false => Err(Problem::bad_request(format!("a grant for `{name}` has no prefix"))),
+        }
     }
 
     /// The number of open event streams.

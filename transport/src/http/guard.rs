@@ -4,14 +4,19 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
+use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Version, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use futures_util::StreamExt;
+use seedbed_core::access::Level;
 
 use super::app::App;
+use super::caller::{self, CLUSTER, Caller};
 use super::cors;
+use super::credentials::{FRESH, ShownKey};
 use super::keys::Keys;
 use super::problem::Problem;
 use super::route::{Access, Operation};
@@ -21,36 +26,90 @@ use super::route::{Access, Operation};
 pub(super) struct Guard {
     pub(super) app: Arc<App>,
     pub(super) operation: Option<&'static Operation>,
+    /// The service of the operation, or [`CLUSTER`].
+    pub(super) service: Arc<str>,
 }
 
 /// Refuses requests that are not addressed to this server, and those that need the token and do not show it;
 /// adds the headers that tell browsers what they may do with answers.
 pub(super) async fn guard(State(guard): State<Guard>, request: Request, next: Next) -> Response {
-    let Guard { app, operation } = guard;
-    let origin = cors::origin(&app, request.headers());
-    let mut response = match is_for_us(&app, &request) {
+    let app = &guard.app;
+    let origin = cors::origin(app, request.headers());
+    let mut response = match is_for_us(app, &request) {
         Err(problem) => problem.into_response(),
         Ok(()) if cors::is_preflight(&request) => cors::preflight(origin.is_some()),
         Ok(()) => {
             let began = Instant::now();
-            let access = operation.map_or(Access::Anyone, |operation| operation.access);
-            let may_pass =
-                may_pass(&app, access, request.headers()).and_then(|()| may_change(&app, operation));
-            let response = match may_pass {
-                Ok(()) => next.run(request).await,
-                Err(problem) => problem.into_response(),
-            };
-            if let Some(operation) = operation {
-                app.requests().count(operation.path, response.status(), began.elapsed());
+            let response = guard.pass(request, next).await.unwrap_or_else(IntoResponse::into_response);
+            if let Some(operation) = guard.operation {
+                let (status, took) = (response.status(), began.elapsed());
+                app.requests().count(operation.path, status, took);
+                if *guard.service != *CLUSTER {
+                    app.history().count(&guard.service, began, status, took);
+                }
             }
             response
         }
     };
-    cors::allow(&app, origin, response.headers_mut());
+    cors::allow(app, origin, response.headers_mut());
     for (name, value) in HEADERS {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
     response
+}
+
+impl Guard {
+    /// Runs the handler if the caller may.
+    async fn pass(&self, request: Request, next: Next) -> Result<Response, Problem> {
+        let Some(operation) = self.operation else { return Ok(next.run(request).await) };
+        if let Some(key) = may_pass(&self.app, operation.access, request.headers())? {
+            return Box::pin(self.pass_user(operation, key, request, next)).await;
+        }
+        may_change(&self.app, operation)?;
+        Ok(next.run(request).await)
+    }
+
+    async fn pass_user(
+        &self,
+        operation: &Operation,
+        key: ShownKey,
+        mut request: Request,
+        next: Next,
+    ) -> Result<Response, Problem> {
+        if *self.service == *CLUSTER && operation.access == Access::Writer {
+            // Commands go past all grants.
+            return Err(Problem::new(
+                StatusCode::FORBIDDEN,
+                "this request needs the API token, not the key of a user",
+            ));
+        }
+        let (level, name) = (operation.level, caller::named(operation, &mut request).await);
+        let caller = self.authorise(key, level, name.as_deref()).await?;
+        may_change(&self.app, operation)?;
+        request.extensions_mut().insert(caller);
+        let response = next.run(request).await;
+        if response.headers().get(header::CONTENT_TYPE).is_none_or(|kind| kind != "text/event-stream") {
+            return Ok(response);
+        }
+        // A stream must not outlast its key or grant.
+        let guard = self.clone();
+        let revoked = async move {
+            while guard.authorise(key, level, name.as_deref()).await.is_ok() {
+                tokio::time::sleep(FRESH).await;
+            }
+        };
+        Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(revoked))))
+    }
+
+    async fn authorise(&self, key: ShownKey, level: Level, name: Option<&str>) -> Result<Caller, Problem> {
+        let access = self
+            .app
+            .access()
+            .ok_or_else(|| Problem::new(StatusCode::UNAUTHORIZED, "this cluster has no users"))?;
+        let caller = Caller::of(self.app.credentials().check(access, key).await?, &self.service);
+        name.map_or(Ok(()), |name| caller.require(level, name))?;
+        Ok(caller)
+    }
 }
 
 const HEADERS: [(HeaderName, &str); 4] = [
@@ -92,36 +151,40 @@ fn is_for_us(app: &App, request: &Request) -> Result<(), Problem> {
     Err(Problem::new(StatusCode::MISDIRECTED_REQUEST, detail))
 }
 
-fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<(), Problem> {
+/// Lets a request pass that needs no token, or shows it. Returns the key of a user, which is still to be checked.
+fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Option<ShownKey>, Problem> {
     let is_free = match access {
         Access::Anyone => true,
         Access::Reader => app.is_private(),
         Access::Writer => false,
     };
     if is_free {
-        return Ok(());
+        return Ok(None);
     }
-    let Some(token) = &app.settings().token else {
-        let detail = "this node has no API token, so it refuses all changes: name a token file in `[api] token` of its file";
-        return Err(Problem::new(StatusCode::FORBIDDEN, detail));
+    let mut all = headers.get_all(header::AUTHORIZATION).iter();
+    let shown = all.next().filter(|_| all.next().is_none()).and_then(|shown| bearer(shown.as_bytes()));
+    let (status, detail) = match (&app.settings().token, shown.and_then(ShownKey::parse)) {
+        (_, Some(key)) => return Ok(Some(key)),
+        (Some(token), _) if shown.is_some_and(|shown| token.is(shown)) => return Ok(None),
+        _ if app.access().is_some() => (
+            StatusCode::UNAUTHORIZED,
+            "expected the header `Authorization: Bearer TOKEN` with the key of a user or the API token",
+        ),
+        (Some(_), _) => (
+            StatusCode::UNAUTHORIZED,
+            "expected the header `Authorization: Bearer TOKEN` with the API token of this node",
+        ),
+        (None, _) => (
+            StatusCode::FORBIDDEN,
+            "this node has no API token, so it refuses all changes: name a token file in `[api] token` of its file",
+        ),
     };
-    let mut shown = headers.get_all(header::AUTHORIZATION).iter();
-    let is_right = match (shown.next(), shown.next()) {
-        (Some(shown), None) => bearer(shown.as_bytes()).is_some_and(|shown| token.is(shown)),
-        _ => false,
-    };
-    if is_right {
-        return Ok(());
-    }
-    let detail = "expected the header `Authorization: Bearer TOKEN` with the API token of this node";
-    Err(Problem::new(StatusCode::UNAUTHORIZED, detail))
+    Err(Problem::new(status, detail))
 }
 
 /// Refuses changes that no other node would take. The keys of the node can still change.
-fn may_change(app: &App, operation: Option<&Operation>) -> Result<(), Problem> {
-    let is_change = operation.is_some_and(|operation| {
-        operation.access == Access::Writer && !operation.path.starts_with("/api/v1/keys/")
-    });
+fn may_change(app: &App, operation: &Operation) -> Result<(), Problem> {
+    let is_change = operation.access == Access::Writer && !operation.path.starts_with("/api/v1/keys/");
     let refusal = if is_change { app.node().keys().and_then(Keys::refusal) } else { None };
     refusal.map_or(Ok(()), |refusal| Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, refusal)))
 }

@@ -111,6 +111,7 @@ impl Node for HostedNode {
     fn status(&self) -> Status {
         let snapshot = self.observed.snapshot();
         let facts = snapshot.facts.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+        let (size_bytes, available_bytes) = self.data.as_deref().and_then(process::room).unwrap_or_default();
         Status {
             node: self.about.node,
             name: self.about.name.clone(),
@@ -131,8 +132,11 @@ impl Node for HostedNode {
                 recovered: snapshot.recovered,
                 written: snapshot.written,
                 checkpoints: snapshot.checkpoints,
+                size_bytes,
+                available_bytes,
             },
             events: self.events.last(EVENTS_SHOWN),
+            services: Vec::new(),
         }
     }
 
@@ -147,15 +151,7 @@ impl Node for HostedNode {
     }
 
     fn cluster(&self) -> Vec<Value> {
-        let status = self.status();
-        let told = self.peers.as_ref().map(Peers::summaries).unwrap_or_default();
-        let other = |link: &LinkStatus| {
-            summary::heard(link.peer.0, told.get(&link.peer).map(|summary| &**summary), link.up)
-        };
-        let mut nodes: Vec<Value> = status.links.iter().map(other).collect();
-        nodes.push(summary::of(&status, None));
-        nodes.sort_by_key(|node| node["node"].as_u64());
-        nodes
+        self.cluster_with(&self.status())
     }
 
     fn events(&self) -> &EventLog {
@@ -273,6 +269,18 @@ impl Node for HostedNode {
 }
 
 impl HostedNode {
+    /// All members at a glance, with this status for the node itself.
+    pub(super) fn cluster_with(&self, status: &Status) -> Vec<Value> {
+        let told = self.peers.as_ref().map(Peers::summaries).unwrap_or_default();
+        let other = |link: &LinkStatus| {
+            summary::heard(link.peer.0, told.get(&link.peer).map(|summary| &**summary), link.up)
+        };
+        let mut nodes: Vec<Value> = status.links.iter().map(other).collect();
+        nodes.push(summary::of(status, None));
+        nodes.sort_by_key(|node| node["node"].as_u64());
+        nodes
+    }
+
     /// Every peer that was seen or is a member.
     fn links(
         &self,

@@ -6,20 +6,27 @@
 //! someone else's cannot reach it through a name of its own (DNS rebinding). Pages of other origins can use it if the settings
 //! name their origins. As soon as they do, or name other hosts, reads need the token on loopback, too. All that waits
 //! has a bound: see [`HttpLimits`].
+//!
+//! A [`Cloud`] may have users. Then every request needs the token or the key of a user, whose grants must cover its [`Scope`].
 
 mod app;
 mod app_state;
+mod caller;
+mod cloud;
 mod cors;
+mod credentials;
 mod error;
 pub mod events;
 mod figure;
 mod guard;
+mod history;
 mod hosted_node;
 mod keys;
 mod lanes;
 mod metrics;
 mod node;
 mod openapi;
+mod page;
 mod problem;
 mod process;
 mod resources;
@@ -32,11 +39,15 @@ mod stop;
 mod stream;
 pub mod summary;
 mod testing;
+mod tls;
 mod write_timeout;
 
 pub use axum;
 
 pub use app_state::{AppState, Payload};
+pub use caller::{CLUSTER, Caller};
+pub use cloud::Cloud;
+pub(crate) use credentials::token_of;
 pub use error::NodeError;
 pub use figure::{Figure, FigureKind};
 pub use futures_util::future::BoxFuture;
@@ -45,9 +56,10 @@ pub use keys::{
     Keys, MemberList, MemberStatus, OVERLAP, RevokeRequest, RevokeResponse, RotateRequest, RotateResponse,
 };
 pub use lanes::{LaneStatus, Lanes};
-pub use node::{Cut, DiskStatus, Faults, LinkStatus, Node, Status, Way};
+pub use node::{Cut, DiskStatus, Faults, LinkStatus, Node, ServiceStatus, Status, Way};
 pub use problem::Problem;
 pub use resources::{ApiState, Resources, Routes};
-pub use route::{Access, Answer, Body, Operation, Parameter, Place, Route};
+pub use route::{Access, Answer, Body, Operation, Parameter, Place, Route, Scope};
 pub use server::{HttpServer, HttpServerError};
 pub use settings::{HttpLimits, Settings, TOKEN_MIN, Token};
+pub use tls::{Certificate, CertificateError};

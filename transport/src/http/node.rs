@@ -58,6 +58,17 @@ pub trait Node: Debug + Send + Sync + 'static {
         None
     }
 
+    /// The names of its services, if it is a node of a [`Cloud`](super::Cloud).
+    fn services(&self) -> Vec<&str> {
+        Vec::new()
+    }
+
+    /// One of them.
+    fn service(&self, name: &str) -> Option<&dyn Node> {
+        let _ = name;
+        None
+    }
+
     /// What can be asked of it beside what can be asked of all nodes.
     fn routes(&self, app: &AppState) -> Routes {
         let _ = app;
@@ -103,6 +114,24 @@ pub struct Status {
     pub disk: DiskStatus,
     /// The last things that happened to it, oldest first.
     pub events: Vec<Event>,
+    /// Its services, if it is a node of a cloud.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub services: Vec<ServiceStatus>,
+}
+
+/// One service of a node.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
+pub struct ServiceStatus {
+    /// Its name.
+    pub name: String,
+    /// What it runs.
+    pub protocol: String,
+    /// Its role, or `up` if its protocol has none, or `down`.
+    pub role: String,
+    /// Why it should get no requests; none if it is ready.
+    pub unready: Option<String>,
+    /// What else it tells of itself.
+    pub facts: BTreeMap<String, String>,
 }
 
 /// The connection with a peer.
@@ -125,6 +154,12 @@ pub struct DiskStatus {
     pub written: u64,
     /// How often it has replaced its log by a shorter one in this life.
     pub checkpoints: u64,
+    /// The size of the disk; 0 if it is unknown.
+    #[serde(default)]
+    pub size_bytes: u64,
+    /// The free room on it.
+    #[serde(default)]
+    pub available_bytes: u64,
 }
 
 /// What the links of a node are to suffer from now on. First everything heals that is to heal.

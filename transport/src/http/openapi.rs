@@ -23,7 +23,8 @@ pub(super) fn document<'o>(operations: impl Iterator<Item = &'o Operation>, more
             "title": "Seedbed node",
             "version": env!("CARGO_PKG_VERSION"),
             "description": "Requests that change something need the API token of the node. Reads need it only if \
-                            the API listens on an address other than loopback.",
+                            the API listens on an address other than loopback. In a cloud with users, all requests need \
+                            it, or the key of a user in its place.",
             "license": { "name": "MIT OR Apache-2.0", "identifier": "MIT OR Apache-2.0" },
         },
         "paths": paths,
@@ -71,10 +72,13 @@ fn responses(operation: &Operation) -> Value {
         (405, "The route does not support this method.", Body::Problem),
         (421, "The request names a host that this node does not serve.", Body::Problem),
     ];
-    const TOKEN: &[Answer] = &[(401, "The token is missing or wrong.", Body::Problem)];
+    const TOKEN: &[Answer] = &[
+        (401, "The token or key is missing, wrong or expired.", Body::Problem),
+        (403, "No grant of the user covers the request.", Body::Problem),
+    ];
     const CHANGE: &[Answer] = &[(
         403,
-        "The node has no API token, or its configuration does not enable this request.",
+        "No grant of the user covers the request, the node has no API token, or its configuration forbids the request.",
         Body::Problem,
     )];
     const BODY: &[Answer] = &[
@@ -148,6 +152,9 @@ fn schemas() -> Schemas {
         ("since", nullable("string")),
         ("links_up", natural()),
         ("links_all", natural()),
+        ("unheard", nullable("array")),
+        ("disk_size_bytes", natural()),
+        ("disk_available_bytes", natural()),
     ];
     let faults = [
         ("heal_all", boolean()),
@@ -167,8 +174,15 @@ fn schemas() -> Schemas {
         ("Members", object([("epoch", natural()), ("voters", nodes()), ("others", nodes())], [])),
         ("Link", object([("peer", natural()), ("up", boolean()), ("lanes", map(reference("Lane")))], [])),
         ("Lane", object([("up", boolean()), ("connected", natural()), ("trouble", nullable("string"))], [])),
-        ("Disk", object([("recovered", natural()), ("written", natural()), ("checkpoints", natural())], [])),
-        ("Event", object(event, [])),
+        (
+            "Disk",
+            object(
+                ["recovered", "written", "checkpoints", "size_bytes", "available_bytes"]
+                    .map(|name| (name, natural())),
+                [],
+            ),
+        ),
+        ("Event", object(event, [("service", text())])),
         ("Faults", object([], faults)),
         ("Cuts", object([("cuts", cuts())], [])),
         ("MemberList", object(members, [])),
@@ -201,7 +215,14 @@ fn status() -> Value {
         ("disk", reference("Disk")),
         ("events", list(reference("Event"))),
     ];
-    object(status, [])
+    let service = [
+        ("name", text()),
+        ("protocol", text()),
+        ("role", text()),
+        ("unready", nullable("string")),
+        ("facts", map(text())),
+    ];
+    object(status, [("services", list(object(service, [])))])
 }
 
 const KINDS: [&str; 9] =

@@ -35,15 +35,20 @@ fn cpu_seconds(stat: &str) -> Option<f64> {
     Some(ticks? as f64 / TICKS)
 }
 
+/// The size of the disk with this folder, and its free room, in bytes.
+pub(super) fn room(data: &Path) -> Option<(u64, u64)> {
+    let disk = rustix::fs::statvfs(data).ok()?;
+    Some((disk.f_blocks * disk.f_frsize, disk.f_bavail * disk.f_frsize))
+}
+
 /// The room on the disk of the node's data, and the size of its log.
 pub(super) fn disk(data: &Path) -> Vec<Figure> {
     let mut figures = Vec::new();
-    if let Ok(disk) = rustix::fs::statvfs(data) {
-        let bytes = |blocks: u64| (blocks * disk.f_frsize) as f64;
+    if let Some((size, available)) = room(data) {
         let about = "Free room on the disk that holds the data of the node.";
-        figures.push(Figure::gauge("seedbed_disk_available_bytes", about, bytes(disk.f_bavail)));
+        figures.push(Figure::gauge("seedbed_disk_available_bytes", about, available as f64));
         let about = "Size of the disk that holds the data of the node.";
-        figures.push(Figure::gauge("seedbed_disk_size_bytes", about, bytes(disk.f_blocks)));
+        figures.push(Figure::gauge("seedbed_disk_size_bytes", about, size as f64));
     }
     let files = fs::read_dir(data.join("store/log")).into_iter().flatten().flatten();
     let size = files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum::<u64>();

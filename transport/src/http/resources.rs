@@ -108,6 +108,19 @@ impl<P: Subject> ApiState<P> {
         self.0.app.payload(request, kinds, body_max).await
     }
 
+    /// The body of a request, from JSON.
+    ///
+    /// # Errors
+    /// As of [`body`](Self::body), or if it is not of this type.
+    pub async fn json<T: serde::de::DeserializeOwned>(&self, request: Request) -> Result<T, Problem> {
+        self.0.app.read(request).await
+    }
+
+    /// Refuses a grant that would allow nothing.
+    pub(crate) fn check_grant(&self, grant: &seedbed_core::access::Grant) -> Result<(), Problem> {
+        self.0.app.check_grant(grant)
+    }
+
     /// The longest body where an operation says nothing else, in bytes.
     #[must_use]
     pub fn body_max(&self) -> usize {

@@ -1,6 +1,7 @@
 //! One operation of the API: the router and the OpenAPI document are made from the same list of them.
 
 use axum::routing::MethodRouter;
+use seedbed_core::access::Level;
 use serde_json::Value;
 
 /// A method of a path, and what answers it, which stands on an `S`.
@@ -21,6 +22,10 @@ pub struct Operation {
     pub method: &'static str,
     /// Who may ask it.
     pub access: Access,
+    /// The level of the grant that a user needs.
+    pub level: Level,
+    /// What that grant must cover.
+    pub scope: Scope,
     /// What it does.
     pub about: &'static str,
     /// What stands in the path, the query and the head of a request.
@@ -43,6 +48,8 @@ impl Operation {
             path,
             method: "get",
             access: Access::Reader,
+            level: Level::Read,
+            scope: Scope::Service,
             about,
             parameters: &[],
             body: None,
@@ -60,13 +67,25 @@ impl Operation {
         about: &'static str,
         answers: &'static [Answer],
     ) -> Self {
-        Self { method, access: Access::Writer, ..Self::read(path, about, answers) }
+        Self { method, access: Access::Writer, level: Level::Write, ..Self::read(path, about, answers) }
     }
 
     /// The same for anyone, because it tells nothing of the node.
     #[must_use]
     pub const fn open(self) -> Self {
         Self { access: Access::Anyone, ..self }
+    }
+
+    /// The same for users whose grant covers this scope. By default, it must cover the whole service.
+    #[must_use]
+    pub const fn within(self, scope: Scope) -> Self {
+        Self { scope, ..self }
+    }
+
+    /// The same for users with a grant of the level `admin`.
+    #[must_use]
+    pub const fn for_admins(self) -> Self {
+        Self { level: Level::Admin, ..self }
     }
 
     /// The same with parameters.
@@ -103,6 +122,19 @@ pub enum Access {
     Reader,
     /// The token.
     Writer,
+}
+
+/// What the grant of a user must cover.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Scope {
+    /// The whole service: the grant has no prefix.
+    Service,
+    /// The name in this parameter of the path.
+    Path(&'static str),
+    /// The prefix in this parameter of the query, or the whole service if it is missing.
+    Query(&'static str),
+    /// Every user gets to the handler, which decides by the request's [`Caller`](super::Caller).
+    Handler,
 }
 
 /// Status, what it means, what the body is.

@@ -4,36 +4,29 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::handler::Handler;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get, post};
 use axum::{Router, middleware};
 
 use super::app::App;
+use super::caller::CLUSTER;
 use super::error::NodeError;
 use super::figure::Figure;
 use super::guard;
 use super::keys::{RevokeRequest, RotateRequest};
 use super::metrics;
-use super::node::Faults;
+use super::node::{Faults, Node};
 use super::openapi;
+use super::page;
 use super::problem::Problem;
 use super::resources::Routes;
 use super::rest::schema;
-use super::rest::{NO_REPLY, json};
+use super::rest::{NO_REPLY, excerpt, json};
 use super::route::{Body, Operation, Parameter, Place, Route};
 use super::stream::Cursor;
 
 const ROUTES: &[Route<Arc<App>>] = &[
-    Route {
-        operation: Operation::read(
-            "/",
-            "A live page about the node, for browsers.",
-            &[(200, "The page.", Body::Html)],
-        )
-        .open(),
-        handler: || get(page),
-    },
     Route {
         operation: Operation::read(
             "/healthz",
@@ -49,6 +42,7 @@ const ROUTES: &[Route<Arc<App>>] = &[
             "Checks that the node accepts commands.",
             &[(200, "The node accepts commands.", Body::Text), (503, "The node is down, or takes no requests: the body tells why.", Body::Problem)],
         )
+        .with(SERVICE)
         .open(),
         handler: || get(ready),
     },
@@ -102,6 +96,7 @@ const ROUTES: &[Route<Arc<App>>] = &[
                 NO_REPLY,
             ],
         )
+        .with(SERVICE)
         .taking(Body::Json("Command")),
         handler: || post(command),
     },
@@ -115,6 +110,7 @@ const ROUTES: &[Route<Arc<App>>] = &[
                 (400, "The faults are invalid.", Body::Problem),
             ],
         )
+        .with(SERVICE)
         .taking(Body::Json("Faults")),
         handler: || post(faults),
     },
@@ -172,6 +168,13 @@ const ROUTES: &[Route<Arc<App>>] = &[
     },
 ];
 
+const SERVICE: &[Parameter] = &[Parameter {
+    name: "service",
+    place: Place::Query,
+    about: "In a cloud: the service that is meant.",
+    schema: schema::text,
+}];
+
 const EVENTS: &[Parameter] = &[
     Parameter {
         name: "after",
@@ -195,17 +198,31 @@ const EVENTS: &[Parameter] = &[
 
 /// All routes, guarded: those of every node, and those of its protocol.
 pub(super) fn router(app: &Arc<App>) -> Router {
-    let Routes { routes, schemas } = app.node().routes(app.state());
-    let own = ROUTES.iter().map(|route| (&route.operation, (route.handler)().with_state(Arc::clone(app))));
-    let all: Vec<(&Operation, MethodRouter)> = own.chain(routes).collect();
-    app.describe(openapi::document(all.iter().map(|(operation, _)| *operation), schemas));
+    let bind = |route: &'static Route<Arc<App>>| {
+        (CLUSTER.into(), &route.operation, (route.handler)().with_state(Arc::clone(app)))
+    };
+    let mut all: Vec<(Arc<str>, &Operation, MethodRouter)> =
+        ROUTES.iter().chain(page::ROUTES).map(bind).collect();
+    let mut all_schemas = schema::Schemas::new();
+    for (name, service) in app.services() {
+        let Routes { routes, schemas } = service.routes(app.state());
+        all.extend(routes.into_iter().map(|(operation, handler)| (name.as_str().into(), operation, handler)));
+        all_schemas.extend(schemas);
+    }
+    app.state().set_operations(
+        all.iter().map(|(service, operation, _)| (Arc::clone(service), *operation)).collect(),
+    );
+    app.describe(openapi::document(all.iter().map(|(_, operation, _)| *operation), all_schemas));
     // One layer each: every layer costs a request a copy of all that is below it.
-    let guard = |operation| {
-        middleware::from_fn_with_state(guard::Guard { app: Arc::clone(app), operation }, guard::guard)
+    let guard = |service, operation| {
+        middleware::from_fn_with_state(
+            guard::Guard { app: Arc::clone(app), operation, service },
+            guard::guard,
+        )
     };
     let mut router = Router::new();
-    for (operation, handler) in all {
-        router = router.route(operation.path, handler.layer(guard(Some(operation))));
+    for (service, operation, handler) in all {
+        router = router.route(operation.path, handler.layer(guard(service, Some(operation))));
     }
     let unknown = async |uri: Uri| {
         let detail = format!("unknown route {}: see /api/v1/openapi.json for all routes", uri.path());
@@ -217,26 +234,26 @@ pub(super) fn router(app: &Arc<App>) -> Router {
             "this route does not support the method: see /api/v1/openapi.json",
         )
     };
-    router.fallback(unknown.layer(guard(None))).method_not_allowed_fallback(wrong_method.layer(guard(None)))
+    router
+        .fallback(unknown.layer(guard(CLUSTER.into(), None)))
+        .method_not_allowed_fallback(wrong_method.layer(guard(CLUSTER.into(), None)))
 }
 
-async fn page() -> Response {
-    let mut response = axum::response::Html(include_str!("page.html")).into_response();
-    response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
-    response
+/// The node, or the service of it that the query names.
+fn addressed<'a>(app: &'a App, uri: &Uri) -> Result<&'a dyn Node, Problem> {
+    let mut query = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
+    let Some((_, name)) = query.find(|(key, _)| key == "service") else { return Ok(app.node()) };
+    app.node()
+        .service(&name)
+        .ok_or_else(|| Problem::bad_request(format!("this node has no service `{}`", excerpt(&name))))
 }
-
-/// The page holds all that it needs, and connects to its own server only.
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; \
-                      connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; \
-                      frame-ancestors 'none'";
 
 async fn describe(State(app): State<Arc<App>>) -> Response {
     json(&app.description())
 }
 
-async fn ready(State(app): State<Arc<App>>) -> Result<&'static str, Problem> {
-    match app.node().unready() {
+async fn ready(State(app): State<Arc<App>>, uri: Uri) -> Result<&'static str, Problem> {
+    match addressed(&app, &uri)?.unready() {
         None => Ok("ready\n"),
         Some(why) => Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, why)),
     }
@@ -284,18 +301,20 @@ async fn events(State(app): State<Arc<App>>, uri: Uri, headers: HeaderMap) -> Re
 }
 
 async fn command(State(app): State<Arc<App>>, request: Request) -> Result<Response, Problem> {
+    let node = addressed(&app, request.uri())?;
     let command = app.state().read(request).await?;
-    let reply = tokio::time::timeout(app.limits().command, app.node().command(command));
+    let reply = tokio::time::timeout(app.limits().command, node.command(command));
     let reply = reply.await.map_err(|_| NodeError::TimedOut)??;
     Ok(json(&reply))
 }
 
 async fn faults(State(app): State<Arc<App>>, request: Request) -> Result<Response, Problem> {
-    if !app.node().has_faults() {
+    let node = addressed(&app, request.uri())?;
+    if !node.has_faults() {
         return Err(NodeError::NotOffered.into());
     }
     let faults: Faults = app.state().read(request).await?;
-    let cuts = app.node().faults(&faults)?;
+    let cuts = node.faults(&faults)?;
     Ok(json(&serde_json::json!({ "cuts": cuts })))
 }
 

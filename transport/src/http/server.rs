@@ -13,6 +13,8 @@ use axum::response::{IntoResponse, Response};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use seedbed_core::access;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
@@ -62,7 +64,7 @@ impl HttpServer {
     /// If it cannot listen there, or must not without a token.
     pub async fn start(settings: Settings, node: Arc<dyn Node>) -> Result<Self, HttpServerError> {
         let address = settings.listen;
-        if !address.ip().is_loopback() && settings.token.is_none() {
+        if !address.ip().is_loopback() && settings.token.is_none() && node.service(access::NAME).is_none() {
             return Err(HttpServerError::NeedsToken { address });
         }
         let failed = |error| HttpServerError::Listen { address, error };
@@ -75,7 +77,7 @@ impl HttpServer {
     fn spawn(listener: TcpListener, address: SocketAddr, settings: Settings, node: Arc<dyn Node>) -> Self {
         let (stop, signal) = StopSignal::new();
         let app = Arc::new(App::new(settings, address, node, signal.clone()));
-        let task = tokio::spawn(serve(listener, app, signal));
+        let task = tokio::spawn(serve(listener, routes::router(&app), app, signal));
         Self { address, stop, task }
     }
 
@@ -99,10 +101,9 @@ impl Drop for HttpServer {
     }
 }
 
-async fn serve(listener: TcpListener, app: Arc<App>, mut stop: StopSignal) {
+async fn serve(listener: TcpListener, router: Router, app: Arc<App>, mut stop: StopSignal) {
     let room = Arc::new(Semaphore::new(app.limits().connections_max));
     let spare = Arc::new(Semaphore::new(SPARE_CONNECTIONS));
-    let router = routes::router(&app);
     let probes = router.clone().layer(middleware::from_fn(probes_only));
     let mut connections = JoinSet::new();
     loop {
@@ -165,6 +166,11 @@ async fn converse(
     // Answers are small and someone waits for them.
     let _ = stream.set_nodelay(true);
     let HttpLimits { head_max, headers_max, head, write, .. } = *app.limits();
+    let secured = tokio::select! {
+        secured = tokio::time::timeout(head, secure(stream, &app, router)) => secured,
+        () = stop.given() => return,
+    };
+    let Ok(Ok((stream, router))) = secured else { return };
     let service = TowerToHyperService::new(router);
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -182,6 +188,25 @@ async fn converse(
             let _ = connection.await;
         }
     }
+}
+
+trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+
+/// The first byte of a TLS handshake.
+const HANDSHAKE: u8 = 22;
+
+/// Begins TLS if the server has a certificate. A client without TLS then gets a router that only says so.
+async fn secure(stream: TcpStream, app: &App, router: Router) -> io::Result<(Box<dyn Stream>, Router)> {
+    let Some(certificate) = &app.settings().certificate else { return Ok((Box::new(stream), router)) };
+    let mut first = [0];
+    stream.peek(&mut first).await?;
+    if first != [HANDSHAKE] {
+        let refuse = async || Problem::bad_request("this port speaks TLS: begin the address with https://");
+        return Ok((Box::new(stream), Router::new().fallback(refuse)));
+    }
+    Ok((Box::new(Box::pin(certificate.acceptor().accept(stream)).await?), router))
 }
 
 /// Says why, if that can be said at once.

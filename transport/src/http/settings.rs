@@ -18,6 +18,8 @@ pub struct Settings {
     /// Whether others than the programs of this machine may reach the server, through a proxy or a page. Reads then need
     /// the token on loopback, too.
     pub is_shared: bool,
+    /// With a certificate, the server speaks HTTPS only.
+    pub certificate: Option<super::Certificate>,
     /// The limits and timeouts of the server.
     pub limits: HttpLimits,
 }
@@ -32,6 +34,7 @@ impl Settings {
             names: Vec::new(),
             origins: Vec::new(),
             is_shared: false,
+            certificate: None,
             limits: HttpLimits::default(),
         }
     }

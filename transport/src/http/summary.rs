@@ -25,6 +25,10 @@ pub fn of(status: &Status, api: Option<&str>) -> Value {
         "since": status.since,
         "links_up": up,
         "links_all": status.links.len(),
+        "unheard": status.links.iter().filter(|link| !link.up).map(|link| link.peer).collect::<Vec<_>>(),
+        "disk_size_bytes": status.disk.size_bytes,
+        // In steps of 16 MiB, because the node tells every change.
+        "disk_available_bytes": status.disk.available_bytes >> 24 << 24,
     })
 }
 
@@ -32,7 +36,7 @@ pub fn of(status: &Status, api: Option<&str>) -> Value {
 #[must_use]
 pub fn told(node: &dyn Node, api: Option<&str>) -> Vec<u8> {
     let mut summary = of(&node.status(), api);
-    for key in ["facts", "unready", "name", "api"] {
+    for key in ["unheard", "facts", "unready", "name", "api"] {
         let text = summary.to_string();
         if text.len() <= SUMMARY_MAX {
             return text.into_bytes();

@@ -7,6 +7,7 @@ use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use seedbed_core::access::Level;
 use seedbed_core::contract::Duration;
 use seedbed_core::kv::{Answer, Entry, Item, Kv, LIST_MAX, Query, VALUE_MAX};
 use seedbed_core::replication::Command;
@@ -14,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::conditions::{self, Expected};
 use super::errors;
-use crate::http::{ApiState, Problem, rest};
+use crate::http::{ApiState, Caller, Problem, rest};
 
 pub(super) type KeyPath = Result<Path<String>, PathRejection>;
 pub(super) type Answered = Result<Response, Problem>;
@@ -131,11 +132,20 @@ fn conflict(version: u64) -> Problem {
     Problem::new(StatusCode::PRECONDITION_FAILED, detail)
 }
 
-pub(super) async fn put(State(api): State<ApiState<Kv>>, path: KeyPath, request: Request) -> Answered {
+pub(super) async fn put(
+    State(api): State<ApiState<Kv>>,
+    caller: Caller,
+    path: KeyPath,
+    request: Request,
+) -> Answered {
     let Path(key) = path?;
     let key: Arc<str> = key.into();
     let asked = rest::pairs(request.uri().query(), &["lease"])?;
     let lease = asked.first().map(|(_, value)| rest::natural("`lease`:", value)).transpose()?;
+    if lease.is_some() {
+        // Leases have no owners.
+        caller.require(Level::Write, "")?;
+    }
     let headers = request.headers().clone();
     let expected = version(&api, &headers, &key).await?;
     // A copy: the body is a part of the connection's buffer, and would keep all of it in memory as long as the value lives.

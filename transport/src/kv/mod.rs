@@ -8,7 +8,6 @@ mod conditions;
 mod errors;
 mod handlers;
 mod routes;
-mod voters;
 
 use seedbed_core::kv::Kv;
 

@@ -4,12 +4,11 @@ use axum::routing::{delete, get, post, put};
 use seedbed_core::kv::{KEY_MAX, Kv, LIST_MAX, VALUE_MAX};
 use serde_json::{Value, json};
 
-use super::{changes, handlers, voters};
-use crate::http::rest::schema::{
-    self, Schemas, boolean, described, list, natural, nullable, object, reference, text,
-};
+use super::{changes, handlers};
+use crate::http::rest::schema::{self, Schemas, described, list, natural, nullable, object, text};
 use crate::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
-use crate::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route};
+use crate::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
+use crate::voters;
 
 const KEYS: &str = "/api/v1/kv";
 const KEY: &str = "/api/v1/kv/{key}";
@@ -91,7 +90,8 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
             "Lists keys with their values in alphabetical order, page by page.",
             &[(200, "A page of keys.", Body::Json("Keys")), NODE_DOWN, NO_REPLY],
         )
-        .with(LISTING),
+        .with(LISTING)
+        .within(Scope::Query("prefix")),
         handler: || get(handlers::list),
     },
     Route {
@@ -110,7 +110,8 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
                 NO_REPLY,
             ],
         )
-        .with(&[NAME, STALE]),
+        .with(&[NAME, STALE])
+        .within(Scope::Path("key")),
         handler: || get(handlers::get),
     },
     Route {
@@ -132,7 +133,8 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
         .with(WRITING)
         .taking(Body::Bytes("application/octet-stream"))
         .optionally()
-        .of_bytes(VALUE_MAX),
+        .of_bytes(VALUE_MAX)
+        .within(Scope::Path("key")),
         handler: || put(handlers::put),
     },
     Route {
@@ -142,7 +144,8 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
             "Deletes a key.",
             &[(204, "The key is deleted.", Body::Nothing), NO_KEY, CHANGED, NODE_DOWN, NO_REPLY],
         )
-        .with(&[NAME, IF_MATCH, REQUEST]),
+        .with(&[NAME, IF_MATCH, REQUEST])
+        .within(Scope::Path("key")),
         handler: || delete(handlers::delete),
     },
     Route {
@@ -157,7 +160,8 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
                 NO_REPLY,
             ],
         )
-        .with(FEED),
+        .with(FEED)
+        .within(Scope::Query("prefix")),
         handler: || get(changes::changes),
     },
     Route {
@@ -202,29 +206,8 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
         .with(&[NUMBER]),
         handler: || delete(handlers::revoke),
     },
-    Route {
-        operation: Operation::read(
-            VOTERS,
-            "The members of the log, as its leader sees them.",
-            &[(200, "The members.", Body::Json("LogMembers")), NODE_DOWN, NO_REPLY],
-        ),
-        handler: || get(voters::list),
-    },
-    Route {
-        operation: Operation::write(
-            "post",
-            VOTERS,
-            "Adds or removes a member of the log, or lets another one lead, while the cluster runs.",
-            &[
-                (200, "The change is made.", Body::Json("LogMembers")),
-                (409, "Another change is under way, or nobody could vote.", Body::Problem),
-                NODE_DOWN,
-                (504, "The change has begun and not ended in time: ask for the members.", Body::Problem),
-            ],
-        )
-        .taking(Body::Json("LogMemberChange")),
-        handler: || post(voters::change),
-    },
+    voters::list_route(VOTERS),
+    voters::change_route(VOTERS),
 ];
 
 /// Schemas of requests and answers.
@@ -238,26 +221,11 @@ pub(super) fn schemas() -> Schemas {
         ],
     );
     let keys = [("items", list(item)), ("next", nullable("string")), ("version", natural())];
-    let member = [
-        ("node", natural()),
-        ("votes", boolean()),
-        ("joining", described(boolean(), "Whether it gets a vote once it has caught up.")),
-        ("stored", described(nullable("integer"), "The last entry of the log that it has on disk.")),
-    ];
-    let members = [
-        ("leader", natural()),
-        ("term", natural()),
-        ("committed", natural()),
-        ("changing", boolean()),
-        ("members", list(reference("LogMember"))),
-    ];
-    let change = ["add", "add_learner", "remove", "lead"].map(|name| (name, natural()));
-    schema::named([
+    let mut schemas = schema::named([
         ("Keys", object(keys, [])),
         ("KeyWritten", object([("version", version())], [])),
         ("Lease", object([("lease", natural()), ("milliseconds", natural())], [])),
-        ("LogMember", object(member, [])),
-        ("LogMembers", object(members, [])),
-        ("LogMemberChange", object([], change)),
-    ])
+    ]);
+    schemas.extend(voters::schemas());
+    schemas
 }

@@ -60,6 +60,7 @@ impl Shared {
             lane,
             credits: config.limits.bulk_credits,
             oldest: config.oldest.max(self.peers.oldest()),
+            services: self.peers.services().clone(),
         }
     }
 

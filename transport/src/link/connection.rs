@@ -99,7 +99,7 @@ pub(super) async fn run<S: AsyncRead + AsyncWrite + Send + Unpin>(
     let outbox = &peer.lane(lane).outbox;
     let connection = Connection::new(shared, peer, hello);
     outbox.open();
-    peer.version.store(hello.version, Relaxed);
+    *peer.hello.lock().unwrap_or_else(PoisonError::into_inner) = Some(hello.clone());
     shared.counters.one(Count::Connected);
     shared.events.tell(Event::Connected { peer: peer.node, lane });
     note(shared, peer, lane, true).await;

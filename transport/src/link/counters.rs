@@ -14,7 +14,7 @@ pub enum Count {
     Connected,
     /// Connections that ended, for whatever reason.
     Disconnected,
-    /// Sends refused because the outbox was full.
+    /// Sends refused because the outbox was full, and received frames for which a service had no room.
     DroppedFull,
     /// Sends refused because there was no connection.
     DroppedUnconnected,

@@ -29,6 +29,20 @@ pub(super) struct Hello {
     /// worked with their own version alone.
     #[serde(skip)]
     pub(super) oldest: u16,
+    /// The services of a cloud. They stand behind that.
+    #[serde(skip)]
+    pub(super) services: Vec<ServiceVersions>,
+}
+
+/// The versions of one service with which a node works.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct ServiceVersions {
+    /// The number in the header of the service's frames.
+    pub protocol: u16,
+    /// The oldest version.
+    pub oldest: u16,
+    /// The newest one.
+    pub newest: u16,
 }
 
 /// Why a hello is refused, in the words of who refuses.
@@ -137,12 +151,17 @@ fn differs(me: &Hello, other: &Hello) -> Option<HelloError> {
     } else if other.version < me.oldest || me.version < other.oldest {
         Some(HelloError::Version(me.version))
     } else {
-        None
+        // A service that only one of them runs is no obstacle: so it can be added node by node.
+        let clashes = |mine: &&ServiceVersions| {
+            let theirs = other.services.iter().find(|theirs| theirs.protocol == mine.protocol);
+            theirs.is_some_and(|theirs| theirs.newest < mine.oldest || mine.newest < theirs.oldest)
+        };
+        me.services.iter().find(clashes).map(|mine| HelloError::Version(mine.newest))
     }
 }
 
 async fn say<S: AsyncWrite + Unpin>(stream: &mut S, me: &Hello) -> Result<(), ConnectError> {
-    let body = postcard::to_extend(&(me, me.oldest), LINK_VERSION.to_le_bytes().to_vec());
+    let body = postcard::to_extend(&(me, me.oldest, &me.services), LINK_VERSION.to_le_bytes().to_vec());
     let body = body.unwrap_or_default();
     write(stream, HELLO, &body).await
 }
@@ -205,8 +224,10 @@ fn understand(kind: u8, body: &[u8]) -> HelloAnswer {
 
 fn read_hello(body: &[u8]) -> Option<Hello> {
     let (hello, rest): (Hello, _) = postcard::take_from_bytes(body).ok()?;
-    let oldest = if rest.is_empty() { hello.version } else { postcard::from_bytes(rest).ok()? };
-    Some(Hello { oldest, ..hello })
+    let (oldest, rest) =
+        if rest.is_empty() { (hello.version, rest) } else { postcard::take_from_bytes(rest).ok()? };
+    let services = if rest.is_empty() { Vec::new() } else { postcard::from_bytes(rest).ok()? };
+    Some(Hello { oldest, services, ..hello })
 }
 
 /// What a [`REFUSE`] says.

@@ -15,6 +15,7 @@ pub mod events;
 pub mod fault_injection;
 mod hello;
 pub mod memory;
+mod multiplexer;
 mod outbox;
 mod peers;
 mod stream;
@@ -34,7 +35,8 @@ pub use control::SUMMARY_MAX;
 
 pub use counters::{Count, Counters};
 pub use events::{DisconnectReason, Event, Events};
-pub use hello::HelloError;
+pub use hello::{HelloError, ServiceVersions};
+pub use multiplexer::Multiplexer;
 pub use peers::Peers;
 pub use stream::{Carrier, Config, Session, StreamLink};
 
@@ -46,6 +48,11 @@ pub trait Link: Send + 'static {
     /// # Errors
     /// If there is no connection, or no room: `write` is not called, and what it would have said is lost.
     fn send(&mut self, to: NodeId, lane: Lane, write: &mut dyn FnMut(&mut Vec<u8>)) -> Result<(), SendError>;
+
+    /// The number in the header of this link's frames: 0, unless it is one of a [`Multiplexer`].
+    fn protocol(&self) -> u16 {
+        0
+    }
 
     /// Lets everything that waits in outboxes leave.
     fn flush(&mut self);
@@ -75,6 +82,10 @@ impl Link for Box<dyn Link> {
     fn send(&mut self, to: NodeId, lane: Lane, write: &mut dyn FnMut(&mut Vec<u8>)) -> Result<(), SendError> {
         (**self).send(to, lane, write)
     }
+    fn protocol(&self) -> u16 {
+        (**self).protocol()
+    }
+
     fn flush(&mut self) {
         (**self).flush();
     }

@@ -10,6 +10,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::control::SUMMARY_MAX;
 use super::events::DisconnectReason;
+use super::hello::{Hello, ServiceVersions};
 use super::outbox::Outbox;
 
 /// The peers of a link, which may come and go while it runs. Clones are the same peers.
@@ -27,10 +28,16 @@ struct PeerTable {
     summary_number: AtomicU64,
     /// The oldest version of the protocol that peers may speak, beside that of the configuration.
     oldest: AtomicU16,
+    /// The services of this node, if it is one of a cloud.
+    services: Mutex<Vec<ServiceVersions>>,
 }
 
 impl Peers {
-    pub(super) fn new(me: NodeId, news: mpsc::UnboundedSender<Arc<Peer>>) -> Self {
+    pub(super) fn new(
+        me: NodeId,
+        services: Vec<ServiceVersions>,
+        news: mpsc::UnboundedSender<Arc<Peer>>,
+    ) -> Self {
         Self(Arc::new(PeerTable {
             me,
             peers: Mutex::default(),
@@ -38,6 +45,7 @@ impl Peers {
             summary: Mutex::new([].into()),
             summary_number: AtomicU64::new(0),
             oldest: AtomicU16::new(0),
+            services: Mutex::new(services),
         }))
     }
 
@@ -110,9 +118,17 @@ impl Peers {
         self.lock().iter().filter_map(known).collect()
     }
 
-    /// Refuses new connections of peers that read no version from this one on.
-    pub fn require(&self, version: u16) {
-        self.0.oldest.fetch_max(version, Relaxed);
+    /// Refuses new connections of peers that read no version from this one on, of the [protocol](super::Link::protocol) with
+    /// this number.
+    pub fn require(&self, protocol: u16, version: u16) {
+        match self.services().iter_mut().find(|service| service.protocol == protocol) {
+            Some(service) => service.oldest = service.oldest.max(version),
+            None => drop(self.0.oldest.fetch_max(version, Relaxed)),
+        }
+    }
+
+    pub(super) fn services(&self) -> MutexGuard<'_, Vec<ServiceVersions>> {
+        self.0.services.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn oldest(&self) -> u16 {
@@ -121,8 +137,10 @@ impl Peers {
 
     /// The version of the protocol that a peer runs, as it said when it connected last.
     #[must_use]
-    pub fn version_of(&self, node: NodeId) -> Option<u16> {
-        self.find(node).map(|peer| peer.version.load(Relaxed)).filter(|version| *version > 0)
+    pub fn version_of(&self, node: NodeId, protocol: u16) -> Option<u16> {
+        let hello = self.find(node)?.hello.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+        let service = hello.services.iter().find(|service| service.protocol == protocol);
+        if protocol == 0 { Some(hello.version) } else { service.map(|service| service.newest) }
     }
 
     pub(super) fn find(&self, node: NodeId) -> Option<Arc<Peer>> {
@@ -147,8 +165,8 @@ pub(super) struct Peer {
     pub(super) address: watch::Sender<Option<String>>,
     lanes: [LaneState; 2],
     presence: Mutex<Presence>,
-    /// The version of its protocol; 0 if it is unknown.
-    pub(super) version: AtomicU16,
+    /// What it said when it connected last.
+    pub(super) hello: Mutex<Option<Hello>>,
     /// What it has told of itself.
     pub(super) summary: Mutex<Option<Arc<[u8]>>>,
 }
@@ -188,7 +206,7 @@ impl Peer {
             address: watch::Sender::new(address),
             lanes: [lane(), lane()],
             presence: Mutex::default(),
-            version: AtomicU16::new(0),
+            hello: Mutex::default(),
             summary: Mutex::default(),
         }
     }

@@ -39,7 +39,7 @@ use tokio::sync::{mpsc, watch};
 use super::counters::{Count, Counters};
 use super::events::{DisconnectReason, Events};
 use super::peers::{Peer, Peers};
-use super::{Incoming, Link, SendError, connect};
+use super::{Incoming, Link, SendError, ServiceVersions, connect};
 use crate::Limits;
 use crate::task::BoxFuture;
 
@@ -163,13 +163,24 @@ impl StreamLink {
     /// Outside of a tokio runtime.
     #[must_use]
     pub fn start<C: Carrier>(config: Config, carrier: C, events: Arc<dyn Events>) -> Self {
+        Self::with_services(config, Vec::new(), carrier, events)
+    }
+
+    /// The same for a node whose services share the link: see [`Multiplexer`](super::Multiplexer).
+    #[must_use]
+    pub fn with_services<C: Carrier>(
+        config: Config,
+        services: Vec<ServiceVersions>,
+        carrier: C,
+        events: Arc<dyn Events>,
+    ) -> Self {
         let (news, new_peers) = mpsc::unbounded_channel();
         let (control_in, control) = mpsc::channel(READS_MAX);
         let (bulk_in, bulk) = mpsc::unbounded_channel();
         let (stage, stages) = watch::channel(Stage::Open);
         let (running, tasks) = mpsc::channel(1);
         let shared = Arc::new(Shared {
-            peers: Peers::new(config.me, news),
+            peers: Peers::new(config.me, services, news),
             counters: Arc::default(),
             config,
             events,

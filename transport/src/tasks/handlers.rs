@@ -6,19 +6,22 @@ use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
+use seedbed_core::access::Level;
 use seedbed_core::scheduler::call::MODULE_BYTES_MAX;
-use seedbed_core::scheduler::cluster::{Cluster, Command, Reply, TaskStatus};
+use seedbed_core::scheduler::cluster::{Cluster, Command, Refusal, Reply, TaskStatus};
 use seedbed_core::scheduler::hub::{TaskId, TaskStage, UserId};
 use serde_json::{Value, json};
 
 use super::{answers, errors, submission};
-use crate::http::{ApiState, Problem, rest};
+use crate::http::{ApiState, Caller, NodeError, Problem, rest};
 
 /// How long a request waits for tasks to end at most: less than a node may take for one command.
 pub const WAIT_MAX: Duration = Duration::from_secs(8);
 
 /// Tasks of a page where nothing else is asked.
 const LIMIT: u32 = 100;
+/// Another thread reads longer submissions, because this one may carry heartbeats.
+const READ_IN_PLACE_MAX: usize = 256 << 10;
 
 pub(super) type TaskPath = Result<Path<String>, PathRejection>;
 type Answer = Result<Response, Problem>;
@@ -54,13 +57,36 @@ impl Query {
     }
 }
 
-pub(super) async fn submit(State(api): State<ApiState<Cluster>>, request: Request) -> Answer {
+/// The user for whom a caller acts. Without a number, or with 0, users act for themselves.
+fn acting_for(caller: &Caller, named: Option<UserId>) -> Result<UserId, Problem> {
+    let own = UserId(caller.user().map_or(0, |user| user.number));
+    match named.filter(|named| named.0 != 0 && *named != own) {
+        Some(other) => caller.require(Level::Admin, "").map(|()| other),
+        None => Ok(own),
+    }
+}
+
+/// To a user, the tasks of others do not exist.
+fn visible(caller: &Caller, status: TaskStatus) -> Result<TaskStatus, Problem> {
+    match caller.may(Level::Admin, "") || acting_for(caller, None)? == status.user {
+        true => Ok(status),
+        false => Err(errors::unexpected(Reply::Refused(Refusal::NoTask(status.task)))),
+    }
+}
+
+pub(super) async fn submit(State(api): State<ApiState<Cluster>>, caller: Caller, request: Request) -> Answer {
     let Query { wait, user, .. } = Query::read(request.uri().query(), &["wait", "user"])?;
     let key = rest::request_key(request.headers())?.map(str::to_owned);
     let payload = api.body(request, &["application/json"], submission::BODY_MAX).await?;
-    let (tasks, edges) = submission::read(&payload.bytes)?;
-    drop(payload);
-    let user = user.unwrap_or_default();
+    let is_long = payload.bytes.len() > READ_IN_PLACE_MAX;
+    let read = move || submission::read(&{ payload }.bytes);
+    let (tasks, edges) = match is_long {
+        true => tokio::task::spawn_blocking(read)
+            .await
+            .map_err(|error| NodeError::Failed(error.to_string()))??,
+        false => read()?,
+    };
+    let user = acting_for(&caller, user)?;
     // The ids come first, even to who waits: the end may be further away than an answer may be.
     let command = match key {
         None => Command::Submit { user, tasks, edges, wait: false },
@@ -76,18 +102,18 @@ pub(super) async fn submit(State(api): State<ApiState<Cluster>>, request: Reques
         return Ok(taken);
     }
     // They are taken, whatever comes of the waiting: an error would make the client send them again.
-    Ok(outcome(&api, first, count).await.unwrap_or(taken))
+    Ok(outcome(&api, user, first, count).await.unwrap_or(taken))
 }
 
 /// What came of tasks that were taken together.
-async fn outcome(api: &ApiState<Cluster>, first: TaskId, count: u32) -> Answer {
+async fn outcome(api: &ApiState<Cluster>, user: UserId, first: TaskId, count: u32) -> Answer {
     let last = ended(api, (first.0..).take(count as usize).map(TaskId)).await?;
     let status = if count == 0 || last.is_some() { StatusCode::OK } else { StatusCode::ACCEPTED };
     if count == 1 {
         let tasks = [answers::task_with_answer(&found(api, last, first).await?)];
         return Ok((status, rest::json(&json!({ "tasks": tasks, "next": null }))).into_response());
     }
-    page(api, status, Command::List { from: first, limit: count, user: None, stage: None }).await
+    page(api, status, Command::List { from: first, limit: count, user: Some(user), stage: None }).await
 }
 
 /// Waits for tasks to end, but not for ever; how the last one is once all have.
@@ -140,25 +166,31 @@ async fn page(api: &ApiState<Cluster>, status: StatusCode, command: Command) -> 
     }
 }
 
-pub(super) async fn list(State(api): State<ApiState<Cluster>>, uri: Uri) -> Answer {
+pub(super) async fn list(State(api): State<ApiState<Cluster>>, caller: Caller, uri: Uri) -> Answer {
     let asked = Query::read(uri.query(), &["from", "limit", "user", "stage"])?;
     let Query { from, limit, user, stage, .. } = asked;
+    let user = if caller.may(Level::Admin, "") { user } else { Some(acting_for(&caller, user)?) };
     page(&api, StatusCode::OK, Command::List { from, limit, user, stage }).await
 }
 
-pub(super) async fn status(State(api): State<ApiState<Cluster>>, path: TaskPath, uri: Uri) -> Answer {
+pub(super) async fn status(
+    State(api): State<ApiState<Cluster>>,
+    caller: Caller,
+    path: TaskPath,
+    uri: Uri,
+) -> Answer {
     let task = named(path)?;
     let has_ended = match Query::read(uri.query(), &["wait"])?.wait {
         true => ended(&api, std::iter::once(task)).await?,
         false => None,
     };
-    let status = found(&api, has_ended, task).await?;
+    let status = visible(&caller, found(&api, has_ended, task).await?)?;
     Ok(rest::json(&answers::task_with_answer(&status)))
 }
 
-pub(super) async fn result(State(api): State<ApiState<Cluster>>, path: TaskPath) -> Answer {
+pub(super) async fn result(State(api): State<ApiState<Cluster>>, caller: Caller, path: TaskPath) -> Answer {
     let task = named(path)?;
-    let status = find(&api, task).await?;
+    let status = visible(&caller, find(&api, task).await?)?;
     let reason = status.reason();
     match (status.stage, status.answer) {
         (TaskStage::Validated(_), Some(answer)) => {
@@ -176,9 +208,14 @@ pub(super) async fn result(State(api): State<ApiState<Cluster>>, path: TaskPath)
     }
 }
 
-pub(super) async fn cancel(State(api): State<ApiState<Cluster>>, path: TaskPath, uri: Uri) -> Answer {
+pub(super) async fn cancel(
+    State(api): State<ApiState<Cluster>>,
+    caller: Caller,
+    path: TaskPath,
+    uri: Uri,
+) -> Answer {
     let task = named(path)?;
-    let user = Query::read(uri.query(), &["user"])?.user.unwrap_or_default();
+    let user = acting_for(&caller, Query::read(uri.query(), &["user"])?.user)?;
     match api.ask(Command::Cancel { user, task }).await? {
         Reply::Cancelled => Ok(StatusCode::NO_CONTENT.into_response()),
         other => Err(errors::unexpected(other)),

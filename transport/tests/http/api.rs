@@ -121,13 +121,15 @@ async fn what_is_not_there_or_cannot_be_done_is_said() {
 
 #[tokio::test]
 async fn the_page_needs_nothing_from_elsewhere() {
-    let answer = Fixture::new().await.get("/").await;
-    assert_eq!(answer.header("content-type"), Some("text/html; charset=utf-8"));
-    for reference in ["http://", "https://", "src=", "@import", "url("] {
-        assert!(!answer.body.contains(reference), "{reference}");
-    }
-    for path in ["/api/v1/status", "/api/v1/events"] {
-        assert!(answer.body.contains(path), "{path}");
+    let fixture = Fixture::new().await;
+    for (path, kind) in [("/", "html"), ("/page.css", "css"), ("/page.js", "javascript")] {
+        let answer = fixture.get(path).await;
+        assert_eq!(answer.header("content-type"), Some(&*format!("text/{kind}; charset=utf-8")));
+        assert!(!answer.header("content-security-policy").unwrap().contains("unsafe"));
+        let body = answer.body.replace("http://www.w3.org/2000/svg", "");
+        for reference in ["http://", "https://", "@import", "url("] {
+            assert!(!body.contains(reference), "{path}: {reference}");
+        }
     }
 }
 

@@ -175,6 +175,7 @@ impl Answer {
 
 pub(crate) fn details(number: u64) -> EventDetails {
     EventDetails {
+        service: None,
         node: NodeId(3),
         life: Life(0),
         step: number,

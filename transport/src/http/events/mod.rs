@@ -55,6 +55,9 @@ pub struct EventDetails {
     pub kind: Kind,
     /// The details: what depends on the kind.
     pub what: Value,
+    /// To which service, if the node is one of a cloud.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<String>,
 }
 
 /// What sort of thing happened.

@@ -106,6 +106,9 @@ impl NodeView {
 pub struct Observer {
     log: EventLog,
     observed: NodeView,
+    service: Option<String>,
+    /// Whether it tells of links and members. All services of a cloud see the same, so one is enough.
+    tells_peers: bool,
     /// The first moment of this life, by its steady clock.
     began: Time,
     last: Option<Moment>,
@@ -124,6 +127,8 @@ impl Observer {
         let observer = Self {
             log,
             observed: observed.clone(),
+            service: None,
+            tells_peers: true,
             began: Time::ZERO,
             last: None,
             is_new: false,
@@ -133,11 +138,27 @@ impl Observer {
         (observer, observed)
     }
 
+    /// The same for a service of a cloud. Only the first one tells of links and members.
+    #[must_use]
+    pub fn of_service(self, service: Option<String>, is_first: bool) -> Self {
+        Self { service, tells_peers: is_first, ..self }
+    }
+
     fn details(&self, moment: Moment, kind: Kind, what: Value) -> EventDetails {
+        let service = self.service.clone().filter(|_| !matches!(kind, Kind::Link | Kind::Members));
         let Moment { node, life, step, now, wall, .. } = moment;
         let wall = SystemTime::UNIX_EPOCH + Duration::from_nanos(wall.0);
         let wall = humantime::format_rfc3339_nanos(wall).to_string();
-        EventDetails { node, life, step, wall, steady_ns: now.since(self.began).as_nanos(), kind, what }
+        EventDetails {
+            node,
+            life,
+            step,
+            wall,
+            steady_ns: now.since(self.began).as_nanos(),
+            kind,
+            what,
+            service,
+        }
     }
 
     fn tell(&self, moment: Moment, kind: Kind, what: Value) {
@@ -178,7 +199,7 @@ impl Observer {
             snapshot.links.insert(peer, up);
         }
         drop(snapshot);
-        if news {
+        if news && self.tells_peers {
             self.tell(moment, Kind::Link, json!({ "peer": peer, "up": up }));
         }
     }
@@ -201,7 +222,7 @@ impl Observer {
         let news = snapshot.members.as_ref() != Some(members);
         snapshot.members = Some(members.clone());
         drop(snapshot);
-        if news {
+        if news && self.tells_peers {
             self.tell(moment, Kind::Members, value(members));
         }
     }

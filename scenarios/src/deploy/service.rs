@@ -1,0 +1,121 @@
+//! The services of a cloud, as the files of clusters and nodes have them.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use seedbed_core::settings::{Node, Problem, Problems, Spanned};
+use seedbed_core::{access, settings};
+use seedbed_transport::http::{CLUSTER, Cloud};
+
+use super::node::check_protocol;
+use crate::run::Registry;
+
+const SERVICES_MAX: usize = 16;
+const NAME_MAX: usize = 32;
+
+settings! {
+    /// One service of a cloud. Every node runs it, with a log and a folder of its own.
+    pub struct Service {
+        /// The protocol of the service: see `seedbed list`.
+        pub protocol: Spanned<String>;
+        /// Parameters of the protocol.
+        pub params: Option<Node> = None;
+    }
+}
+
+pub(super) type Services = BTreeMap<String, Service>;
+
+impl super::NodeFile {
+    pub(super) fn has_users(&self) -> bool {
+        self.service.contains_key(access::NAME)
+    }
+}
+
+/// The protocol of a file that names none.
+pub(super) fn cloud() -> Spanned<String> {
+    String::from(Cloud::PROTOCOL).into()
+}
+
+/// The folder of a service, in the data of its node.
+pub(super) fn folder(data: &Path, name: &str) -> PathBuf {
+    data.join("services").join(name)
+}
+
+/// The number in the frames of a service, never 0. It does not depend on the other services, which may differ for a while.
+pub(super) fn number(name: &str, protocol: &str) -> u16 {
+    (crc32c::crc32c(format!("{name} {protocol}").as_bytes()) as u16).max(1)
+}
+
+/// Checks what a file lets its nodes run: one protocol, or services.
+pub(super) fn check(
+    (protocol, params): (&Spanned<String>, Option<&Node>),
+    services: &Services,
+    nodes: u32,
+    registry: &Registry,
+    problems: &mut Problems,
+) {
+    let is_cloud = protocol.value == Cloud::PROTOCOL;
+    if services.is_empty() && is_cloud && registry.find(protocol).is_none() {
+        let problem = Problem::new(protocol.span, "missing key `protocol`");
+        return problems.push(problem.expected("a protocol of `seedbed list`, or tables `[service.NAME]`"));
+    }
+    if services.is_empty() {
+        return check_protocol(protocol, params, nodes, registry, problems);
+    }
+    if !is_cloud || params.is_some() {
+        let span = params.filter(|_| is_cloud).map_or(protocol.span, |params| params.span);
+        let problem = Problem::new(span, "a cluster with services has no protocol or parameters of its own");
+        problems.push(problem.help("write them in `[service.NAME]` and `[service.NAME.params]`"));
+    }
+    for (nth, (name, Service { protocol, params })) in services.iter().enumerate() {
+        check_protocol(protocol, params.as_ref(), nodes, registry, problems);
+        if nth == SERVICES_MAX {
+            return problems
+                .push(Problem::new(protocol.span, format!("a cloud has at most {SERVICES_MAX} services")));
+        }
+        if let Some(message) = wrong_name(name, protocol).or_else(|| clash(name, protocol, services)) {
+            problems.push(Problem::new(protocol.span, message));
+        }
+    }
+}
+
+fn wrong_name(name: &str, protocol: &str) -> Option<String> {
+    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+    let is_valid = name.starts_with(is_plain) && name.chars().all(|letter| is_plain(letter) || letter == '-');
+    if !is_valid || name.len() > NAME_MAX || name == CLUSTER {
+        return Some(format!(
+            "a service cannot be called `{name}`: expected up to {NAME_MAX} of a to z, 0 to 9 and `-`, other than `{CLUSTER}`"
+        ));
+    }
+    ((name == access::NAME) != (protocol == access::NAME))
+        .then(|| "the service that keeps users has both the name and the protocol `access`".into())
+}
+
+/// What is wrong between a service and one before it.
+fn clash(name: &str, protocol: &str, services: &Services) -> Option<String> {
+    services.iter().take_while(|(other, _)| *other != name).find_map(|(other, service)| {
+        if service.protocol.value == protocol {
+            return Some(format!(
+                "the service `{other}` runs `{protocol}` already: both would have the same routes"
+            ));
+        }
+        (number(name, protocol) == number(other, &service.protocol))
+            .then(|| format!("the names `{name}` and `{other}` have the same hash: choose another one"))
+    })
+}
+
+/// Without a secret, anybody could compute the keys of all users.
+pub(super) fn check_secret(services: &Services, registry: &Registry, problems: &mut Problems) {
+    let Some(service) = services.get(access::NAME) else { return };
+    let params = registry.params(access::NAME, service.params.as_ref());
+    let secret = params.table().and_then(|table| table.find("secret")?.text());
+    if secret.is_none_or(|secret| secret.len() < access::SECRET_MIN) {
+        let problem = Problem::new(service.protocol.span, "the service `access` needs `params.secret`");
+        problems.push(
+            problem.expected(format!(
+                "at least {} random characters, the same on all nodes",
+                access::SECRET_MIN
+            )),
+        );
+    }
+}

@@ -1,0 +1,39 @@
+//! The HTTP API with a certificate, and without one where it needs one.
+
+use crate::fixture::{Fixture, within};
+
+#[test]
+fn the_api_speaks_tls_and_takes_a_renewed_certificate() {
+    let fixture = Fixture::new("tls");
+    let [first, second] = [(); 2].map(|()| rcgen::generate_simple_self_signed(["127.0.0.1".into()]).unwrap());
+    fixture.write("first.pem", &first.cert.pem());
+    fixture.write("cert.pem", &first.cert.pem());
+    fixture.write("key.pem", &first.signing_key.serialize_pem());
+    fixture.write("five.toml", "protocol = 'kv'\nnodes = 1\napi_cert = 'cert.pem'\napi_key = 'key.pem'\n");
+    assert!(fixture.succeed(&["up", "five.toml", "--dir", "five", "--detach"]).contains("https://"));
+    let api = fixture.api(0).expect("an HTTP API");
+    let ask = |scheme, trusted| {
+        fixture.seedbed(["status", "--api", &format!("{scheme}://{api}"), "--ca-file", trusted])
+    };
+    assert!(ask("http", "first.pem").err.contains("this port speaks TLS"));
+
+    fixture.write("cert.pem", &second.cert.pem());
+    within("a warning of half a renewal", || fixture.read("five/n0/log").find("keeps its certificate"));
+    assert_eq!(ask("https", "first.pem").code, Some(0));
+    fixture.write("key.pem", &second.signing_key.serialize_pem());
+    within("the new certificate", || ask("https", "cert.pem").code.filter(|code| *code == 0));
+    assert!(ask("https", "first.pem").err.contains("--ca-file"));
+}
+
+#[test]
+fn users_need_tls_beyond_loopback() {
+    let fixture = Fixture::new("tls-plain");
+    let up = |name: &str, file: &str| {
+        fixture.write("open.toml", &format!("nodes = 1\nhost = '0.0.0.0'\n{file}"));
+        let code = fixture.seedbed(["up", "open.toml", "--dir", name, "--detach"]).code;
+        (code, fixture.read(&format!("{name}/n0/log")).contains("without TLS"))
+    };
+    assert_eq!(up("refused", "service.access.protocol = 'access'"), (Some(2), true));
+    assert_eq!(up("plain", "service.access.protocol = 'access'\napi_plain = true"), (Some(0), false));
+    assert_eq!(up("warned", "protocol = 'kv'"), (Some(0), true));
+}

@@ -1,0 +1,137 @@
+//! The REST resource for the members of a replicated log.
+
+use axum::extract::{Request, State};
+use axum::response::Response;
+use axum::routing::{get, post};
+use seedbed_core::contract::NodeId;
+use seedbed_core::replication::{Command, Group, GroupStatus, MachineSubject, MemberChange, Outcome};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::http::rest::schema::{self, Schemas, boolean, natural, nullable, object, reference};
+use crate::http::rest::{self, NO_REPLY, NODE_DOWN};
+use crate::http::{ApiState, Body, Operation, Problem, Route};
+
+type Answered = Result<Response, Problem>;
+
+pub(crate) const fn list_route<M: MachineSubject>(path: &'static str) -> Route<ApiState<Group<M>>> {
+    Route {
+        operation: Operation::read(
+            path,
+            "The members of the log, as its leader sees them.",
+            &[(200, "The members.", Body::Json("LogMembers")), NODE_DOWN, NO_REPLY],
+        ),
+        handler: || get(list),
+    }
+}
+
+pub(crate) const fn change_route<M: MachineSubject>(path: &'static str) -> Route<ApiState<Group<M>>> {
+    Route {
+        operation: Operation::write(
+            "post",
+            path,
+            "Adds or removes a member of the log, or lets another one lead, while the cluster runs.",
+            &[
+                (200, "The change is made.", Body::Json("LogMembers")),
+                (409, "Another change is under way, or nobody could vote.", Body::Problem),
+                NODE_DOWN,
+                (504, "The change has begun and not ended in time: ask for the members.", Body::Problem),
+            ],
+        )
+        .taking(Body::Json("LogMemberChange"))
+        .for_admins(),
+        handler: || post(change),
+    }
+}
+
+pub(crate) fn schemas() -> Schemas {
+    let member = [
+        ("node", natural()),
+        ("votes", boolean()),
+        ("joining", schema::described(boolean(), "Whether it gets a vote once it has caught up.")),
+        ("stored", schema::described(nullable("integer"), "The last entry of the log that it has on disk.")),
+    ];
+    let members = [
+        ("leader", natural()),
+        ("term", natural()),
+        ("committed", natural()),
+        ("changing", boolean()),
+        ("members", schema::list(reference("LogMember"))),
+    ];
+    let change = ["add", "add_learner", "remove", "lead"].map(|name| (name, natural()));
+    schema::named([
+        ("LogMember", object(member, [])),
+        ("LogMembers", object(members, [])),
+        ("LogMemberChange", object([], change)),
+    ])
+}
+
+/// What to do with a member.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "snake_case")]
+enum Change {
+    /// It gets the log and a vote.
+    Add(u32),
+    /// It gets the log without a vote.
+    AddLearner(u32),
+    /// It is no member any more.
+    Remove(u32),
+    /// It leads.
+    Lead(u32),
+}
+
+fn answer<A>(outcome: Outcome<A>) -> Answered {
+    match outcome {
+        Outcome::Status(status) => Ok(rest::json(&described(&status))),
+        Outcome::Refused(refusal) => Err(refusal.into()),
+        Outcome::Done { .. } => Err(Problem::unexpected_reply()),
+    }
+}
+
+fn described(status: &GroupStatus) -> Value {
+    let members: Vec<Value> = status
+        .members
+        .all()
+        .into_iter()
+        .map(|node| {
+            let matched = status.matched.iter().find(|(other, _)| *other == node).map(|(_, index)| *index);
+            json!({
+                "node": node.0,
+                "votes": status.members.is_voter(node),
+                "joining": status.members.joining.contains(&node),
+                "stored": matched,
+            })
+        })
+        .collect();
+    json!({
+        "leader": status.leader.0,
+        "term": status.term,
+        "committed": status.committed,
+        "changing": status.members.is_joint(),
+        "members": members,
+    })
+}
+
+async fn list<M: MachineSubject>(State(api): State<ApiState<Group<M>>>) -> Answered {
+    answer(api.ask(Command::Status).await?)
+}
+
+async fn change<M: MachineSubject>(State(api): State<ApiState<Group<M>>>, request: Request) -> Answered {
+    let body = api.body(request, &["application/json"], api.body_max()).await?;
+    let change: Change = serde_json::from_slice(&body.bytes).map_err(|error| {
+        Problem::bad_request(format!(
+            "the request body is invalid: {error}; expected one of {{\"add\": 3}}, {{\"add_learner\": 3}}, \
+             {{\"remove\": 3}} and {{\"lead\": 3}}"
+        ))
+    })?;
+    answer(api.ask(command(change)).await?)
+}
+
+const fn command<E, Q>(change: Change) -> Command<E, Q> {
+    match change {
+        Change::Add(node) => Command::Members(MemberChange::Add(NodeId(node))),
+        Change::AddLearner(node) => Command::Members(MemberChange::AddLearner(NodeId(node))),
+        Change::Remove(node) => Command::Members(MemberChange::Remove(NodeId(node))),
+        Change::Lead(node) => Command::Transfer(NodeId(node)),
+    }
+}

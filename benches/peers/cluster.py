@@ -1,0 +1,36 @@
+"""A built-in cluster that runs in a scratch folder for the time of a measurement."""
+
+import contextlib
+import pathlib
+import re
+import tempfile
+from collections.abc import Iterator
+from typing import Any
+
+from bed import Missing, ask, call
+
+
+class Cluster:
+    """The HTTP APIs of its nodes."""
+
+    def __init__(self, ports: list[int], home: pathlib.Path) -> None:
+        self.ports, self.token_file = ports, home / "token"
+        self.token = self.token_file.read_text().strip()
+
+    def get(self, path: str, port: int | None = None) -> Any:
+        status, answer = ask(port or self.ports[0], "GET", path, token=self.token)
+        if status != 200:
+            raise Missing(f"{path} answers {status}: {answer}")
+        return answer
+
+
+@contextlib.contextmanager
+def running(program: pathlib.Path, scratch: pathlib.Path, name: str, settings: list[str]) -> Iterator[Cluster]:
+    scratch.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=scratch) as home:
+        words = [word for setting in ["api_port=0", *settings] for word in ("--set", setting)]
+        said = call(program, "up", name, "--dir", home, "--detach", *words)
+        try:
+            yield Cluster([int(port) for port in re.findall(r"http://\S+:(\d+)", said)], pathlib.Path(home))
+        finally:
+            call(program, "down", "--dir", home)

@@ -123,7 +123,10 @@ async fn serve(listener: TcpListener, router: Router, app: Arc<App>, mut stop: S
             place.or_else(|_| Arc::clone(&spare).try_acquire_owned().map(|place| (place, &probes, false)));
         let Ok((place, router, keep_alive)) = place else {
             app.connections().refused();
-            turn_away(&stream);
+            // A client of TLS would conclude from a plain answer that the port speaks none.
+            if app.settings().certificate.is_none() {
+                turn_away(&stream);
+            }
             continue;
         };
         let connection = converse(stream, Arc::clone(&app), (router.clone(), keep_alive), stop.clone());

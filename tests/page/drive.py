@@ -95,7 +95,7 @@ def drive(page, api, home):
     updates_keep_the_focus(page)
     a_killed_node_shows(page, home)
     a_user_sees_what_is_granted(page, home)
-    assert urls and all(url.startswith(api) and token not in url and "seedbed-key" not in url for url in urls)
+    assert urls and all(url.startswith(api) and token not in url and "seedbed-user" not in url for url in urls)
     assert not errors and not page.context.cookies(), errors
 
 

@@ -85,7 +85,7 @@ fn wrong_expired_and_removed_keys_are_refused() {
     assert_eq!(stream.status(), 200);
     admin.done("user revoke app kv:read");
     stream.body_mut().read_to_string().expect("the stream ends with its grant");
-    app.done(&format!("user remove-key app {}", head.trim_start_matches("seedbed-key-")));
+    app.done(&format!("user remove-key app {}", head.trim_start_matches("seedbed-user-secret-")));
     refusal("app", "was removed");
 }
 

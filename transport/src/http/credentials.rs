@@ -20,7 +20,7 @@ const GRACE: Duration = Duration::from_secs(300);
 /// After a question without an answer, requests with that key do not wait for another one for so long.
 const BACKOFF: Duration = Duration::from_secs(5);
 const CACHED_MAX: usize = 4096;
-const PREFIX: &str = "seedbed-key-";
+const PREFIX: &str = "seedbed-user-secret-";
 
 /// A key as its user shows it.
 pub(crate) fn token_of(credential: &Credential) -> String {

@@ -164,8 +164,8 @@ fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Option<Sho
     let mut all = headers.get_all(header::AUTHORIZATION).iter();
     let shown = all.next().filter(|_| all.next().is_none()).and_then(|shown| bearer(shown.as_bytes()));
     let (status, detail) = match (&app.settings().token, shown.and_then(ShownKey::parse)) {
-        (_, Some(key)) => return Ok(Some(key)),
         (Some(token), _) if shown.is_some_and(|shown| token.is(shown)) => return Ok(None),
+        (_, Some(key)) => return Ok(Some(key)),
         _ if app.access().is_some() => (
             StatusCode::UNAUTHORIZED,
             "expected the header `Authorization: Bearer TOKEN` with the key of a user or the API token",

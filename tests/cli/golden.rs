@@ -10,7 +10,7 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 6;
+const MODEL_VERSION: u32 = 7;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 11] = [
@@ -25,12 +25,12 @@ const GOLDEN: [(&str, &[&str]); 11] = [
         "districloud",
         &["de1e6340f159a1db", "afe5f7d668682251", "59f98df58ca45deb", "e222ead04b7ffbc4", "e0b8de96530066f6"],
     ),
-    ("kv", &["5dc380a5423b3cc9", "d63b79cd8f5a273d"]),
-    ("hubs", &["922e4af623a17c36", "34fdb944727e8015"]),
+    ("kv", &["8844985351a65212", "e542e8c27e18ffa9"]),
+    ("hubs", &["f465f0a8b6143d63", "34fdb944727e8015"]),
     (
         "scheduler",
         &[
-            "5f23e5f6eac03a65",
+            "39cec7afa77da42b",
             "cf8da699f8b74114",
             "59c7c0d097408d08",
             "31ea47660fe5dc7b",

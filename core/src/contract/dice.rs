@@ -140,7 +140,7 @@ pub struct Dice<'a> {
     keys: &'a Keys,
     place: u64,
     step: u64,
-    pub(super) drawn: Option<u64>,
+    pub(crate) drawn: Option<u64>,
 }
 
 impl<'a> Dice<'a> {

@@ -44,6 +44,18 @@ pub trait Machine: Clone + Serialize + Send + 'static {
     fn apply(&mut self, moment: Moment, entry: &Self::Entry, outputs: &mut Vec<Self::Output>)
     -> Self::Answer;
 
+    /// Does a part of [`apply`](Self::apply), for entries that would take more than a few milliseconds. Until it returns the
+    /// answer, the group calls it again in its next steps, and holds back entries, queries and pages. By default, it does all
+    /// at once.
+    fn apply_part(
+        &mut self,
+        moment: Moment,
+        entry: &Self::Entry,
+        outputs: &mut Vec<Self::Output>,
+    ) -> Option<Self::Answer> {
+        Some(self.apply(moment, entry, outputs))
+    }
+
     /// The version that has added this kind of entry. The group refuses it until all members read that version.
     fn entry_version(entry: &Self::Entry) -> u16 {
         let _ = entry;

@@ -17,6 +17,8 @@ use crate::election::raft::Raft;
 const APPLIED_MAX: u32 = 256;
 /// After so many bytes, it applies no further entry.
 const APPLIED_BYTES: usize = 16 << 10;
+/// Nor after so many outputs.
+const OUTPUTS_MAX: usize = 512;
 /// The questions that wait for an answer of the machine.
 const LOCAL_READS_MAX: usize = 10_000;
 /// A question that waits is answered in any case after this time.
@@ -69,9 +71,11 @@ impl<M: Machine> Group<M> {
 
     /// Applies committed entries, and answers those who wait for them.
     pub(super) fn apply(&mut self, cx: &mut Cx<'_, M>) {
-        let before = self.state.at.index;
+        let (before, outputs) = (self.state.at.index, self.outputs.len());
         for _ in 0..APPLIED_MAX {
-            if self.log.bytes_between(before, self.state.at.index) >= APPLIED_BYTES {
+            if self.log.bytes_between(before, self.state.at.index) >= APPLIED_BYTES
+                || self.outputs.len() - outputs >= OUTPUTS_MAX
+            {
                 break;
             }
             let Some((index, entry)) = self.next_entry() else { break };
@@ -79,10 +83,13 @@ impl<M: Machine> Group<M> {
             if self.has(Flaw::Repeats) {
                 self.state.forget_requests();
             }
-            let origin = self.origin(index);
+            let (origin, is_continued) = (self.origin(index), self.is_applying());
             let mut outputs = Vec::new();
             let outcome = self.state.apply(index, &entry, &mut outputs);
             self.outputs.extend(outputs.into_iter().map(|output| (origin, output)));
+            if self.is_applying() {
+                break;
+            }
             match entry.payload {
                 Payload::Checkpoint => self.save_state(cx),
                 Payload::Members(_) if self.has(Flaw::LateMembers) => self.adopt_members(cx),
@@ -95,8 +102,12 @@ impl<M: Machine> Group<M> {
             if let (Some((_, asker)), Some(outcome)) = (asker, outcome) {
                 self.answer(asker, outcome, cx);
             }
+            // Questions must get their turn between two long entries.
+            if is_continued {
+                break;
+            }
         }
-        if self.state.at.index < self.committed && self.state.at.index > before {
+        if self.is_applying() || self.state.at.index < self.committed && self.state.at.index > before {
             cx.send_now(cx.me, Message::Apply);
         }
         if self.state.at.index > before {
@@ -108,9 +119,18 @@ impl<M: Machine> Group<M> {
         }
     }
 
+    /// Whether the machine is in the middle of an entry: see [`Machine::apply_part`].
+    #[must_use]
+    pub const fn is_applying(&self) -> bool {
+        self.state.unfinished.is_some()
+    }
+
     /// The next committed entry with its index. A change in several parts becomes one entry again, with the index of its last
     /// part, or nothing if it cannot be read.
     fn next_entry(&self) -> Option<(u64, Option<Shared<M::Entry>>)> {
+        if let Some((index, entry)) = &self.state.unfinished {
+            return Some((*index, Some(entry.clone())));
+        }
         let committed = |index: u64| self.log.get(index).filter(|_| index <= self.committed).cloned();
         let mut bytes = Vec::new();
         for index in self.state.at.index + 1.. {
@@ -157,7 +177,8 @@ impl<M: Machine> Group<M> {
         let followed = if is_sure { Some(cx.now) } else { self.raft.followed_at() };
         let applied = self.state.at.index;
         let stale = self.has(Flaw::StaleReads);
-        while let Some(leading) = &mut self.leading
+        while !self.is_applying()
+            && let Some(leading) = &mut self.leading
             && let Some(read) = leading.reads.pop_front_if(|read| {
                 followed.is_some_and(|followed| read.asked <= followed) && (read.index <= applied || stale)
             })
@@ -184,7 +205,8 @@ impl<M: Machine> Group<M> {
 
     /// Answers a question from the present state. Returns false if it must wait.
     fn tell(&mut self, asker: Asker, query: &M::Query, is_last: bool, cx: &mut Cx<'_, M>) -> bool {
-        let Some(answer) = self.state.machine.query(query, is_last) else { return false };
+        let answer = if self.is_applying() { None } else { self.state.machine.query(query, is_last) };
+        let Some(answer) = answer else { return false };
         let index = self.state.at.index;
         self.answer(asker, Outcome::Done { index, answer }, cx);
         true

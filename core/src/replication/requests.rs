@@ -194,6 +194,8 @@ impl<M: Machine> Group<M> {
                 let is_change = matches!(waiting.ask, Ask::Change { .. } | Ask::Members(_));
                 late.push((*number, waiting.tries > 0 && is_change));
             } else if !waiting.sent.is_some_and(is_current) {
+                // The node that was named as the leader may be down.
+                self.requests.hint.take_if(|hint| waiting.sent.is_some_and(|(to, _)| to == *hint));
                 again.push(*number);
             }
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::entry::{Entry, Payload, Request};
+use super::entry::{Payload, Request, Shared};
 use super::messages::Outcome;
 use super::refusal::Refusal;
 use super::sessions::{Known, Session, Sessions};
@@ -22,6 +22,9 @@ pub(super) struct State<M: Machine> {
     pub(super) now: Time,
     pub(super) machine: M,
     sessions: Sessions<M::Answer>,
+    /// The next entry with its index, if the machine has applied a part of it.
+    #[serde(skip)]
+    pub(super) unfinished: Option<(u64, Shared<M::Entry>)>,
 }
 
 /// The clients on one page.
@@ -44,17 +47,12 @@ enum Place {
 
 impl<M: Machine> State<M> {
     pub(super) fn new(rules: &Arc<M::Rules>) -> Self {
-        Self {
-            at: Position::default(),
-            now: Time::ZERO,
-            machine: M::new(rules),
-            sessions: Sessions::default(),
-        }
+        Self::begun(M::new(rules), Position::default(), Time::ZERO)
     }
 
     /// The state of a machine that has a past, after a first entry that stands for it.
     pub(super) fn begun(machine: M, at: Position, now: Time) -> Self {
-        Self { at, now, machine, sessions: Sessions::default() }
+        Self { at, now, machine, sessions: Sessions::default(), unfinished: None }
     }
 
     /// The answer to a request that was carried out before.
@@ -68,31 +66,33 @@ impl<M: Machine> State<M> {
         }
     }
 
-    /// Applies the next entry, which ends at this index. Returns the answer to its request, if it is one.
+    /// Applies the next entry, which ends at this index, or a part of it. Returns the answer to its request, if there is one.
     pub(super) fn apply(
         &mut self,
         index: u64,
-        entry: &Entry<M::Entry>,
+        entry: &Shared<M::Entry>,
         outputs: &mut Vec<M::Output>,
     ) -> Option<Outcome<M::Answer>> {
-        self.at = Position { term: entry.term, index };
+        let before = std::mem::replace(&mut self.at, Position { term: entry.term, index });
         self.now = self.now.max(entry.at);
-        let moment = Moment { index: self.at.index, now: self.now, draw: 0 };
-        self.machine.advance(moment, outputs);
-        let Payload::Change { request, draw, entry } = &entry.payload else { return None };
-        if *request == Request::default() {
-            self.machine.apply(Moment { draw: *draw, ..moment }, entry, outputs);
-            return None;
+        let moment = Moment { index, now: self.now, draw: 0 };
+        if self.unfinished.take().is_none() {
+            self.machine.advance(moment, outputs);
         }
-        if let Some(known) = self.answer(*request) {
+        let Payload::Change { request, draw, entry: change } = &entry.payload else { return None };
+        let request = Some(*request).filter(|request| *request != Request::default());
+        if let Some(known) = request.and_then(|request| self.answer(request)) {
             return Some(known);
         }
-        if !self.sessions.make_room(request.client, self.now) {
+        if request.is_some_and(|request| !self.sessions.make_room(request.client, self.now)) {
             return Some(Outcome::Refused(Refusal::Busy));
         }
-        let answer = self.machine.apply(Moment { draw: *draw, ..moment }, entry, outputs);
-        self.sessions.remember(*request, self.now, moment.index, answer.clone());
-        Some(Outcome::Done { index: moment.index, answer })
+        let Some(answer) = self.machine.apply_part(Moment { draw: *draw, ..moment }, change, outputs) else {
+            (self.at, self.unfinished) = (before, Some((index, Arc::clone(entry))));
+            return None;
+        };
+        self.sessions.remember(request?, self.now, index, answer.clone());
+        Some(Outcome::Done { index, answer })
     }
 
     /// A deliberate bug: see [`Flaw::Repeats`](super::Flaw::Repeats).

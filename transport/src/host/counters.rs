@@ -7,6 +7,8 @@ use crate::durations::Durations;
 pub struct Counters {
     /// Inputs handled.
     pub steps: u64,
+    /// The CPU time of the longest step.
+    pub longest_step: std::time::Duration,
     /// Messages given to the link, or to the node itself.
     pub sent: u64,
     /// Messages that came in.

@@ -15,6 +15,7 @@ mod handle;
 mod jobs;
 mod node;
 mod setup;
+mod stopwatch;
 mod timers;
 
 pub use counters::Counters;

@@ -18,6 +18,7 @@ use super::disk::{Change, Disk, Report, Write};
 use super::gate::Gate;
 use super::handle::{CommandError, CommandRequest, Control, ExitReason};
 use super::jobs::{JobEvent, Jobs};
+use super::stopwatch::Stopwatch;
 use super::timers::Timers;
 use super::{Counters, Moment, Watch};
 use crate::Limits;
@@ -115,6 +116,8 @@ enum Event<P: Protocol> {
 
 /// Events between two flushes.
 const BATCH: usize = 64;
+/// A turn ends after this time, and the tasks that send its frames run before the next one.
+const TURN: seedbed_core::contract::Duration = seedbed_core::contract::Duration::from_millis(2);
 
 impl<P: Protocol> Node<P> {
     /// The whole life.
@@ -141,8 +144,14 @@ impl<P: Protocol> Node<P> {
             self.set_alarm();
             self.overdue = std::mem::replace(&mut self.turned, self.clock.steady());
             let event = self.next().await;
+            let began = self.clock.steady();
             self.handle(event)?;
             for _ in 1..BATCH {
+                if self.now.since(began) >= TURN {
+                    self.end_turn();
+                    tokio::task::yield_now().await;
+                    break;
+                }
                 let Some(event) = self.ready().await else { break };
                 self.handle(event)?;
             }
@@ -401,7 +410,11 @@ impl<P: Protocol> Node<P> {
         let dice = Dice::new(&self.keys, self.me, self.life, number);
         let cx = Context::new(moment.now, moment.wall, self.me, dice, &mut self.effects);
         let mut cx = cx.speaking(self.version);
+        let stopwatch = Stopwatch::start();
         self.state.step(input, &mut cx);
+        if let Some(took) = stopwatch.stop() {
+            self.counters.longest_step = self.counters.longest_step.max(took);
+        }
         self.watch.watch.stepped(moment, &self.state, &self.effects);
         self.counters.steps += 1;
         self.carry_out(number);

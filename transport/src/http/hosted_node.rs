@@ -343,6 +343,11 @@ fn of_host(counters: &host::Counters) -> Vec<Figure> {
         drop("unconnected", counters.unconnected),
         drop("overflowed", counters.overflowed),
         drop("too_long", counters.too_long),
+        Figure::gauge(
+            "seedbed_step_longest_seconds",
+            "CPU time of the longest step of the protocol since the node started.",
+            counters.longest_step.as_secs_f64(),
+        ),
         Figure::counter("seedbed_commands_total", "Commands of clients.", counters.commands),
         Figure::counter(
             "seedbed_disk_full_total",

@@ -230,6 +230,9 @@ impl<M: Machine> Group<M> {
         let Some(leading) = &mut self.leading else { return };
         // An older state is good enough as long as the log follows on it.
         if leading.offer.as_ref().is_none_or(|(state, _)| state.at.index < self.log.base().index) {
+            if self.state.unfinished.is_some() {
+                return;
+            }
             let members = self.members.at(self.state.at.index).clone();
             leading.offer = Some((self.state.clone(), members));
         }

@@ -404,3 +404,24 @@ fn a_follower_of_an_idle_group_catches_up() {
     network.beat(0, 8);
     assert_eq!(network.list(2), [7]);
 }
+
+/// Found here: a node outside the log went on asking the leader that it had once been told of.
+#[test]
+fn a_node_without_a_replica_finds_the_next_leader() {
+    let mut network = Network::new(4);
+    network.campaign(0);
+    network.ask(0, Command::Members(MemberChange::Remove(NodeId(3))));
+    network.beat(0, 4);
+    network.start(3);
+    for number in 0..4 {
+        network.write(3, number);
+        network.retry(3);
+        network.retry(3);
+    }
+    assert_eq!(network.list(0).len(), 4);
+    network.stop(0);
+    network.campaign(1);
+    let write = network.write(3, 7);
+    (0..6).for_each(|_| network.retry(3));
+    assert!(matches!(network.reply(write), Some(Outcome::Done { .. })), "{:?}", network.reply(write));
+}

@@ -10,7 +10,7 @@ use super::questions;
 use crate::contract::{Machine, Moment, Opening, Page, Time};
 use crate::ordered::OrderedMap;
 use crate::replication::Group;
-use crate::scheduler::hub::{self, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules};
+use crate::scheduler::hub::{self, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules, SlicedSubmission};
 use crate::scheduler::trust::Identity;
 
 /// A hub and its log.
@@ -49,6 +49,8 @@ pub struct ReplicatedHub {
     /// The last part of the pages, once a state that is being saved has encoded it.
     #[serde(skip)]
     rest: Option<Bytes>,
+    #[serde(skip)]
+    submission: Option<Box<SlicedSubmission>>,
 }
 
 fn state<S: Serializer>(hub: &Hub, serializer: S) -> Result<S::Ok, S::Error> {
@@ -59,7 +61,7 @@ impl ReplicatedHub {
     /// A hub with a past.
     pub(super) fn of(hub: Hub) -> Self {
         let (loader, rest) = (HubLoader::default(), None);
-        Self { hub, begun: OrderedMap::new(), draw: 0, loader, rest }
+        Self { hub, begun: OrderedMap::new(), draw: 0, loader, rest, submission: None }
     }
 
     /// The hub.
@@ -163,6 +165,26 @@ impl Machine for ReplicatedHub {
                 each.fold(None, |reply, (draw, event)| self.take(now, draw, event, outputs).or(reply))
             }
         }
+    }
+
+    fn apply_part(
+        &mut self,
+        moment: Moment,
+        change: &Arc<Change>,
+        outputs: &mut Vec<Output>,
+    ) -> Option<Option<Reply>> {
+        if let Change::Events(events) = &**change
+            && let [event] = events.as_slice()
+        {
+            if let Some(submission) = &mut self.submission {
+                let reply = submission.advance(&mut self.hub, (moment.now, moment.draw), event, outputs)?;
+                (self.draw, self.rest, self.submission) = (moment.draw, None, None);
+                return Some(Some(answer(&reply)));
+            }
+            // This step has decoded the entry, which is work enough.
+            self.submission = SlicedSubmission::of(event).map(Box::new);
+        }
+        self.submission.is_none().then(|| self.apply(moment, change, outputs))
     }
 
     fn advance(&mut self, moment: Moment, outputs: &mut Vec<Output>) {

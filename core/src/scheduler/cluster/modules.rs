@@ -79,7 +79,7 @@ impl HubNode {
 
     /// Another hub has a module for this one.
     pub(super) fn store_for(&mut self, from: NodeId, module: BlobId, blob: Option<Blob>, cx: &mut Cx<'_>) {
-        if let Some(blob) = blob.filter(|blob| blob.id() == module && blob.is_intact()) {
+        if let Some(blob) = blob.filter(|blob| blob.id() == module) {
             self.modules.for_others.entry(module).or_default().insert(from);
             cx.store(blob);
         }

@@ -41,17 +41,22 @@ struct Cursor {
 }
 
 impl Transition<'_> {
-    /// Assigns tasks until no worker with room could take a queued task.
-    pub(super) fn dispatch(&mut self) {
+    /// Assigns tasks until no worker with room could take a queued task. Returns false if so many rounds were too few.
+    pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
         if self.rules.hub.queue == QueuePolicy::Districloud {
             self.turn_window();
         }
         if self.in_order || self.keeps_order() {
-            return self.dispatch_in_order();
+            self.dispatch_in_order();
+            return true;
         }
+        self.continue_dispatch(rounds)
+    }
+
+    pub(super) fn continue_dispatch(&mut self, rounds: usize) -> bool {
         // With push binding, a worker with room would get all tasks if it were asked first.
         let is_push = self.rules.hub.binding == Binding::Push;
-        loop {
+        for _ in 0..rounds {
             if (is_push || self.workers_with_room.is_empty())
                 && let Some((_, id)) = self.unassigned.pop_first()
             {
@@ -60,12 +65,13 @@ impl Transition<'_> {
                     self.place(id, None);
                 }
             } else if self.workers_with_room.is_empty() {
-                return;
+                return true;
             } else {
                 let workers_with_room = mem::take(&mut self.workers_with_room);
                 self.fill(&workers_with_room);
             }
         }
+        false
     }
 
     /// The first and third step of DistriCloud's pass.

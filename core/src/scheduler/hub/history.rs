@@ -3,7 +3,6 @@
 //!
 //! Checkpoints hold it behind the rest of the state, because those of earlier versions end there.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -13,7 +12,7 @@ use super::profile::Extras;
 use super::stage::TaskStage;
 use super::state::State;
 use crate::contract::Time;
-use crate::ordered::OrderedMap;
+use crate::ordered::SharedMap;
 use crate::scheduler::dag::Edge;
 
 /// The maximum number of submissions whose keys the hub remembers.
@@ -51,11 +50,17 @@ impl TaskHistory {
 }
 
 /// The submissions that users may repeat, by their keys.
-#[derive(Clone, Debug, Default, Eq, PartialEq)]
+#[derive(Clone, Debug, Default, Eq)]
 pub(super) struct Submissions {
-    known: OrderedMap<SubmissionKey, Submission>,
-    /// The keys, oldest first.
-    order: VecDeque<SubmissionKey>,
+    known: SharedMap<SubmissionKey, Submission>,
+    /// The keys under consecutive numbers, oldest first.
+    order: SharedMap<usize, SubmissionKey>,
+}
+
+impl PartialEq for Submissions {
+    fn eq(&self, other: &Self) -> bool {
+        self.from(0).eq(other.from(0))
+    }
 }
 
 /// A user, and the key of the submission.
@@ -103,16 +108,21 @@ impl Submissions {
 
     /// The submissions in their order, without so many of the oldest.
     pub(super) fn from(&self, place: usize) -> impl Iterator<Item = (&SubmissionKey, &Submission)> {
-        self.order.range(place.min(self.order.len())..).filter_map(|key| Some((key, self.known.get(key)?)))
+        let rest = self.order.range(&self.oldest().saturating_add(place));
+        rest.filter_map(|(_, key)| Some((key, self.known.get(key)?)))
+    }
+
+    fn oldest(&self) -> usize {
+        self.order.first_key().copied().unwrap_or_default()
     }
 
     pub(super) fn insert(&mut self, key: SubmissionKey, submission: Submission) {
         if self.order.len() == KEYS_MAX
-            && let Some(oldest) = self.order.pop_front()
+            && let Some(oldest) = self.order.remove(&self.oldest())
         {
             self.known.remove(&oldest);
         }
-        self.order.push_back(key.clone());
+        self.order.insert(self.oldest() + self.order.len(), key.clone());
         self.known.insert(key, submission);
     }
 }

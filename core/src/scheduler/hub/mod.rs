@@ -60,6 +60,7 @@ mod plan;
 mod profile;
 mod queue;
 mod rules;
+mod sliced;
 mod span;
 mod stage;
 mod state;
@@ -91,6 +92,7 @@ pub use plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MA
 pub use profile::Profile;
 pub use queue::{Key, QueuePolicy, Shares};
 pub use rules::{Parameters, Rules};
+pub(crate) use sliced::SlicedSubmission;
 pub use stage::{TaskFailure, TaskStage};
 pub use state::State;
 pub use view::{EndedTasks, TaskView, WorkView, WorkerView};
@@ -205,9 +207,19 @@ impl Hub {
                 self.rules = Arc::new(rules);
             }
         }
+        let mut step = self.transition(at, draw, outputs);
+        // Under new rules, tasks may start that waited under the old ones.
+        step.has_left = matches!(event, Event::Rules { .. });
+        step.in_order = step.has_left || step.keeps_order();
+        step.take(event);
+        step.dispatch(usize::MAX);
+        *outputs = step.outputs;
+    }
+
+    fn transition(&mut self, at: Time, draw: u64, outputs: &mut Vec<Output>) -> Transition<'_> {
         let dice = Dice::new(&self.rules.keys, NodeId(0), Life(0), draw);
         self.state.now = self.state.now.max(at);
-        let mut step = Transition {
+        Transition {
             rules: &self.rules,
             state: &mut self.state,
             dice,
@@ -219,24 +231,15 @@ impl Hub {
             has_left: false,
             holds: Holds::default(),
             parts: Vec::new(),
-        };
-        // Under new rules, tasks may start that waited under the old ones.
-        step.has_left = matches!(event, Event::Rules { .. });
-        step.in_order = step.has_left || step.keeps_order();
-        step.take(event);
-        step.dispatch();
-        *outputs = step.outputs;
+        }
     }
 }
 
 impl Transition<'_> {
     fn take(&mut self, event: &Event) {
         match event {
-            Event::Submit { command, user, tasks, edges } => {
-                self.submit(*command, *user, (tasks, edges), &[]);
-            }
-            Event::SubmitProfiled { command, user, tasks, edges, profiles } => {
-                self.submit(*command, *user, (tasks, edges), profiles);
+            Event::Submit { .. } | Event::SubmitProfiled { .. } | Event::SubmitOnce { .. } => {
+                submit::Batch::of(event).into_iter().for_each(|batch| self.submit(batch));
             }
             Event::Cancel { command, user, task } => self.cancel(*command, *user, *task),
             Event::WorkerJoined { worker, capacity } => self.join(*worker, capacity),
@@ -245,9 +248,6 @@ impl Transition<'_> {
             Event::Result { worker, copy, outcome } => self.result(*worker, *copy, outcome),
             Event::Tick => self.tick(),
             Event::ReferenceComputed { copy, outcome } => self.reference_computed(*copy, outcome),
-            Event::SubmitOnce { command, user, key, tasks, edges } => {
-                self.submit_once(*command, (*user, key), tasks, edges);
-            }
             Event::Resumed { next_copy } => self.state.next_copy = self.state.next_copy.max(next_copy.0),
             Event::Clock { epoch } => self.state.epoch = *epoch,
             Event::Rules { .. } => {}

@@ -4,7 +4,7 @@ use crate::ordered::OrderedSet;
 use smallvec::SmallVec;
 
 use super::Transition;
-use super::entry::{Output, Reply, RequestError, Spec, TaskId, UserId};
+use super::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId};
 use super::history::TaskHistory;
 use super::profile::Profile;
 use super::queue::{Key, Shape};
@@ -21,52 +21,104 @@ impl Shape {
     }
 }
 
-impl Transition<'_> {
-    /// Submits tasks under a key. If the user has submitted them before, the answer is the earlier one.
-    pub(super) fn submit_once(
-        &mut self,
-        command: CommandId,
-        (user, key): (UserId, &str),
-        tasks: &[Spec],
-        edges: &[Edge],
-    ) {
-        let reply = match self.state.submissions.find(user, key, (tasks, edges)) {
-            Ok(Some((first, count))) => Reply::Submitted { first, count },
-            Err(refusal) => Reply::Refused(refusal),
-            Ok(None) => {
-                let first = TaskId(self.state.next_task);
-                self.submit(command, user, (tasks, edges), &[]);
-                if self.state.next_task > first.0 {
-                    self.state.submissions.note(user, key, first, (tasks, edges));
-                }
-                return;
+/// The tasks that one step creates or queues. A task takes about a microsecond for each.
+pub(super) const SLICE: usize = 512;
+
+/// Tasks that a user submits.
+#[derive(Clone, Copy)]
+pub(super) struct Batch<'a> {
+    command: CommandId,
+    user: UserId,
+    /// If the user has submitted them under this key before, the answer is the earlier one.
+    key: Option<&'a str>,
+    pub(super) tasks: &'a [Spec],
+    edges: &'a [Edge],
+    profiles: &'a [Profile],
+}
+
+impl<'a> Batch<'a> {
+    pub(super) fn of(event: &'a Event) -> Option<Self> {
+        let (&command, &user, key, tasks, edges, profiles) = match event {
+            Event::Submit { command, user, tasks, edges } => (command, user, None, tasks, edges, &[][..]),
+            Event::SubmitOnce { command, user, key, tasks, edges } => {
+                (command, user, Some(&**key), tasks, edges, &[][..])
             }
+            Event::SubmitProfiled { command, user, tasks, edges, profiles } => {
+                (command, user, None, tasks, edges, &**profiles)
+            }
+            _ => return None,
         };
-        self.outputs.push(Output::Reply { command, reply });
+        Some(Self { command, user, key, tasks, edges, profiles })
+    }
+}
+
+/// What a submission does next.
+#[derive(Clone, Debug)]
+pub(super) enum Phase {
+    Admit,
+    /// Creates the tasks from this place on.
+    Create(TaskGraph, usize),
+    Plan(TaskGraph),
+    /// Queues the tasks from this number on.
+    Queue(u64),
+    Done,
+}
+
+impl Transition<'_> {
+    /// Submits tasks. Accepts all of them, or none.
+    pub(super) fn submit(&mut self, batch: Batch<'_>) {
+        let mut phase = Phase::Admit;
+        while !matches!(phase, Phase::Done) {
+            phase = self.continue_submission(batch, phase);
+        }
     }
 
-    /// Submits tasks. Accepts all of them, or none.
-    pub(super) fn submit(
-        &mut self,
-        command: CommandId,
-        user: UserId,
-        (tasks, edges): (&[Spec], &[Edge]),
-        profiles: &[Profile],
-    ) {
-        let first = self.state.next_task;
-        let reply = match self.admit(tasks, edges, profiles) {
-            Err(refusal) => Reply::Refused(refusal),
-            Ok(graph) => {
-                self.begin(user, tasks, &graph, profiles);
-                self.plan(user, TaskId(first), (tasks, profiles), &graph);
-                Reply::Submitted { first: TaskId(first), count: tasks.len() as u32 }
+    pub(super) fn continue_submission(&mut self, batch: Batch<'_>, phase: Phase) -> Phase {
+        let Batch { command, user, key, tasks, edges, profiles } = batch;
+        let (first, count) = (TaskId(self.state.next_task), tasks.len() as u32);
+        match phase {
+            Phase::Admit => {
+                let reply = match key
+                    .map_or(Ok(None), |key| self.state.submissions.find(user, key, (tasks, edges)))
+                {
+                    Ok(Some((first, count))) => Reply::Submitted { first, count },
+                    earlier => match earlier.and_then(|_| self.admit(tasks, edges, profiles)) {
+                        Ok(graph) => return Phase::Create(graph, 0),
+                        Err(refusal) => Reply::Refused(refusal),
+                    },
+                };
+                self.outputs.push(Output::Reply { command, reply });
+                Phase::Done
             }
-        };
-        self.outputs.push(Output::Reply { command, reply });
-        for id in (first..self.state.next_task).map(TaskId) {
-            if self.state.tasks.get(&id).is_some_and(|task| task.pending_dependencies == 0) {
-                self.ready(id);
+            Phase::Create(graph, from) => {
+                self.create(batch, &graph, from);
+                if from + SLICE < tasks.len() {
+                    Phase::Create(graph, from + SLICE)
+                } else {
+                    Phase::Plan(graph)
+                }
             }
+            Phase::Plan(graph) => {
+                self.state.next_task += u64::from(count);
+                self.state.open += count;
+                *self.state.users.entry(user).or_default() += count;
+                if let Some(key) = key {
+                    self.state.submissions.note(user, key, first, (tasks, edges));
+                }
+                self.plan(user, first, (tasks, profiles), &graph);
+                self.outputs.push(Output::Reply { command, reply: Reply::Submitted { first, count } });
+                Phase::Queue(first.0)
+            }
+            Phase::Queue(from) => {
+                let until = self.state.next_task.min(from + SLICE as u64);
+                for id in (from..until).map(TaskId) {
+                    if self.state.tasks.get(&id).is_some_and(|task| task.pending_dependencies == 0) {
+                        self.ready(id);
+                    }
+                }
+                if until < self.state.next_task { Phase::Queue(until) } else { Phase::Done }
+            }
+            Phase::Done => Phase::Done,
         }
     }
 
@@ -86,10 +138,10 @@ impl Transition<'_> {
         if self.state.queue.admits(&shapes) { Ok(graph) } else { Err(RequestError::Needs) }
     }
 
-    fn begin(&mut self, user: UserId, tasks: &[Spec], graph: &TaskGraph, profiles: &[Profile]) {
+    fn create(&mut self, Batch { user, tasks, profiles, .. }: Batch<'_>, graph: &TaskGraph, from: usize) {
         let first = self.state.next_task;
         let id = |at: usize| TaskId(first + at as u64);
-        for (at, spec) in tasks.iter().enumerate() {
+        for (at, spec) in tasks.iter().enumerate().skip(from).take(SLICE) {
             let dependencies: Vec<_> =
                 graph.predecessors(at).map(|(dependency, data)| (id(dependency), data)).collect();
             let task = Task {
@@ -121,10 +173,6 @@ impl Transition<'_> {
                 self.state.extras.profiles.insert(id(at), profile.clone());
             }
         }
-        let count = tasks.len() as u32;
-        self.state.next_task += u64::from(count);
-        self.state.open += count;
-        *self.state.users.entry(user).or_default() += count;
     }
 
     /// Cancels a task, and with it all tasks that depend on it.

@@ -4,7 +4,7 @@
 //! pages of consecutive numbers. The time to find a task depends only on the number of pages. A page is
 //! removed with its last task.
 
-use crate::ordered::OrderedMap;
+use crate::ordered::{OrderedMap, SharedMap};
 use std::ops::{Index, RangeFrom};
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ type Page = Arc<[Option<Box<Task>>]>;
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq)]
 #[serde(from = "OrderedMap<TaskId, Task>")]
 pub(super) struct Tasks {
-    pages: OrderedMap<u64, Page>,
+    pages: SharedMap<u64, Page>,
     len: usize,
 }
 
@@ -49,7 +49,10 @@ impl Tasks {
     /// Adds or replaces a task.
     pub(super) fn insert(&mut self, id: TaskId, task: Task) {
         let (page, at) = place(id);
-        let page = Arc::make_mut(self.pages.entry(page).or_insert_with(|| (0..PAGE).map(|_| None).collect()));
+        if self.pages.get(&page).is_none() {
+            self.pages.insert(page, (0..PAGE).map(|_| None).collect());
+        }
+        let Some(page) = self.pages.get_mut(&page).map(Arc::make_mut) else { return };
         self.len += usize::from(page[at].is_none());
         page[at] = Some(Box::new(task));
     }
@@ -67,8 +70,8 @@ impl Tasks {
 
     /// Removes the whole pages before a task.
     pub(super) fn release(&mut self, before: TaskId) {
-        while let Some(first) = self.pages.first_entry().filter(|first| *first.key() < place(before).0) {
-            self.len -= first.remove().iter().flatten().count();
+        while let Some(first) = self.pages.first_key().copied().filter(|first| *first < place(before).0) {
+            self.len -= self.pages.remove(&first).map_or(0, |page| page.iter().flatten().count());
         }
     }
 
@@ -84,7 +87,7 @@ impl Tasks {
     /// The tasks from a number on, in ascending order.
     pub(super) fn range(&self, from: RangeFrom<TaskId>) -> impl Iterator<Item = (TaskId, &Task)> {
         let (first, at) = place(from.start);
-        self.pages.range(first..).flat_map(move |(number, page)| {
+        self.pages.range(&first).flat_map(move |(number, page)| {
             let skipped = if *number == first { at } else { 0 };
             let tasks = page.iter().enumerate().skip(skipped);
             tasks.filter_map(move |(at, task)| Some((TaskId(number * PAGE + at as u64), task.as_deref()?)))

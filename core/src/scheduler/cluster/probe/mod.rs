@@ -263,13 +263,16 @@ impl ClusterProbe {
             self.compare(hub, now, findings);
         }
         // During an election, the hub that has applied most knows best.
-        let hubs = self.config.hubs().filter_map(|node| view.state(node).and_then(Cluster::hub));
+        let mut hubs = self.config.hubs().filter_map(|node| view.state(node).and_then(Cluster::hub));
+        let is_applying = hubs.any(|hub_node| hub_node.log().is_applying());
+        let hubs = self.config.hubs().filter_map(|node| view.state(node)?.hub());
         let latest = hubs.max_by_key(|hub_node| hub_node.log().applied()).map(HubNode::hub);
         let Some(hub) = leading.or(latest) else { return };
-        if let Err(breach) = hub.audit() {
+        // The invariants hold between entries.
+        if !is_applying && let Err(breach) = hub.audit() {
             findings.violation("the-hub-is-sound", now, || breach.to_string());
         }
-        if let Some(task) = hub.stuck().next() {
+        if !is_applying && let Some(task) = hub.stuck().next() {
             findings.violation("no-stuck-task", now, || {
                 format!("task {} is not assigned, and does not wait for a worker", task.0)
             });

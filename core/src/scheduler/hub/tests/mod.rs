@@ -7,6 +7,7 @@ mod order;
 mod plans;
 mod properties;
 mod scale;
+mod sliced;
 mod tasks;
 
 use crate::ordered::OrderedMap;

@@ -1,0 +1,40 @@
+//! The CPU time of long steps. The wall clock alone would also count the time in which other processes ran.
+
+use std::cell::Cell;
+use std::time::{Duration, Instant};
+
+use rustix::time::{ClockId, clock_gettime};
+
+/// Reading the CPU clock takes a system call, so a thread does that at most once in this time. Shorter steps are not
+/// measured, and longer ones may seem longer by up to this much.
+const RESOLUTION: Duration = Duration::from_micros(500);
+
+thread_local! {
+    /// When this thread last read its CPU clock, and the reading.
+    static READ: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
+}
+
+/// Measures one step.
+pub(super) struct Stopwatch {
+    began: Instant,
+    cpu: Duration,
+}
+
+fn cpu() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
+}
+
+impl Stopwatch {
+    pub(super) fn start() -> Self {
+        let began = Instant::now();
+        let read = READ.get().filter(|(at, _)| began - *at < RESOLUTION).unwrap_or_else(|| (began, cpu()));
+        READ.set(Some(read));
+        Self { began, cpu: read.1 }
+    }
+
+    /// The CPU time since the start, unless the step was short.
+    pub(super) fn stop(self) -> Option<Duration> {
+        let wall = self.began.elapsed();
+        (wall >= RESOLUTION).then(|| cpu().saturating_sub(self.cpu).min(wall))
+    }
+}

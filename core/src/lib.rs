@@ -9,6 +9,7 @@ pub mod districloud;
 pub mod election;
 pub mod history;
 pub mod kv;
+pub mod objects;
 pub mod ordered;
 pub mod replication;
 pub mod scheduler;

@@ -36,6 +36,10 @@ pub const SCENARIOS: &[Builtin] = texts![
     "election-partitions"
     "election-raft-figure-16"
     "election-raft-timeouts"
+    "files-durability"
+    "files-faults"
+    "files-published"
+    "files-repair"
     "hub-failover"
     "kv-faults"
     "kv-figure-16"
@@ -61,7 +65,8 @@ const DATA: &[Builtin] =
     &[Builtin { name: "data/aws-one-way-ms.csv", text: include_str!("../data/aws-one-way-ms.csv") }];
 
 /// Every cluster of the library, in the order of their names.
-pub const CLUSTERS: &[Builtin] = texts!["../clusters/": "cloud" "compute" "documents" "elections" "kv"];
+pub const CLUSTERS: &[Builtin] =
+    texts!["../clusters/": "cloud" "compute" "documents" "elections" "files" "kv"];
 
 /// Of some texts the one of this name.
 #[must_use]

@@ -7,7 +7,9 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use seedbed_core::contract::{Blob, BlobId, BlobInput, CommandId, Data, NodeId, Protocol, Store, Tag};
+use seedbed_core::contract::{
+    Blob, BlobId, BlobInput, BlobState, CommandId, Data, NodeId, Protocol, Store, Tag,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::distribution::Distribution;
@@ -304,6 +306,28 @@ pub(crate) fn record_size<R: Data>(record: &R) -> u64 {
 impl<R> Store for Disk<R> {
     fn blob(&self, id: BlobId) -> Option<Blob> {
         self.blobs.get(&id).filter(|stored| !stored.is_damaged).map(|stored| stored.blob.clone())
+    }
+
+    fn list(&self, after: Option<BlobId>, limit: usize) -> Option<Vec<(BlobId, u64)>> {
+        let rest = self
+            .blobs
+            .range(after.unwrap_or(BlobId([0; 32]))..)
+            .filter(|(id, stored)| Some(**id) != after && stored.writing.is_none());
+        Some(rest.take(limit).map(|(id, stored)| (*id, stored.blob.length())).collect())
+    }
+
+    fn room(&self) -> Option<u64> {
+        self.is_full.then_some(0)
+    }
+}
+
+impl BlobEntry {
+    pub(crate) const fn state(&self) -> BlobState {
+        match self.writing {
+            Some(_) => BlobState::Absent,
+            None if self.is_damaged => BlobState::Damaged,
+            None => BlobState::Intact,
+        }
     }
 }
 

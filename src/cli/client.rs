@@ -205,7 +205,8 @@ impl Client {
         bytes.map_err(|error| self.unreachable(&error))
     }
 
-    fn asked(
+    /// The answer before its body is read.
+    pub(super) fn asked(
         &self,
         method: Method,
         path: &str,
@@ -304,7 +305,7 @@ impl Client {
         ClientError { status, message: format!("{} ended the stream: {detail}", self.base) }
     }
 
-    fn unreachable(&self, error: &ureq::Error) -> ClientError {
+    pub(super) fn unreachable(&self, error: &ureq::Error) -> ClientError {
         let help = match error.to_string() {
             text if text.contains("certificate") => {
                 "name the certificate to trust with --ca-file, and use a host name that it has"

@@ -24,7 +24,7 @@ pub(super) struct Members {
     #[command(subcommand)]
     verb: Verb,
     /// In a cloud: the service whose log is meant.
-    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access"])]
+    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access", "files"])]
     service: String,
 }
 
@@ -68,13 +68,17 @@ enum Verb {
 }
 
 /// A node as people write it: `n3` or `3`.
-fn node(text: &str) -> Result<u32, String> {
+pub(super) fn node(text: &str) -> Result<u32, String> {
     text.strip_prefix('n').unwrap_or(text).parse().map_err(|_| "expected a node, such as n3".to_owned())
 }
 
 impl Members {
     pub(super) fn execute(&self) -> Done {
-        let path = if self.service == "access" { "/api/v1/access/voters" } else { "/api/v1/voters" };
+        let path = match self.service.as_str() {
+            "access" => "/api/v1/access/voters",
+            "files" => "/api/v1/storage/voters",
+            _ => "/api/v1/voters",
+        };
         settle(match &self.verb {
             Verb::List { endpoint, json } => list(endpoint, path, *json),
             Verb::Add { endpoint, node, learner: false } => change(endpoint, path, &json!({ "add": node })),

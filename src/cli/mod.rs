@@ -17,6 +17,8 @@ mod docs;
 mod down;
 #[cfg(feature = "real")]
 mod events;
+#[cfg(feature = "real")]
+mod files;
 mod folder;
 mod interrupt;
 #[cfg(feature = "real")]
@@ -130,6 +132,8 @@ enum Command {
     #[cfg(feature = "real")]
     Kv(kv::Kv),
     #[cfg(feature = "real")]
+    Files(files::Files),
+    #[cfg(feature = "real")]
     User(user::Users),
     #[cfg(feature = "real")]
     Members(members::Members),
@@ -218,6 +222,8 @@ impl Cli {
             Command::Task(task) => task.execute(),
             #[cfg(feature = "real")]
             Command::Kv(kv) => kv.execute(),
+            #[cfg(feature = "real")]
+            Command::Files(files) => files.execute(),
             #[cfg(feature = "real")]
             Command::User(users) => users.execute(),
             #[cfg(feature = "real")]

@@ -16,7 +16,7 @@ MARKUP = "<img src=x onerror=alert(1)>"
 LONG_NUMBER = 9007199254740993
 # Each view, and a text that it must show.
 VIEWS = {"Nodes": "5 of 5 nodes are ready", "Documents": str(LONG_NUMBER), "Keys": MARKUP, "Tasks": "no worker",
-         "Users": "kv:read:shop/", "Traffic": "Mean latency", "Events": "Connects with n1"}
+         "Files": MARKUP, "Users": "kv:read:shop/", "Traffic": "Mean latency", "Events": "Connects with n1"}
 
 
 def seedbed(*words):
@@ -31,6 +31,7 @@ def fill(home):
     task = {"service": "primes", "argument": "100"}
     (home / "tasks.json").write_text(json.dumps([{**task, "name": MARKUP}, {**task, "cores": 64, "retries": 0}]))
     seedbed("task", "submit", "--file", home / "tasks.json")
+    seedbed("files", "put", home / "tasks.json", MARKUP)
     seedbed("user", "add", "shop", "kv:read:shop/")
     seedbed("user", "add-key", "shop", home / "shop.key", "--lifetime", "1d")
 
@@ -74,6 +75,24 @@ def a_killed_node_shows(page, home):
         expect(page.locator("main")).to_contain_text(text)
 
 
+def a_file_is_uploaded(page, content):
+    show(page, "Files")
+    page.get_by_label("Drop files").set_input_files({"name": "ü.html", "mimeType": "text/html", "buffer": content})
+    expect(page.locator("main")).to_contain_text("Uploaded ü.html")
+    dropped = page.evaluate_handle("() => { const it = new DataTransfer(); it.items.add(new File(['a'], 'b.txt')); return it; }")
+    page.dispatch_event("main", "drop", {"dataTransfer": dropped})
+    expect(page.get_by_role("button", name="b.txt")).to_be_visible()
+
+
+def it_is_repaired_and_downloaded(page, content):
+    show(page, "Files")
+    for text in ["degraded", "healthy"]:
+        expect(page.locator("main")).to_contain_text(text)
+    with page.expect_download() as download:
+        page.get_by_role("button", name="ü.html").press("Enter")
+    assert download.value.path().read_bytes() == content
+
+
 def a_user_sees_what_is_granted(page, home):
     page.get_by_role("button", name="Sign out").click()
     sign_in(page, (home / "shop.key").read_text())
@@ -93,7 +112,10 @@ def drive(page, api, home):
     sign_in(page, token)
     all_views_fit_and_keep_text_as_text(page)
     updates_keep_the_focus(page)
+    content = os.urandom(16 << 20)
+    a_file_is_uploaded(page, content)
     a_killed_node_shows(page, home)
+    it_is_repaired_and_downloaded(page, content)
     a_user_sees_what_is_granted(page, home)
     assert urls and all(url.startswith(api) and token not in url and "seedbed-user" not in url for url in urls)
     assert not errors and not page.context.cookies(), errors

@@ -15,7 +15,7 @@ pub(crate) fn up(name: &str) -> Fixture {
     let fixture = Fixture::up_with(name, "cloud", &file, &[]);
     within("three hubs", || {
         let (_, status) = Client::of(&fixture, 1, ADMIN).send("GET /api/v1/status", "");
-        (status["services"][3]["facts"]["voters"] == "n0 n1 n2").then_some(())
+        (status["services"][4]["facts"]["voters"] == "n0 n1 n2").then_some(())
     });
     fixture
 }

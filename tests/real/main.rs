@@ -4,6 +4,7 @@ mod cloud;
 mod command;
 mod documents;
 mod elections;
+mod files;
 mod fixture;
 mod hub_mishaps;
 mod hubs;

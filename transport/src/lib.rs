@@ -17,6 +17,7 @@ pub mod identity;
 pub mod kv;
 pub mod limits;
 pub mod link;
+pub mod objects;
 pub mod recording;
 pub mod store;
 pub mod task;

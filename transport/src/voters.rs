@@ -3,7 +3,7 @@
 use axum::extract::{Request, State};
 use axum::response::Response;
 use axum::routing::{get, post};
-use seedbed_core::contract::NodeId;
+use seedbed_core::contract::{NodeId, Subject};
 use seedbed_core::replication::{Command, Group, GroupStatus, MachineSubject, MemberChange, Outcome};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use crate::http::{ApiState, Body, Operation, Problem, Route};
 
 type Answered = Result<Response, Problem>;
 
-pub(crate) const fn list_route<M: MachineSubject>(path: &'static str) -> Route<ApiState<Group<M>>> {
+pub(crate) const fn list_route<P: Replicated>(path: &'static str) -> Route<ApiState<P>> {
     Route {
         operation: Operation::read(
             path,
@@ -25,7 +25,7 @@ pub(crate) const fn list_route<M: MachineSubject>(path: &'static str) -> Route<A
     }
 }
 
-pub(crate) const fn change_route<M: MachineSubject>(path: &'static str) -> Route<ApiState<Group<M>>> {
+pub(crate) const fn change_route<P: Replicated>(path: &'static str) -> Route<ApiState<P>> {
     Route {
         operation: Operation::write(
             "post",
@@ -69,7 +69,7 @@ pub(crate) fn schemas() -> Schemas {
 /// What to do with a member.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "snake_case")]
-enum Change {
+pub(crate) enum Change {
     /// It gets the log and a vote.
     Add(u32),
     /// It gets the log without a vote.
@@ -80,12 +80,30 @@ enum Change {
     Lead(u32),
 }
 
-fn answer<A>(outcome: Outcome<A>) -> Answered {
-    match outcome {
-        Outcome::Status(status) => Ok(rest::json(&described(&status))),
-        Outcome::Refused(refusal) => Err(refusal.into()),
-        Outcome::Done { .. } => Err(Problem::unexpected_reply()),
+/// A protocol with a replicated log.
+pub(crate) trait Replicated: Subject {
+    /// The command for a change, or for the list of members.
+    fn ask(change: Option<Change>) -> Self::Command;
+
+    fn members(reply: Self::Reply) -> Result<Box<GroupStatus>, Problem>;
+}
+
+impl<M: MachineSubject> Replicated for Group<M> {
+    fn ask(change: Option<Change>) -> Self::Command {
+        change.map_or(Command::Status, command)
     }
+
+    fn members(reply: Self::Reply) -> Result<Box<GroupStatus>, Problem> {
+        match reply {
+            Outcome::Status(status) => Ok(status),
+            Outcome::Refused(refusal) => Err(refusal.into()),
+            Outcome::Done { .. } => Err(Problem::unexpected_reply()),
+        }
+    }
+}
+
+async fn answer<P: Replicated>(api: &ApiState<P>, change: Option<Change>) -> Answered {
+    Ok(rest::json(&described(&*P::members(api.ask(P::ask(change)).await?)?)))
 }
 
 fn described(status: &GroupStatus) -> Value {
@@ -112,11 +130,11 @@ fn described(status: &GroupStatus) -> Value {
     })
 }
 
-async fn list<M: MachineSubject>(State(api): State<ApiState<Group<M>>>) -> Answered {
-    answer(api.ask(Command::Status).await?)
+async fn list<P: Replicated>(State(api): State<ApiState<P>>) -> Answered {
+    answer(&api, None).await
 }
 
-async fn change<M: MachineSubject>(State(api): State<ApiState<Group<M>>>, request: Request) -> Answered {
+async fn change<P: Replicated>(State(api): State<ApiState<P>>, request: Request) -> Answered {
     let body = api.body(request, &["application/json"], api.body_max()).await?;
     let change: Change = serde_json::from_slice(&body.bytes).map_err(|error| {
         Problem::bad_request(format!(
@@ -124,10 +142,10 @@ async fn change<M: MachineSubject>(State(api): State<ApiState<Group<M>>>, reques
              {{\"remove\": 3}} and {{\"lead\": 3}}"
         ))
     })?;
-    answer(api.ask(command(change)).await?)
+    answer(&api, Some(change)).await
 }
 
-const fn command<E, Q>(change: Change) -> Command<E, Q> {
+pub(crate) const fn command<E, Q>(change: Change) -> Command<E, Q> {
     match change {
         Change::Add(node) => Command::Members(MemberChange::Add(NodeId(node))),
         Change::AddLearner(node) => Command::Members(MemberChange::AddLearner(NodeId(node))),

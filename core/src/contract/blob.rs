@@ -80,6 +80,12 @@ impl Blob {
         self.0.bytes.as_deref()
     }
 
+    /// The same without a copy. They are unshared if this was the last clone of the blob.
+    #[must_use]
+    pub fn into_bytes(self) -> Option<Bytes> {
+        self.0.bytes.clone()
+    }
+
     /// Returns true if the blob's bytes have its hash, or if it is synthetic.
     #[must_use]
     pub fn is_intact(&self) -> bool {
@@ -92,6 +98,17 @@ impl Blob {
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(transparent)]
 pub struct Tag(pub u32);
+
+/// What a disk really has of a blob.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum BlobState {
+    /// Nothing that would survive a crash.
+    Absent,
+    /// Other bytes than were written.
+    Damaged,
+    /// The blob.
+    Intact,
+}
 
 /// The result of storing or loading a blob.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]

@@ -67,6 +67,12 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.reserve_one().push_back(Effect::Send { to, durable: false, message, blob: None });
     }
 
+    /// Like [`send_now`](Self::send_now), with a blob beside the message.
+    #[inline]
+    pub fn send_blob_now(&mut self, to: NodeId, message: P::Message, blob: Blob) {
+        self.reserve_one().push_back(Effect::Send { to, durable: false, message, blob: Some(blob) });
+    }
+
     /// Appends a record to the node's log. The node gets its records back when it restarts.
     #[inline]
     pub fn persist(&mut self, record: P::Record) {

@@ -33,7 +33,7 @@ mod protocol;
 mod subject;
 mod time;
 
-pub use blob::{Blob, BlobId, BlobInput, Tag};
+pub use blob::{Blob, BlobId, BlobInput, BlobState, Tag};
 pub use context::{Context, Embeds, Lifted};
 pub use declared::{Declared, expect_role, unknown_condition};
 pub use dice::{Dice, Keys, Purpose, Roll};

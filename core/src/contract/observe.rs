@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::declared::{Usage, entry};
-use super::{Bar, BarNode, CommandId, Declared, Life, MetricKind, NodeId, Protocol, Time, unknown_condition};
+use super::{
+    Bar, BarNode, BlobId, BlobState, CommandId, Declared, Life, MetricKind, NodeId, Protocol, Time,
+    unknown_condition,
+};
 
 /// The whole system at the present moment, as a probe sees it. No node can see this.
 pub trait View<P: Protocol> {
@@ -26,6 +29,11 @@ pub trait View<P: Protocol> {
         false
     }
 
+    /// What the disk of a node has of a blob, also while the node is down. Only the simulator can tell.
+    fn blob(&self, node: NodeId, id: BlobId) -> Option<BlobState> {
+        let _ = (node, id);
+        None
+    }
     /// Returns true if the node is up.
     fn is_up(&self, node: NodeId) -> bool {
         self.state(node).is_some()

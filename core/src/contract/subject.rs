@@ -29,6 +29,10 @@ pub trait Subject: Protocol {
     /// Whether no step takes more than a few milliseconds, however large the state is. On a small machine, such a node shares
     /// one thread with its connections, which saves the time to wake another thread for each request.
     const HAS_SHORT_STEPS: bool = false;
+
+    /// Whether a deployed node packs its blobs into segments, on threads of their own. Otherwise, each blob is a file. Blobs
+    /// that were stored in one way are not found in the other.
+    const PACKS_BLOBS: bool = false;
     /// The name of the parameter that holds a secret of the cluster's members, if there is one. If a cluster
     /// file does not set it, Seedbed draws a random text and gives it to every member.
     const SECRET: Option<&'static str> = None;
@@ -260,6 +264,17 @@ pub struct Turn {
 pub trait Store {
     /// Returns a blob, or `None` if the node has not stored it or it is damaged.
     fn blob(&self, id: BlobId) -> Option<Blob>;
+
+    /// The next blobs with their lengths, in ascending order. Real nodes need [`Subject::PACKS_BLOBS`] for it.
+    fn list(&self, after: Option<BlobId>, limit: usize) -> Option<Vec<(BlobId, u64)>> {
+        let _ = (after, limit);
+        None
+    }
+
+    /// How many more bytes of blobs the disk takes, if that is known.
+    fn room(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// The result of a command, from the client's point of view.

@@ -169,6 +169,16 @@ impl<M: Machine> Group<M> {
         if to == me { self.admit(asker, ask, cx) } else { cx.send_now(to, Message::Request { number, ask }) }
     }
 
+    /// Names the leader to a node that has no replica, and so gets no heartbeats of the log.
+    pub fn suggest_leader(&mut self, leader: NodeId, cx: &mut Cx<'_, M>) {
+        if leader != self.me
+            && !self.members().contains(self.me)
+            && self.requests.hint.replace(leader) != Some(leader)
+        {
+            self.send_again(cx);
+        }
+    }
+
     /// There is another leader: it gets everything that has no answer.
     pub(super) fn send_again(&mut self, cx: &mut Cx<'_, M>) {
         for number in self.requests.numbers() {

@@ -59,7 +59,7 @@ pub(super) async fn settings(plan: &NodePlan, log: &Log) -> Result<Option<Settin
         settings.certificate = Some(Certificate::load(plan.path(cert), plan.path(key))?);
     } else if !socket.ip().is_loopback() && !api.plain {
         let unencrypted = ServeError::Unencrypted(address.clone());
-        if plan.file.has_users() {
+        if plan.file.has_users() || plan.file.has_files() {
             return Err(unencrypted);
         }
         log.warn(unencrypted);

@@ -18,8 +18,9 @@ use seedbed_core::settings;
 use seedbed_core::settings::Value;
 use seedbed_transport::store::StoreError;
 use seedbed_transport::store::log as store;
+use seedbed_transport::store::pack::{self, Pinned};
 
-use super::home::NODE_FILE;
+use super::home::{CLUSTER_KEY, NODE_FILE};
 use super::keyring::KeyFiles;
 use super::{Home, HomeError, NodePlan, service};
 use crate::format::{Document, Report};
@@ -142,7 +143,11 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
     let nodes = match folder.join(NODE_FILE) {
         file if file.exists() => vec![(".".to_owned(), NodePlan::load(&file, registry)?)],
         _ => {
-            for (name, what) in [("token", "the API token"), ("secret", "the secret of the members")] {
+            for (name, what) in [
+                ("token", "the API token"),
+                ("secret", "the secret of the members"),
+                (CLUSTER_KEY, "the cluster key"),
+            ] {
                 if copy(&folder.join(name), &files.join(name))? {
                     secrets.push(what.to_owned());
                 }
@@ -157,6 +162,7 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
     if first.file.has_users() {
         secrets.push("the keys of all users".into());
     }
+    let packs = pin_packs(&nodes, &files)?;
     for (name, plan) in &nodes {
         let to = files.join(name);
         gather_node(plan, &to)?;
@@ -167,6 +173,8 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
             secrets.push("the API token".into());
         }
     }
+    // After all catalogues, so that each chunk which one of them lists is there.
+    packs.iter().try_for_each(|(pack, to)| pack.copy(to))?;
     let from = fs::canonicalize(folder).map_err(failed(folder))?;
     let info = BackupInfo {
         format: FORMAT,
@@ -183,6 +191,21 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
     let head = "# A backup of Seedbed. Keep it secret: who has it can control the cluster.\n";
     write(&about, format!("{head}{}", written(&info)).as_bytes())?;
     Ok(info)
+}
+
+/// The packs of all nodes, each with the folder for its copy.
+fn pin_packs(nodes: &[(String, NodePlan)], files: &Path) -> Result<Vec<(Pinned, PathBuf)>, BackupError> {
+    let mut packs = Vec::new();
+    for (name, plan) in nodes {
+        let services = plan.file.service.keys().map(|service| service::folder(Path::new(""), service));
+        for folder in services.chain([PathBuf::new()]).map(|folder| folder.join(pack::FOLDER)) {
+            let from = plan.path(&plan.file.data).join(&folder);
+            if from.exists() {
+                packs.push((Pinned::new(&from)?, files.join(name).join("data").join(folder)));
+            }
+        }
+    }
+    Ok(packs)
 }
 
 /// Writes the file of a single node so that it names the files beside it. Returns whether the node has an API token.

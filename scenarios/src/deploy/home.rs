@@ -95,6 +95,8 @@ pub struct HomeLock(#[allow(dead_code)] File);
 
 pub(super) const NODE_FILE: &str = "NODE.toml";
 const TOKEN: &str = "token";
+/// The file with the keys that wrap the keys of stored files.
+pub(super) const CLUSTER_KEY: &str = "cluster-key";
 /// The bytes of a new token, before they are written as text.
 const TOKEN_SIZE: usize = 32;
 
@@ -272,7 +274,18 @@ impl Home {
         if registry.params(name, written).table().is_some_and(|table| table.find(key).is_some()) {
             return Ok(written.cloned());
         }
-        let secret = Node::unwritten(Value::Text(kept_secret(&self.path.join("secret"))?));
+        let is_cluster_key = key == seedbed_core::objects::CLUSTER_KEY;
+        let path = self.path.join(if is_cluster_key { CLUSTER_KEY } else { "secret" });
+        // Going on would overwrite the last copies of the key.
+        if is_cluster_key
+            && fs::read_to_string(&path).unwrap_or_default().trim().is_empty()
+            && self.nodes(registry)?.iter().any(|node| node.file.has_files())
+        {
+            let help =
+                "the cluster key is missing: copy it from `cluster_key` in n0/NODE.toml, or from a backup";
+            return Err(failed(&path, io::Error::other(help)));
+        }
+        let secret = Node::unwritten(Value::Text(kept_secret(&path)?));
         let mut params = written.cloned().unwrap_or_else(|| Node::unwritten(Value::Table(Table::default())));
         if let Value::Table(table) = &mut params.value {
             table.insert(key, params.span, secret);

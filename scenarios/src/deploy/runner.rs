@@ -14,6 +14,7 @@ use seedbed_transport::link::{Counters, Link, Peers, ServiceVersions};
 use seedbed_transport::recording::{About, Recorder};
 use seedbed_transport::store::OpenedStore;
 use seedbed_transport::store::log::{Log as StoreLog, Options};
+use seedbed_transport::store::pack::{self, Pack};
 
 use super::background::{follow, log_readiness, upgrade};
 use super::format::DataFormat;
@@ -28,6 +29,7 @@ pub(super) struct Runner {
     /// The oldest and the newest version of the protocol that it reads.
     pub(super) versions: (u16, u16),
     pub(super) has_short_steps: bool,
+    packs_blobs: bool,
     about: About,
 }
 
@@ -86,6 +88,7 @@ impl Runner {
             begin: Box::new(begin),
             versions: (P::OLDEST, P::VERSION),
             has_short_steps: P::HAS_SHORT_STEPS,
+            packs_blobs: P::PACKS_BLOBS,
             about,
         }
     }
@@ -105,7 +108,11 @@ impl Runner {
             path.parent().into_iter().chain([&*path]).try_for_each(super::serve::make_folder)?;
         }
         let format = DataFormat::check(&path, &self.about.protocol, self.versions)?;
-        let store = StoreLog::open(&path.join("store"), Options { create: !has_run, ..Options::default() })?;
+        let mut store =
+            StoreLog::open(&path.join("store"), Options { create: !has_run, ..Options::default() })?;
+        if self.packs_blobs {
+            store.store.set_pack(Pack::open(&path.join(pack::FOLDER))?);
+        }
         format.save()?;
         if let Some(path) = marker {
             std::fs::write(&path, "").map_err(|error| ServeError::Failed { path, error })?;

@@ -26,6 +26,11 @@ settings! {
 pub(super) type Services = BTreeMap<String, Service>;
 
 impl super::NodeFile {
+    pub(super) fn has_files(&self) -> bool {
+        let mut protocols = self.service.values().map(|service| &service.protocol).chain([&self.protocol]);
+        protocols.any(|protocol| protocol.value == seedbed_core::objects::NAME)
+    }
+
     pub(super) fn has_users(&self) -> bool {
         self.service.contains_key(access::NAME)
     }

@@ -43,6 +43,7 @@ impl Registry {
             .with::<seedbed_core::districloud::DistriCloud>("districloud")
             .with_documents()
             .with_kv()
+            .with_files()
             .with_access()
             .with_scheduler()
     }
@@ -73,6 +74,16 @@ impl Registry {
     #[cfg(not(feature = "real"))]
     fn with_kv(self) -> Self {
         self.with::<seedbed_core::kv::Kv>("kv")
+    }
+
+    #[cfg(feature = "real")]
+    fn with_files(self) -> Self {
+        self.with_resources(seedbed_core::objects::NAME, seedbed_transport::objects::resources())
+    }
+
+    #[cfg(not(feature = "real"))]
+    fn with_files(self) -> Self {
+        self.with::<seedbed_core::objects::Files>(seedbed_core::objects::NAME)
     }
 
     /// The users of a cloud, with their REST resources.

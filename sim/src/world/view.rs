@@ -1,6 +1,6 @@
 //! The world as probes and selectors see it.
 
-use seedbed_core::contract::{NodeId, Protocol, Time, View};
+use seedbed_core::contract::{BlobId, BlobState, NodeId, Protocol, Time, View};
 
 use super::World;
 use crate::fault::Scene;
@@ -20,6 +20,10 @@ impl<P: Protocol> View<P> for World<P> {
     }
     fn linked(&self, from: NodeId, to: NodeId) -> bool {
         self.network.is_linked(from, to)
+    }
+    fn blob(&self, node: NodeId, id: BlobId) -> Option<BlobState> {
+        let stored = self.rare_of(node).and_then(|rare| rare.disk.as_ref()?.blobs.get(&id));
+        Some(stored.map_or(BlobState::Absent, |stored| stored.state()))
     }
     fn lost_data(&self, node: NodeId) -> bool {
         self.rare_of(node).and_then(|rare| rare.disk.as_ref()).is_some_and(|disk| disk.is_replaced)

@@ -15,11 +15,14 @@ use seedbed_core::contract::{Blob, BlobId, BlobInput, Store as Blobs, Tag};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
+use super::packing::Packing;
+use crate::store::pack::Pack;
 use crate::store::{Store, StoreError};
 
 /// The node's side of the disk thread, which ends with it and drops the store.
 pub(super) struct Disk {
     shared: Arc<Shared>,
+    packing: Option<Packing>,
     /// Writes of this turn, which go to the thread together.
     staged: Vec<Write>,
     /// What the thread has done. What it holds was asked for before, so it is bounded by that.
@@ -78,7 +81,7 @@ pub(super) enum Report {
     Failed(StoreError),
 }
 
-struct Shared {
+pub(super) struct Shared {
     state: Mutex<State>,
     more: Condvar,
     /// Told without a lock: a refusal has been reported.
@@ -100,7 +103,7 @@ struct State {
 
 impl Disk {
     /// Starts the thread. What it gives beside is resolved once the thread has ended and the store is closed.
-    pub(super) fn new(store: Box<dyn Store>) -> io::Result<(Self, oneshot::Receiver<()>)> {
+    pub(super) fn new(mut store: Box<dyn Store>) -> io::Result<(Self, oneshot::Receiver<()>)> {
         let (sender, reports) = unbounded_channel();
         let shared = Arc::new(Shared {
             state: Mutex::default(),
@@ -111,12 +114,16 @@ impl Disk {
             reports: sender,
         });
         let (closed, is_closed) = oneshot::channel();
+        let (packing, writer) =
+            store.take_pack().map(|pack| Packing::start(pack, &shared)).transpose()?.unzip();
         let theirs = Arc::clone(&shared);
         thread::Builder::new().name("disk".into()).spawn(move || {
-            theirs.work(store);
+            theirs.work(&mut *store);
+            let _ = writer.map(thread::JoinHandle::join);
+            drop(store);
             drop(closed);
         })?;
-        Ok((Self { shared, staged: Vec::new(), reports }, is_closed))
+        Ok((Self { shared, packing, staged: Vec::new(), reports }, is_closed))
     }
 
     /// A fault: there is no room for records, or there is again.
@@ -144,7 +151,10 @@ impl Disk {
     }
 
     pub(super) fn blob(&self, task: BlobTask) {
-        self.shared.blob(task);
+        match &self.packing {
+            Some(packing) => packing.submit(task),
+            None => self.shared.blob(task),
+        }
     }
 
     /// What the thread has done next; pending for ever once it has failed.
@@ -182,7 +192,7 @@ impl Disk {
 
     /// The blobs, for a job.
     pub(super) fn for_job(&self) -> JobBlobs {
-        JobBlobs(Arc::clone(&self.shared))
+        JobBlobs(Arc::clone(&self.shared), self.packing.as_ref().map(|packing| Arc::clone(&packing.pack)))
     }
 }
 
@@ -217,10 +227,21 @@ impl BlobTask {
 }
 
 /// The node's blobs, as its jobs see them: each look waits for the disk thread.
-pub(super) struct JobBlobs(Arc<Shared>);
+pub(super) struct JobBlobs(Arc<Shared>, Option<Arc<Pack>>);
 
 impl Blobs for JobBlobs {
+    fn list(&self, after: Option<BlobId>, limit: usize) -> Option<Vec<(BlobId, u64)>> {
+        Some(self.1.as_ref()?.list(after, limit))
+    }
+
+    fn room(&self) -> Option<u64> {
+        self.1.as_ref()?.room()
+    }
+
     fn blob(&self, id: BlobId) -> Option<Blob> {
+        if let Some(pack) = &self.1 {
+            return pack.load(id).ok()?;
+        }
         let (to, shown) = sync_channel(1);
         self.0.blob(BlobTask::Show { id, to });
         // If the life ends first, the task is dropped, and with it the other end.
@@ -251,12 +272,16 @@ impl Shared {
         self.more.notify_one();
     }
 
-    fn report(&self, report: Report) {
+    pub(super) fn is_full(&self) -> bool {
+        self.is_full.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn report(&self, report: Report) {
         // Nobody listens any more once the life is over.
         let _ = self.reports.send(report);
     }
 
-    fn work(&self, mut store: Box<dyn Store>) {
+    fn work(&self, store: &mut dyn Store) {
         let mut writes = Vec::new();
         while let Some(blob) = self.next(&mut writes) {
             let done = self
@@ -291,7 +316,7 @@ impl Shared {
     fn commit(&self, store: &mut dyn Store, writes: &mut Vec<Write>) -> Result<(), StoreError> {
         let mut applied = 0_usize;
         for write in &*writes {
-            if self.is_full.load(Ordering::Relaxed) {
+            if self.is_full() {
                 break;
             }
             let done = match &write.change {

@@ -18,6 +18,7 @@ pub struct Handle<P: Protocol> {
     life: LifeHandle,
     ask: mpsc::Sender<CommandRequest<P>>,
     limit: Duration,
+    pub(crate) config: Arc<P::Config>,
 }
 
 /// One life of a node, whatever its protocol. Clones are the same life; dropping them changes nothing.
@@ -33,7 +34,12 @@ pub struct LifeHandle {
 /// Derived, it would ask the protocol for it.
 impl<P: Protocol> Clone for Handle<P> {
     fn clone(&self) -> Self {
-        Self { life: self.life.clone(), ask: self.ask.clone(), limit: self.limit }
+        Self {
+            life: self.life.clone(),
+            ask: self.ask.clone(),
+            limit: self.limit,
+            config: Arc::clone(&self.config),
+        }
     }
 }
 
@@ -133,8 +139,13 @@ impl ExitReason {
 }
 
 impl<P: Protocol> Handle<P> {
-    pub(super) fn new(life: LifeHandle, ask: mpsc::Sender<CommandRequest<P>>, limit: Duration) -> Self {
-        Self { life, ask, limit }
+    pub(super) fn new(
+        life: LifeHandle,
+        ask: mpsc::Sender<CommandRequest<P>>,
+        limit: Duration,
+        config: Arc<P::Config>,
+    ) -> Self {
+        Self { life, ask, limit, config }
     }
 
     /// The life without the protocol's types.

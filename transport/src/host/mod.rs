@@ -14,6 +14,7 @@ mod gate;
 mod handle;
 mod jobs;
 mod node;
+mod packing;
 mod setup;
 mod stopwatch;
 mod timers;

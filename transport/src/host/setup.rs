@@ -88,6 +88,7 @@ fn begin<P: Protocol>(
         LifeHandle::new(control, Arc::clone(&counters), is_ended),
         ask,
         setup.limits.command.into(),
+        Arc::clone(&setup.config),
     );
     match equip(setup, link, opened, watch, inbox, counters) {
         Err(end) => drop(ended.send(Some(end))),

@@ -12,7 +12,7 @@ use super::route::{Access, Answer, Body, Operation, Parameter, Place};
 pub(super) fn document<'o>(operations: impl Iterator<Item = &'o Operation>, more_schemas: Schemas) -> Value {
     let mut paths = Map::new();
     for operation in operations {
-        let methods = paths.entry(operation.path).or_insert_with(|| json!({}));
+        let methods = paths.entry(operation.path.replace("{*", "{")).or_insert_with(|| json!({}));
         methods[operation.method] = described(operation);
     }
     let mut schemas = schemas();

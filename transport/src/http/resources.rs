@@ -116,6 +116,12 @@ impl<P: Subject> ApiState<P> {
         self.0.app.read(request).await
     }
 
+    /// The configuration of the node.
+    #[must_use]
+    pub fn config(&self) -> &P::Config {
+        &self.0.handle.config
+    }
+
     /// Refuses a grant that would allow nothing.
     pub(crate) fn check_grant(&self, grant: &seedbed_core::access::Grant) -> Result<(), Problem> {
         self.0.app.check_grant(grant)

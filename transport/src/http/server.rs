@@ -27,6 +27,9 @@ use super::settings::{HttpLimits, Settings};
 use super::stop::StopSignal;
 use super::write_timeout::WriteTimeout;
 
+/// The buffer of a connection grows to this size while a long body arrives.
+const READ_MAX: usize = 256 << 10;
+
 /// A running HTTP server. Dropping it stops it without waiting for the requests under way;
 /// [`close`](Self::close) waits.
 #[derive(Debug)]
@@ -179,7 +182,8 @@ async fn converse(
         .timer(TokioTimer::new())
         .keep_alive(keep_alive)
         .header_read_timeout(head)
-        .max_buf_size(head_max.max(8 << 10))
+        .max_header_size(head_max.max(8 << 10))
+        .max_buf_size(head_max.max(READ_MAX))
         .max_headers(headers_max)
         .serve_connection(TokioIo::new(WriteTimeout::new(stream, write)), service);
     tokio::pin!(connection);

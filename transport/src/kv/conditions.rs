@@ -6,7 +6,7 @@ use crate::http::Problem;
 
 /// What a write expects of its key.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Expected {
+pub(crate) enum Expected {
     Anything,
     /// This version; 0 stands for no such key.
     Version(u64),
@@ -15,7 +15,7 @@ pub(super) enum Expected {
 }
 
 /// The entity tag of a version.
-pub(super) fn tag(version: u64) -> HeaderValue {
+pub(crate) fn tag(version: u64) -> HeaderValue {
     HeaderValue::try_from(format!("\"{version}\"")).unwrap_or(HeaderValue::from_static("\"\""))
 }
 
@@ -38,7 +38,7 @@ fn version(text: &str, name: &HeaderName) -> Result<u64, Problem> {
 }
 
 /// What the headers of a write expect.
-pub(super) fn expected(headers: &HeaderMap) -> Result<Expected, Problem> {
+pub(crate) fn expected(headers: &HeaderMap) -> Result<Expected, Problem> {
     let none = field(headers, &header::IF_NONE_MATCH)?;
     match (field(headers, &header::IF_MATCH)?, none) {
         (None, None) => Ok(Expected::Anything),
@@ -56,7 +56,7 @@ pub(super) fn expected(headers: &HeaderMap) -> Result<Expected, Problem> {
 }
 
 /// Whether a reader has this version already.
-pub(super) fn is_known(headers: &HeaderMap, current: u64) -> Result<bool, Problem> {
+pub(crate) fn is_known(headers: &HeaderMap, current: u64) -> Result<bool, Problem> {
     let name = &header::IF_NONE_MATCH;
     match field(headers, name)? {
         None => Ok(false),

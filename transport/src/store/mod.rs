@@ -5,6 +5,7 @@ mod files;
 mod ledger;
 pub mod log;
 pub mod memory;
+pub mod pack;
 mod tail;
 
 use std::path::PathBuf;
@@ -52,6 +53,11 @@ pub trait Store: Send + 'static {
     /// # Errors
     /// If the disk fails.
     fn remove(&mut self, id: BlobId) -> Result<(), StoreError>;
+
+    /// The pack that keeps the blobs in the place of this store, if there is one.
+    fn take_pack(&mut self) -> Option<pack::Pack> {
+        None
+    }
 }
 
 /// A store that has just been opened, with what survived.

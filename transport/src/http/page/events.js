@@ -36,6 +36,11 @@ const NOTICES = {
   Joined: ({ worker }) => `Worker ${worker} joins`,
   Lost: ({ worker }) => `Worker ${worker} is gone`,
   Blacklisted: ({ worker }) => `Blacklists worker ${worker} for wrong answers`,
+  Storage: ({ node, state }) => `Storage node n${node} is ${state}`,
+  Damaged: () => "Finds a damaged copy of a chunk",
+  RepairBegan: () => "Begins to copy chunks",
+  RepairEnded: () => "All chunks have their copies",
+  Scrubbed: () => "Has verified all its chunks",
   Reconciled: ({ peer, outcome, documents }) => `${outcome ? "Has synced" : "Could not sync"} with n${peer}; documents: ${documents}`,
 };
 

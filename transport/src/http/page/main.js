@@ -4,6 +4,7 @@ const REFRESH_MS = 1000, TIMEOUT_MS = 12000;
 const LEVELS = ["read", "write", "admin"];
 const SERVICE_VIEWS = {
   documents: ["Documents", documentsView],
+  files: ["Files", filesView],
   kv: ["Keys", keysView],
   scheduler: ["Tasks", tasksView],
   access: ["Users", usersView],
@@ -12,9 +13,9 @@ const at = (id) => document.getElementById(id);
 let session, timer, shown, round = 0;
 
 // The key stays in this tab, and travels only in a header.
-async function request(path, values = {}) {
+async function request(path, values = {}, more = {}) {
   const headers = sessionStorage.token ? { Authorization: `Bearer ${sessionStorage.token}` } : {};
-  const options = { headers, signal: AbortSignal.timeout(TIMEOUT_MS) };
+  const options = { signal: AbortSignal.timeout(TIMEOUT_MS), ...more, headers: { ...headers, ...more.headers } };
   const answer = await fetch(`api/v1/${path}?${query(values)}`, options).catch(() => null);
   if (!answer) throw new Error("The node does not answer.");
   if (!answer.ok) throw await answer.json().catch(() => new Error(`The server answers ${answer.status}.`));
@@ -55,6 +56,7 @@ function signOut(problem) {
   round += 1;
   clearTimeout(timer);
   sessionStorage.clear();
+  transfer = "";
   for (const id of ["views", "view", "about"]) at(id).replaceChildren();
   [at("login").hidden, at("logout").hidden] = [false, true];
   say("wait", "not signed in", problem);

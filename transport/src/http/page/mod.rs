@@ -21,6 +21,7 @@ const SCRIPT: &str = concat!(
     include_str!("elements.js"),
     include_str!("nodes.js"),
     include_str!("services.js"),
+    include_str!("files.js"),
     include_str!("traffic.js"),
     include_str!("events.js"),
     include_str!("main.js"),

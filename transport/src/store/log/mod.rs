@@ -41,6 +41,7 @@ use self::manifest::{Manifest, StoreId};
 use self::prefix::Prefix;
 use self::writer::Writer;
 use super::files::{self, damaged, failed, refused};
+use super::pack::Pack;
 use super::{Ledger, OpenedStore, Store, StoreError, weight};
 
 /// What to do with a store that has lost something.
@@ -109,6 +110,7 @@ pub struct Log {
     durable: Ledger,
     prefix: Prefix,
     blobs: Blobs,
+    pack: Option<Pack>,
     /// An operation has failed, and what is on disk is unknown.
     is_broken: bool,
     /// Unlocked when it is closed.
@@ -163,6 +165,7 @@ impl Log {
             durable,
             prefix,
             blobs,
+            pack: None,
             is_broken: false,
             _lock: lock,
         };
@@ -183,6 +186,11 @@ impl Log {
         }
         problems.extend(blobs::paths(dir)?.iter().filter_map(|path| blobs::check(path).err()));
         Ok(problems)
+    }
+
+    /// Lets the host keep all blobs in this pack.
+    pub fn set_pack(&mut self, pack: Pack) {
+        self.pack = Some(pack);
     }
 
     /// Does something, unless something has failed before.
@@ -302,6 +310,10 @@ impl Log {
 }
 
 impl Store for Log {
+    fn take_pack(&mut self) -> Option<Pack> {
+        self.pack.take()
+    }
+
     fn append(&mut self, tag: Tag, record: &[u8]) -> Result<(), StoreError> {
         let weight = weight(record);
         self.attempt(|log| {

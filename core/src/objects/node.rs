@@ -1,0 +1,302 @@
+//! A node: which of its parts handles which input.
+
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use super::client::Request;
+use super::comparison::Comparisons;
+use super::health::Survey;
+use super::inventory::Inventory;
+use super::reading::Read;
+use super::repair::Coordinator;
+use super::reporting::Reporting;
+use super::scrub::Scrub;
+use super::transfers::Transfers;
+use super::writing::Write;
+use super::{
+    Catalogue, Command, Config, Cx, Job, JobOutcome, Layout, Message, Notice, Output, Progress, Record,
+    Reply, Timer,
+};
+use crate::contract::{
+    Blob, BlobId, CommandId, Context, Duration, Embeds, Input, InputOf, Lifted, Never, NodeId, Protocol, Tag,
+    Time,
+};
+use crate::ordered::{OrderedMap, OrderedSet};
+use crate::replication::{self, Group, Origin, Refusal};
+
+type Log = Group<Catalogue>;
+
+/// The most commands of clients that a node works on, beside those for the log.
+const COMMANDS_MAX: usize = 4096;
+
+/// A node of the store: a gateway, a storage node and, if it votes, a replica of the catalogue.
+#[derive(Clone, Debug, Serialize)]
+pub struct Files {
+    #[serde(skip)]
+    pub(super) config: Arc<Config>,
+    pub(super) log: Log,
+    /// Who waits for the log, by the numbers that this node gives its requests.
+    asked: OrderedMap<u64, Waiter>,
+    last_asked: u64,
+    /// The nodes that may lead.
+    peers: OrderedSet<NodeId>,
+    /// The leader that has last answered a heartbeat, and when.
+    pub(super) leader: Option<(NodeId, Time)>,
+    /// What it has said, and at which entry.
+    pub(super) layout: Arc<Layout>,
+    pub(super) progress: Progress,
+    layout_index: u64,
+    pub(super) inventory: Inventory,
+    pub(super) reporting: Reporting,
+    pub(super) comparisons: Comparisons,
+    pub(super) scrub: Scrub,
+    pub(super) transfers: Transfers,
+    pub(super) writes: OrderedMap<BlobId, Write>,
+    pub(super) reads: OrderedMap<BlobId, Read>,
+    pub(super) surveys: OrderedMap<u64, Survey>,
+    pub(super) requests: OrderedMap<CommandId, Request>,
+    /// As long as this node leads.
+    pub(super) coordinator: Option<Box<Coordinator>>,
+}
+
+/// Who waits for a reply: a client, or a part of this node.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) enum Waiter {
+    Client(CommandId),
+    Request(CommandId),
+    Write(BlobId),
+    Copy(BlobId),
+    Survey(u64),
+    Reporting,
+}
+
+impl Embeds<Log> for Files {
+    type Slot = ();
+
+    fn message((): (), message: <Log as Protocol>::Message) -> Message {
+        Message::Log(Box::new(message))
+    }
+    fn timer((): (), timer: replication::Timer) -> Timer {
+        Timer::Log(timer)
+    }
+    fn record((): (), record: <Log as Protocol>::Record) -> Record {
+        Record::Log(record)
+    }
+    fn job((): (), job: Never) -> Job {
+        match job {}
+    }
+    fn tag((): (), tag: Tag) -> Tag {
+        Tag(tag.0 + 1)
+    }
+}
+
+impl Protocol for Files {
+    const VERSION: u16 = 1;
+    type Config = Config;
+    type Message = Message;
+    type Timer = Timer;
+    type Command = Command;
+    type Reply = Reply;
+    type Record = Record;
+    type Notice = Notice;
+    type Job = Job;
+    type Outcome = JobOutcome;
+
+    fn boot(config: &Arc<Config>, me: NodeId) -> Self {
+        Self {
+            config: Arc::clone(config),
+            log: Log::boot(&config.log, me),
+            asked: OrderedMap::new(),
+            last_asked: 0,
+            peers: config.log.voters.iter().copied().collect(),
+            leader: None,
+            layout: Arc::default(),
+            progress: Progress::default(),
+            layout_index: 0,
+            inventory: Inventory::default(),
+            reporting: Reporting::default(),
+            comparisons: Comparisons::default(),
+            scrub: Scrub::default(),
+            transfers: Transfers::default(),
+            writes: OrderedMap::new(),
+            reads: OrderedMap::new(),
+            surveys: OrderedMap::new(),
+            requests: OrderedMap::new(),
+            coordinator: None,
+        }
+    }
+
+    fn step(&mut self, input: InputOf<Self>, cx: &mut Cx<'_>) {
+        let before = (self.log.last_checkpoint(), self.reporting.catalogue);
+        match input {
+            Input::Start { log } => return self.start(log, cx),
+            Input::Command { id, .. } if self.is_busy() => {
+                cx.reply_now(id, Reply::Refused(Refusal::Busy.into()))
+            }
+            Input::Command { id, command } => self.run(Waiter::Client(id), command, cx),
+            Input::Message { from, message, blob } => self.receive(from, message, blob, cx),
+            Input::Timer { timer: Timer::Log(timer) } => self.step_log(Input::Timer { timer }, cx),
+            Input::Timer { timer: Timer::Heartbeat } => self.tend(cx),
+            Input::Members(members) => {
+                self.peers = members.voters.iter().chain(&*members.others).copied().collect();
+                self.step_log(Input::Members(members), cx);
+            }
+            Input::Link { peer, up } => self.on_link(peer, up, cx),
+            Input::Blob(news) => self.on_disk(news, cx),
+            Input::Ran { outcome, .. } => self.on_job(outcome, cx),
+            Input::Full { record: Record::Log(record) } => self.step_log(Input::Full { record }, cx),
+            // Promises of the log may have waited behind it.
+            Input::Full { .. } if self.log.members().contains(cx.me) => {
+                self.step_log(Input::Full { record: replication::Record::Vote(Default::default()) }, cx);
+            }
+            Input::Full { .. } => {}
+        }
+        // Anew after each checkpoint, so that the store can free the start of its log. It comes last in the step, because a
+        // full disk names only the first record that it refuses.
+        if let Some(identity) = self.reporting.catalogue
+            && before != (self.log.last_checkpoint(), Some(identity))
+        {
+            cx.checkpoint(vec![Record::Catalogue(identity)]);
+        }
+    }
+
+    fn role(&self) -> &'static str {
+        self.log.role()
+    }
+}
+
+impl Files {
+    fn start(&mut self, records: Vec<Record>, cx: &mut Cx<'_>) {
+        let mut log = Vec::new();
+        for record in records {
+            match record {
+                Record::Log(record) => log.push(record),
+                Record::Catalogue(identity) => self.reporting.catalogue = Some(identity),
+            }
+        }
+        self.step_log(Input::Start { log }, cx);
+        self.scrub.schedule(&self.config.parameters, cx);
+        self.ask_disk(cx);
+        cx.set_within(Timer::Heartbeat, Duration::ZERO..self.config.parameters.heartbeat);
+    }
+
+    fn is_busy(&self) -> bool {
+        self.writes.len() + self.reads.len() + self.surveys.len() + self.requests.len() >= COMMANDS_MAX
+    }
+
+    /// Carries out a command, for a client or for a part of this node.
+    pub(super) fn run(&mut self, waiter: Waiter, command: Command, cx: &mut Cx<'_>) {
+        match (command, waiter) {
+            (Command::Log(command), _) => {
+                self.last_asked += 1;
+                self.asked.insert(self.last_asked, waiter);
+                self.step_log(Input::Command { id: CommandId(self.last_asked), command }, cx);
+            }
+            (Command::Write(entry, blob), _) => self.write(waiter, *entry, blob, cx),
+            (Command::Read(chunk), _) => self.read(waiter, chunk, cx),
+            (Command::Health, _) => self.survey(waiter, cx),
+            (Command::Upload(name, seed, size), Waiter::Client(id)) => self.upload(id, name, seed, size, cx),
+            (Command::Download(name), Waiter::Client(id)) => self.download(id, name, cx),
+            (Command::Upload(..) | Command::Download(_), _) => {}
+        }
+    }
+
+    pub(super) fn reply(&mut self, waiter: Waiter, reply: Reply, cx: &mut Cx<'_>) {
+        match waiter {
+            Waiter::Client(id) => cx.reply_now(id, reply),
+            Waiter::Request(id) => self.continue_request(id, reply, cx),
+            Waiter::Write(id) => self.on_committed(id, reply, cx),
+            Waiter::Copy(id) => self.on_copied(id, reply, cx),
+            Waiter::Survey(nonce) => self.on_census(nonce, reply, cx),
+            Waiter::Reporting => self.on_reported(reply, cx),
+        }
+    }
+
+    fn receive(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
+        match message {
+            Message::Log(message) => {
+                self.step_log(Input::Message { from, message: *message, blob: None }, cx)
+            }
+            Message::Heartbeat(incarnation) => self.on_heartbeat(from, incarnation, cx),
+            Message::Layout(index, ..) if index < self.layout_index => {}
+            Message::Layout(index, layout, progress) => {
+                (self.layout_index, self.layout, self.progress) = (index, layout, progress);
+                self.leader = Some((from, cx.now));
+                self.with_log(|log, cx| log.suggest_leader(from, cx), cx);
+            }
+            Message::Store => blob.into_iter().for_each(|blob| self.store(Some(from), blob, cx)),
+            Message::Stored(id, receipt) => self.on_stored(from, id, Ok(receipt), cx),
+            Message::NotStored(id, is_full) => self.on_stored(from, id, Err(is_full), cx),
+            Message::Fetch(id) => self.inventory.load(Some(from), id, cx),
+            Message::Fetched(id) => self.on_fetched(from, id, blob.filter(|blob| blob.id() == id), cx),
+            Message::Copy(chunks) => self.copy(chunks, cx),
+            Message::Check(ids) => self.reporting.pending.extend(ids),
+            Message::Compare { incarnation, nonce, from: first, turn } => {
+                _ = self.on_compare((from, incarnation), nonce, first, turn, cx)
+            }
+            Message::Compared { nonce, until, turn, listed } => {
+                _ = self.on_compared(nonce, until, turn, listed, cx)
+            }
+            Message::Ping(nonce) => cx.send_now(from, Message::Pong(nonce, self.own_health())),
+            Message::Pong(nonce, health) => self.on_pong(from, nonce, health, cx),
+        }
+    }
+
+    /// Does all periodic work.
+    fn tend(&mut self, cx: &mut Cx<'_>) {
+        cx.set(Timer::Heartbeat, self.config.parameters.heartbeat);
+        self.beat(cx);
+        self.expire_transfers(cx);
+        self.retry_writes(cx);
+        self.retry_reads(cx);
+        self.end_surveys(cx);
+        self.tend_disk(cx);
+        self.tend_scrub(cx);
+        self.tend_comparison(cx);
+        self.report(cx);
+        self.coordinate(cx);
+    }
+
+    /// Sends a heartbeat to the leader, or to all nodes if it has not answered the last one.
+    pub(super) fn beat(&self, cx: &mut Cx<'_>) {
+        let message = Message::Heartbeat(self.reporting.incarnation);
+        let recent =
+            self.leader.filter(|(_, heard)| cx.now.since(*heard) < self.config.parameters.heartbeat * 2);
+        match recent {
+            Some((leader, _)) => cx.send_now(self.log.leader().unwrap_or(leader), message),
+            None => {
+                let others = self.layout.nodes.keys().filter(|node| !self.peers.contains(*node));
+                self.peers.iter().chain(others).for_each(|node| cx.send_now(*node, message.clone()));
+            }
+        }
+    }
+
+    fn step_log(&mut self, input: InputOf<Log>, cx: &mut Cx<'_>) {
+        self.with_log(|log, cx| log.step(input, cx), cx);
+    }
+
+    /// Runs a step of the log, and carries out what follows from it.
+    pub(super) fn with_log(&mut self, run: impl FnOnce(&mut Log, &mut Context<'_, Log>), cx: &mut Cx<'_>) {
+        let Lifted { notices, replies } = cx.embed((), |cx| run(&mut self.log, cx));
+        notices.into_iter().for_each(|notice| cx.notify(Notice::Log(notice)));
+        if self.log.leads() != self.coordinator.is_some() {
+            self.coordinator = self.log.leads().then(Box::default);
+        }
+        for (origin, output) in self.log.take_outputs() {
+            if let Output::State(node, state) = output
+                && origin != Origin::Restored
+            {
+                cx.notify(Notice::Storage { node, state });
+            }
+            if let Some(coordinator) = self.coordinator.as_mut().filter(|_| origin == Origin::Own) {
+                coordinator.note(&output, cx.now);
+            }
+        }
+        for (id, _, outcome) in replies {
+            if let Some(waiter) = self.asked.remove(&id.0) {
+                self.reply(waiter, outcome.into(), cx);
+            }
+        }
+    }
+}

@@ -1,0 +1,267 @@
+//! Many blobs in packed, preallocated segments, with one sync for all that are written together.
+//!
+//! Blobs never move: a deletion punches a hole, and a segment goes with its last blob. Only the newest segment can have
+//! unsynced writes, so only its blobs are verified at the start.
+
+mod segment;
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use seedbed_core::contract::{Blob, BlobId};
+
+use self::segment::{Extent, SIZE, SLOTS, TABLE};
+use super::StoreError;
+use super::files::{self, damaged, failed, refused};
+
+/// The folder of a pack, beside the store of its node.
+pub const FOLDER: &str = "chunks";
+/// Blobs leave so much of the disk to the logs, or a quarter of a small disk.
+const RESERVE: u64 = 1 << 30;
+
+/// The blobs of a node. One thread writes, and any thread reads.
+#[derive(Debug)]
+pub struct Pack {
+    dir: PathBuf,
+    index: Mutex<BTreeMap<BlobId, Extent>>,
+    writer: Mutex<Writer>,
+}
+
+#[derive(Debug, Default)]
+struct Writer {
+    /// The newest segment, and the place of its next blob.
+    open: Option<(File, Extent)>,
+    last: u32,
+    /// The used slots of each segment.
+    used: BTreeMap<u32, usize>,
+    /// What is deleted, and still on disk.
+    deleted: BTreeMap<u32, Vec<Extent>>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn segments(dir: &Path) -> Result<Vec<u32>, StoreError> {
+    Ok(files::list(dir)?.iter().filter_map(|path| segment::number(path)).collect())
+}
+
+impl Pack {
+    /// Opens or creates the pack in a folder. The caller must hold the lock of the node's store.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn open(dir: &Path) -> Result<Self, StoreError> {
+        files::make_folder(dir)?;
+        let numbers = segments(dir)?;
+        let writer = Writer { last: numbers.last().copied().unwrap_or_default(), ..Writer::default() };
+        let pack = Self { dir: dir.into(), index: Mutex::default(), writer: Mutex::new(writer) };
+        for number in numbers {
+            pack.recover(number).map_err(failed(&segment::path(dir, number)))?;
+        }
+        Ok(pack)
+    }
+
+    fn recover(&self, number: u32) -> io::Result<()> {
+        let (mut index, mut writer, file) =
+            (lock(&self.index), lock(&self.writer), segment::open(&self.dir, number)?);
+        let (mut used, mut end) = (0, TABLE);
+        for (id, extent) in segment::table(&file, number)? {
+            if number == writer.last && matches!(extent.read(&file, id), Ok(None)) {
+                extent.clear(&file)?;
+                continue;
+            }
+            (used, end) = (used + 1, extent.end());
+            if let Some(older) = index.insert(id, extent) {
+                writer.deleted.entry(older.segment).or_default().push(older);
+            }
+        }
+        writer.used.insert(number, used);
+        if number == writer.last {
+            file.set_len(end.into())?;
+            file.sync_all()?;
+        }
+        if used == 0 {
+            writer.deleted.entry(number).or_default();
+        }
+        Ok(())
+    }
+
+    /// How many more bytes the disk takes, if it tells.
+    pub(crate) fn room(&self) -> Option<u64> {
+        let disk = rustix::fs::statvfs(&self.dir).ok()?;
+        Some((disk.f_bavail * disk.f_frsize).saturating_sub(RESERVE.min(disk.f_blocks * disk.f_frsize / 4)))
+    }
+
+    pub(crate) fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, u64)> {
+        let index = lock(&self.index);
+        let rest = index.range(after.unwrap_or(BlobId([0; 32]))..).filter(|(id, _)| Some(**id) != after);
+        rest.take(limit).map(|(id, extent)| (*id, extent.length.into())).collect()
+    }
+
+    /// Reads and verifies a blob. Errors that say nothing about it, such as too many open files, are not `Damaged`.
+    pub(crate) fn load(&self, id: BlobId) -> Result<Option<Blob>, StoreError> {
+        let Some(extent) = lock(&self.index).get(&id).copied() else { return Ok(None) };
+        let path = segment::path(&self.dir, extent.segment);
+        let is_loss = |error: &io::Error| {
+            matches!(
+                rustix::io::Errno::from_io_error(error),
+                Some(rustix::io::Errno::NOENT | rustix::io::Errno::IO)
+            )
+        };
+        match File::open(&path).and_then(|file| extent.read(&file, id)) {
+            Ok(Some(blob)) => Ok(Some(blob)),
+            Err(error) if !is_loss(&error) => Err(failed(&path)(error)),
+            Err(error) => {
+                // The error may pass. The bytes stay, so that the next life finds them.
+                lock(&self.index).remove(&id);
+                Err(damaged(&path, error.to_string()))
+            }
+            Ok(None) => Err(damaged(&path, "a blob does not have its hash")),
+        }
+    }
+
+    /// Writes a blob, which is durable after the next sync.
+    pub(crate) fn put(&self, blob: &Blob) -> Result<(), StoreError> {
+        let length = blob
+            .bytes()
+            .map(<[u8]>::len)
+            .filter(|length| *length <= (SIZE - TABLE) as usize)
+            .ok_or(StoreError::Full)? as u32;
+        let writer = &mut *lock(&self.writer);
+        if let Some((file, next)) =
+            writer.open.take_if(|(_, next)| next.slot == SLOTS || next.offset + length > SIZE)
+        {
+            file.set_len(next.offset.into()).and_then(|()| file.sync_data()).map_err(failed(&self.dir))?;
+        }
+        let (file, next) = match &mut writer.open {
+            Some(open) => open,
+            None if self.room() == Some(0) => return Err(StoreError::Full),
+            none => {
+                let file = segment::create(&self.dir, writer.last + 1).map_err(refused(&self.dir))?;
+                writer.last += 1;
+                none.insert((file, Extent { segment: writer.last, slot: 0, offset: TABLE, length: 0 }))
+            }
+        };
+        let extent = Extent { length, ..*next };
+        extent.write(file, blob).map_err(refused(&self.dir))?;
+        (next.slot, next.offset) = (extent.slot + 1, extent.end());
+        *writer.used.entry(extent.segment).or_default() += 1;
+        if let Some(older) = lock(&self.index).insert(blob.id(), extent) {
+            writer.deleted.entry(older.segment).or_default().push(older);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn sync(&self) -> Result<(), StoreError> {
+        let writer = lock(&self.writer);
+        let Some((file, next)) = &writer.open else { return Ok(()) };
+        // Writes to a file that somebody has removed would succeed, and be lost.
+        let path = segment::path(&self.dir, next.segment);
+        file.sync_data().and_then(|()| fs::metadata(&path)).map(drop).map_err(failed(&path))
+    }
+
+    pub(crate) fn remove(&self, id: BlobId) {
+        let Some(extent) = lock(&self.index).remove(&id) else { return };
+        lock(&self.writer).deleted.entry(extent.segment).or_default().push(extent);
+    }
+
+    /// Frees the deleted blobs of one segment, unless a backup runs. Returns whether it did.
+    pub(crate) fn reclaim(&self) -> io::Result<bool> {
+        let mut writer = lock(&self.writer);
+        if writer.deleted.is_empty() || File::open(&self.dir)?.try_lock().is_err() {
+            return Ok(false);
+        }
+        let Some((number, extents)) = writer.deleted.pop_first() else { return Ok(false) };
+        let used = writer.used.remove(&number).unwrap_or_default() - extents.len();
+        if used == 0 {
+            writer.open.take_if(|(_, next)| next.segment == number);
+            return fs::remove_file(segment::path(&self.dir, number)).map(|()| true);
+        }
+        writer.used.insert(number, used);
+        let file = segment::open(&self.dir, number)?;
+        extents.iter().try_for_each(|extent| extent.clear(&file))?;
+        // Otherwise, a crash could leave a slot that names a hole.
+        file.sync_data()?;
+        extents.iter().for_each(|extent| extent.punch(&file));
+        Ok(true)
+    }
+}
+
+/// A pack from which its node frees nothing, as long as this lives.
+#[derive(Debug)]
+pub struct Pinned {
+    dir: PathBuf,
+    _lock: File,
+}
+
+impl Pinned {
+    /// Pins the pack in a folder.
+    ///
+    /// # Errors
+    /// If there is none.
+    pub fn new(dir: &Path) -> Result<Self, StoreError> {
+        let folder = File::open(dir).map_err(failed(dir))?;
+        folder.lock_shared().map_err(failed(dir))?;
+        Ok(Self { dir: dir.into(), _lock: folder })
+    }
+
+    /// Copies its intact blobs to a new pack.
+    ///
+    /// # Errors
+    /// If a disk fails or is full.
+    pub fn copy(&self, to: &Path) -> Result<(), StoreError> {
+        files::make_folder(to)?;
+        let copy = |number| {
+            let (old, new) =
+                (File::open(segment::path(&self.dir, number))?, File::create(segment::path(to, number))?);
+            let mut offset = TABLE;
+            for (id, extent) in segment::table(&old, number)? {
+                let Some(blob) = extent.read(&old, id)? else { continue };
+                let extent = Extent { offset, ..extent };
+                extent.write(&new, &blob)?;
+                offset = extent.end();
+            }
+            Ok(())
+        };
+        segments(&self.dir)?.into_iter().try_for_each(copy).map_err(refused(to))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    use super::*;
+
+    #[test]
+    fn a_pack_keeps_synced_blobs_and_forgets_deleted_and_torn_ones() {
+        let dir = std::env::temp_dir().join(format!("seedbed-pack-{}", std::process::id()));
+        let blobs: Vec<Blob> = (0..SLOTS + 2).map(|number| Blob::new(number.to_le_bytes())).collect();
+        let pack = Pack::open(&dir).unwrap();
+        blobs.iter().for_each(|blob| pack.put(blob).unwrap());
+        pack.sync().unwrap();
+        pack.remove(blobs[1].id());
+        let pinned = Pinned::new(&dir).unwrap();
+        assert!(!pack.reclaim().unwrap());
+        drop(pinned);
+        assert!(pack.reclaim().unwrap());
+        for number in [1, 2] {
+            segment::open(&dir, number).unwrap().write_all_at(b"x", TABLE.into()).unwrap();
+        }
+        let pack = Pack::open(&dir).unwrap();
+        assert!(matches!(pack.load(blobs[0].id()), Err(StoreError::Damaged { .. })));
+        for (number, blob) in (0..).zip(&blobs).skip(1) {
+            assert_eq!(
+                pack.load(blob.id()).unwrap().as_ref(),
+                (number != 1 && number != SLOTS).then_some(blob)
+            );
+        }
+        blobs.iter().for_each(|blob| pack.remove(blob.id()));
+        while pack.reclaim().unwrap() {}
+        fs::remove_dir(&dir).expect("no segment is left");
+    }
+}

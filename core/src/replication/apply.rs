@@ -14,11 +14,11 @@ use crate::election::Elector;
 use crate::election::raft::Raft;
 
 /// The entries that one step applies, so that no step takes long.
-const APPLIED_MAX: u32 = 256;
+const APPLIED_MAX: u32 = 64;
 /// After so many bytes, it applies no further entry.
-const APPLIED_BYTES: usize = 16 << 10;
+const APPLIED_BYTES: usize = 4 << 10;
 /// Nor after so many outputs.
-const OUTPUTS_MAX: usize = 512;
+const OUTPUTS_MAX: usize = 128;
 /// The questions that wait for an answer of the machine.
 const LOCAL_READS_MAX: usize = 10_000;
 /// A question that waits is answered in any case after this time.

@@ -29,7 +29,7 @@ const RECORD_BYTES: usize = 1 << 20;
 /// After a checkpoint, so many bytes of the entries that it covers stay in memory for followers that lack them.
 const KEPT_BYTES: usize = 1 << 20;
 /// The bytes of entries that one step frees. All that a checkpoint covers would take too long.
-const FORGOTTEN_BYTES: usize = 128 << 10;
+const FORGOTTEN_BYTES: usize = 32 << 10;
 /// The log grows to this size before a checkpoint, however large the state is.
 const LOG_MAX: usize = 64 << 20;
 

@@ -22,7 +22,7 @@ impl Shape {
 }
 
 /// The tasks that one step creates or queues. A task takes about a microsecond for each.
-pub(super) const SLICE: usize = 512;
+pub(super) const SLICE: usize = 256;
 
 /// Tasks that a user submits.
 #[derive(Clone, Copy)]

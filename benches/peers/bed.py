@@ -34,7 +34,7 @@ class Missing(Exception):
 
 
 def need(program: str, advice: str) -> str:
-    path = shutil.which(program)
+    path = shutil.which(program) or shutil.which(program, path="/usr/sbin")
     if not path:
         raise Missing(f"`{program}` is not there: {advice}")
     return path

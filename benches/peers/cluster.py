@@ -23,6 +23,14 @@ class Cluster:
             raise Missing(f"{path} answers {status}: {answer}")
         return answer
 
+    def pid(self, node: int) -> int:
+        return int((self.token_file.parent / f"n{node}/pid").read_text().split()[0])
+
+    def peak_mib(self) -> int:
+        """The most memory that a running node has taken."""
+        texts = (pathlib.Path(f"/proc/{self.pid(node)}/status").read_text() for node in range(len(self.ports)))
+        return max(int(text.split("VmHWM:")[1].split()[0]) for text in texts) >> 10
+
 
 @contextlib.contextmanager
 def running(program: pathlib.Path, scratch: pathlib.Path, name: str, settings: list[str]) -> Iterator[Cluster]:

@@ -146,6 +146,9 @@ impl ChunksProbe {
         if let Some(gateway) = gateway(view) {
             findings.number("orphans", orphans(gateway, view) as f64);
         }
+        let held = (1..view.nodes()).filter_map(|node| Some(storage(view, NodeId(node))?.chunks().len()));
+        let fullest = held.clone().max().unwrap_or_default();
+        findings.ratio("imbalance", (fullest * held.clone().count()) as f64, held.sum::<usize>() as f64);
         self.samples.finish(findings);
     }
 }

@@ -43,6 +43,7 @@ impl Subject for Chunks {
             ),
             metric("silent_losses", "", "chunks that the gateway lists although their node has lost them"),
             metric("orphans", "", "chunks that belong to no file, on nodes that are up at the end"),
+            metric("imbalance", "", "chunks on the fullest node at the end, divided by the mean"),
             Metric::samples(
                 "detection_ms",
                 "ms",

@@ -29,7 +29,7 @@ settings! {
         /// Time after which a node gives up the transfer of a chunk, and asks another node.
         pub timeout: Duration = Duration::from_secs(2), in TIMES;
         /// Bytes of chunks in flight to a peer, and from it. Keep it at half of `limits.outbox_max` or less.
-        pub window: Bytes = Bytes(2 << 20), in Bytes(1)..=Bytes(64 << 20);
+        pub window: Bytes = Bytes(3 << 20), in Bytes(1)..=Bytes(64 << 20);
         /// Time after which the copies of a silent node are replaced.
         pub repair_after: Duration = Duration::from_secs(60), in TIMES;
         /// Bandwidth of repair and migration, in the whole cluster.

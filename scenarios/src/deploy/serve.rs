@@ -67,6 +67,9 @@ impl NodeRunner {
     /// # Errors
     /// What kept it from starting, or how its life ended otherwise.
     pub fn serve(self) -> Result<(), ServeError> {
+        // With pages of 2 MiB, buffers that come and go take three times the memory.
+        #[cfg(target_os = "linux")]
+        let _ = rustix::thread::disable_transparent_huge_pages(true);
         // Of two cores, the disk's thread and the kernel keep one busy.
         let is_small = std::thread::available_parallelism().is_ok_and(|cores| cores.get() <= 2);
         // In a cloud, services with long steps have threads of their own.

@@ -7,9 +7,10 @@ use super::app::App;
 use super::problem::Problem;
 
 const METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
-const REQUEST_HEADERS: &str =
-    "authorization, content-type, if-match, if-none-match, idempotency-key, last-event-id";
-const ANSWER_HEADERS: &str = "etag, location, retry-after";
+const REQUEST_HEADERS: &str = "authorization, content-type, if-match, if-none-match, idempotency-key, last-event-id, range, if-range, \
+     x-checksum-blake3";
+const ANSWER_HEADERS: &str =
+    "etag, location, retry-after, content-range, content-disposition, x-checksum-blake3";
 /// How long a browser may remember the answer to a preflight request, in seconds.
 const MAX_AGE: &str = "600";
 

@@ -128,6 +128,7 @@ async fn serve(
         .header(field::ETAG, etag)
         .header(field::CONTENT_LENGTH, range.end - range.start)
         .header(field::CONTENT_TYPE, media_type)
+        .header(field::LAST_MODIFIED, httpdate::fmt_http_date(super::names::modified(&file.metadata)))
         .header(field::ACCEPT_RANGES, "bytes")
         .header(CHECKSUM, checksum.to_hex().as_str())
         .header(field::CONTENT_SECURITY_POLICY, "sandbox")

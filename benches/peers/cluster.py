@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
-from bed import Missing, ask, call
+from bed import HOST, Missing, ask, call, wait_for
 
 
 class Cluster:
@@ -39,6 +39,19 @@ def running(program: pathlib.Path, scratch: pathlib.Path, name: str, settings: l
         words = [word for setting in ["api_port=0", *settings] for word in ("--set", setting)]
         said = call(program, "up", name, "--dir", home, "--detach", *words)
         try:
-            yield Cluster([int(port) for port in re.findall(r"http://\S+:(\d+)", said)], pathlib.Path(home))
+            ports = re.findall(r"^n\d+ +http://\S+:(\d+)", said, re.MULTILINE)
+            yield Cluster(list(map(int, ports)), pathlib.Path(home))
         finally:
             call(program, "down", "--dir", home)
+
+
+@contextlib.contextmanager
+def caching(program: pathlib.Path, scratch: pathlib.Path, origin: int) -> Iterator[list[int]]:
+    """The built-in cloud with a cache in front of this port: the ports of its five edges."""
+    settings = [f"service.cache.origin=http://{HOST}:{origin}", f"service.cache.listen={HOST}:0"]
+    with running(program, scratch, "cloud", settings) as cloud:
+        def edges(port: int) -> list[int]:
+            return [int(node["address"].split(":")[-1]) for node in cloud.get("/api/v1/cache", port)["nodes"] if node["leased"]]
+
+        wait_for("five edges", lambda: all(len(edges(port)) == 5 for port in cloud.ports))
+        yield edges(cloud.ports[0])

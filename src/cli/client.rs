@@ -54,6 +54,12 @@ pub(super) struct Endpoint {
     credentials: Credentials,
 }
 
+impl Credentials {
+    pub(super) fn without_token(&self) -> Self {
+        Self { token_file: None, ca_file: self.ca_file.clone() }
+    }
+}
+
 impl Endpoint {
     pub(super) fn client(&self) -> anyhow::Result<Client> {
         let clients = self.api.iter().map(|api| Client::new(api, &self.credentials));

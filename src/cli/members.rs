@@ -24,7 +24,7 @@ pub(super) struct Members {
     #[command(subcommand)]
     verb: Verb,
     /// In a cloud: the service whose log is meant.
-    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access", "files"])]
+    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access", "files", "cache", "services"])]
     service: String,
 }
 
@@ -77,6 +77,8 @@ impl Members {
         let path = match self.service.as_str() {
             "access" => "/api/v1/access/voters",
             "files" => "/api/v1/storage/voters",
+            "cache" => "/api/v1/cache/voters",
+            "services" => "/api/v1/calls/voters",
             _ => "/api/v1/voters",
         };
         settle(match &self.verb {

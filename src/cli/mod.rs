@@ -5,7 +5,11 @@ mod ask;
 #[cfg(feature = "real")]
 mod backup;
 #[cfg(feature = "real")]
+mod cache;
+#[cfg(feature = "real")]
 mod calibrate;
+#[cfg(feature = "real")]
+mod call;
 mod check;
 #[cfg(feature = "real")]
 mod client;
@@ -48,6 +52,8 @@ mod report;
 mod results;
 mod run;
 mod schema;
+#[cfg(feature = "real")]
+mod service;
 mod shard;
 #[cfg(feature = "real")]
 mod sse;
@@ -63,6 +69,8 @@ mod token;
 mod up;
 #[cfg(feature = "real")]
 mod user;
+#[cfg(feature = "real")]
+mod view;
 
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
@@ -134,6 +142,18 @@ enum Command {
     #[cfg(feature = "real")]
     Files(files::Files),
     #[cfg(feature = "real")]
+    Share(files::Share),
+    #[cfg(feature = "real")]
+    Shares(files::Shares),
+    #[cfg(feature = "real")]
+    View(view::View),
+    #[cfg(feature = "real")]
+    Cache(cache::Cache),
+    #[cfg(feature = "real")]
+    Service(service::Service),
+    #[cfg(feature = "real")]
+    Call(call::Call),
+    #[cfg(feature = "real")]
     User(user::Users),
     #[cfg(feature = "real")]
     Members(members::Members),
@@ -146,6 +166,73 @@ enum Command {
     Completions(completions::Completions),
     #[command(name = "man")]
     Manual(completions::Manual),
+}
+
+impl Command {
+    fn execute(self, registry: &Registry) -> Done {
+        match self {
+            Self::Run(run) => run.execute(registry),
+            Self::New(new) => new.execute(registry),
+            Self::Replay(replay) => replay.execute(registry),
+            Self::List(list) => list.execute(registry),
+            Self::Schema(schema) => schema.execute(registry),
+            Self::Check(check) => check.execute(registry),
+            Self::Judge(judge) => judge.execute(),
+            Self::Report(report) => report.execute(),
+            Self::Diff(diff) => diff.execute(),
+            Self::Merge(merge) => merge.execute(registry),
+            #[cfg(feature = "real")]
+            Self::Up(up) => up.execute(registry),
+            #[cfg(feature = "real")]
+            Self::Down(down) => down.execute(registry),
+            #[cfg(feature = "real")]
+            Self::Backup(backup) => backup.execute(registry),
+            #[cfg(feature = "real")]
+            Self::Restore(restore) => restore.execute(),
+            #[cfg(feature = "real")]
+            Self::Calibrate(calibrate) => calibrate.execute(),
+            #[cfg(feature = "real")]
+            Self::Node(node) => node.execute(registry),
+            #[cfg(feature = "real")]
+            Self::Status(status) => status.execute(),
+            #[cfg(feature = "real")]
+            Self::Events(events) => events.execute(),
+            #[cfg(feature = "real")]
+            Self::Ask(ask) => ask.execute(),
+            #[cfg(feature = "real")]
+            Self::Docs(docs) => docs.execute(),
+            #[cfg(feature = "real")]
+            Self::Task(task) => task.execute(),
+            #[cfg(feature = "real")]
+            Self::Kv(kv) => kv.execute(),
+            #[cfg(feature = "real")]
+            Self::Files(files) => files.execute(),
+            #[cfg(feature = "real")]
+            Self::Share(share) => docs::settle(share.execute()),
+            #[cfg(feature = "real")]
+            Self::Shares(shares) => docs::settle(shares.execute()),
+            #[cfg(feature = "real")]
+            Self::View(view) => docs::settle(view.execute()),
+            #[cfg(feature = "real")]
+            Self::Cache(cache) => docs::settle(cache.execute()),
+            #[cfg(feature = "real")]
+            Self::Service(service) => docs::settle(service.execute()),
+            #[cfg(feature = "real")]
+            Self::Call(call) => docs::settle(call.execute()),
+            #[cfg(feature = "real")]
+            Self::User(users) => users.execute(),
+            #[cfg(feature = "real")]
+            Self::Members(members) => members.execute(),
+            #[cfg(feature = "real")]
+            Self::Key(key) => key.execute(),
+            #[cfg(feature = "real")]
+            Self::Token(token) => token.execute(registry),
+            #[cfg(feature = "real")]
+            Self::Join(join) => join.execute(registry),
+            Self::Completions(completions) => completions.execute(),
+            Self::Manual(manual) => manual.execute(),
+        }
+    }
 }
 
 /// The `seedbed` command, with the protocols that it can run.
@@ -184,59 +271,24 @@ impl Cli {
         self
     }
 
+    /// Sets the functions of this program that `seedbed call` can run. All nodes of the cloud need the same ones.
+    ///
+    /// ```no_run
+    /// use seedbed::transport::services::{Functions, Repeat};
+    ///
+    /// let functions = Functions::default().with("shout", Repeat::Allowed, |input| Ok(input.bytes.to_ascii_uppercase()));
+    /// let exit_code = seedbed::cli().functions(functions).run();
+    /// ```
+    #[cfg(feature = "real")]
+    #[must_use]
+    pub fn functions(self, functions: seedbed_transport::services::Functions) -> Self {
+        Self { registry: self.registry.with_functions(functions) }
+    }
+
     /// Runs the subcommand in the arguments of this process, and returns its exit code.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        let done = match Arguments::parse().command {
-            Command::Run(run) => run.execute(&self.registry),
-            Command::New(new) => new.execute(&self.registry),
-            Command::Replay(replay) => replay.execute(&self.registry),
-            Command::List(list) => list.execute(&self.registry),
-            Command::Schema(schema) => schema.execute(&self.registry),
-            Command::Check(check) => check.execute(&self.registry),
-            Command::Judge(judge) => judge.execute(),
-            Command::Report(report) => report.execute(),
-            Command::Diff(diff) => diff.execute(),
-            Command::Merge(merge) => merge.execute(&self.registry),
-            #[cfg(feature = "real")]
-            Command::Up(up) => up.execute(&self.registry),
-            #[cfg(feature = "real")]
-            Command::Down(down) => down.execute(&self.registry),
-            #[cfg(feature = "real")]
-            Command::Backup(backup) => backup.execute(&self.registry),
-            #[cfg(feature = "real")]
-            Command::Restore(restore) => restore.execute(),
-            #[cfg(feature = "real")]
-            Command::Calibrate(calibrate) => calibrate.execute(),
-            #[cfg(feature = "real")]
-            Command::Node(node) => node.execute(&self.registry),
-            #[cfg(feature = "real")]
-            Command::Status(status) => status.execute(),
-            #[cfg(feature = "real")]
-            Command::Events(events) => events.execute(),
-            #[cfg(feature = "real")]
-            Command::Ask(ask) => ask.execute(),
-            #[cfg(feature = "real")]
-            Command::Docs(docs) => docs.execute(),
-            #[cfg(feature = "real")]
-            Command::Task(task) => task.execute(),
-            #[cfg(feature = "real")]
-            Command::Kv(kv) => kv.execute(),
-            #[cfg(feature = "real")]
-            Command::Files(files) => files.execute(),
-            #[cfg(feature = "real")]
-            Command::User(users) => users.execute(),
-            #[cfg(feature = "real")]
-            Command::Members(members) => members.execute(),
-            #[cfg(feature = "real")]
-            Command::Key(key) => key.execute(),
-            #[cfg(feature = "real")]
-            Command::Token(token) => token.execute(&self.registry),
-            #[cfg(feature = "real")]
-            Command::Join(join) => join.execute(&self.registry),
-            Command::Completions(completions) => completions.execute(),
-            Command::Manual(manual) => manual.execute(),
-        };
+        let done = Arguments::parse().command.execute(&self.registry);
         match done {
             Ok(Verdict::Holds) => ExitCode::SUCCESS,
             Ok(Verdict::Violated) => ExitCode::from(1),

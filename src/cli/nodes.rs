@@ -21,6 +21,11 @@ pub(super) struct Nodes {
 const TRIES: usize = 3;
 
 impl Nodes {
+    /// The node whose turn it is.
+    pub(super) fn current(&self) -> &Client {
+        &self.clients[self.turn]
+    }
+
     pub(super) fn new(endpoints: &Endpoints) -> anyhow::Result<Self> {
         Ok(Self { clients: endpoints.clients()?, turn: 0, has_repeated: false })
     }

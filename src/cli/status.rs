@@ -29,6 +29,24 @@ pub(super) struct Status {
 /// How many of a node's last events are shown, if it is the only one.
 const EVENTS_SHOWN: usize = 5;
 
+/// A table of these fields of each item.
+pub(super) fn listed(items: &Value, fields: &[&str]) -> String {
+    let cell = |item: &Value, field: &str| {
+        if field == "node" { format!("n{}", item[field]) } else { plain(&words(&item[field])) }
+    };
+    let rows = items
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|item| fields.iter().map(|field| cell(item, field)).collect());
+    aligned(
+        &[fields.iter().map(|field| field.replace('_', " ")).collect()]
+            .into_iter()
+            .chain(rows)
+            .collect::<Vec<_>>(),
+    )
+}
+
 impl Status {
     pub(super) fn execute(&self) -> Done {
         let clients = self.endpoints.clients()?;

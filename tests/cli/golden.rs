@@ -10,33 +10,34 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 7;
+const MODEL_VERSION: u32 = 8;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
-const GOLDEN: [(&str, &[&str]); 11] = [
+const GOLDEN: [(&str, &[&str]); 12] = [
+    ("cloud", &["0194e972e9d51b55", "8deb1c4db913e26e", "799cc759be704fbb", "3e8e54832b72e2a7"]),
     ("raft", &["acfbcaa9799540c8", "3df7b249134af6bd"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "10a8220e6e86c4f0", "41d3efc3a98e44f1"]),
     ("documents", &["9058e2165d6326ea", "e8a08e8b8adfe3ed", "89ca12e3ac5696b2", "2119f59d1aaa450e"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
     ("network", &["25499dc0b63022b1", "5f7e988a0add0dc1"]),
     ("clocks", &["bd405219f00c50e8", "9838a0c9154a725b"]),
-    ("distri", &["6e61b3a9ba9a8526", "6ad49e4f7b885053", "188c0b7538705e47", "042fd453abcd6c89"]),
+    ("distri", &["7bd401439c22e190", "5ffbd1f8157aa3c3", "9e198ede76a29090", "6b0219386f61be68"]),
     (
         "districloud",
         &["de1e6340f159a1db", "afe5f7d668682251", "59f98df58ca45deb", "e222ead04b7ffbc4", "e0b8de96530066f6"],
     ),
-    ("kv", &["8844985351a65212", "e542e8c27e18ffa9"]),
-    ("hubs", &["f465f0a8b6143d63", "34fdb944727e8015"]),
+    ("kv", &["ce8c3f94cb322b1c", "54f6ad9bb485e589"]),
+    ("hubs", &["0bbb895f043f08da", "62b4a9424a0601b1"]),
     (
         "scheduler",
         &[
-            "39cec7afa77da42b",
-            "cf8da699f8b74114",
-            "59c7c0d097408d08",
-            "31ea47660fe5dc7b",
-            "601bf722a0ad1840",
-            "d88b793c8675ba55",
-            "d6a9521f1bd5efa3",
+            "1ccaf0d6cbaf6ea6",
+            "582105aa38739998",
+            "b0890f4fb4f89970",
+            "8ab1911a66d04b4a",
+            "0419d9a5c8adf3b3",
+            "099cb02ac58ee029",
+            "0b29d3ed04a7368b",
         ],
     ),
 ];

@@ -16,7 +16,8 @@ MARKUP = "<img src=x onerror=alert(1)>"
 LONG_NUMBER = 9007199254740993
 # Each view, and a text that it must show.
 VIEWS = {"Nodes": "5 of 5 nodes are ready", "Documents": str(LONG_NUMBER), "Keys": MARKUP, "Tasks": "no worker",
-         "Files": MARKUP, "Users": "kv:read:shop/", "Traffic": "Mean latency", "Events": "Connects with n1"}
+         "Files": MARKUP, "Users": "kv:read:shop/", "Traffic": "Mean latency", "Events": "Connects with n1",
+         "Functions": "reveal", "Cache": "caching", "Shares": MARKUP}
 
 
 def seedbed(*words):
@@ -34,6 +35,7 @@ def fill(home):
     seedbed("files", "put", home / "tasks.json", MARKUP)
     seedbed("user", "add", "shop", "kv:read:shop/")
     seedbed("user", "add-key", "shop", home / "shop.key", "--lifetime", "1d")
+    seedbed("share", MARKUP, "--with", "shop")
 
 
 def sign_in(page, key):
@@ -96,12 +98,24 @@ def it_is_repaired_and_downloaded(page, content):
 def a_user_sees_what_is_granted(page, home):
     page.get_by_role("button", name="Sign out").click()
     sign_in(page, (home / "shop.key").read_text())
-    expect(page.locator("nav a")).to_have_text(["Keys", "Users"])
+    expect(page.locator("nav a")).to_have_text(["Keys", "Shares", "Users"])
     show(page, "Keys")
     expect(page.locator("main")).not_to_contain_text("wages")
     seedbed("user", "remove", "shop")
     expect(page.get_by_role("alert")).to_contain_text("was removed")
     expect(page.locator("main")).to_be_empty()
+
+
+def a_link_counts_clicks_only(page, home):
+    page.screenshot(path=home / "shot.png")
+    page.goto(seedbed("share", home / "shot.png").strip())
+    page.reload()
+    page.get_by_role("button", name="Use one view").press("Enter")
+    expect(page.get_by_alt_text("shot.png")).to_have_js_property("naturalWidth", 1300)
+    for folder in sys.argv[2:]:
+        page.screenshot(path=f"{folder}/share.png")
+    page.reload()
+    expect(page.get_by_role("button", name="Use one view")).to_be_disabled()
 
 
 def drive(page, api, home):
@@ -117,7 +131,8 @@ def drive(page, api, home):
     a_killed_node_shows(page, home)
     it_is_repaired_and_downloaded(page, content)
     a_user_sees_what_is_granted(page, home)
-    assert urls and all(url.startswith(api) and token not in url and "seedbed-user" not in url for url in urls)
+    a_link_counts_clicks_only(page, home)
+    assert urls and all(url.startswith((api, "blob:")) and token not in url and "-secret-" not in url for url in urls)
     assert not errors and not page.context.cookies(), errors
 
 
@@ -126,7 +141,8 @@ def main():
     chromium = shutil.which("chromium") or sys.exit("`chromium` is not installed")
     with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
         home = pathlib.Path(folder)
-        settings = ["--set", "api_port=0", "--set", "service.tasks.params.patience=2s"]
+        settings = ["--set", "api_port=0", "--set", "service.tasks.params.patience=2s",
+                    "--set", "service.cache.origin=files:site", "--set", "service.cache.listen=127.0.0.1:0"]
         api = re.search(r"http://\S+", seedbed("up", "cloud", "--dir", home, "--detach", *settings))[0]
         try:
             os.environ.update(SEEDBED_API=api, SEEDBED_TOKEN_FILE=str(home / "token"))

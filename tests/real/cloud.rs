@@ -15,7 +15,7 @@ pub(crate) fn up(name: &str) -> Fixture {
     let fixture = Fixture::up_with(name, "cloud", &file, &[]);
     within("three hubs", || {
         let (_, status) = Client::of(&fixture, 1, ADMIN).send("GET /api/v1/status", "");
-        (status["services"][4]["facts"]["voters"] == "n0 n1 n2").then_some(())
+        (status["services"][5]["facts"]["voters"] == "n0 n1 n2").then_some(())
     });
     fixture
 }
@@ -44,6 +44,14 @@ impl<'a> Client<'a> {
             .chain(["--api", &self.api, "--token-file", &self.key_file])
             .map(Into::into)
             .collect()
+    }
+
+    /// Runs a command from one file into another one.
+    pub(crate) fn pipe(&self, line: &str, input: &str, output: &str) -> Result<(), String> {
+        let mut command = self.fixture.command(self.arguments(line));
+        let ended = command.stdin(std::fs::File::open(self.fixture.path(input)).unwrap()).output().unwrap();
+        std::fs::write(self.fixture.path(output), ended.stdout).unwrap();
+        if ended.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&ended.stderr).into()) }
     }
 
     pub(crate) fn run(&self, line: &str) -> CommandOutput {
@@ -78,6 +86,21 @@ impl<'a> Client<'a> {
     pub(crate) fn status(&self, line: &str) -> u16 {
         self.open(line, "").status().as_u16()
     }
+}
+
+/// The status and the body of the answer to `METHOD PATH` at a server.
+pub(crate) fn fetch(server: &str, line: &str, headers: &[(&str, &str)]) -> (u16, String) {
+    let (method, path) = line.split_once(' ').expect("a method and a path");
+    let request = headers
+        .iter()
+        .fold(Request::builder().method(method).uri(format!("{server}{path}")), |request, (name, value)| {
+            request.header(*name, *value)
+        });
+    let agent = Agent::from(
+        Agent::config_builder().proxy(None).http_status_as_error(false).timeout_global(Some(LIMIT)).build(),
+    );
+    let mut answer = agent.run(request.body(()).unwrap()).unwrap();
+    (answer.status().as_u16(), answer.body_mut().read_to_string().unwrap())
 }
 
 #[test]

@@ -155,3 +155,24 @@ fn transfers_resume_and_wrong_requests_change_nothing() {
     (0..3).for_each(|node| fixture.fault(node, &json!({ "disk_full": true })));
     assert_eq!(admin.send("PUT /api/v1/files/b", &text[..5000]).0, 507);
 }
+
+#[test]
+fn an_upload_that_stops_half_way_leaves_the_old_file_and_no_chunks() {
+    use std::io::Write;
+    let fixture = Fixture::up_with("files-half", "cloud", FILE, &[]);
+    let admin = Client::of(&fixture, 0, ADMIN);
+    assert_eq!(admin.send("PUT /api/v1/files/a", "old").0, 201);
+    let mut stream = std::net::TcpStream::connect(fixture.api(1).unwrap()).unwrap();
+    let head = format!(
+        "Host: localhost\r\nAuthorization: Bearer {}\r\nContent-Length: {}",
+        fixture.token(),
+        6 * MIB
+    );
+    write!(stream, "PUT /api/v1/files/a HTTP/1.1\r\n{head}\r\n\r\n{}", content(3 * MIB)).unwrap();
+    health(&fixture, 0, "the first chunks", |health, _| health["chunks_by_copies"][3] == 2);
+    drop(stream);
+    health(&fixture, 0, "empty disks", |health, nodes| {
+        health["uploads"] == 0 && nodes.iter().all(|node| node["chunks_on_disk"] == 0)
+    });
+    assert_eq!(admin.send("GET /api/v1/files/a", "").1, "old");
+}

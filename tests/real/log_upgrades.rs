@@ -165,3 +165,36 @@ fn a_panic_ends_one_service_and_no_other() {
     assert_eq!(client.add(&json!({ "One": 5 }), 1), 5);
     within("the log to tell", || fixture.read("numbers/n0/log").find("numbers: the service is down"));
 }
+
+#[test]
+fn users_files_shares_functions_and_the_cache_outlast_an_upgrade_node_by_node() {
+    use crate::cloud::{Client, fetch};
+    const ADMIN: &str = "numbers/token";
+    let file = format!(
+        "{CLOUD}[service.access]\n[service.files]\n[service.services]\n[service.cache]\norigin = 'files:'\nlisten = '127.0.0.1:0'"
+    );
+    let (mut fixture, mut children) = first_version("all", &file);
+    let ready = |fixture: &Fixture| {
+        within("all nodes", || (0..3).try_for_each(|node| fixture.text(node, "/readyz").map(drop)))
+    };
+    ready(&fixture);
+    let (admin, text) = (Client::of(&fixture, 0, ADMIN), "text".repeat(400_000));
+    fixture.write("index.html", &text);
+    let view = format!(
+        "view {}",
+        admin
+            .user("app", "files:write services:write cache:write")
+            .done("share index.html --with app --views 3")
+    );
+    crate::services::add_echo(&fixture, &admin);
+    for node in 0..3 {
+        upgrade(&mut fixture, &mut children, node);
+        ready(&fixture);
+        let (app, edges) = (Client::of(&fixture, node, "app"), crate::cache::edges(&fixture, ADMIN));
+        within("the key", || (app.status("GET /api/v1/whoami") == 200).then_some(()));
+        app.done("cache purge /");
+        assert!(app.done(&view) == text && fetch(&edges[node as usize], "GET /", &[]).1 == text);
+        assert_eq!(app.send("POST /api/v1/services/echo", "7"), (200, json!(7)));
+    }
+    assert!(Client::of(&fixture, 0, "app").run(&view).err.contains("no views left"));
+}

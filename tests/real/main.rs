@@ -1,5 +1,6 @@
 //! Real processes: a cluster as a user starts it, killed, cut apart, stopped and started again.
 
+mod cache;
 mod cloud;
 mod command;
 mod documents;
@@ -15,6 +16,8 @@ mod kv_mishaps;
 mod log_upgrades;
 mod mishaps;
 mod node;
+mod services;
+mod shares;
 mod tasks;
 mod tls;
 mod upgrades;

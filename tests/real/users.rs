@@ -10,8 +10,10 @@ fn every_route_needs_a_key_and_a_grant() {
     let fixture = up("users-routes");
     let admin = Client::of(&fixture, 0, ADMIN);
     let (stranger, without_grants) = (Client::of(&fixture, 0, "none"), admin.user("none-granted", ""));
-    let reader =
-        admin.user("reader", "access:read documents:read files:read kv:read tasks:read cluster:admin");
+    let reader = admin.user(
+        "reader",
+        "access:read documents:read files:read kv:read services:read tasks:read cluster:admin",
+    );
     let (mut public, mut for_users) = (Vec::new(), Vec::new());
     for (path, methods) in admin.send("GET /api/v1/openapi.json", "").1["paths"].as_object().expect("paths") {
         for method in methods.as_object().expect("methods").keys() {
@@ -31,6 +33,7 @@ fn every_route_needs_a_key_and_a_grant() {
         [
             "/",
             "/api/v1/openapi.json",
+            "/api/v1/shared",
             "/api/v1/storage/downloads/{link}",
             "/healthz",
             "/page.css",
@@ -38,7 +41,17 @@ fn every_route_needs_a_key_and_a_grant() {
             "/readyz"
         ]
     );
-    assert_eq!(for_users, ["/api/v1/collections", "/api/v1/users/{user}/encryption-key", "/api/v1/whoami"]);
+    assert_eq!(
+        for_users,
+        [
+            "/api/v1/collections",
+            "/api/v1/services",
+            "/api/v1/shares",
+            "/api/v1/shares/{id}",
+            "/api/v1/users/{user}/encryption-key",
+            "/api/v1/whoami"
+        ]
+    );
 }
 
 #[test]

@@ -7,6 +7,7 @@
 
 pub mod access;
 pub mod agreement;
+pub mod cache;
 pub mod clock;
 pub mod compute;
 pub mod documents;
@@ -19,6 +20,7 @@ pub mod limits;
 pub mod link;
 pub mod objects;
 pub mod recording;
+pub mod services;
 pub mod store;
 pub mod task;
 pub mod tasks;

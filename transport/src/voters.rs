@@ -94,11 +94,15 @@ impl<M: MachineSubject> Replicated for Group<M> {
     }
 
     fn members(reply: Self::Reply) -> Result<Box<GroupStatus>, Problem> {
-        match reply {
-            Outcome::Status(status) => Ok(status),
-            Outcome::Refused(refusal) => Err(refusal.into()),
-            Outcome::Done { .. } => Err(Problem::unexpected_reply()),
-        }
+        status(reply)
+    }
+}
+
+pub(crate) fn status<A>(outcome: Outcome<A>) -> Result<Box<GroupStatus>, Problem> {
+    match outcome {
+        Outcome::Status(status) => Ok(status),
+        Outcome::Refused(refusal) => Err(refusal.into()),
+        Outcome::Done { .. } => Err(Problem::unexpected_reply()),
     }
 }
 

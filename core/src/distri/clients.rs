@@ -13,7 +13,7 @@ use super::parameters::{Config, Parameters, Service};
 use super::processor::Processor;
 use super::transfer::{Next, Receiver, Reception, Sender};
 use super::{Cx, Distri};
-use crate::contract::{CommandId, Input, InputOf, NodeId};
+use crate::contract::{CommandId, Duration, Input, InputOf, NodeId};
 
 /// The maximum number of clients, and of requests in progress.
 pub const CLIENTS_MAX: usize = 1 << 20;
@@ -92,7 +92,11 @@ impl Clients {
             Input::Start { .. } => *self = Self::new(&self.config),
             Input::Command { id, command } => self.take(id, command, cx),
             Input::Message { from, message, .. } => {
-                let takes = self.config.parameters.service;
+                let Parameters { service, thrashing, .. } = self.config.parameters;
+                let extra = thrashing.map_or(0, |at| {
+                    (service * (self.requests.len() as u64).pow(2)).as_nanos() / u64::from(at).pow(2)
+                });
+                let takes = service + Duration::from_nanos(extra);
                 self.processor.push(ClientWork::Datagram(from, message), takes, cx);
             }
             Input::Timer { timer: Timer::Processor } => match self.processor.pop(cx) {
@@ -113,7 +117,8 @@ impl Clients {
             return cx.reply_now(id, Reply::Failed(RequestFailure::NoClient));
         }
         let state = self.clients.entry(client).or_default();
-        state.revision = state.revision.saturating_add(u32::from(service != Service::Read));
+        state.revision =
+            state.revision.saturating_add(u32::from(matches!(service, Service::AddDoc | Service::Update)));
         self.last_port = self.last_port.wrapping_add(1).max(PUBLIC + 1);
         let port = self.last_port;
         self.requests.insert(port, ClientRequest { id, client, service, phase: Phase::Asked });
@@ -148,8 +153,9 @@ impl Clients {
             }
             Phase::Asked => {
                 let Some(client) = self.clients.get(&request.client) else { return };
-                let mut sending =
-                    Sender::new(from, parameters.document.0, client.document(request.service, parameters));
+                let bytes =
+                    if request.service == Service::Encrypt { parameters.image } else { parameters.document };
+                let mut sending = Sender::new(from, bytes.0, client.document(request.service, parameters));
                 let next = sending.attempt(parameters);
                 request.phase = Phase::Giving(sending);
                 self.give(port, from, next, cx);
@@ -227,6 +233,7 @@ impl Clients {
                 Reply::Saved { id }
             }
             (&Content::Collection { documents }, _) => Reply::Collection { documents },
+            (Content::Image, _) => Reply::Image,
             (Content::Nameless, _) if self.config.parameters.nameless_updates => Reply::Nameless,
             (Content::Nameless, _) => Reply::Failed(RequestFailure::Nameless),
             _ => Reply::Failed(RequestFailure::NoResult),

@@ -96,6 +96,8 @@ pub enum Content {
         /// The whole collection: ids and revisions, in ascending order.
         documents: Arc<[(u64, u32)]>,
     },
+    /// An image with another one in it.
+    Image,
 }
 
 /// The length of a packet is that of the original's text. Chunks add the length of the content.
@@ -105,6 +107,7 @@ impl Wire for Message {
             Body::Request(Service::AddDoc) => "Request: AddDocument<catalog>".len() as u64,
             Body::Request(Service::Read) => "Request: ReadCollection<catalog>".len() as u64,
             Body::Request(Service::Update) => "Request: UpdateDocument<catalog>".len() as u64,
+            Body::Request(Service::Encrypt) => "Request: Encrypt".len() as u64,
             Body::UpdateInfo => "Request: UpdateInfo".len() as u64,
             Body::Ok => "OK".len() as u64,
             Body::Declined => 0,
@@ -150,6 +153,8 @@ pub enum Reply {
     Nameless,
     /// The request failed.
     Failed(RequestFailure),
+    /// The image has arrived.
+    Image,
 }
 
 /// The reason why a request failed.

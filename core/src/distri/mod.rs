@@ -8,7 +8,7 @@
 //! A client sends its request to every server, one after the other, and takes the first `OK`. Documents and
 //! results travel in chunks, by stop and wait (`transfer`). A server queues requests for its workers. A
 //! worker is busy until the document has arrived and the result has been sent. A read needs no worker, but
-//! waits a second for a filter.
+//! waits a second for a filter. Nor does `encrypt` keep a worker: it is a task of its own.
 //!
 //! On most requests, but at most once per second, a server syncs. It asks all others for their whole state,
 //! one by one, and replaces its own state by one with a higher version. A version counts changes. So if two

@@ -33,6 +33,13 @@ settings! {
         /// Number of datagrams that the public socket of a server buffers. Any more are lost. Not published:
         /// calibrated.
         pub buffer: u32 = 700, in 1..=1_000_000;
+        /// Length of the image that a client sends to `encrypt`.
+        pub image: Bytes = Bytes(79_922), in Bytes(1)..=Bytes(1 << 30);
+        /// Length of the image that it gets back.
+        pub encrypted: Bytes = Bytes(733_226), in Bytes(1)..=Bytes(1 << 30);
+        /// With so many open requests, the machine of the clients needs twice the time for a datagram. The extra time grows
+        /// with the square of their number. Default: no extra time. Not published.
+        pub thrashing: Option<u32> = None, in 10..=1_000_000;
         /// The rule that decides which servers answer a request.
         pub election: Election = Election::Everyone;
         /// Flaw: if true, a server replaces its whole state by one with a higher version, and loses the
@@ -72,6 +79,8 @@ choice! {
         Read,
         /// Replace a document, or add it if it does not exist.
         Update,
+        /// Hide an image in another one.
+        Encrypt,
     }
 }
 

@@ -1,9 +1,9 @@
 //! The probe of the database.
 
 use super::database::Database;
-use super::messages::{Command, Notice, RequestFailure};
+use super::messages::{Body, Command, Content, Message, Notice, RequestFailure};
 use super::published::PublishedRun;
-use super::{Config, Distri};
+use super::{Config, Distri, Service};
 use crate::contract::{
     CommandId, Duration, Findings, NodeId, Observation, Probe, Time, View, unknown_condition,
 };
@@ -19,6 +19,12 @@ pub struct DistriProbe {
     waited: OrderedMap<u32, Duration>,
     /// For each document, the last revision that a server confirmed to its client.
     acknowledged: OrderedMap<u64, u32>,
+    /// Whether clients ask for `encrypt`.
+    encrypts: bool,
+    /// When each port of the clients has asked for it.
+    asked: OrderedMap<u32, Time>,
+    /// For each server, the images that it has sent, and the time since their requests.
+    served: OrderedMap<NodeId, (u32, Duration)>,
 }
 
 type WorldView<'a> = &'a dyn View<Distri>;
@@ -45,6 +51,9 @@ impl Probe<Distri> for DistriProbe {
             waiting: OrderedMap::new(),
             waited: OrderedMap::new(),
             acknowledged: OrderedMap::new(),
+            encrypts: false,
+            asked: OrderedMap::new(),
+            served: OrderedMap::new(),
         }
     }
 
@@ -54,10 +63,30 @@ impl Probe<Distri> for DistriProbe {
             Observation::Command { id, command: Command { client, .. }, .. } => {
                 self.waiting.insert(id, (*client, view.now()));
             }
+            Observation::Sent {
+                message: Message { from, body: Body::Request(Service::Encrypt), .. },
+                ..
+            } => {
+                self.encrypts = true;
+                self.asked.insert(*from, view.now());
+            }
+            Observation::Sent {
+                from,
+                message: Message { to, body: Body::Final { content: Content::Image, .. }, .. },
+                ..
+            } => {
+                if let Some(asked) = self.asked.remove(to) {
+                    let (count, time) = self.served.entry(from).or_default();
+                    (*count, *time) = (*count + 1, *time + view.now().since(asked));
+                }
+            }
             Observation::Reply { id, .. } => {
                 if let Some((client, since)) = self.waiting.remove(&id) {
                     let waited = self.waited.entry(client).or_default();
                     *waited += view.now().since(since);
+                    if self.encrypts {
+                        findings.sample("request_s", view.now().since(since).as_secs_f64());
+                    }
                 }
             }
             Observation::End => self.finish(view, findings),
@@ -102,10 +131,27 @@ impl DistriProbe {
         }
         self.look_for_losses(view, findings);
         self.waited.values().for_each(|waited| findings.sample("response_ms", waited.as_millis_f64()));
-        if let Some(published) = PublishedRun::of(self.servers, self.waited.len() as u32) {
+        if self.encrypts {
+            self.finish_load_test(view, findings);
+        } else if let Some(published) = PublishedRun::of(self.servers, self.waited.len() as u32) {
             findings.number("published_documents", f64::from(published.entries));
             findings.number("published_failed", f64::from(published.failed));
             findings.number("published_response_ms", published.response_ms);
+        }
+    }
+
+    fn finish_load_test(&self, view: WorldView<'_>, findings: &mut Findings) {
+        for server in (0..self.servers).filter_map(|node| view.state(NodeId(node))?.server()) {
+            findings.sample("server_received", server.received as f64);
+            findings.sample("server_accepted", server.accepted as f64);
+            findings.sample("server_completed", server.completed as f64);
+        }
+        self.served.values().for_each(|(count, time)| {
+            findings.sample("server_time_s", time.as_secs_f64() / f64::from(*count))
+        });
+        if let Some((seconds, failed)) = super::published::load_test(self.servers, self.waited.len()) {
+            findings.number("published_request_s", seconds);
+            findings.number("published_failed", failed.into());
         }
     }
 

@@ -46,3 +46,19 @@ const TABLE: [(u32, u32, u32, u32, f64); 12] = [
     (3, 1000, 816, 723, 22_393.9),
     (3, 2500, 5220, 164, 41_088.3),
 ];
+
+/// The mean time of a request in seconds, and the failed requests, in the published load test of `encrypt`.
+///
+/// Source: the file `example/stats_encrypt.csv` in the same repository.
+pub(super) fn load_test(servers: u32, clients: usize) -> Option<(f64, u32)> {
+    const BY_SERVERS: [[(f64, u32); 3]; 7] = [
+        [(0.446, 0), (12.24, 0), (88.999, 6599)],
+        [(0.560, 0), (27.18, 3), (103.8, 970)],
+        [(0.734, 0), (24.80, 3), (117.0, 2172)],
+        [(0.886, 0), (34.61, 2), (112.2, 2475)],
+        [(0.960, 0), (40.61, 1), (142.3, 1583)],
+        [(0.545, 547), (2.26, 9578), (5.15, 24_296)],
+        [(0.449, 645), (2.24, 9533), (7.27, 24_566)],
+    ];
+    Some(BY_SERVERS.get(servers as usize - 1)?[[100, 1000, 2500].binary_search(&clients).ok()?])
+}

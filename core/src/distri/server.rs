@@ -46,7 +46,10 @@ pub struct Server {
     is_elected: bool,
     peers: OrderedMap<NodeId, Peer>,
     taken: i64,
-    completed: i64,
+    pub(super) completed: i64,
+    /// The requests that have reached its queue, and those whose data has arrived, too.
+    pub(super) received: u64,
+    pub(super) accepted: u64,
 }
 
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -119,6 +122,8 @@ impl Server {
             peers: config.servers().filter(|&node| node != me).map(|node| (node, Peer::default())).collect(),
             taken: 0,
             completed: 0,
+            received: 0,
+            accepted: 0,
         }
     }
 
@@ -182,6 +187,7 @@ impl Server {
         self.at_socket = self.at_socket.saturating_sub(1);
         match body {
             Body::Request(service) if self.requests.len() < QUEUE_MAX => {
+                self.received += 1;
                 self.requests.push_back(ServerRequest { service, from, at: cx.now });
                 self.work(cx);
             }
@@ -221,10 +227,13 @@ impl Server {
             let is_read = service == Service::Read;
             let talk =
                 if is_read { Talk::Filter(from) } else { Talk::Document(service, from, Receiver::default()) };
-            self.idle_workers -= u32::from(!is_read);
+            self.idle_workers -= u32::from(!is_read && service != Service::Encrypt);
             let port = self.open(talk);
             send(port, from, Body::Ok, cx);
             cx.set(Timer::Port(port), if is_read { filter_wait } else { timeout });
+        }
+        if service == Service::Encrypt && cx.now < self.holds_off_until {
+            return;
         }
         if service != Service::Update {
             self.elect(cx);
@@ -252,7 +261,10 @@ impl Server {
                     match content {
                         Content::Document { id, revision } if client == from => {
                             let result = self.save(service, id, revision, cx);
-                            self.answer(port, service, client, UUID_BYTES, result, cx);
+                            self.accepted += 1;
+                            let bytes =
+                                if service == Service::Encrypt { parameters.encrypted.0 } else { UUID_BYTES };
+                            self.answer(port, service, client, bytes, result, cx);
                         }
                         // Another client's document, or content that no client sends: goes on waiting.
                         _ => *receiving = Receiver::default(),
@@ -328,6 +340,7 @@ impl Server {
     /// Saves a document. A new document gets an id; an update without an id is refused.
     fn save(&mut self, service: Service, id: Option<u64>, revision: u32, cx: &mut Cx<'_>) -> Content {
         let id = match (id, service) {
+            (_, Service::Encrypt) => return Content::Image,
             (Some(id), _) => id,
             (None, Service::AddDoc) => cx.dice.below(u64::MAX),
             (None, Service::Read | Service::Update) => return Content::Nameless,
@@ -371,7 +384,10 @@ impl Server {
     fn close(&mut self, port: u32, cx: &mut Cx<'_>) {
         cx.cancel(Timer::Port(port));
         match self.talks.remove(&port) {
-            Some(Talk::Document(..) | Talk::Result(Service::AddDoc | Service::Update, _)) => {
+            Some(
+                Talk::Document(Service::AddDoc | Service::Update, ..)
+                | Talk::Result(Service::AddDoc | Service::Update, _),
+            ) => {
                 self.idle_workers += 1;
                 self.work(cx);
             }

@@ -48,6 +48,20 @@ impl Subject for Distri {
             metric("expired", "", "requests that servers dropped because they were too old"),
             metric("waited_in_vain", "", "how often a worker waited for data that never arrived"),
             Metric::samples("response_ms", "ms", "time that all requests of a client took together"),
+            Metric::samples("request_s", "s", "time until a request to `encrypt` was answered or failed"),
+            metric(
+                "published_request_s",
+                "s",
+                "its mean in the published run with as many servers and clients",
+            ),
+            Metric::samples("server_received", "", "requests that have reached each server"),
+            Metric::samples("server_accepted", "", "requests whose data each server has got"),
+            Metric::samples("server_completed", "", "requests that each server has completed"),
+            Metric::samples(
+                "server_time_s",
+                "s",
+                "mean time of the requests to `encrypt` that each server has completed",
+            ),
             metric(
                 "published_documents",
                 "",
@@ -113,7 +127,7 @@ impl Subject for Distri {
     fn answer(reply: &Reply) -> Answer {
         match reply {
             Reply::Failed(_) => Answer::Failed,
-            Reply::Saved { .. } | Reply::Collection { .. } | Reply::Nameless => Answer::Done,
+            Reply::Saved { .. } | Reply::Collection { .. } | Reply::Nameless | Reply::Image => Answer::Done,
         }
     }
 }

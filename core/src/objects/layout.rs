@@ -200,7 +200,7 @@ fn word(id: BlobId) -> u64 {
 }
 
 /// -log2 of a uniform hash of both, with 48 binary places of which 20 are computed.
-pub(super) fn distance(id: BlobId, node: NodeId) -> u64 {
+pub(crate) fn distance(id: BlobId, node: NodeId) -> u64 {
     let mut hash = word(id) ^ u64::from(node.0).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     for _ in 0..2 {
         hash = (hash ^ hash >> 32).wrapping_mul(0xd6e8_feb8_6659_fd93);

@@ -37,9 +37,11 @@ mod writing;
 
 pub use catalogue::{
     Answer, Catalogue, Census, Condition, Entry, File, FileError, Listing, Location, Metadata, NAME_MAX,
-    NewChunk, Output, Part, Query, Quota, Receipt, Report, Rules, Upload, check_name,
+    NewChunk, Output, Part, Person, Query, Quota, Receipt, Report, Rules, Share, Upload, VIEW_SECONDS,
+    VIEWS_MAX, Viewer, check_name,
 };
 pub use health::{Health, NodeHealth, Progress};
+pub(crate) use layout::distance;
 pub use layout::{Assignment, Holdings, Layout, NodeState, StorageNode, WEIGHT_MAX, ZONE_MAX};
 pub use messages::{Command, Job, JobOutcome, Message, Notice, Record, Reply, Timer};
 pub use node::Files;

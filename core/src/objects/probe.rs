@@ -1,7 +1,7 @@
 //! Watches the store from outside. It judges by what the disks really hold, not by what the nodes believe.
 
 use super::client::Content;
-use super::{Answer, Catalogue, Command, Config, FileError, Files, Health, Notice, Reply, Rules};
+use super::{Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, Notice, Reply, Rules};
 use crate::contract::{
     BlobId, BlobState, Check, CommandId, Findings, Metric, NodeId, Observation, Probe, Time, View,
     unknown_condition,
@@ -17,6 +17,7 @@ pub(super) const METRICS: &[Metric] = &[
     Metric::number("orphans", "", "chunks that belong to no file, on nodes that are up at the end"),
     Metric::number("imbalance", "", "chunks on the fullest node at the end, divided by the mean"),
     Metric::total("copied_bytes", "B", "bytes that repair and migration have copied"),
+    Metric::total("views", "", "views of shared files that clients were granted"),
     Metric::total("damaged", "", "damaged copies that nodes have found"),
     Metric::samples("first_copy_ms", "ms", "from the crash of a node until the first chunk is copied"),
     Metric::samples("repair_ms", "ms", "from the crash of a node until all chunks have enough copies again"),
@@ -37,6 +38,7 @@ pub(super) const PROMISES: &[Check] = &[
         name: "no-file-lost",
         about: "no file loses a chunk, unless faults destroy as many copies as were acknowledged",
     },
+    Check { name: "views-are-limited", about: "no share grants more views than it has" },
     Check { name: "downloads-are-right", about: "each download returns the content that was uploaded" },
     Check {
         name: "health-is-true",
@@ -70,6 +72,8 @@ pub struct FilesProbe {
     damaged: OrderedMap<(BlobId, NodeId), Time>,
     /// The first crash since all was well, and whether a chunk has been copied since.
     outage: Option<(Time, bool)>,
+    /// The limit of each share, and the views that were granted.
+    shares: OrderedMap<u64, (u32, OrderedSet<u64>)>,
 }
 
 fn live(view: World<'_>) -> impl Iterator<Item = (NodeId, &Files)> {
@@ -108,10 +112,18 @@ impl Probe<Files> for FilesProbe {
                 if let Command::Upload(name, seed, size) = command {
                     self.sizes.insert((name.clone(), *seed), *size);
                 }
+                if let Some(Entry::Share(id, share)) = entry(command) {
+                    self.shares.entry(*id).or_default().0 = share.views;
+                }
                 self.asked.insert(id, (view.now(), command.clone()));
             }
             Observation::Reply { id, reply, .. } => {
                 if let Some((asked, command)) = self.asked.remove(&id) {
+                    if let (Some(&Entry::View(share, id, _)), Reply::Answer(Answer::Viewed(_))) =
+                        (entry(&command), reply)
+                    {
+                        self.viewed(share, id, view.now(), findings);
+                    }
                     self.replied(asked, command, reply, view, findings);
                 }
             }
@@ -151,7 +163,25 @@ impl Probe<Files> for FilesProbe {
     }
 }
 
+fn entry(command: &Command) -> Option<&Entry> {
+    if let Command::Log(crate::replication::Command::Change { entry, .. }) = command {
+        Some(entry)
+    } else {
+        None
+    }
+}
+
 impl FilesProbe {
+    fn viewed(&mut self, share: u64, id: u64, now: Time, findings: &mut Findings) {
+        let (limit, views) = self.shares.entry(share).or_default();
+        findings.add("views", views.insert(id).into());
+        if views.len() > *limit as usize {
+            findings.violation("views-are-limited", now, || {
+                format!("share {share} has granted {} of {limit} views", views.len())
+            });
+        }
+    }
+
     /// The copies of a chunk that exist, or that faults have destroyed.
     fn made(&self, id: BlobId) -> usize {
         self.made.range((id, NodeId(0))..=(id, NodeId(u32::MAX))).count()

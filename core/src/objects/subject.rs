@@ -11,6 +11,28 @@ use crate::replication;
 /// The chunks that one job lists.
 const LISTED_MAX: usize = 8192;
 
+/// Clients move on to new shares, so that some have views left at each fault.
+fn sharing(views: u32, number: u64, dice: &mut Dice<'_>) -> Entry {
+    let id = number / (8 * u64::from(views)) + dice.below(3);
+    if dice.chance(3, 4) {
+        return Entry::View(id, dice.below(3 * u64::from(views)), 0);
+    }
+    let viewer = super::Viewer::Link([0; 32]);
+    Entry::Share(
+        id,
+        super::Share {
+            file: format!("file-{id}"),
+            object: 0,
+            owner: None,
+            viewer,
+            views,
+            since: 0,
+            until: 1,
+        }
+        .into(),
+    )
+}
+
 impl Subject for Files {
     type Settings = Parameters;
     type Load = Load;
@@ -115,6 +137,9 @@ impl Subject for Files {
     }
 
     fn command(load: &Load, Turn { number, .. }: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        if let Some(views) = load.views {
+            return Some(sharing(views, number, dice).into());
+        }
         let is_first = number < load.files;
         let name = format!("file-{}", if is_first { number } else { dice.below(load.files) });
         let shares = [load.uploads, load.deletes, load.health, load.layouts];

@@ -31,7 +31,7 @@ settings! {
         /// Parameters of the protocol.
         pub params: Option<Node> = None;
         /// The services of a cloud by name, in the place of `protocol` and `params`.
-        pub service: Services = Services::new();
+        pub service: Services = Services::default();
         /// Number of nodes.
         pub nodes: Spanned<u32>, in 1..=NODES_MAX;
         /// Number of hubs, from node 0 on, for a protocol that has the parameter `replicas`. It can be raised later, and not

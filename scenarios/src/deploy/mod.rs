@@ -36,7 +36,7 @@ pub use process::{Process, ProcessParseError};
 pub use seedbed_transport::Limits;
 pub use seedbed_transport::identity::{SecretKey, Token};
 pub use serve::{NodeRunner, ServeError};
-pub use service::Service;
+pub use service::{Service, Services};
 pub use signals::Signals;
 
 /// Names of version 0.1.0, for programs that use them.

@@ -34,7 +34,7 @@ settings! {
         /// Parameters of the protocol.
         pub params: Option<Node> = None;
         /// The services of a cloud by name, in the place of `protocol` and `params`.
-        pub service: Services = Services::new();
+        pub service: Services = Services::default();
         /// File with the secret key of the node. Only its owner may have access to it.
         pub key: String = "key".into(), in 1..=4096;
         /// Folder for the records, blobs and events of the node.
@@ -196,7 +196,7 @@ impl NodePlan {
             return Err(self.report(problems));
         }
         let mut services = Vec::new();
-        for (name, service) in &self.file.service {
+        for (name, service) in self.file.service.iter() {
             let alone = self.host_protocol(&service.protocol, service.params.as_ref(), registry)?;
             services.extend(alone.services.into_iter().map(|runner| runner.named(name, &service.protocol)));
         }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use seedbed_core::contract::{NodeId, Subject};
 use seedbed_core::settings::Problem;
+use seedbed_transport::cache::{CacheError, CacheServer};
 use seedbed_transport::host::{ExitReason, LifeHandle, Services};
 use seedbed_transport::http::events::EventLog;
 use seedbed_transport::http::{
@@ -108,6 +109,9 @@ pub enum ServeError {
     /// Its HTTP server.
     #[error(transparent)]
     Http(#[from] HttpServerError),
+    /// The cache cannot start.
+    #[error(transparent)]
+    Cache(#[from] CacheError),
     /// The certificate of its HTTP server.
     #[error(transparent)]
     Certificate(#[from] CertificateError),
@@ -158,6 +162,7 @@ impl ServeError {
         match self {
             Self::Listen { .. }
             | Self::Reconfigured
+            | Self::Cache(CacheError::Listen(_))
             | Self::Http(HttpServerError::Listen { .. })
             | Self::Store(StoreError::Full | StoreError::InUse { .. }) => true,
             Self::Failed { error, .. } | Self::Store(StoreError::Failed { error, .. }) => is_full(error),
@@ -181,7 +186,7 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
     let log = Log::new(node.plan.file.log);
     let mut stop = Stop::listen().map_err(|error| ServeError::System(error.to_string()))?;
     let plan = node.plan.clone();
-    let Running { lives, server, multiplexer, bulk_runtime: _bulk_runtime, roster_service } =
+    let Running { lives, server, multiplexer, bulk_runtime: _bulk_runtime, cache: _cache, roster_service } =
         start(node, &log).await?;
     let mut is_reconfigured = false;
     let ended = tokio::select! {
@@ -226,6 +231,7 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
 
 /// A node that lives.
 struct Running {
+    cache: Option<CacheServer>,
     lives: Lives,
     server: Option<HttpServer>,
     multiplexer: Option<Multiplexer>,
@@ -363,6 +369,8 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
     let (peers, counters, cuts) = (link.peers(), link.counters(), file.faults.then(Cuts::default));
     let shared = Shared { plan, log, roster_service: &roster_service, events, lanes, peers, counters, cuts };
     let (mut hosted, multiplexer) = start_services(services, link, &shared)?;
+    let cache = CacheServer::start(&hosted, settings.as_ref().and_then(|settings| settings.token.clone()))?;
+    cache.iter().for_each(|cache| log.info(format_args!("the cache is at http://{}", cache.address)));
     let lives = Lives(hosted.iter().map(|service| service.life.clone()).collect());
     let node: Arc<dyn http::Node> = match plan.is_cloud() {
         true => Arc::new(Cloud { services: file.service.keys().cloned().zip(hosted).collect(), keys }),
@@ -390,7 +398,7 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
         file.listen,
         api.map_or_else(String::new, |api| format!(", its HTTP API is {}://{api}", file.api.scheme())),
     ));
-    Ok(Running { lives, server, multiplexer, bulk_runtime, roster_service })
+    Ok(Running { cache, lives, server, multiplexer, bulk_runtime, roster_service })
 }
 
 /// Starts a single protocol on the link itself, or the services of a cloud on a share of it each.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use seedbed_core::settings::{Node, Problem, Problems, Spanned};
+use seedbed_core::settings::{Node, Problem, Problems, Setting, Shape, Span, Spanned, Table, Value};
 use seedbed_core::{access, settings};
 use seedbed_transport::http::{CLUSTER, Cloud};
 
@@ -23,7 +23,62 @@ settings! {
     }
 }
 
-pub(super) type Services = BTreeMap<String, Service>;
+/// The services of a cloud, by their names.
+///
+/// A table without `protocol` runs the protocol of its name, and its other keys are parameters.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Services(BTreeMap<String, Service>);
+
+impl std::ops::Deref for Services {
+    type Target = BTreeMap<String, Service>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl std::ops::DerefMut for Services {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.0
+    }
+}
+
+impl Setting for Services {
+    fn shape() -> Shape {
+        BTreeMap::<String, Service>::shape()
+    }
+
+    fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
+        let Some(table) = node.table() else { return Setting::read(node, problems).map(Self) };
+        let mut entries = table.entries().to_vec();
+        for entry in &mut entries {
+            if let Value::Table(service) = &mut entry.node.value {
+                spell_out(service, &entry.key, entry.span);
+            }
+        }
+        Setting::read(&Node { span: node.span, value: Value::Table(Table::from_entries(entries)) }, problems)
+            .map(Self)
+    }
+
+    fn write(&self) -> Option<Value> {
+        self.0.write()
+    }
+}
+
+/// Leaves just the keys `protocol` and `params`.
+fn spell_out(service: &mut Table, name: &str, span: Span) {
+    let protocol = service.remove("protocol").unwrap_or(Node { span, value: Value::Text(name.into()) });
+    let mut params = service.remove("params");
+    for entry in std::mem::take(service).entries() {
+        if let Value::Table(table) =
+            &mut params.get_or_insert(Node { span, value: Value::Table(Table::default()) }).value
+        {
+            table.insert(&entry.key, entry.span, entry.node.clone());
+        }
+    }
+    service.insert("protocol", span, protocol);
+    params.into_iter().for_each(|params| service.insert("params", span, params));
+}
 
 impl super::NodeFile {
     pub(super) fn has_files(&self) -> bool {

@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 
 use seedbed_core::contract::{Check, Metric, NodeId, Subject};
 use seedbed_core::settings::{Node, Problem, Problems, Setting, Shape, Table, Value};
+use seedbed_core::{cache, objects, services};
 use seedbed_sim::CpuModel;
 use seedbed_sim::distribution::Files;
 #[cfg(feature = "real")]
@@ -41,11 +42,8 @@ impl Registry {
             .with::<seedbed_core::chunks::Chunks>("chunks")
             .with::<seedbed_core::distri::Distri>("distri")
             .with::<seedbed_core::districloud::DistriCloud>("districloud")
-            .with_documents()
-            .with_kv()
-            .with_files()
-            .with_access()
-            .with_scheduler()
+            .with::<seedbed_core::edges::Edges>("edges")
+            .with_cloud()
     }
 
     /// Enough for tests in this crate, for which all that depends on a protocol is compiled once more.
@@ -54,60 +52,35 @@ impl Registry {
         Self::default().with::<seedbed_core::election::raft::Raft>("raft")
     }
 
-    /// Replicated documents, with their REST resources.
+    /// The services of a cloud, with their REST resources.
     #[cfg(feature = "real")]
-    fn with_documents(self) -> Self {
-        self.with_resources("documents", seedbed_transport::documents::resources())
+    fn with_cloud(self) -> Self {
+        use seedbed_transport as real;
+        self.with_resources("documents", real::documents::resources())
+            .with_resources("kv", real::kv::resources())
+            .with_resources(objects::NAME, real::objects::resources())
+            .with_resources(cache::NAME, real::cache::resources())
+            .with_resources(seedbed_core::access::NAME, real::access::resources())
+            .with_services("scheduler", real::tasks::resources(), real::tasks::services())
+            .with_functions(Default::default())
     }
 
     #[cfg(not(feature = "real"))]
-    fn with_documents(self) -> Self {
+    fn with_cloud(self) -> Self {
         self.with::<seedbed_core::sync::replica::Replica>("documents")
+            .with::<seedbed_core::kv::Kv>("kv")
+            .with::<objects::Files>(objects::NAME)
+            .with::<cache::Cache>(cache::NAME)
+            .with::<seedbed_core::scheduler::cluster::Cluster>("scheduler")
+            .with::<services::Services>(services::NAME)
     }
 
-    /// Replicated keys and values, with their REST resources.
+    /// Sets the functions that the protocol `services` has built in.
     #[cfg(feature = "real")]
-    fn with_kv(self) -> Self {
-        self.with_resources("kv", seedbed_transport::kv::resources())
-    }
-
-    #[cfg(not(feature = "real"))]
-    fn with_kv(self) -> Self {
-        self.with::<seedbed_core::kv::Kv>("kv")
-    }
-
-    #[cfg(feature = "real")]
-    fn with_files(self) -> Self {
-        self.with_resources(seedbed_core::objects::NAME, seedbed_transport::objects::resources())
-    }
-
-    #[cfg(not(feature = "real"))]
-    fn with_files(self) -> Self {
-        self.with::<seedbed_core::objects::Files>(seedbed_core::objects::NAME)
-    }
-
-    /// The users of a cloud, with their REST resources.
-    #[cfg(feature = "real")]
-    fn with_access(self) -> Self {
-        self.with_resources(seedbed_core::access::NAME, seedbed_transport::access::resources())
-    }
-
-    /// Without clouds, there are no users.
-    #[cfg(not(feature = "real"))]
-    fn with_access(self) -> Self {
-        self
-    }
-
-    /// A hub and workers: the hub takes tasks over REST, and services of the workers compute them.
-    #[cfg(feature = "real")]
-    fn with_scheduler(self) -> Self {
-        use seedbed_transport::tasks;
-        self.with_services("scheduler", tasks::resources(), tasks::services())
-    }
-
-    #[cfg(not(feature = "real"))]
-    fn with_scheduler(self) -> Self {
-        self.with::<seedbed_core::scheduler::cluster::Cluster>("scheduler")
+    #[must_use]
+    #[inline(never)] // Otherwise, each crate that calls this compiles the protocol's engines.
+    pub fn with_functions(self, functions: seedbed_transport::services::Functions) -> Self {
+        self.with_services(services::NAME, seedbed_transport::services::resources(), functions.jobs())
     }
 
     /// Knows one more; a name given before means this one from now on.

@@ -3,6 +3,7 @@
 mod admin;
 mod download;
 mod remote;
+mod share;
 mod upload;
 
 use std::path::PathBuf;
@@ -14,6 +15,7 @@ use seedbed_transport::http::rest::escaped;
 use ureq::http::Method;
 
 use self::remote::{Remote, folder};
+pub(super) use self::share::{Share, Shares};
 use super::client::{Endpoints, plain};
 use super::docs::settle;
 use super::{Done, Verdict, print};

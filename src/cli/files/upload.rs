@@ -73,7 +73,7 @@ fn gather(path: &Path, name: String, files: &mut Vec<(String, PathBuf, u64)>) ->
     Ok(())
 }
 
-fn send(
+pub(super) fn send(
     remote: &mut Remote,
     (file, size): (&File, u64),
     name: &str,

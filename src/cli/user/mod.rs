@@ -1,6 +1,6 @@
 //! `seedbed user`: the users of a cloud, their grants and their keys.
 
-mod secrets;
+pub(super) mod secrets;
 
 use std::path::PathBuf;
 

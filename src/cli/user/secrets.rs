@@ -34,14 +34,7 @@ pub(super) fn register(user: &User, file: &Path) -> Result<()> {
             Ok(BASE64.encode(&private))
         })?;
     }
-    let mut text = Vec::new();
-    File::open(file)
-        .and_then(|file| file.take(1 << 10).read_to_end(&mut text))
-        .with_context(|| format!("cannot read {}", file.display()))?;
-    let private = BASE64.decode(text.trim_ascii()).ok().and_then(|bytes| bytes.try_into().ok());
-    let private = private
-        .with_context(|| format!("{} contains no X25519 key: expected 32 bytes in Base64", file.display()))?;
-    let public = BASE64.encode(&x25519(private, X25519_BASEPOINT_BYTES));
+    let public = BASE64.encode(&x25519(private_key(file)?, X25519_BASEPOINT_BYTES));
     user.change(Method::PUT, &user.path("/encryption-key"), Some(json!({ "encryption_key": public })))?;
     print(&format!("{public}\n"))
 }
@@ -54,4 +47,13 @@ fn create(path: &Path, secret: impl FnOnce() -> Result<String>) -> Result<()> {
     let written = secret()
         .and_then(|secret| writeln!(file, "{secret}").and_then(|()| file.sync_all()).with_context(failed));
     written.inspect_err(|_| drop(fs::remove_file(path)))
+}
+
+pub(in crate::cli) fn private_key(file: &Path) -> Result<[u8; 32]> {
+    let mut text = Vec::new();
+    File::open(file)
+        .and_then(|file| file.take(1 << 10).read_to_end(&mut text))
+        .with_context(|| format!("cannot read {}", file.display()))?;
+    let private = BASE64.decode(text.trim_ascii()).ok().and_then(|bytes| bytes.try_into().ok());
+    private.with_context(|| format!("{} contains no X25519 key: expected 32 bytes in Base64", file.display()))
 }

@@ -66,8 +66,8 @@ mod wasm;
 
 use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
-use seedbed_core::contract::{Blob, Duration, Store};
-use seedbed_core::scheduler::call::{Call, Service, stand_in};
+use seedbed_core::contract::{Blob, BlobId, Duration, Store};
+use seedbed_core::scheduler::call::{Call, Limits, Service, stand_in};
 
 pub use error::ComputeError;
 pub use modules::MODULES_KEPT;
@@ -77,7 +77,7 @@ pub use wasm::{CALLS_DEEP_MAX, FUEL_AT_ONCE, TABLE_ELEMENTS_MAX, TABLES_MAX};
 use deadline::Deadline;
 
 /// Computes what a task of so much work asks for. Blocks for as long as that takes, but not much longer than
-/// [`Limits::time`](seedbed_core::scheduler::call::Limits::time).
+/// [`Limits::time`].
 ///
 /// `module` is the content of the blob that the call names. It is not needed if that is compiled already.
 ///
@@ -98,7 +98,7 @@ pub fn compute(call: &Call, work: Duration, module: Option<&[u8]>) -> Result<Vec
         Service::Primes => primes::answer(argument, &deadline)?,
         Service::Wasm => {
             let id = call.module.ok_or(ComputeError::NoModule)?;
-            modules::find(id, module)?.run(argument, limits, deadline)?
+            modules::find(id, module)?.run((argument, ""), limits, deadline)?
         }
     };
     match answer.len() as u64 {
@@ -120,4 +120,23 @@ pub fn perform(call: &Call, work: Duration, blobs: &dyn Store) -> Result<Vec<u8>
         }
         (done, _) => done,
     }
+}
+
+/// Refuses a module that could never run.
+pub(crate) fn check_module(bytes: &[u8]) -> Result<(), ComputeError> {
+    if !bytes.starts_with(b"\0asm") {
+        return Err(ComputeError::Invalid("it is not in WebAssembly's binary format".into()));
+    }
+    wasm::CompiledModule::new(bytes)?.check_exports()
+}
+
+/// Runs a module that comes in pieces, on an input and its parameters.
+pub(crate) fn run_module(
+    id: BlobId,
+    pieces: &[bytes::Bytes],
+    input: (&[u8], &str),
+    limits: &Limits,
+) -> Result<Vec<u8>, ComputeError> {
+    let module = modules::find(id, None).or_else(|_| modules::find(id, Some(&pieces.concat())))?;
+    module.run(input, limits, Deadline::after(limits.time))
 }

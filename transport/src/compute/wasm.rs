@@ -53,10 +53,17 @@ impl CompiledModule {
         Ok(Self(module))
     }
 
+    pub(super) fn check_exports(&self) -> Result<(), ComputeError> {
+        let missing = ["`memory`", "`alloc`", "`run`"]
+            .into_iter()
+            .find(|name| self.0.get_export(name.trim_matches('`')).is_none());
+        missing.map_or(Ok(()), |name| Err(ComputeError::NoExport(name)))
+    }
+
     /// Runs it once, in an instance that is gone afterwards.
     pub(super) fn run(
         &self,
-        argument: &[u8],
+        (argument, parameters): (&[u8], &str),
         limits: &Limits,
         deadline: Deadline,
     ) -> Result<Vec<u8>, ComputeError> {
@@ -68,6 +75,16 @@ impl CompiledModule {
         let entry = instance.get_typed_func::<(u32, u32), u64>(&run.store, "run");
         let entry = entry.map_err(|_| ComputeError::NoExport("`run(i32, i32) -> i64`"))?;
 
+        if !parameters.is_empty() {
+            let configure = instance.get_typed_func::<(u32, u32), ()>(&run.store, "configure");
+            let configure = configure
+                .map_err(|_| ComputeError::NoExport("`configure(i32, i32)`, which takes parameters"))?;
+            let address = run.call(alloc, parameters.len() as u32)?;
+            memory
+                .write(&mut run.store, address as usize, parameters.as_bytes())
+                .map_err(|_| ComputeError::OutOfBounds)?;
+            run.call(configure, (address, parameters.len() as u32))?;
+        }
         let length = argument.len() as u32;
         let address = run.call(alloc, length)?;
         memory.write(&mut run.store, address as usize, argument).map_err(|_| ComputeError::OutOfBounds)?;

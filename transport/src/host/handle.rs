@@ -171,12 +171,21 @@ impl<P: Protocol> Handle<P> {
         limit: Duration,
         command: P::Command,
     ) -> Result<P::Reply, CommandError> {
+        self.long_command(limit.min(self.limit), command).await
+    }
+
+    /// For a command that has a deadline of its own, which may be later than that of others.
+    pub(crate) async fn long_command(
+        &self,
+        limit: Duration,
+        command: P::Command,
+    ) -> Result<P::Reply, CommandError> {
         let (reply, answer) = oneshot::channel();
         let answered = async {
             self.ask.send(CommandRequest { command, reply }).await.map_err(|_| CommandError::Ended)?;
             answer.await.unwrap_or(Err(CommandError::Ended))
         };
-        tokio::time::timeout(limit.min(self.limit), answered).await.unwrap_or(Err(CommandError::TimedOut))
+        tokio::time::timeout(limit, answered).await.unwrap_or(Err(CommandError::TimedOut))
     }
 }
 

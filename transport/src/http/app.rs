@@ -42,7 +42,7 @@ impl App {
         node: Arc<dyn Node>,
         stop: StopSignal,
     ) -> Self {
-        let state = AppState::new(settings.limits.clone(), stop);
+        let state = AppState::new(settings.limits.clone(), stop).of(&node);
         let (connections, requests, history, credentials, description) = Default::default();
         Self { settings, address, node, state, connections, requests, history, credentials, description }
     }
@@ -62,7 +62,7 @@ impl App {
 
     /// The service that keeps the users, if there are any.
     pub(super) fn access(&self) -> Option<&dyn Node> {
-        self.node.service(seedbed_core::access::NAME)
+        self.state.access()
     }
 
     pub(super) fn credentials(&self) -> &Credentials {

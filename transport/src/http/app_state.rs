@@ -27,6 +27,7 @@ pub struct AppState(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
+    node: OnceLock<Arc<dyn super::Node>>,
     limits: HttpLimits,
     /// All operations, service by service.
     operations: OnceLock<Vec<(Arc<str>, &'static Operation)>>,
@@ -37,10 +38,36 @@ struct Shared {
 }
 
 impl AppState {
+    pub(super) fn of(self, node: &Arc<dyn super::Node>) -> Self {
+        let _ = self.0.node.set(Arc::clone(node));
+        self
+    }
+
+    /// The service that has the route with this path.
+    pub(super) fn service_of(&self, path: &str) -> Option<&str> {
+        self.0
+            .operations
+            .get()?
+            .iter()
+            .find(|(_, operation)| operation.path == path)
+            .map(|(service, _)| &**service)
+    }
+
+    pub(super) fn access(&self) -> Option<&dyn super::Node> {
+        self.0.node.get()?.service(seedbed_core::access::NAME)
+    }
+
     pub(super) fn new(limits: HttpLimits, stop: StopSignal) -> Self {
         let streams = Arc::new(Semaphore::new(limits.streams_max));
         let bodies = Arc::new(Semaphore::new(kib(limits.bodies_max) as usize));
-        Self(Arc::new(Shared { limits, operations: OnceLock::new(), stop, streams, bodies }))
+        Self(Arc::new(Shared {
+            node: OnceLock::new(),
+            limits,
+            operations: OnceLock::new(),
+            stop,
+            streams,
+            bodies,
+        }))
     }
 
     pub(super) fn limits(&self) -> &HttpLimits {

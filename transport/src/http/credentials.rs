@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use axum::http::StatusCode;
-use seedbed_core::access::{Answer, Credential, Entry, Query};
+use seedbed_core::access::{Answer, Credential, Entry, Query, User};
 use seedbed_core::replication::{Command, Outcome};
 
 use super::node::Node;
@@ -20,11 +20,11 @@ const GRACE: Duration = Duration::from_secs(300);
 /// After a question without an answer, requests with that key do not wait for another one for so long.
 const BACKOFF: Duration = Duration::from_secs(5);
 const CACHED_MAX: usize = 4096;
-const PREFIX: &str = "seedbed-user-secret-";
+pub(crate) const USER_SECRET: &str = "seedbed-user-secret-";
 
 /// A key as its user shows it.
 pub(crate) fn token_of(credential: &Credential) -> String {
-    format!("{PREFIX}{:016x}-{}", credential.key.id, blake3::Hash::from(credential.secret))
+    format!("{USER_SECRET}{:016x}-{}", credential.key.id, blake3::Hash::from(credential.secret))
 }
 
 /// The id and the secret that a request shows. A `Hash` compares in constant time.
@@ -33,7 +33,7 @@ pub(super) struct ShownKey(u64, blake3::Hash);
 
 impl ShownKey {
     pub(super) fn parse(token: &[u8]) -> Option<Self> {
-        let (id, secret) = std::str::from_utf8(token).ok()?.strip_prefix(PREFIX)?.split_once('-')?;
+        let (id, secret) = std::str::from_utf8(token).ok()?.strip_prefix(USER_SECRET)?.split_once('-')?;
         Some(Self(u64::from_str_radix(id, 16).ok()?, secret.parse().ok()?))
     }
 }
@@ -65,7 +65,7 @@ impl Credentials {
         let asked = now();
         let found = match self.fresh(id, asked) {
             Some(credential) => Some(credential),
-            None => self.note(id, asked, ask(access, id).await)?,
+            None => self.note(id, asked, ask(access, Query::Key(id)).await)?,
         };
         let refused = |detail| Problem::new(StatusCode::UNAUTHORIZED, detail);
         let credential = found
@@ -124,11 +124,38 @@ impl Credentials {
 }
 
 /// A linearizable read. The node's own replica would not do: after a restart, it has the keys of its last checkpoint.
-async fn ask(access: &dyn Node, id: u64) -> Option<Answer> {
-    let command = serde_json::to_value(Command::<Entry, _>::Query(Query::Key(id))).ok()?;
+async fn ask(access: &dyn Node, query: Query) -> Option<Answer> {
+    let command = serde_json::to_value(Command::<Entry, _>::Query(query)).ok()?;
     let reply = tokio::time::timeout(PATIENCE, access.command(command)).await.ok()?.ok()?;
     let Outcome::Done { answer, .. } = serde_json::from_value(reply).ok()? else { return None };
     Some(answer)
+}
+
+/// The one user with this name, id of a key, or public encryption key.
+pub(super) async fn find_user(access: &dyn Node, text: &str) -> Result<User, Problem> {
+    let (id, public) = (
+        u64::from_str_radix(text, 16).ok(),
+        data_encoding::BASE64.decode(text.as_bytes()).unwrap_or_default(),
+    );
+    let is_meant = |user: &User| {
+        user.keys.iter().any(|key| Some(key.id) == id) || user.encryption_key.is_some_and(|key| public == key)
+    };
+    let (mut next, mut found) = (Some(Query::User(text.into())), Vec::new());
+    while let Some(query) = next {
+        next = match ask(access, query).await.ok_or(super::NodeError::Busy)? {
+            Answer::User(user) => return Ok(*user),
+            Answer::Users(users, from) => {
+                found.extend(users.into_iter().filter(is_meant));
+                from.map(Query::Users)
+            }
+            _ => Some(Query::Users(String::new())),
+        };
+    }
+    found.pop().filter(|_| found.is_empty()).ok_or_else(|| {
+        Problem::bad_request(
+            "expected the name of a user, or the id or public part of a key that just one user has",
+        )
+    })
 }
 
 #[cfg(test)]

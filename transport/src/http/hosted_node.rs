@@ -1,5 +1,6 @@
 //! A node that runs on a host, as the HTTP server sees it.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
@@ -55,7 +56,7 @@ pub struct HostedNode {
 
 /// The part of a node's API that depends on its protocol's types. All else is compiled once for all
 /// protocols.
-pub trait TypedApi: Send + Sync + 'static {
+pub trait TypedApi: Any + Send + Sync {
     /// Gives the node a command as JSON, and waits for the reply.
     fn command(&self, command: Value) -> BoxFuture<'_, Result<Value, NodeError>>;
     /// The REST resources of its protocol.
@@ -269,6 +270,11 @@ impl Node for HostedNode {
 }
 
 impl HostedNode {
+    /// The handle of its host, if it runs this protocol.
+    pub(crate) fn handle<P: Subject>(&self) -> Option<Handle<P>> {
+        (&*self.api as &dyn Any).downcast_ref::<ApiOf<P>>().map(|api| api.handle.clone())
+    }
+
     /// All members at a glance, with this status for the node itself.
     pub(super) fn cluster_with(&self, status: &Status) -> Vec<Value> {
         let told = self.peers.as_ref().map(Peers::summaries).unwrap_or_default();

@@ -47,7 +47,7 @@ pub use axum;
 pub use app_state::{AppState, Payload};
 pub use caller::{CLUSTER, Caller};
 pub use cloud::Cloud;
-pub(crate) use credentials::token_of;
+pub(crate) use credentials::{USER_SECRET, token_of};
 pub use error::NodeError;
 pub use figure::{Figure, FigureKind};
 pub use futures_util::future::BoxFuture;
@@ -63,3 +63,4 @@ pub use route::{Access, Answer, Body, Operation, Parameter, Place, Route, Scope}
 pub use server::{HttpServer, HttpServerError};
 pub use settings::{HttpLimits, Settings, TOKEN_MIN, Token};
 pub use tls::{Certificate, CertificateError};
+pub(crate) use write_timeout::WriteTimeout;

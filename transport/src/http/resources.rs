@@ -91,6 +91,32 @@ impl<P: Subject> fmt::Debug for ApiState<P> {
 }
 
 impl<P: Subject> ApiState<P> {
+    /// For another service of the node, which calls handlers itself.
+    pub(crate) fn internal(handle: Handle<P>) -> Self {
+        let app = AppState::new(super::HttpLimits::default(), super::stop::StopSignal::new().1);
+        Self(Arc::new(Inner { handle, durable: watch::channel(0).1, app }))
+    }
+
+    /// As [`ask`](Self::ask), for a command that the protocol answers within minutes.
+    pub(crate) async fn ask_patiently(&self, command: P::Command) -> Result<P::Reply, Problem> {
+        self.0
+            .handle
+            .long_command(std::time::Duration::from_mins(15), command)
+            .await
+            .map_err(|error| NodeError::from(error).into())
+    }
+
+    /// The name in the cloud of the service with this route.
+    pub(crate) fn service_of(&self, path: &str) -> &str {
+        self.0.app.service_of(path).unwrap_or_default()
+    }
+
+    /// The user with this name, id of a key, or public encryption key.
+    pub(crate) async fn find_user(&self, text: &str) -> Result<seedbed_core::access::User, Problem> {
+        let access = self.0.app.access().ok_or_else(|| Problem::bad_request("this cluster has no users"))?;
+        super::credentials::find_user(access, text).await
+    }
+
     /// Asks something of the node, and waits for the reply: one that promises something comes when the disk has it.
     ///
     /// # Errors

@@ -66,7 +66,7 @@ impl Token {
 
     /// Whether this is the token: hashes are compared, in constant time, so nothing is learnt from how long
     /// it takes.
-    pub(super) fn is(&self, shown: &[u8]) -> bool {
+    pub(crate) fn is(&self, shown: &[u8]) -> bool {
         self.0 == blake3::hash(shown)
     }
 }

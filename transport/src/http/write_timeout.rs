@@ -12,7 +12,7 @@ use tokio::time::Sleep;
 /// Fails when nothing that is to be written is taken for some time: hyper itself would wait for ever, and so would
 /// what the connection holds.
 #[derive(Debug)]
-pub(super) struct WriteTimeout<S> {
+pub(crate) struct WriteTimeout<S> {
     stream: S,
     limit: Duration,
     /// Since when a write waits.
@@ -20,7 +20,7 @@ pub(super) struct WriteTimeout<S> {
 }
 
 impl<S> WriteTimeout<S> {
-    pub(super) fn new(stream: S, limit: Duration) -> Self {
+    pub(crate) fn new(stream: S, limit: Duration) -> Self {
         Self { stream, limit, patience: None }
     }
 

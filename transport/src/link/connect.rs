@@ -291,7 +291,7 @@ impl<'a> Pause<'a> {
 
     /// A connection was up for so long.
     fn after(&mut self, up: Duration) {
-        if up >= self.limits.reconnect_reset.into() {
+        if up >= Duration::from(self.limits.reconnect_reset) {
             self.next = self.limits.reconnect_min.into();
         }
     }

@@ -24,7 +24,7 @@ pub(super) enum Purpose {
 #[derive(Clone, Copy)]
 pub(super) struct Key(pub(super) [u8; 32]);
 
-fn random<const N: usize>() -> Result<[u8; N], Problem> {
+pub(super) fn random<const N: usize>() -> Result<[u8; N], Problem> {
     let mut bytes = [0; N];
     SystemRandom::new().fill(&mut bytes).map_err(internal)?;
     Ok(bytes)

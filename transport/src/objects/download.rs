@@ -28,7 +28,7 @@ const LINK_SECONDS: u64 = 60;
 type Opened = (Arc<File>, Vec<Part>);
 type Reading = (JoinHandle<Result<Bytes, Problem>>, Option<SemaphorePermit<'static>>);
 
-async fn open(api: &Api, name: &str) -> Result<Opened, Problem> {
+pub(super) async fn open(api: &Api, name: &str) -> Result<Opened, Problem> {
     check_name(name)?;
     match ask(api, Query::Open(name.into())).await? {
         Answer::File(file, parts) => Ok((file, parts)),
@@ -42,8 +42,11 @@ pub(super) async fn get(
     method: Method,
     headers: HeaderMap,
 ) -> Answered {
-    let name = name?.0;
-    serve(open(&api, &name).await?, api, &name, &method, &headers).await
+    read(api, &name?.0, &method, &headers).await
+}
+
+pub(crate) async fn read(api: Api, name: &str, method: &Method, headers: &HeaderMap) -> Answered {
+    serve(open(&api, name).await?, api, name, method, headers).await
 }
 
 pub(super) async fn link(State(api): State<Api>, name: Result<Path<String>, PathRejection>) -> Answered {
@@ -75,20 +78,7 @@ pub(super) async fn follow(
     serve(opened, api, name, &method, &headers).await
 }
 
-/// One range of RFC 9110, section 14; empty if it is past the end. A server may ignore all other forms.
-fn range(text: &str, size: u64) -> Option<Range<u64>> {
-    let number = |text: &str| {
-        (!text.is_empty() && text.bytes().all(|digit| digit.is_ascii_digit()))
-            .then(|| text.parse().unwrap_or(u64::MAX))
-    };
-    Some(match text.strip_prefix("bytes=")?.trim().split_once('-')? {
-        ("", length) => size.saturating_sub(number(length)?)..size,
-        (first, "") => number(first)?..size,
-        (first, last) => number(first)?..number(last)?.saturating_add(1).min(size),
-    })
-}
-
-async fn serve(
+pub(super) async fn serve(
     (file, parts): Opened,
     api: Api,
     name: &str,
@@ -111,7 +101,7 @@ async fn serve(
     }
     let asked = header(headers, "range")
         .filter(|_| matches("if-range") != Some(false))
-        .and_then(|text| range(text, size));
+        .and_then(|text| rest::range(text, size));
     if asked.as_ref().is_some_and(Range::is_empty) {
         let problem = Problem::new(
             StatusCode::RANGE_NOT_SATISFIABLE,
@@ -128,7 +118,7 @@ async fn serve(
         .header(field::ETAG, etag)
         .header(field::CONTENT_LENGTH, range.end - range.start)
         .header(field::CONTENT_TYPE, media_type)
-        .header(field::LAST_MODIFIED, httpdate::fmt_http_date(super::names::modified(&file.metadata)))
+        .header(field::LAST_MODIFIED, httpdate::fmt_http_date(super::names::time(file.metadata.modified)))
         .header(field::ACCEPT_RANGES, "bytes")
         .header(CHECKSUM, checksum.to_hex().as_str())
         .header(field::CONTENT_SECURITY_POLICY, "sandbox")

@@ -7,6 +7,7 @@ mod crypto;
 mod download;
 mod names;
 mod routes;
+mod shares;
 mod upload;
 
 use axum::http::{HeaderMap, StatusCode};
@@ -15,6 +16,8 @@ use seedbed_core::objects::{Answer, Command, Condition, FileError, Files, Reply}
 use seedbed_core::replication::{self, GroupStatus};
 use tokio::sync::Semaphore;
 
+pub(crate) use self::download::read;
+pub use self::shares::{SHARE_HEADER, SHARE_SECRET};
 use crate::http::{ApiState, Problem, Resources};
 use crate::kv::conditions::{self, Expected};
 use crate::voters::{self, Replicated};
@@ -88,9 +91,12 @@ impl From<FileError> for Problem {
         let status = match error {
             FileError::Log(refusal) => return refusal.into(),
             FileError::Name | FileError::Folder | FileError::Invalid => StatusCode::BAD_REQUEST,
-            FileError::NoFile | FileError::NoUpload | FileError::NoNode => StatusCode::NOT_FOUND,
+            FileError::NoFile | FileError::NoUpload | FileError::NoNode | FileError::NoShare => {
+                StatusCode::NOT_FOUND
+            }
             FileError::Absent | FileError::Version(_) => StatusCode::PRECONDITION_FAILED,
-            FileError::Incomplete => StatusCode::CONFLICT,
+            FileError::ShareEnded | FileError::NoViews | FileError::ViewEnded => StatusCode::GONE,
+            FileError::Incomplete | FileError::TooManyShares => StatusCode::CONFLICT,
             FileError::Quota(..) | FileError::CatalogueFull | FileError::Full => {
                 StatusCode::INSUFFICIENT_STORAGE
             }

@@ -17,12 +17,12 @@ use crate::http::{Caller, Problem, rest};
 /// The end of the year 9999.
 const LAST_SECOND: u64 = 253_402_300_799;
 
-pub(super) fn modified(metadata: &Metadata) -> SystemTime {
-    UNIX_EPOCH + Duration::from_secs(metadata.modified.min(LAST_SECOND))
+pub(super) fn time(seconds: u64) -> SystemTime {
+    UNIX_EPOCH + Duration::from_secs(seconds.min(LAST_SECOND))
 }
 
 pub(super) fn described(api: &Api, name: &str, version: u64, metadata: &Metadata) -> Value {
-    let modified = humantime::format_rfc3339_seconds(modified(metadata)).to_string();
+    let modified = humantime::format_rfc3339_seconds(time(metadata.modified)).to_string();
     let checksum = Envelope::open(api, &metadata.envelope).ok().map(|envelope| envelope.checksum.to_string());
     json!({ "name": name, "size": metadata.size, "version": version, "modified": modified, "blake3": checksum })
 }

@@ -2,7 +2,7 @@
 
 use axum::routing::{delete, get, post, put};
 
-use super::{Api, CHECKSUM, admin, download, names, upload};
+use super::{Api, CHECKSUM, SHARE_HEADER, admin, download, names, shares, upload};
 use crate::http::rest::schema::{self, Schemas, boolean, list, natural, nullable, object, reference, text};
 use crate::http::rest::{NO_REPLY, NODE_DOWN};
 use crate::http::{Answer, Body, Operation, Parameter, Place, Route, Scope};
@@ -14,7 +14,7 @@ const VOTERS: &str = "/api/v1/storage/voters";
 const NAMED: Scope = Scope::Path("name");
 const CONTENT: Body = Body::Bytes("application/octet-stream");
 
-const UNKNOWN: Answer = (404, "There is no such file, upload, link or node.", Body::Problem);
+const UNKNOWN: Answer = (404, "There is no such file, upload, link, share or node.", Body::Problem);
 const UNMET: Answer = (412, "The condition does not hold.", Body::Problem);
 const FULL: Answer = (507, "A quota is used up, or the nodes are full.", Body::Problem);
 const CHANGED: &[Answer] =
@@ -69,6 +69,14 @@ const RANGE: Parameter = Parameter { name: "Range", about: "One range of bytes."
 const IF: Parameter = Parameter { name: "If-Match", about: "The expected version, or `*`.", ..HASH };
 const UNLESS: Parameter =
     Parameter { name: "If-None-Match", about: "`*` for a new name; for reads, a version.", ..HASH };
+
+pub(super) const SHARE: &str = "/api/v1/shares/{id}";
+const ID: Parameter = Parameter { name: "id", about: "The id of the share.", ..NAME };
+const SECRET: Parameter = Parameter { name: SHARE_HEADER, about: "The secret of the share.", ..HASH };
+const VIEW: Parameter =
+    Parameter { name: "Idempotency-Key", about: "Requests with the same one are one view.", ..HASH };
+const VIEWED: &[Answer] =
+    &[READ[0], READ[1], UNKNOWN, (410, "The share has ended.", Body::Problem), NODE_DOWN, NO_REPLY];
 
 pub(super) const ROUTES: &[Route<Api>] = &[
     Route {
@@ -193,6 +201,50 @@ pub(super) const ROUTES: &[Route<Api>] = &[
         .for_admins(),
         handler: || post(admin::rekey),
     },
+    Route {
+        operation: Operation::write(
+            "post",
+            "/api/v1/storage/shares/{*name}",
+            "Shares a file for a number of views.",
+            &[(201, "The share, with its `link`.", Body::AnyJson), UNKNOWN, NODE_DOWN, NO_REPLY],
+        )
+        .with(&[NAME])
+        .taking(Body::Json("NewShare"))
+        .within(NAMED),
+        handler: || post(shares::add),
+    },
+    Route {
+        operation: Operation::read(
+            "/api/v1/shares",
+            "Lists the shares from and for the user; for administrators, all.",
+            &[(200, "`shares` and `next`.", Body::AnyJson), NODE_DOWN, NO_REPLY],
+        )
+        .with(&[FROM])
+        .within(Scope::Handler),
+        handler: || get(shares::list),
+    },
+    Route {
+        operation: Operation::read(SHARE, "Views a share for this user. HEAD counts no view.", VIEWED)
+            .with(&[ID, VIEW, RANGE])
+            .within(Scope::Handler),
+        handler: || get(shares::view_as_user),
+    },
+    Route {
+        operation: Operation::write("delete", SHARE, "Removes a share.", CHANGED)
+            .with(&[ID])
+            .within(Scope::Handler),
+        handler: || delete(shares::remove),
+    },
+    Route {
+        operation: Operation::read(
+            "/api/v1/shared",
+            "Views a share by its secret. HEAD counts no view.",
+            VIEWED,
+        )
+        .with(&[SECRET, VIEW, RANGE])
+        .open(),
+        handler: || get(shares::view_by_secret),
+    },
     voters::list_route(VOTERS),
     voters::change_route(VOTERS),
 ];
@@ -213,6 +265,10 @@ pub(super) fn schemas() -> Schemas {
         ("Files", object(page, [])),
         ("FileUpload", object([("upload", natural()), ("offset", natural())], [])),
         ("FileQuota", object([("folder", text())], [("limit", nullable("integer"))])),
+        (
+            "NewShare",
+            object([("views", natural()), ("lifetime_s", natural())], [("with", nullable("string"))]),
+        ),
         ("StorageNode", object([("node", natural())], node)),
     ]);
     schemas.extend(voters::schemas());

@@ -87,6 +87,12 @@ pub enum Entry {
     Report(Report),
     /// The leader's verdict on an incarnation of a node.
     State(NodeId, u64, NodeState),
+    /// Shares a file, under a random id.
+    Share(u64, std::sync::Arc<super::Share>),
+    /// Removes a share.
+    Unshare(u64),
+    /// Counts a view: the id of the share, that of the view, and the seconds since 1970.
+    View(u64, u64, u64),
 }
 
 impl Entry {

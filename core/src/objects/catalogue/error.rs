@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::NAME_MAX;
+use super::shares::SHARES_MAX;
 use super::usage::DEPTH_MAX;
 use crate::replication::Refusal;
 use crate::settings::Bytes;
@@ -49,4 +50,14 @@ pub enum FileError {
     Foreign,
     #[error(transparent)]
     Log(#[from] Refusal),
+    #[error("there is no such share, or it is for somebody else")]
+    NoShare,
+    #[error("the share has expired")]
+    ShareEnded,
+    #[error("the share has no views left")]
+    NoViews,
+    #[error("the view with this id is over: a new id begins a new view")]
+    ViewEnded,
+    #[error("there can be {} shares, and {} of one user: remove some first", SHARES_MAX.0, SHARES_MAX.1)]
+    TooManyShares,
 }

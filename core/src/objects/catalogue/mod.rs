@@ -6,6 +6,7 @@ mod error;
 mod files;
 mod pages;
 mod query;
+mod shares;
 mod uploads;
 mod usage;
 
@@ -20,6 +21,7 @@ pub use entry::{Condition, Entry, Metadata, NewChunk, Receipt, Report, Rules};
 pub use error::FileError;
 pub use files::{File, NAME_MAX, check_name};
 pub use query::{Answer, Census, Listing, Part, Query};
+pub use shares::{Person, Share, VIEW_SECONDS, VIEWS_MAX, Viewer};
 pub use uploads::Upload;
 pub use usage::Quota;
 
@@ -55,6 +57,7 @@ pub struct Catalogue {
     /// When parts were last freed.
     freed: Time,
     pub(super) chunks: Chunks,
+    shares: SharedMap<u64, shares::Shared>,
 }
 
 /// What follows from an entry.
@@ -159,6 +162,9 @@ impl Catalogue {
             Entry::Assign(node, new) => {
                 layout.nodes.get_mut(node).ok_or(FileError::NoNode)?.assignment = new.clone()
             }
+            Entry::Share(id, share) => self.share(*id, share)?,
+            Entry::Unshare(id) => _ = self.shares.remove(id).ok_or(FileError::NoShare)?,
+            Entry::View(id, view, now) => return self.view(*id, *view, *now),
             Entry::Scrub => layout.scrubs += 1,
             Entry::Register { catalogue: Some(other), .. } if *other != self.identity => {
                 return Err(FileError::Foreign);

@@ -22,6 +22,7 @@ enum Item {
     Part((u64, u32), (BlobId, Bytes)),
     Chunk(BlobId, Chunk),
     Expiring((Time, u64)),
+    Share(u64, super::shares::Shared),
 }
 
 impl Catalogue {
@@ -35,6 +36,7 @@ impl Catalogue {
             _,
             _,
         ) = Default::default();
+        let mut share = 0;
         let kind;
         match first {
             None | Some(Item::Head { .. }) => kind = 0,
@@ -44,11 +46,12 @@ impl Catalogue {
             Some(Item::Part(key, _)) => (kind, part) = (4, key),
             Some(Item::Chunk(key, _)) => (kind, chunk) = (5, key.0),
             Some(Item::Expiring(key)) => (kind, expiring) = (6, key),
+            Some(Item::Share(key, _)) => (kind, share) = (7, key),
         }
         let Self { identity, index, now, freed, rules, .. } = *self;
         let head =
             move || Item::Head { identity, index, now, freed, rules, layout: self.chunks.layout.clone() };
-        let kinds: [Box<dyn Iterator<Item = Item>>; 7] = [
+        let kinds: [Box<dyn Iterator<Item = Item>>; 8] = [
             Box::new(std::iter::once_with(head)),
             Box::new(self.usage.limits.range(&quota).map(|(key, it)| Item::Quota(key.clone(), *it))),
             Box::new(self.files.range(&file).map(|(key, it)| Item::File(key.clone(), it.clone()))),
@@ -56,6 +59,7 @@ impl Catalogue {
             Box::new(self.parts.range(&part).map(|(key, it)| Item::Part(*key, it.clone()))),
             Box::new(self.chunks.all.range(&BlobId(chunk)).map(|(key, it)| Item::Chunk(*key, it.clone()))),
             Box::new(self.expiring.range(expiring..).map(|key| Item::Expiring(*key))),
+            Box::new(self.shares.range(&share).map(|(key, it)| Item::Share(*key, it.clone()))),
         ];
         kinds.into_iter().skip(kind).flatten()
     }
@@ -92,6 +96,7 @@ impl Catalogue {
                 Item::Part(key, part) => _ = self.parts.insert(key, part),
                 Item::Chunk(id, chunk) => self.chunks.insert(id, chunk),
                 Item::Expiring(key) => _ = self.expiring.insert(key),
+                Item::Share(id, share) => _ = self.shares.insert(id, share),
             }
         }
         Some(())

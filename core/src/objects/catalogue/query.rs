@@ -38,6 +38,8 @@ pub enum Query {
     Quotas,
     /// The copies on these incarnations of nodes.
     Census(Vec<(NodeId, u64)>),
+    /// The shares from one id up to another: all, or those from and for the user with this number.
+    Shares([u64; 2], Option<u64>),
 }
 
 /// The result of a change or a question.
@@ -65,6 +67,10 @@ pub enum Answer {
     Registered(u64, u64),
     /// The index of a report, and the places of those chunks in it that the node may delete.
     Spare(u64, Vec<u16>),
+    /// Shares with their ids and the views that are left, and the next id.
+    Shares(Vec<(u64, Arc<super::Share>, u32)>, Option<u64>),
+    /// The view may go on, and so many are left.
+    Viewed(u32),
 }
 
 /// A part of a file.
@@ -123,6 +129,7 @@ impl Catalogue {
             Query::Upload(id) => {
                 Answer::Upload(*id, Box::new(self.uploads.get(id).ok_or(FileError::NoUpload)?.clone()))
             }
+            Query::Shares(ids, user) => self.list_shares(*ids, *user),
             Query::Quotas => Answer::Quotas(self.usage.quotas().collect()),
             Query::Census(nodes) => Answer::Census(Box::new(self.census(nodes))),
         })

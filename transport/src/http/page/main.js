@@ -2,25 +2,33 @@
 
 const REFRESH_MS = 1000, TIMEOUT_MS = 12000;
 const LEVELS = ["read", "write", "admin"];
-const SERVICE_VIEWS = {
-  documents: ["Documents", documentsView],
-  files: ["Files", filesView],
-  kv: ["Keys", keysView],
-  scheduler: ["Tasks", tasksView],
-  access: ["Users", usersView],
-};
+// Protocol, title and function.
+const SERVICE_VIEWS = [
+  ["documents", "Documents", documentsView],
+  ["files", "Files", filesView],
+  ["kv", "Keys", keysView],
+  ["scheduler", "Tasks", tasksView],
+  ["services", "Functions", functionsView],
+  ["cache", "Cache", cacheView],
+  ["files", "Shares", sharesView],
+  ["access", "Users", usersView],
+];
+const WITHOUT_GRANT = ["Shares", "Users"];
+const placeInUrl = () => Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
 const at = (id) => document.getElementById(id);
 let session, timer, shown, round = 0;
 
 // The key stays in this tab, and travels only in a header.
-async function request(path, values = {}, more = {}) {
+async function answerTo(path, values = {}, more = {}) {
   const headers = sessionStorage.token ? { Authorization: `Bearer ${sessionStorage.token}` } : {};
   const options = { signal: AbortSignal.timeout(TIMEOUT_MS), ...more, headers: { ...headers, ...more.headers } };
   const answer = await fetch(`api/v1/${path}?${query(values)}`, options).catch(() => null);
   if (!answer) throw new Error("The node does not answer.");
-  if (!answer.ok) throw await answer.json().catch(() => new Error(`The server answers ${answer.status}.`));
-  return answer.text();
+  if (!answer.ok) throw await answer.json().catch(() => ({ status: answer.status, message: `The server answers ${answer.status}.` }));
+  return answer;
 }
+
+const request = async (...words) => (await answerTo(...words)).text();
 
 // Integers of 64 bits keep their digits, in browsers that can do that.
 function parse(text) {
@@ -38,9 +46,9 @@ function may(service, level) {
 
 // Title, function and service of each view that the user can see.
 function views() {
-  const services = Object.entries(SERVICE_VIEWS).flatMap(([protocol, view]) => {
+  const services = SERVICE_VIEWS.flatMap(([protocol, ...view]) => {
     const name = session.services.find((service) => service.protocol === protocol)?.name;
-    return name && (!session.user || protocol === "access" || grantsFor(name).length) ? [[...view, name]] : [];
+    return name && (!session.user || WITHOUT_GRANT.includes(view[0]) || grantsFor(name).length) ? [[...view, name]] : [];
   });
   return may("cluster", "read") ? [["Nodes", nodesView], ...services, ["Traffic", trafficView], ["Events", eventsView]] : services;
 }
@@ -57,6 +65,7 @@ function signOut(problem) {
   clearTimeout(timer);
   sessionStorage.clear();
   transfer = "";
+  forgetShare();
   for (const id of ["views", "view", "about"]) at(id).replaceChildren();
   [at("login").hidden, at("logout").hidden] = [false, true];
   say("wait", "not signed in", problem);
@@ -65,12 +74,12 @@ function signOut(problem) {
 
 // Draws the head of the page, and returns the content of the chosen view.
 function draw() {
-  const place = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
-  const [chosen, view, service] = views().find(([title]) => title === place.view) ?? views()[0];
+  const place = placeInUrl();
+  const [chosen, view, service] = views().find(([title]) => title === (place.share ? "Shares" : place.view)) ?? views()[0];
   document.title = `${chosen} · ${session.cluster}`;
   at("name").textContent = session.cluster;
   at("about").textContent = session.user ? `${session.user.name} at ${session.node}` : `at ${session.node}`;
-  [at("login").hidden, at("logout").hidden] = [true, !sessionStorage.token];
+  at("logout").hidden = !sessionStorage.token;
   update(at("views"), views().map(([title]) => link(title, { view: title }, title === chosen)));
   return view({ ...place, view: chosen }, service);
 }
@@ -79,10 +88,13 @@ async function refresh() {
   const mine = ++round;
   clearTimeout(timer);
   try {
-    const found = await get("whoami");
+    // A link with a secret needs no key.
+    const { share } = placeInUrl();
+    const found = isSecret(share) ? null : await get("whoami");
     if (mine !== round) return;
     session = found;
-    const content = await draw();
+    at("login").hidden = true;
+    const content = await (found ? draw() : shareView(share));
     if (mine !== round) return;
     update(at("view"), content);
     shown = location.hash;

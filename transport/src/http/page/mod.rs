@@ -13,7 +13,7 @@ use super::app::App;
 use super::{Body, Caller, Operation, Route, Scope, rest};
 
 /// The page runs its own script and no other, cannot turn text into markup, and connects to its own server only.
-const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; \
+const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data: blob:; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 const CSS: &str = "text/css; charset=utf-8";
 const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
@@ -22,6 +22,7 @@ const SCRIPT: &str = concat!(
     include_str!("nodes.js"),
     include_str!("services.js"),
     include_str!("files.js"),
+    include_str!("shares.js"),
     include_str!("traffic.js"),
     include_str!("events.js"),
     include_str!("main.js"),

@@ -63,6 +63,19 @@ const EXCERPT_MAX: usize = 80;
 /// The longest `Idempotency-Key`, in bytes.
 const REQUEST_KEY_MAX: usize = 255;
 
+/// One range of RFC 9110, section 14; empty if it is past the end. A server may ignore all other forms.
+pub(crate) fn range(text: &str, size: u64) -> Option<std::ops::Range<u64>> {
+    let number = |text: &str| {
+        (!text.is_empty() && text.bytes().all(|digit| digit.is_ascii_digit()))
+            .then(|| text.parse().unwrap_or(u64::MAX))
+    };
+    Some(match text.strip_prefix("bytes=")?.trim().split_once('-')? {
+        ("", length) => size.saturating_sub(number(length)?)..size,
+        (first, "") => number(first)?..size,
+        (first, last) => number(first)?..number(last)?.saturating_add(1).min(size),
+    })
+}
+
 /// The key by which a client may repeat a request: its header `Idempotency-Key`.
 ///
 /// # Errors

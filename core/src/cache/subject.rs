@@ -1,0 +1,152 @@
+use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Reply};
+use crate::contract::{
+    Answer, Check, CommandId, Dice, Findings, Gauge, Metric, Observation, Probe, Subject, Time, Turn, View,
+};
+use crate::ordered::OrderedMap;
+use crate::replication;
+
+impl Subject for Cache {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = CacheProbe;
+    const ABOUT: &'static str = "an HTTP cache on every node, with an owner for each key, and purges on Raft";
+    const TELLS_RECORDS: bool = false;
+    const HAS_SHORT_STEPS: bool = true;
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Ok(Config {
+            parameters: parameters.clone(),
+            nodes,
+            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.into(),
+        })
+    }
+
+    fn metrics() -> Vec<Metric> {
+        vec![
+            Metric::total("origin_fetches", "", "requests to the origin"),
+            Metric::number(
+                "offload",
+                "ratio",
+                "one minus the requests to the origin for each answer to a client",
+            ),
+            Metric::samples("purge_ms", "ms", "time until a purge is complete"),
+        ]
+    }
+
+    fn checks() -> Vec<Check> {
+        vec![Check {
+            name: "purged-is-gone",
+            about: "no request that begins after a purge has ended gets content from before it",
+        }]
+    }
+
+    fn roles() -> &'static [&'static str] {
+        replication::ROLES
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &["A node that cannot reach a majority of the voters passes all requests to the origin."]
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let mut facts = self.log.group_facts();
+        facts.push(("address", self.status.address.clone()));
+        facts
+    }
+
+    fn unready(&self) -> Option<String> {
+        self.log.unready().or_else(|| {
+            (!self.status.leased).then(|| "the node has no lease, so all requests go to the origin".into())
+        })
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        vec![
+            Gauge::number("seedbed_cache_requests_total", "Requests of clients.", self.status.requests),
+            Gauge::number(
+                "seedbed_cache_hits_total",
+                "Requests that this node answered from its store.",
+                self.status.hits,
+            ),
+            Gauge::number("seedbed_cache_fetches_total", "Requests to the origin.", self.status.fetches),
+            Gauge::number("seedbed_cache_bytes", "Memory of the stored responses.", self.status.bytes),
+        ]
+    }
+
+    fn supply(
+        load: &mut Load,
+        read: &mut dyn FnMut(&str) -> Result<String, String>,
+    ) -> Result<(), (&'static str, String)> {
+        load.supply(read)
+    }
+
+    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        let path = format!("/{}", load.request(turn.number)?.key);
+        Some(if load.written.purges.happens(dice.below(u64::MAX)) {
+            Command::Purge(Purge::Path(path))
+        } else {
+            Command::Get(path)
+        })
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        if matches!(reply, Reply::Log(replication::Outcome::Refused(_))) {
+            Answer::Failed
+        } else {
+            Answer::Done
+        }
+    }
+}
+
+/// Compares the age of each answer with the purges that were complete before its request.
+#[derive(Clone, Debug, Default)]
+pub struct CacheProbe {
+    fetched: OrderedMap<u64, Time>,
+    /// For each path, when the latest complete purge began.
+    purged: OrderedMap<String, Time>,
+    /// For a purge, when it began. For a request, the time of the oldest content that it may get.
+    open: OrderedMap<CommandId, (String, Time)>,
+    answers: u64,
+}
+
+impl Probe<Cache> for CacheProbe {
+    fn new(_: &Config, _: u32) -> Self {
+        Self::default()
+    }
+
+    fn observe(&mut self, what: Observation<'_, Cache>, view: &dyn View<Cache>, findings: &mut Findings) {
+        match what {
+            Observation::Notice { notice: Notice::Fetched(number), .. } => {
+                _ = self.fetched.insert(*number, view.now())
+            }
+            Observation::Command { id, command: Command::Get(path), .. } => {
+                self.open.insert(id, (path.clone(), self.purged.get(path).copied().unwrap_or_default()));
+            }
+            Observation::Command { id, command: Command::Purge(Purge::Path(path)), .. } => {
+                _ = self.open.insert(id, (path.clone(), view.now()))
+            }
+            Observation::Reply { node, id, reply } => match (self.open.remove(&id), reply) {
+                (Some((path, began)), Reply::Done) => {
+                    findings.sample("purge_ms", view.now().since(began).as_millis_f64());
+                    let latest = self.purged.entry(path).or_default();
+                    *latest = began.max(*latest);
+                }
+                (Some((path, purged)), Reply::Content(number)) => {
+                    self.answers += 1;
+                    if let Some(at) = self.fetched.get(number).filter(|at| **at < purged) {
+                        findings.violation("purged-is-gone", view.now(), || {
+                            format!("{node} serves {path} of {at}, purged at {purged}")
+                        });
+                    }
+                }
+                _ => {}
+            },
+            Observation::End => {
+                let (fetches, answers) = (self.fetched.len() as f64, self.answers as f64);
+                findings.number("origin_fetches", fetches);
+                findings.ratio("offload", answers - fetches, answers);
+            }
+            _ => {}
+        }
+    }
+}

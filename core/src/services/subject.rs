@@ -1,0 +1,140 @@
+use super::{Call, Command, Config, Job, JobOutcome, Load, Notice, Parameters, Reply, Services};
+use crate::contract::{
+    Answer, Blob, BlobId, Check, Dice, Duration, Findings, Gauge, Metric, NodeId, Observation, Probe, Store,
+    Subject, Turn, View,
+};
+use crate::ordered::OrderedSet;
+use crate::replication;
+
+/// The functions of simulated nodes.
+const MODELS: [(&str, bool); 2] = [("once", false), ("repeatable", true)];
+
+impl Subject for Services {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = ServicesProbe;
+    const ABOUT: &'static str =
+        "functions that run on the less loaded of two nodes; their directory is on Raft";
+    const TELLS_RECORDS: bool = false;
+    const HAS_SHORT_STEPS: bool = true;
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Ok(Config {
+            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.into(),
+            parameters: parameters.clone(),
+            nodes,
+        })
+    }
+
+    fn metrics() -> Vec<Metric> {
+        vec![
+            Metric::total("repeated", "", "runs of a call after its first"),
+            Metric::samples("server_completed", "", "requests that each server has completed"),
+        ]
+    }
+
+    fn checks() -> Vec<Check> {
+        vec![Check { name: "at-most-once", about: "no call runs twice, unless its function is repeatable" }]
+    }
+
+    fn roles() -> &'static [&'static str] {
+        replication::ROLES
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &["A call ends with its gateway: nothing of it is on disk."]
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let status = self.worker.status;
+        let own = [("load", status.load), ("completed", status.completed), ("failed", status.failed)];
+        self.log.group_facts().into_iter().chain(own.map(|(name, count)| (name, count.to_string()))).collect()
+    }
+
+    fn unready(&self) -> Option<String> {
+        self.log.unready()
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        let status = self.worker.status;
+        vec![
+            Gauge::number("seedbed_calls_open", "Calls that run or wait on this node.", status.load),
+            Gauge::number(
+                "seedbed_calls_completed_total",
+                "Calls that have ended with an output.",
+                status.completed,
+            ),
+            Gauge::number("seedbed_calls_failed_total", "Calls that have ended without one.", status.failed),
+        ]
+    }
+
+    fn is_routine(notice: &Notice) -> bool {
+        matches!(notice, Notice::Began(..))
+    }
+
+    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        let call = Call { name: MODELS[usize::from(load.repeatable)].0.into(), parameters: String::new() };
+        let input = Blob::synthetic(Blob::new(dice.below(u64::MAX).to_le_bytes()).id(), load.input.0);
+        load.calls.is_none_or(|calls| turn.nth < calls).then_some(Command::Call(call, input))
+    }
+
+    fn unreal(_: &Load) -> Option<(&'static str, String)> {
+        Some(("input", "simulated calls have no bytes: `seedbed up cloud` runs real ones".into()))
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        if matches!(reply, Reply::Refused(_)) { Answer::Failed } else { Answer::Done }
+    }
+
+    fn cost(config: &Config, job: &Job) -> Duration {
+        if *job == Job::List { Duration::ZERO } else { config.parameters.work }
+    }
+
+    fn perform(config: &Config, job: &Job, _: &dyn Store) -> Option<JobOutcome> {
+        Some(match job {
+            Job::List => {
+                JobOutcome::Listed(MODELS.map(|(name, repeatable)| (name.into(), repeatable)).into())
+            }
+            Job::Run { input, .. } => {
+                JobOutcome::Ran(Ok(Blob::synthetic(input.id(), config.parameters.output.0)))
+            }
+        })
+    }
+}
+
+/// Counts the runs of each call, which has an input of its own.
+#[derive(Clone, Debug, Default)]
+pub struct ServicesProbe(OrderedSet<BlobId>);
+
+impl Probe<Services> for ServicesProbe {
+    fn new(_: &Config, _: u32) -> Self {
+        Self::default()
+    }
+
+    fn observe(
+        &mut self,
+        what: Observation<'_, Services>,
+        view: &dyn View<Services>,
+        findings: &mut Findings,
+    ) {
+        match what {
+            Observation::Notice { node, notice: Notice::Began(input, repeatable) }
+                if !self.0.insert(*input) =>
+            {
+                findings.add("repeated", 1.0);
+                if !repeatable {
+                    findings.violation("at-most-once", view.now(), || {
+                        format!("{node} runs the call {input:?} again")
+                    });
+                }
+            }
+            Observation::End => {
+                findings.add("repeated", 0.0);
+                for state in (0..view.nodes()).filter_map(|node| view.state(NodeId(node))) {
+                    findings.sample("server_completed", state.worker.status.completed as f64);
+                }
+            }
+            _ => {}
+        }
+    }
+}

@@ -9,6 +9,7 @@ use seedbed_core::contract::Subject;
 use seedbed_core::settings::Value;
 use seedbed_reports::Experiment as Tables;
 use seedbed_scenarios::format::{Document, Report};
+use seedbed_scenarios::hunt::{Finding, Search, Target, shrink};
 use seedbed_scenarios::run::{Experiment, Registry, Request, Results, Seeds, Source, run_all};
 
 /// Tests a protocol with the scenario of a file: see the example of this crate.
@@ -27,9 +28,18 @@ pub fn check_str<P: Subject>(scenario: &str) -> Check {
     Check::new(file, Some(scenario.into()), |registry, name| registry.with::<P>(name))
 }
 
+/// Does what `seedbed hunt FILE --runs N` does, at every point of the scenario. Short for `check(file).hunt(runs)`.
+///
+/// # Panics
+/// If a check is violated. The message contains the shrunk scenario.
+#[track_caller]
+pub fn hunt<P: Subject>(file: impl AsRef<Path>, runs: u64) {
+    check::<P>(file).hunt(runs);
+}
+
 /// A test of a protocol with a scenario. [`seeds`](Check::seeds) runs it.
 #[derive(Debug)]
-#[must_use = "nothing runs before `seeds`"]
+#[must_use = "nothing runs before `seeds` or `hunt`"]
 pub struct Check {
     /// The scenario's file, or the one that is written if somebody has to repeat a run.
     file: PathBuf,
@@ -70,10 +80,39 @@ impl Check {
         }
     }
 
+    /// Searches so many runs of every point for a violation, with faults of its own choice.
+    ///
+    /// # Panics
+    /// If a check is violated: the message contains the shrunk scenario. Also if the scenario is invalid, or `runs` is 0.
+    #[track_caller]
+    pub fn hunt(self, runs: u64) {
+        assert!(runs > 0, "a hunt needs at least one run");
+        if let Err(said) = self.search(runs) {
+            panic!("{said}");
+        }
+    }
+
+    fn search(&self, runs: u64) -> Result<(), String> {
+        let (experiment, registry) = self.load().map_err(|report| report.render(false))?;
+        for point in &experiment.points {
+            let target = Target::new(&experiment, point, &registry)?;
+            let mut search = Search::new(&target, 0);
+            while search.advance(runs) && search.findings.is_empty() {}
+            if let Some(Finding { case, failure, run, .. }) = search.findings.first() {
+                let (check, text) = (&failure.check, shrink(&target, case, failure).text);
+                return Err(format!(
+                    "run {run} violates {check}. Save this scenario, and run `{} explain FILE`:\n\n{text}",
+                    program()
+                ));
+            }
+        }
+        Ok(())
+    }
+
     fn run(mut self, seeds: &Range<u64>) -> Result<(), String> {
         let seeds: Seeds = format!("{}..{}", seeds.start, seeds.end).parse()?;
         self.request.seeds = Some(seeds);
-        let experiment = self.load().map_err(|report| report.render(false))?;
+        let (experiment, _) = self.load().map_err(|report| report.render(false))?;
         let Results { tables, tally } = run_all(&experiment, &|_| ());
         if tally.broken_runs == 0 && tally.broken_checks == 0 {
             return Ok(());
@@ -85,7 +124,7 @@ impl Check {
         Err(told(&tables, tally.broken_runs))
     }
 
-    fn load(&self) -> Result<Experiment, Report> {
+    fn load(&self) -> Result<(Experiment, Registry), Report> {
         let document = match &self.text {
             None => Document::load(&self.file)?,
             Some(text) => Document::parse("scenario", text)?,
@@ -97,7 +136,7 @@ impl Check {
             _ => Registry::ours(),
         };
         let file = self.file.canonicalize().unwrap_or_else(|_| self.file.clone());
-        Experiment::read(&Source::of(document, &file), &registry, self.request.clone())
+        Ok((Experiment::read(&Source::of(document, &file), &registry, self.request.clone())?, registry))
     }
 }
 

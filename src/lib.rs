@@ -43,7 +43,7 @@
 mod check;
 mod cli;
 
-pub use check::{Check, check, check_str};
+pub use check::{Check, check, check_str, hunt};
 pub use cli::{Cli, cli};
 pub use seedbed_core::{
     choice, chunks, contract, election, history, ordered, replication, settings, variants, written,

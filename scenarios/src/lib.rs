@@ -2,7 +2,9 @@
 
 #[cfg(feature = "real")]
 pub mod deploy;
+pub mod explain;
 pub mod format;
+pub mod hunt;
 pub mod input;
 pub mod library;
 #[cfg(feature = "real")]

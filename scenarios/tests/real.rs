@@ -238,3 +238,12 @@ fn what_the_real_engine_cannot_do_is_refused_where_it_is_asked_for() {
         assert!(report.contains("the real engine") && report.contains(&format!(".toml:{line}:")), "{report}");
     }
 }
+
+#[test]
+fn single_messages_are_lost_and_staggered_dice_choose_the_leader() {
+    let lost = |to| format!("[[message]]\nfrom = 0\nto = {to}\nkind = 'RequestVote'\nfate = 'lose'\n");
+    // Node 0 campaigns after 2.5 s, and node 1 after 3.5 s unless it has heard of that.
+    let text = "protocol = 'raft'\ncluster.nodes = 3\nrun = { duration = '4400ms', dice = 'staggered' }\nparams = { timeout_min = '2s', timeout_max = '5s' }\n";
+    let (_, outcome) = run("message", &[text, &lost(1), &lost(2)].concat());
+    assert_eq!(outcome.findings.numbers["elections"], 2.0);
+}

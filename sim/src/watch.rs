@@ -1,6 +1,8 @@
 //! Observing a world while it runs. Observers cannot change what happens.
 
-use seedbed_core::contract::{CommandId, InputOf, Life, NodeId, Protocol};
+use std::collections::VecDeque;
+
+use seedbed_core::contract::{CommandId, EffectOf, InputOf, Life, NodeId, Protocol};
 
 use crate::fault::Action;
 use crate::world::World;
@@ -12,6 +14,18 @@ pub trait Watch<P: Protocol> {
     /// A node is about to handle this input.
     #[inline]
     fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {}
+
+    /// The node has made that step, and its effects are next.
+    #[inline]
+    fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {}
+
+    /// If messages are encoded: the sender's life and the ordinal of the one that arrives next.
+    #[inline]
+    fn decoded(&mut self, life: Life, ordinal: u64) {}
+
+    /// A command has arrived at a node that is paused or busy, and waits there.
+    #[inline]
+    fn queued(&mut self, world: &World<P>, id: CommandId) {}
     /// A node sent a message. The network may still lose it. `ordinal` is the message's number among those
     /// that the sender has sent in this life. Numbers rise, with gaps.
     #[inline]
@@ -57,6 +71,15 @@ macro_rules! forward {
         fn step(&mut $self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
             $($to.step(world, node, input);)+
         }
+        fn stepped(&mut $self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
+            $($to.stepped(world, node, effects);)+
+        }
+        fn decoded(&mut $self, life: Life, ordinal: u64) {
+            $($to.decoded(life, ordinal);)+
+        }
+        fn queued(&mut $self, world: &World<P>, id: CommandId) {
+            $($to.queued(world, id);)+
+        }
         fn sent(&mut $self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
             $($to.sent(world, from, to, ordinal, message);)+
         }
@@ -99,6 +122,11 @@ impl<P: Protocol, W: Watch<P>> Watch<P> for &mut W {
 }
 
 /// Calls both observers.
+/// One kernel serves all watchers that come this way.
+impl<P: Protocol> Watch<P> for Option<&mut dyn Watch<P>> {
+    forward! { self: (match self { Some(watch) => watch, None => return }) }
+}
+
 impl<P: Protocol, A: Watch<P>, B: Watch<P>> Watch<P> for (A, B) {
     forward! { self: self.0, self.1 }
 }

@@ -24,6 +24,7 @@ mod events;
 #[cfg(feature = "real")]
 mod files;
 mod folder;
+mod hunt;
 mod interrupt;
 #[cfg(feature = "real")]
 mod join;
@@ -108,6 +109,8 @@ enum Command {
     Run(run::Run),
     New(new::New),
     Replay(replay::Replay),
+    #[command(flatten)]
+    Hunt(hunt::Command),
     List(list::List),
     Schema(schema::Schema),
     Check(check::Check),
@@ -174,6 +177,7 @@ impl Command {
             Self::Run(run) => run.execute(registry),
             Self::New(new) => new.execute(registry),
             Self::Replay(replay) => replay.execute(registry),
+            Self::Hunt(hunt) => hunt.execute(registry),
             Self::List(list) => list.execute(registry),
             Self::Schema(schema) => schema.execute(registry),
             Self::Check(check) => check.execute(registry),

@@ -136,7 +136,7 @@ fn recorded(_: &Path, _: u32, _: &Registry) -> Done {
 }
 
 /// What to say when the sweep has not been narrowed to one point.
-fn choose(experiment: &Experiment) -> String {
+pub(super) fn choose(experiment: &Experiment) -> String {
     let mut text =
         format!("{} has {} points; choose one:", experiment.path.display(), experiment.points.len());
     for axis in &experiment.axes {

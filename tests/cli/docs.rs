@@ -77,12 +77,24 @@ fn the_page_on_debugging_leads_to_the_cause() {
     let page = fs::read_to_string(page).expect("the page is there");
     // Then come clusters, on ports that others may have.
     let (simulated, _) = page.split_once("\n## A recorded cluster").expect("the last section");
-    let fixture = Fixture::new("debugging");
+    assert!(followed(simulated, "lost.toml").has("gantt.svg"));
+}
+
+#[test]
+fn the_page_on_hunting_leads_to_a_fixed_bug() {
+    let (lesson, _) =
+        include_str!("../../docs/hunting.md").split_once("\n## Keep it fixed").expect("a section");
+    assert!(followed(lesson, "votes.toml").has("incident.html"));
+}
+
+/// Saves the page's scenario, types its commands, and compares their output.
+fn followed(page: &str, scenario: &str) -> Fixture {
+    let fixture = Fixture::new(scenario);
     let (mut printed, mut shown) = (String::new(), 0);
-    for (language, text) in parts(simulated).1 {
+    for (language, text) in parts(page).1 {
         match language {
             "toml" => {
-                fixture.write("lost.toml", text);
+                fixture.write(scenario, text);
             }
             "sh" => printed = typed(&fixture, text),
             "text" => {
@@ -96,5 +108,5 @@ fn the_page_on_debugging_leads_to_the_cause() {
         }
     }
     assert!(shown >= 10, "the page shows {shown} lines only");
-    assert!(fixture.has("gantt.svg"));
+    fixture
 }

@@ -1,6 +1,7 @@
 //! The command as a user meets it, from its arguments to the files it leaves.
 
 mod catalogue;
+mod coins;
 mod diff;
 mod docs;
 mod experiment;
@@ -8,6 +9,7 @@ mod fixture;
 mod golden;
 #[cfg(feature = "real")]
 mod http;
+mod hunt;
 mod judge;
 #[cfg(feature = "real")]
 mod keys;

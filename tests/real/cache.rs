@@ -169,7 +169,10 @@ fn stale_answers_bridge_a_slow_or_failing_origin() {
     };
     let names = ["stale-if-error", "stale-while-revalidate"];
     let old = names.map(|name| get(&edges[0], name));
+    let strict = "must-revalidate,stale-if-error";
+    assert_eq!(get(&edges[0], strict).0, 200);
     *origin.gate.write().unwrap() = true;
+    assert_eq!(get(&edges[0], strict).0, 500);
     assert!(edges.iter().all(|edge| get(edge, names[0]) == old[0] && get(edge, "other").0 == 500));
     let mut gate = origin.gate.write().unwrap();
     assert!(edges.iter().all(|edge| get(edge, names[1]) == old[1]));

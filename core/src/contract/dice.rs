@@ -37,23 +37,56 @@ pub enum Purpose {
     Layout,
 }
 const PURPOSES: usize = 9;
+/// A run key that begins so staggers timeouts. So hosts and recordings need nothing but the key.
+const STAGGERED: [u8; 28] = *b"seedbed staggered timeouts 1";
 
 /// The keys of all draws of one run. ChaCha8 makes them from the 256-bit run key.
 #[derive(Clone)]
 pub struct Keys {
     secret: [u8; 32],
     rolls: [Roll; PURPOSES],
+    /// The number of nodes if their timeouts are staggered, or else 0.
+    staggered: u32,
 }
 
 impl Keys {
     /// Makes the keys of a run from its 256-bit run key.
     #[must_use]
     pub fn new(run_key: [u8; 32]) -> Self {
+        if let Some(nodes) = run_key.strip_prefix(&STAGGERED) {
+            return Self { staggered: u32::from_le_bytes(nodes.as_chunks().0[0]), ..Self::from_seed(0) };
+        }
         let mut chacha = ChaCha8Rng::from_seed(run_key);
         let mut secret = [0; 32];
         let rolls = std::array::from_fn(|_| Roll { keys: std::array::from_fn(|_| chacha.next_u64()) });
         chacha.fill_bytes(&mut secret);
-        Self { secret, rolls }
+        Self { secret, rolls, staggered: 0 }
+    }
+
+    /// The run key with which node k of so many always takes (2k + 1) / 2n of a range of time. Other draws are those of seed 0.
+    #[must_use]
+    pub fn staggered_key(nodes: u32) -> [u8; 32] {
+        [&STAGGERED[..], &nodes.to_le_bytes()].concat().as_chunks().0[0]
+    }
+
+    /// These keys, with the draws of a seed for network, faults and clients; and for the nodes, too, if asked.
+    #[must_use]
+    pub fn redrawn(&self, seed: u64, of_nodes: bool) -> Self {
+        let (mut keys, other) = (self.clone(), Self { staggered: self.staggered, ..Self::from_seed(seed) });
+        for purpose in [Purpose::Network, Purpose::Fault, Purpose::Workload] {
+            keys.rolls[purpose as usize] = other.roll(purpose).clone();
+        }
+        if of_nodes { other } else { keys }
+    }
+
+    /// The keys for the dice of clients, which follow the seed even if those of nodes do not.
+    #[must_use]
+    pub fn of_clients(&self) -> Self {
+        let mut keys = Self { staggered: 0, ..self.clone() };
+        if self.staggered > 0 {
+            keys.rolls[Purpose::Protocol as usize] = self.roll(Purpose::Workload).clone();
+        }
+        keys
     }
 
     /// Makes the keys of a simulated run from its seed.
@@ -172,6 +205,11 @@ impl<'a> Dice<'a> {
     #[inline]
     pub fn within(&mut self, range: Range<Duration>) -> Duration {
         let width = range.end.saturating_sub(range.start);
+        if let nodes @ 1.. = u128::from(self.keys.staggered) {
+            let share = 2 * (u128::from(self.place >> 32) % nodes) + 1;
+            return range.start
+                + Duration::from_nanos((u128::from(width.as_nanos()) * share / (2 * nodes)) as u64);
+        }
         range.start + Duration::from_nanos(self.below(width.as_nanos()))
     }
 

@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel}
 use std::time::{Duration as Span, Instant};
 
 use seedbed_core::contract::{
-    CommandId, Duration, Keys, Life, NodeId, Observation, Protocol, Purpose, Subject, Time,
+    CommandId, Duration, Life, NodeId, Observation, Protocol, Purpose, Subject, Time,
 };
 use seedbed_sim::DiskModel;
 use seedbed_sim::fault::Schedule;
@@ -116,7 +116,9 @@ const SHUTDOWN: Span = Span::from_secs(5);
 
 impl<'a, P: Subject> RealRun<'a, P> {
     fn new(prepared: &'a PreparedRun<P>, seed: u64, scratch: &Path) -> std::io::Result<Self> {
-        let (plan, keys) = (&prepared.plan, Keys::from_seed(seed));
+        let (plan, mut network) = (&prepared.plan, prepared.plan.setup.network.clone());
+        let ((_, keys), (seed, key)) = (plan.first_keys(&plan.script, seed), plan.seed_of_nodes(seed));
+        plan.script.message.iter().for_each(|message| network.script(message.rule()));
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
         let folder = (0..).map(|number| scratch.join(format!("run-{number}")));
         let folder = folder.map(|path| (std::fs::create_dir(&path), path));
@@ -135,9 +137,9 @@ impl<'a, P: Subject> RealRun<'a, P> {
             folder,
             config: prepared.config_of(seed),
             keys: keys.clone(),
-            key: Keys::run_key(seed),
+            key,
             began: Instant::now(),
-            network: SimulatedNetwork::new(plan.setup.network.clone()),
+            network: SimulatedNetwork::new(network),
             hints: plan.setup.hints,
             links,
             news: tell,

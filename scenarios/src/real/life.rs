@@ -68,6 +68,7 @@ impl<P: Subject> Lives<P> {
         let disk = Settings { seed, ..self.disk.clone() };
         let foundation =
             Foundation { store, links, disk, node, number, limits: setup.limits.clone(), policy, peers };
+        let network = self.network.clone();
         let future = async move {
             let tell = |life, event| {
                 // The run may be over.
@@ -78,7 +79,7 @@ impl<P: Subject> Lives<P> {
                 Err(error) => return tell(Life(number), Event::NotBegun(error)),
             };
             let life = opened.life;
-            let handle = host::start(setup, link, opened, Watcher::new(node, life, news.clone()));
+            let handle = host::start(setup, link, opened, Watcher::new(node, life, news.clone(), network));
             tell(life, Event::Begun(handle.clone(), faults));
             let end = handle.ended().await;
             tell(life, Event::Ended(end));

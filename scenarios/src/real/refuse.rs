@@ -34,6 +34,14 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
         cannot(&["cpu", "step"], "cannot make a step slower", help);
     }
     refuse_cpus(&scenario.cpu, &mut cannot);
+    let script = &scenario.script;
+    for (key, _) in
+        [("command", script.command.len()), ("crash", script.crash.len()), ("draw", script.draw.len())]
+            .iter()
+            .filter(|it| it.1 > 0)
+    {
+        cannot(&[key], &format!("cannot follow `[[{key}]]`"), "run the scenario with `--engine sim`");
+    }
     if scenario.clocks.slack.is_some() {
         cannot(&["clocks", "slack"], "cannot set how late timers run out", MEASURED);
     }

@@ -7,6 +7,7 @@ use seedbed_core::contract::{CommandId, Effect, EffectOf, Input, InputOf, Life, 
 use seedbed_transport::host::{Moment, Watch};
 
 use super::conduct::{Event, NodeEvent};
+use super::fault_policy::SimulatedNetwork;
 
 /// Something to be observed.
 #[derive(Debug)]
@@ -19,6 +20,7 @@ pub(super) enum ObservedEvent<P: Protocol> {
 
 /// Looks on at one life of one node.
 pub(super) struct Watcher<P: Protocol> {
+    network: SimulatedNetwork,
     node: NodeId,
     life: Life,
     news: Sender<NodeEvent>,
@@ -32,9 +34,9 @@ pub(super) struct Watcher<P: Protocol> {
 }
 
 impl<P: Protocol> Watcher<P> {
-    pub(super) fn new(node: NodeId, life: Life, news: Sender<NodeEvent>) -> Self {
+    pub(super) fn new(node: NodeId, life: Life, news: Sender<NodeEvent>, network: SimulatedNetwork) -> Self {
         let (command, gated) = (None, VecDeque::new());
-        Self { node, life, news, command, is_message: false, gated, written: None }
+        Self { network, node, life, news, command, is_message: false, gated, written: None }
     }
 
     fn tell(&self, event: Event<P>) {
@@ -73,9 +75,15 @@ impl<P: Protocol> Watch<P> for Watcher<P> {
 
     fn stepped(&mut self, moment: Moment, state: &P, effects: &VecDeque<EffectOf<P>>) {
         let mut told = Vec::new();
+        // As the host numbers its messages.
+        let mut ordinal = moment.step << 24;
         for effect in effects {
             match effect {
                 Effect::Send { to, durable, message, .. } => {
+                    self.network.with(|network| {
+                        network.count((self.node, *to), (self.life.0 as u16, ordinal), message)
+                    });
+                    ordinal += 1;
                     self.promise(*durable, ObservedEvent::Sent(*to, message.clone()), &mut told);
                 }
                 Effect::Reply { id, durable, reply } => {

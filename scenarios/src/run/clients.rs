@@ -199,7 +199,7 @@ impl Group {
             return;
         }
         let id = self.base | self.sent;
-        let keys = system.keys().clone();
+        let keys = system.keys().of_clients();
         let mut dice = Dice::new(&keys, CLIENTS, Life(0), id);
         let turn = self.turn(client, *number);
         // A protocol without commands has nothing for clients to do.

@@ -45,6 +45,10 @@ impl<'a> Conditions<'a> {
         self.healed = Some(at);
     }
 
+    pub(crate) fn is_broken(&self) -> bool {
+        !self.broken.is_empty()
+    }
+
     /// Looks at all that is undecided. What must always hold is looked at until it is first broken.
     pub(crate) fn look<P: Subject>(&mut self, probe: &P::Probe, view: &dyn View<P>) {
         let (now, broken) = (view.now(), &mut self.broken);

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use seedbed_core::contract::{Duration, Findings, Keys, Observation, Subject, Time};
+use seedbed_core::contract::{Duration, Findings, Observation, Subject, Time};
 use seedbed_sim::fault::{Schedule, Timed};
-use seedbed_sim::{Services, Setup, World};
+use seedbed_sim::{Services, Setup, Watch, World};
 
+use super::agenda::Agenda;
 use super::clients::Clients;
 use super::conditions::Conditions;
 use super::failure::{RunFailure, RunGuarantee, caught};
@@ -13,6 +14,7 @@ use super::log::{EventLog, Logger};
 use super::monitor::Monitor;
 use super::observer::Observer;
 use super::prepare::Plan;
+use super::trial::{Examined, Listener, Relay, Trial};
 #[cfg(feature = "real")]
 use crate::real::Scratch;
 use crate::scenario::Rule;
@@ -73,6 +75,11 @@ pub trait Ready: Send + Sync {
     fn rules(&self) -> &[Rule];
     /// The protocol's parameters as they are in force, those left to their defaults included.
     fn parameters(&self) -> &str;
+
+    /// Runs a variant of the scenario up to its first failure.
+    #[doc(hidden)]
+    fn examine(&self, trial: &Trial, listener: Option<&mut dyn Listener>, monitor: &Arc<Monitor>)
+    -> Examined;
 }
 
 /// A scenario at one point, for one protocol.
@@ -111,17 +118,59 @@ impl<P: Subject> PreparedRun<P> {
     }
 
     /// The world and its observer, before the first moment.
-    fn begin(&self, seed: u64, options: &mut Options<'_>) -> Run<'_, P> {
-        let keys = Keys::from_seed(seed);
-        let setup = Setup { seed, is_audit: options.audit, ..self.plan.setup.clone() };
+    fn begin<'a>(&'a self, seed: u64, options: &mut Options<'_>, trial: Option<&'a Trial>) -> Run<'a, P> {
+        let (plan, script) = (&self.plan, trial.map_or(&self.plan.script, |trial| &trial.script));
+        let (seed, keys) = plan.first_keys(script, seed);
+        let mut setup = Setup { seed, is_audit: options.audit, ..plan.setup.clone() };
+        setup.is_wire |= trial.is_some_and(|trial| trial.is_wire);
+        script.message.iter().for_each(|message| setup.network.script(message.rule()));
         let mut world = World::new(self.config_of(seed), setup, Services::registered());
+        script.crash.iter().for_each(|crash| world.crash_at(crash.point()));
         world.set_faults(match options.faults.take() {
             Some(list) => Schedule::concrete(list),
-            None => Schedule::new(self.plan.generators.clone(), &keys),
+            None => Schedule::new(
+                [&plan.generators[..], trial.map_or(&[], |trial| &trial.faults)].concat(),
+                &keys,
+            ),
         });
-        let observer = Observer::new(self, &keys);
-        let conditions = Conditions::new(&self.plan);
-        Run { prepared: self, world, observer, conditions, events: 0, healed: None, failure: None }
+        let (observer, conditions, agenda) =
+            (Observer::new(self, &keys), Conditions::new(plan), Agenda::new(script));
+        world.set_keys(keys);
+        Run {
+            prepared: self,
+            trial,
+            world,
+            observer,
+            conditions,
+            agenda,
+            events: 0,
+            healed: None,
+            failure: None,
+            is_cut_short: false,
+        }
+    }
+
+    fn execute(
+        &self,
+        seed: u64,
+        mut options: Options<'_>,
+        trial: Option<&Trial>,
+        mut watch: Option<&mut dyn Watch<P>>,
+        monitor: &Arc<Monitor>,
+    ) -> Examined {
+        let panicked = |at, message| Some(RunFailure { owed: RunGuarantee::NoPanic, at, message });
+        let mut run = match caught(|| self.begin(seed, &mut options, trial)) {
+            Ok(run) => run,
+            Err(message) => {
+                return RunOutcome { failure: panicked(None, message), ..RunOutcome::default() }.into();
+            }
+        };
+        run.observer.monitor = Arc::clone(monitor);
+        if let Err(message) = caught(|| run.play(&mut watch)) {
+            run.failure = panicked(Some(run.world.now()), message);
+        }
+        monitor.rest();
+        Examined { events: run.events, is_cut_short: run.is_cut_short, outcome: run.outcome() }
     }
 }
 
@@ -140,18 +189,23 @@ impl<P: Subject> Ready for PreparedRun<P> {
     }
 
     fn run_watched(&self, seed: u64, mut options: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome {
-        let panicked = |at, message| Some(RunFailure { owed: RunGuarantee::NoPanic, at, message });
-        let mut run = match caught(|| self.begin(seed, &mut options)) {
-            Ok(run) => run,
-            Err(message) => return RunOutcome { failure: panicked(None, message), ..RunOutcome::default() },
-        };
-        run.observer.monitor = Arc::clone(monitor);
-        let ran = caught(|| run.play(&mut Logger::new(options.log)));
-        if let Err(message) = ran {
-            run.failure = panicked(Some(run.world.now()), message);
-        }
-        monitor.rest();
-        run.outcome()
+        let mut log = options.log.take().map(Logger::new);
+        self.execute(seed, options, None, log.as_mut().map(|log| log as _), monitor).outcome
+    }
+
+    fn examine(
+        &self,
+        trial: &Trial,
+        listener: Option<&mut dyn Listener>,
+        monitor: &Arc<Monitor>,
+    ) -> Examined {
+        self.execute(
+            0,
+            Options::default(),
+            Some(trial),
+            listener.map(Relay).as_mut().map(|relay| relay as _),
+            monitor,
+        )
     }
 }
 
@@ -161,6 +215,10 @@ struct Run<'a, P: Subject> {
     world: World<P>,
     observer: Observer<P>,
     conditions: Conditions<'a>,
+    agenda: Agenda<'a>,
+    trial: Option<&'a Trial>,
+    /// A trial has ended at a violation.
+    is_cut_short: bool,
     /// Events, faults and acts of clients so far.
     events: u64,
     healed: Option<Time>,
@@ -180,10 +238,12 @@ const FAULTS_MAX: usize = 5_000_000;
 const VALUES_MAX: usize = 50_000_000;
 
 impl<P: Subject> Run<'_, P> {
-    fn play(&mut self, log: &mut Logger<'_>) {
+    fn play(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         let plan = &self.prepared.plan;
         self.world.start(&mut (&mut self.observer, &mut *log));
-        let healing = Time::ZERO + plan.duration;
+        let (duration, heal) =
+            self.trial.map_or((plan.duration, plan.heal), |trial| (trial.duration, trial.heal));
+        let healing = Time::ZERO + duration;
         // Between events nothing changes: to look at each beginning, and then after every event, is to look
         // always.
         let warmup = Time::ZERO + plan.warmup;
@@ -202,15 +262,24 @@ impl<P: Subject> Run<'_, P> {
             self.look();
         }
         self.until(healing, log);
-        if !plan.heal.is_zero() && self.failure.is_none() {
+        if !heal.is_zero() && self.failure.is_none() && !self.is_cut_short {
             self.healed = Some(healing);
             self.world.heal(&mut (&mut self.observer, &mut *log));
             self.observer.observe(Observation::Healed, &self.world);
             self.conditions.heal(healing);
             self.look();
-            self.until(healing + plan.heal, log);
+            self.until(healing + heal, log);
         }
-        self.observer.observe(Observation::End, &self.world);
+        if !self.is_cut_short {
+            self.observer.observe(Observation::End, &self.world);
+        }
+    }
+
+    fn has_violation(&self) -> bool {
+        let is_asked = |check: &&str| {
+            self.prepared.plan.rules.iter().any(|rule| matches!(rule, Rule::Promise(name) if name == check))
+        };
+        self.conditions.is_broken() || self.observer.findings.violated.keys().any(is_asked)
     }
 
     fn look(&mut self) {
@@ -218,8 +287,12 @@ impl<P: Subject> Run<'_, P> {
     }
 
     /// Goes on until `limit`, or until it gets too much.
-    fn until(&mut self, limit: Time, log: &mut Logger<'_>) {
+    fn until(&mut self, limit: Time, log: &mut Option<&mut dyn Watch<P>>) {
         while self.failure.is_none() {
+            if self.trial.is_some() && self.has_violation() {
+                self.is_cut_short = true;
+                return;
+            }
             self.events += 1;
             if self.events == FIRST_PART && self.observer.monitor.first_part(|| self.world.digest()) {
                 self.failure =
@@ -233,6 +306,11 @@ impl<P: Subject> Run<'_, P> {
                 self.failure = Some(RunFailure { owed: RunGuarantee::BoundedRun, at, message });
                 return;
             }
+            let written = self.agenda.next();
+            if written < limit && written <= self.world.now() {
+                self.agenda.act(&mut self.world, &mut self.observer.recorder);
+                continue;
+            }
             let next = self.observer.clients.as_ref().map_or(Time::MAX, Clients::next);
             // Clients act before events of the same moment.
             if next < limit
@@ -243,7 +321,7 @@ impl<P: Subject> Run<'_, P> {
                 self.observer.clients = Some(clients);
                 continue;
             }
-            let stop = next.min(limit);
+            let stop = next.min(written).min(limit);
             let went_on = self.world.advance(stop, &mut (&mut self.observer, &mut *log));
             if went_on {
                 self.look();
@@ -283,7 +361,7 @@ impl<P: Subject> Run<'_, P> {
         let is_sound = self.failure.as_ref().is_none_or(|failure| failure.owed != RunGuarantee::NoPanic);
         RunOutcome {
             digest: Some(if is_sound { self.world.digest() } else { self.world.history_digest() }),
-            broken: self.conditions.finish(self.failure.is_none()),
+            broken: self.conditions.finish(self.failure.is_none() && !self.is_cut_short),
             faults: self.world.fault_trace().to_vec(),
             healed: self.healed,
             end: self.world.now(),

@@ -53,41 +53,18 @@ impl EventLog {
     }
 }
 
-/// Turns what happens into lines, if there is a log. A watcher of its own for runs without one would have the whole kernel
-/// compiled twice for each protocol.
-pub(super) struct Logger<'a>(Option<Lines<'a>>);
-
-struct Lines<'a> {
+/// Writes the events of a run to a log.
+pub(super) struct Logger<'a> {
     log: &'a mut EventLog,
     text: String,
 }
 
 impl<'a> Logger<'a> {
-    pub(super) fn new(log: Option<&'a mut EventLog>) -> Self {
-        Self(log.map(|log| {
-            let header = format!("{:>20} {:>8} {:<9} {:>8} detail\n", "time", "node", "event", "peer");
-            log.line(&header);
-            Lines { log, text: String::new() }
-        }))
+    pub(super) fn new(log: &'a mut EventLog) -> Self {
+        log.line(&format!("{:>20} {:>8} {:<9} {:>8} detail\n", "time", "node", "event", "peer"));
+        Self { log, text: String::new() }
     }
 
-    #[inline]
-    fn write<P: Subject>(
-        &mut self,
-        world: &World<P>,
-        node: Option<NodeId>,
-        event: &str,
-        peer: Option<NodeId>,
-        detail: std::fmt::Arguments<'_>,
-    ) {
-        if let Some(lines) = &mut self.0 {
-            lines.write(world.now(), node, event, peer, detail);
-        }
-    }
-}
-
-impl Lines<'_> {
-    #[cold]
     fn write(
         &mut self,
         now: Time,
@@ -115,36 +92,36 @@ impl Lines<'_> {
 impl<P: Subject> Watch<P> for Logger<'_> {
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
         let (step, nth) = (ordinal >> 24, ordinal & 0xff_ffff);
-        self.write(world, Some(from), "send", Some(to), format_args!("{message:?} #{step}.{nth}"));
+        self.write(world.now(), Some(from), "send", Some(to), format_args!("{message:?} #{step}.{nth}"));
     }
     fn delivered(&mut self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {
-        self.write(world, Some(to), "receive", Some(from), format_args!("{message:?}"));
+        self.write(world.now(), Some(to), "receive", Some(from), format_args!("{message:?}"));
     }
     fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: Drop) {
-        self.write(world, Some(to), "drop", Some(from), format_args!("{why:?}"));
+        self.write(world.now(), Some(to), "drop", Some(from), format_args!("{why:?}"));
     }
     fn timer(&mut self, world: &World<P>, node: NodeId, timer: &P::Timer) {
-        self.write(world, Some(node), "timer", None, format_args!("{timer:?}"));
+        self.write(world.now(), Some(node), "timer", None, format_args!("{timer:?}"));
     }
     fn command(&mut self, world: &World<P>, node: NodeId, id: CommandId, command: &P::Command) {
-        self.write(world, Some(node), "command", None, format_args!("#{} {command:?}", id.0));
+        self.write(world.now(), Some(node), "command", None, format_args!("#{} {command:?}", id.0));
     }
     fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
-        self.write(world, Some(node), "notice", None, format_args!("{notice:?}"));
+        self.write(world.now(), Some(node), "notice", None, format_args!("{notice:?}"));
     }
     fn reply(&mut self, world: &World<P>, node: NodeId, id: CommandId, reply: &P::Reply) {
-        self.write(world, Some(node), "reply", None, format_args!("#{} {reply:?}", id.0));
+        self.write(world.now(), Some(node), "reply", None, format_args!("#{} {reply:?}", id.0));
     }
     fn refused(&mut self, world: &World<P>, node: NodeId, id: CommandId) {
-        self.write(world, Some(node), "refuse", None, format_args!("#{}", id.0));
+        self.write(world.now(), Some(node), "refuse", None, format_args!("#{}", id.0));
     }
     fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
-        self.write(world, Some(node), "up", None, format_args!("life {}", life.0));
+        self.write(world.now(), Some(node), "up", None, format_args!("life {}", life.0));
     }
     fn down(&mut self, world: &World<P>, node: NodeId, why: Down) {
-        self.write(world, Some(node), "down", None, format_args!("{why:?}"));
+        self.write(world.now(), Some(node), "down", None, format_args!("{why:?}"));
     }
     fn fault(&mut self, world: &World<P>, action: &Action) {
-        self.write(world, action.node(), "fault", None, format_args!("{action}"));
+        self.write(world.now(), action.node(), "fault", None, format_args!("{action}"));
     }
 }

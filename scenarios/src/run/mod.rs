@@ -1,5 +1,6 @@
 //! Runs a scenario: every point of its sweep with every seed.
 
+mod agenda;
 mod charts;
 mod clients;
 mod conditions;
@@ -9,6 +10,7 @@ mod experiment;
 mod failure;
 mod faults;
 mod journal;
+mod leaves;
 mod log;
 mod metrics;
 mod monitor;
@@ -25,6 +27,7 @@ mod supervise;
 mod tables;
 mod target;
 mod timeline;
+pub mod trial;
 mod until;
 
 #[cfg(feature = "real")]
@@ -47,7 +50,9 @@ pub use plan::{Engine, Experiment, Point, RUNS_MAX, Request, Seeds};
 pub use registry::{Entry, Registry};
 pub use runs::{FinishedRun, Runs, Shard};
 pub use source::Source;
+pub(crate) use supervise::examine;
 pub use supervise::{Replay, replay};
+pub use tables::replay_command;
 pub use until::Precision;
 
 /// The older name of [`RunOutcome`].

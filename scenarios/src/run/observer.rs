@@ -11,6 +11,7 @@ use seedbed_sim::fault::Action;
 use seedbed_sim::network::Traffic;
 use seedbed_sim::{Down, Tally, Watch, World};
 
+use super::agenda::FIRST_ID;
 use super::clients::Clients;
 use super::execute::PreparedRun;
 use super::failure::RunFailure;
@@ -89,18 +90,16 @@ impl<P: Subject> Observer<P> {
 
     /// A node answered a command.
     pub(crate) fn replied(&mut self, keys: &Keys, id: CommandId, reply: &P::Reply, now: Time) {
-        let Some(clients) = &mut self.clients else { return };
-        if let (Some(at), Some(recorder)) =
-            (clients.replied(keys, id, P::answer(reply), now), &mut self.recorder)
-        {
+        let at = self.clients.as_mut().and_then(|clients| clients.replied(keys, id, P::answer(reply), now));
+        if let (Some(at), Some(recorder)) = (at.or((id.0 >= FIRST_ID).then_some(now)), &mut self.recorder) {
             recorder.answered(id, at, reply);
         }
     }
 
     /// A command found no node.
     pub(crate) fn refused(&mut self, keys: &Keys, id: CommandId, now: Time) {
-        let Some(clients) = &mut self.clients else { return };
-        if let (Some(at), Some(recorder)) = (clients.refused(keys, id, now), &mut self.recorder) {
+        let at = self.clients.as_mut().and_then(|clients| clients.refused(keys, id, now));
+        if let (Some(at), Some(recorder)) = (at.or((id.0 >= FIRST_ID).then_some(now)), &mut self.recorder) {
             recorder.refused(id, at);
         }
     }

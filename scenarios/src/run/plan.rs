@@ -103,7 +103,7 @@ pub struct Experiment {
     /// The columns of all its protocols.
     pub(super) columns: Vec<Column>,
     /// The files that it names, with their texts.
-    pub(super) files: BTreeMap<String, String>,
+    pub(crate) files: BTreeMap<String, String>,
     /// The file of which the scenario is a copy, as the command named it then.
     pub copy_of: Option<PathBuf>,
 }

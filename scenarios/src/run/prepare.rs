@@ -19,7 +19,7 @@ use super::metrics::{self, Column};
 use super::recorder::LINEARIZABLE;
 use super::registry::Entry;
 use crate::scenario::{
-    Arrivals, Cluster, Exception, Fault, Rule, Scenario, Ties, What, Workload, distribution,
+    Arrivals, Cluster, Exception, Fault, NodeDice, Rule, Scenario, Script, Ties, What, Workload, distribution,
 };
 
 /// A scenario at one point of its sweep, checked and ready.
@@ -34,6 +34,8 @@ pub(crate) struct Plan {
     pub(crate) rules: Vec<Rule>,
     /// One for each workload.
     pub(crate) clients: Vec<ClientPlan>,
+    pub(crate) script: Script,
+    pub(crate) dice: NodeDice,
 }
 
 /// The workload, ready.
@@ -66,6 +68,7 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
     let mut builder = Builder { files, problems: Problems::default() };
     let (network, regions) = builder.network(scenario);
     let generators = builder.faults(scenario, entry, network.as_ref(), &regions);
+    scenario.script.check(scenario.cluster.nodes, &mut builder.problems);
     let rules = builder.rules(scenario, entry);
     let clients = scenario.workload.iter();
     let clients =
@@ -79,6 +82,8 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
         events_max: scenario.run.events_max,
         rules,
         clients,
+        script: scenario.script.clone(),
+        dice: scenario.run.dice,
     });
     match plan {
         Some(plan) if builder.problems.is_empty() => Ok(plan),

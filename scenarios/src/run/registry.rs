@@ -281,7 +281,15 @@ impl<P: Subject> Entry for Registration<P> {
                     loads.iter_mut().for_each(|load| P::fit(load, &config));
                     let parameters = written(&settings);
                     let mut plan = prepare(scenario, self, files)?;
-                    if plan.is_recorded::<P>() && !recorder::is_named::<P>(&loads) {
+                    scenario
+                        .script
+                        .command
+                        .iter()
+                        .try_for_each(|spec| super::agenda::command::<P>(spec).map(drop))?;
+                    if plan.is_recorded::<P>()
+                        && scenario.script.command.is_empty()
+                        && !recorder::is_named::<P>(&loads)
+                    {
                         return Err(unnamed(scenario).into());
                     }
                     if let Some(cpus) = cpus::<P>(&config, scenario) {

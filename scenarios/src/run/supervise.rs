@@ -14,6 +14,7 @@ use super::failure::{RunFailure, RunGuarantee};
 use super::log::EventLog;
 use super::monitor::{FirstPart, Monitor};
 use super::plan::Point;
+use super::trial::{Examined, Listener, Trial};
 
 /// How often a run is looked at, and how often it may be seen in one and the same step: some ten seconds,
 /// where a step takes microseconds. Looks are counted, not seconds: a busy machine delays both.
@@ -77,6 +78,27 @@ pub(super) fn run(ready: &Arc<dyn Ready>, seed: u64, first_part: FirstPart) -> (
     let outcome = ran.unwrap_or_else(|| stuck(ready, seed, None, &monitor));
     let digest = monitor.digest().or(outcome.digest);
     (outcome, digest)
+}
+
+/// Runs a trial, unless a step hangs: then the listener is lost.
+pub(crate) fn examine<L: Listener + Send + 'static>(
+    ready: &Arc<dyn Ready>,
+    trial: Trial,
+    mut listener: Option<L>,
+) -> (Examined, Option<L>) {
+    let monitor = Arc::new(Monitor::default());
+    let (ready, seen) = (Arc::clone(ready), Arc::clone(&monitor));
+    let ran = apart(&monitor, u32::MAX, move || {
+        (ready.examine(&trial, listener.as_mut().map(|it| it as _), &seen), listener)
+    });
+    ran.unwrap_or_else(|| {
+        let failure = Some(RunFailure {
+            owed: RunGuarantee::NoHang,
+            at: None,
+            message: "a step does not return".into(),
+        });
+        (RunOutcome { failure, ..RunOutcome::default() }.into(), None)
+    })
 }
 
 /// How `seedbed replay` repeats a run.

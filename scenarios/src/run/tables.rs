@@ -305,7 +305,8 @@ fn program(experiment: &Experiment) -> String {
 }
 
 /// The command that shows one run again.
-pub(super) fn replay_command(experiment: &Experiment, point: &Point, seed: u64) -> String {
+#[must_use]
+pub fn replay_command(experiment: &Experiment, point: &Point, seed: u64) -> String {
     let (program, file) = (program(experiment), quoted(&experiment.path.display().to_string()));
     let sets = sets(experiment, &experiment.plain_sets, &point.arguments);
     match experiment.request.engine {

@@ -201,11 +201,29 @@ impl Setting for Times {
         }
     }
     fn write(&self) -> Option<Value> {
-        self.0.write()
+        if let [only] = self.0[..] { only.write() } else { self.0.write() }
     }
 }
 
 impl Fault {
+    /// A fault that occurs once.
+    pub(crate) fn once(what: What, at: Duration, lasts: Option<Duration>) -> Self {
+        let (at, lasts) =
+            (Some(Times(vec![at]).into()), lasts.map(|lasts| DistributionSpec::constant(lasts).into()));
+        Self {
+            name: None,
+            what,
+            at,
+            every: None,
+            start: None,
+            first: None,
+            until: None,
+            count: u64::MAX >> 1,
+            each: false,
+            lasts,
+        }
+    }
+
     fn consistent(&self) -> Result<(), (&'static str, String)> {
         if let What::Churn { .. } | What::ChurnTrace { .. } = self.what {
             return self.has_times_of_its_own();
@@ -405,7 +423,7 @@ fn links(from: &Spanned<Selector>, to: &Spanned<Selector>, both: bool, how: Dist
 }
 
 impl DiskLoss {
-    const fn loss(self) -> Loss {
+    pub(crate) const fn loss(self) -> Loss {
         match self {
             Self::Unsynced => Loss::Unsynced,
             Self::Torn => Loss::Torn,

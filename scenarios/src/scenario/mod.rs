@@ -10,6 +10,7 @@ mod fault;
 mod network;
 mod reference;
 mod report;
+mod script;
 mod workload;
 
 use seedbed_core::contract::{Duration, NodeId};
@@ -20,10 +21,13 @@ use seedbed_sim::fault::Selector;
 
 pub use check::{Check, Comparison, Expect, Rule, Threshold};
 pub use cpu::{CpuOf, CpuSpec, speed_of};
-pub use fault::{Fault, What};
+pub use fault::{DiskLoss, Fault, What};
 pub use network::{BurstSpec, Exception, NetworkSpec, ReorderSpec};
 pub use reference::{ReferenceSpec, Several};
 pub use report::{ChartSpec, Kind, Statistic, TableSpec};
+pub use script::{
+    AddedFault, CommandSpec, CrashSpec, DrawSpec, HuntSpec, Json, MessageFate, MessageSpec, Script,
+};
 pub use workload::{Arrivals, Workload, Workloads};
 
 use crate::format::{Assignments, Axis};
@@ -64,6 +68,10 @@ settings! {
         pub workload: Workloads = Workloads::default();
         /// The faults.
         pub fault: Vec<Fault> = Vec::new(), in 0..=1000;
+        /// What is written out one by one.
+        pub script: Script, flat;
+        /// What `seedbed hunt` may vary.
+        pub hunt: HuntSpec = HuntSpec::default();
         /// The checks. Without any, all checks of the protocol apply.
         pub check: Vec<Check> = Vec::new(), in 0..=100;
         /// The keys that vary.
@@ -93,6 +101,8 @@ settings! {
         pub wire: bool = false;
         /// The order of simultaneous events.
         pub ties: Ties = Ties::Insertion;
+        /// Whether the draws of nodes follow the seed.
+        pub dice: NodeDice = NodeDice::Seeded;
         /// The greatest number of events and faults in a run. A run with more ends, and violates
         /// `bounded-run`.
         pub events_max: u64 = 1_000_000_000, in 1..=u64::MAX >> 1;
@@ -101,6 +111,16 @@ settings! {
 }
 /// Keyed ties leave 56 bits for the time, which last for 2.28 years.
 const DURATION_MAX: Duration = Duration::from_secs(2 * 365 * 86_400);
+
+choice! {
+    /// Where the draws of nodes come from.
+    pub enum NodeDice {
+        /// From the seed.
+        Seeded,
+        /// Node k of n takes (2k + 1) / 2n of each range of time. Its other draws are the same with every seed.
+        Staggered,
+    }
+}
 
 impl RunSpec {
     fn consistent(&self) -> Result<(), (&'static str, String)> {

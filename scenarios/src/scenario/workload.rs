@@ -39,7 +39,7 @@ const WORKLOADS_MAX: usize = 16;
 
 /// One workload, or several.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Workloads(Vec<Workload>);
+pub struct Workloads(pub(crate) Vec<Workload>);
 
 impl std::ops::Deref for Workloads {
     type Target = [Workload];

@@ -20,7 +20,7 @@ use crate::network::Disturbance;
 
 pub use heal::{Heal, heal};
 pub use profile::{Fit, Profile};
-pub use schedule::{Generator, Kind, Schedule, When};
+pub use schedule::{Generator, Kind, Schedule, When, end_of};
 pub use selector::{Groups, Scene, Selector, SelectorError};
 pub use trace::{OUTAGES_MAX, Outage, Trace, TraceError};
 

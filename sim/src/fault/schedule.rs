@@ -364,7 +364,7 @@ impl Schedule {
         self.addresses[generator] | nth << 8
     }
 
-    fn act(&mut self, at: Time, action: Action) {
+    pub(crate) fn act(&mut self, at: Time, action: Action) {
         self.insert(at, DueFault::Act(action));
     }
 
@@ -411,7 +411,8 @@ fn other_end(from: &[NodeId], draw: impl Fn(u64) -> Vec<NodeId>) -> Vec<NodeId> 
 }
 
 /// Returns the action that ends the effect of another one, if there is one.
-fn end_of(action: &Action) -> Option<Action> {
+#[must_use]
+pub fn end_of(action: &Action) -> Option<Action> {
     match *action {
         Action::Crash { node, .. } => Some(Action::Restart { node }),
         Action::Pause { node } => Some(Action::Resume { node }),

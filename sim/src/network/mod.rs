@@ -2,6 +2,7 @@
 
 mod cuts;
 mod link;
+mod scripted;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 pub use cuts::{Disturbance, NodeSet};
 pub use link::{Burst, Link, Passage, Reorder};
+pub use scripted::{MessageRule, names};
 
 use crate::distribution::Distribution;
 use crate::watch::Drop;
@@ -30,6 +32,7 @@ pub struct Network {
     is_simple: bool,
     overhead: Option<Arc<Distribution>>,
     disturbances: Disturbances,
+    scripted: scripted::Scripted,
     states: BTreeMap<(NodeId, NodeId), LinkState>,
 }
 
@@ -66,6 +69,7 @@ impl Network {
             overhead: None,
             disturbances: Disturbances::default(),
             states: BTreeMap::new(),
+            scripted: Default::default(),
         }
     }
 
@@ -88,6 +92,7 @@ impl Network {
             overhead: None,
             disturbances: Disturbances::default(),
             states: BTreeMap::new(),
+            scripted: Default::default(),
         }
     }
 
@@ -191,12 +196,13 @@ impl Network {
         }
         let index = self.link_index(passage.from, passage.to);
         let link = &self.links[index];
-        if link.has_state() {
+        let fate = if link.has_state() {
             let state = self.states.entry((passage.from, passage.to)).or_default();
             link.pass(roll, draw, extra, passage, Some(state))
         } else {
             link.pass(roll, draw, extra, passage, None)
-        }
+        };
+        self.scripted.change(&passage, fate?)
     }
 
     /// Returns true if no partition stops messages from one node to the other.
@@ -219,7 +225,7 @@ impl Network {
 
     /// Ends all faults of links.
     pub fn heal_all(&mut self) {
-        self.disturbances = Disturbances::default();
+        (self.disturbances, self.scripted) = Default::default();
     }
 
     /// The older name of [`heal`](Self::heal).

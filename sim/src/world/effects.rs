@@ -178,6 +178,7 @@ impl<P: Protocol> World<P> {
         blob: Option<Blob>,
         watch: &mut impl Watch<P>,
     ) {
+        self.network.count((passage.from, passage.to), (passage.life, passage.ordinal), &message);
         match self.network.send(self.keys.roll(Purpose::Network), draw, passage) {
             Ok(fate) => self.push_packed(passage, fate, message, blob),
             Err(why) => self.drop_message(passage.from, passage.to, why, watch),

@@ -124,15 +124,16 @@ impl<P: Protocol> World<P> {
         let dice = Dice::new(&self.keys, node, slot.life(), number);
         slot.state.step(input, &mut Context::new(now, wall, node, dice, &mut self.effects));
         self.tally.steps += 1;
-        if self.modes.steps_cost {
-            return self.compute(node, number);
+        if self.modes.has_unusual_steps {
+            return self.end_unusual_step(node, number, watch);
         }
+        watch.stepped(self, node, &self.effects);
         self.carry_out(node, number, watch);
     }
 
     /// A step takes its time: only when it is over does anything of it leave the node.
     #[cold]
-    fn compute(&mut self, node: NodeId, step: u64) {
+    pub(super) fn compute(&mut self, node: NodeId, step: u64) {
         let life = self.slots[node.0 as usize].life;
         let draw = self.keys.roll(Purpose::Cpu).at(u64::from(node.0) << 32 | u64::from(life), step);
         let cost = self.setup.step_cost.as_ref().map_or(0, |distribution| distribution.draw(draw));
@@ -157,7 +158,7 @@ impl<P: Protocol> World<P> {
         let effects = std::mem::take(&mut rare.computed);
         self.release_gated(node, watch);
         let spare = std::mem::replace(&mut self.effects, effects);
-        self.carry_out(node, step, watch);
+        self.carry_out_apart(node, step, watch);
         self.rare(node).computed = spare;
         self.release(node, watch);
     }
@@ -174,7 +175,8 @@ impl<P: Protocol> World<P> {
                 self.deliver(route, message, Some(blob), has_waited, watch);
             }
             Other::Frame { bytes, blob } => match frame::decode(&bytes) {
-                Ok((_, message, _)) => {
+                Ok((header, message, _)) => {
+                    watch.decoded(header.life, header.ordinal);
                     self.deliver(route, message, blob, has_waited, watch);
                 }
                 Err(_) => self.drop_message(NodeId(source), to, Drop::Damaged, watch),
@@ -252,6 +254,7 @@ impl<P: Protocol> World<P> {
             return self.drop_message(NodeId(source), to, Drop::Cut, watch);
         }
         // What the node itself brought about has its bounds there.
+        command(&body).into_iter().for_each(|id| watch.queued(self, id));
         let is_foreign = source != NOBODY || command(&body).is_some();
         let rare = self.rare(to);
         if is_foreign && rare.inbox.len() >= INBOX_MAX {

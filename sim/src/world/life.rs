@@ -43,7 +43,7 @@ impl<P: Protocol> World<P> {
     }
 
     /// Stops a node. It loses its memory, and the data of its disk that `loss` names.
-    fn end_life(&mut self, node: NodeId, loss: Loss, why: Down, watch: &mut impl Watch<P>) {
+    pub(super) fn end_life(&mut self, node: NodeId, loss: Loss, why: Down, watch: &mut impl Watch<P>) {
         if !self.slots[node.0 as usize].is_up {
             return;
         }
@@ -207,6 +207,7 @@ impl<P: Protocol> World<P> {
     /// progress.
     pub fn heal(&mut self, watch: &mut impl Watch<P>) {
         self.faults.clear();
+        self.crash_points.clear();
         fault::heal(&mut Healing { world: self, watch });
     }
 

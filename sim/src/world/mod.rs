@@ -5,6 +5,7 @@
 //! the event to its node, and carries out the effects of the step at once. Data that few events need is
 //! stored apart, so that a million nodes fit in memory, and an event touches only one or two cache lines.
 
+mod crash_point;
 mod effects;
 mod event;
 mod handle;
@@ -32,6 +33,7 @@ use crate::slot::{Rare, Slot};
 use crate::timers::Timers;
 use crate::watch::Watch;
 
+pub use crash_point::CrashPoint;
 pub(crate) use event::{Body, Event, NOBODY, Other, Route};
 
 /// The version of the simulator's model. Every change that moves a random draw or the order of events raises
@@ -123,6 +125,7 @@ pub struct World<P: Protocol> {
     rare: Vec<Option<Box<Rare<P>>>>,
     network: Network,
     faults: Schedule,
+    crash_points: Vec<CrashPoint>,
     /// The effects of faults so far.
     trace: Vec<Timed>,
     effects: VecDeque<EffectOf<P>>,
@@ -136,7 +139,7 @@ pub struct World<P: Protocol> {
 /// The parts of the setup that every event needs, stored together.
 #[derive(Clone, Copy, Debug)]
 struct Modes {
-    steps_cost: bool,
+    has_unusual_steps: bool,
     is_wire: bool,
     is_audit: bool,
     shuffles_ties: bool,
@@ -170,7 +173,7 @@ impl<P: Protocol> World<P> {
         assert!((1..1 << 31).contains(&setup.nodes), "a world has 1 to 2^31 nodes");
         let keys = Keys::from_seed(setup.seed);
         let modes = Modes {
-            steps_cost: setup.step_cost.is_some(),
+            has_unusual_steps: setup.step_cost.is_some(),
             is_wire: setup.is_wire,
             is_audit: setup.is_audit,
             shuffles_ties: setup.shuffles_ties,
@@ -197,6 +200,7 @@ impl<P: Protocol> World<P> {
             now: 0,
             queue: Queue::new(),
             faults: Schedule::default(),
+            crash_points: Vec::new(),
             trace: Vec::new(),
             effects: VecDeque::new(),
             traffic: Traffic::default(),
@@ -240,7 +244,12 @@ impl<P: Protocol> World<P> {
 
     /// Continues with another seed: all random draws from now on differ.
     pub fn reseed(&mut self, seed: u64) {
-        self.keys = Keys::from_seed(seed);
+        self.set_keys(Keys::from_seed(seed));
+    }
+
+    /// Takes all further draws from these keys.
+    pub fn set_keys(&mut self, keys: Keys) {
+        self.keys = keys;
     }
 
     /// The time since the world began.

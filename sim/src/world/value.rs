@@ -20,6 +20,7 @@ impl<P: Protocol> Clone for World<P> {
             rare: self.rare.clone(),
             network: self.network.clone(),
             faults: self.faults.clone(),
+            crash_points: self.crash_points.clone(),
             trace: self.trace.clone(),
             effects: self.effects.clone(),
             digest: self.digest,

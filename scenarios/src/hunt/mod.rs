@@ -1,0 +1,21 @@
+//! Searches for runs that violate a check, and shrinks them to short scenarios. The manual is `docs/hunting.md`.
+//!
+//! All budgets count runs or events, so a result depends neither on the machine nor on the number of threads.
+
+mod case;
+mod concrete;
+mod crashpoints;
+mod line;
+mod novelty;
+mod reduce;
+mod search;
+mod shrink;
+mod swarm;
+mod text;
+mod variants;
+
+pub use case::{Case, Failure, Target};
+pub use crashpoints::crashpoints;
+pub(crate) use line::Line;
+pub use search::{Finding, Search};
+pub use shrink::{Shrunk, shrink};

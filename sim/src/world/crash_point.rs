@@ -1,0 +1,67 @@
+//! A crash in the middle of a step.
+
+use seedbed_core::contract::{Duration, NodeId, Protocol, Time};
+
+use super::World;
+use crate::fault::Action;
+use crate::{Down, Loss, Watch};
+
+/// Where a node crashes.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct CrashPoint {
+    /// The node.
+    pub node: NodeId,
+    /// Its steps count from this time on.
+    pub from: Time,
+    /// The number of the step, from 1.
+    pub step: u64,
+    /// The effects of that step that still happen.
+    pub effects: usize,
+    /// What its disk loses.
+    pub loss: Loss,
+    /// How long it stays down, if not until the world heals.
+    pub lasts: Option<Duration>,
+}
+
+impl<P: Protocol> World<P> {
+    /// Whether the node has written something that a crash could lose.
+    #[must_use]
+    pub fn has_unsynced(&self, node: NodeId) -> bool {
+        self.rare_of(node).and_then(|rare| rare.disk.as_ref()).is_some_and(|disk| disk.has_unsynced())
+    }
+
+    /// Adds a crash, unless the world heals before it.
+    pub fn crash_at(&mut self, point: CrashPoint) {
+        self.modes.has_unusual_steps = true;
+        self.crash_points.push(point);
+    }
+
+    /// Ends a step that takes time, or may have a crash point.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn end_unusual_step(&mut self, node: NodeId, step: u64, watch: &mut impl Watch<P>) {
+        let now = self.now();
+        let due = self.crash_points.extract_if(.., |point| {
+            let counts = point.node == node && point.from <= now;
+            point.step = point.step.saturating_sub(counts.into());
+            counts && point.step == 0
+        });
+        let point = due.last();
+        self.effects.truncate(point.map_or(usize::MAX, |point| point.effects));
+        watch.stepped(self, node, &self.effects);
+        if point.is_none() && self.setup.step_cost.is_some() {
+            return self.compute(node, step);
+        }
+        self.carry_out_apart(node, step, watch);
+        if let Some(CrashPoint { loss, lasts, .. }) = point {
+            self.end_life(node, loss, Down::Crash, watch);
+            lasts.into_iter().for_each(|lasts| self.faults.act(now + lasts, Action::Restart { node }));
+        }
+    }
+
+    /// One copy of that long function for all cold paths.
+    #[inline(never)]
+    pub(super) fn carry_out_apart(&mut self, node: NodeId, step: u64, watch: &mut impl Watch<P>) {
+        self.carry_out(node, step, watch);
+    }
+}

@@ -1,0 +1,89 @@
+//! The commands that find, shrink and explain failures.
+
+mod explain;
+mod score;
+mod search;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Error, bail};
+use clap::{Args, Subcommand};
+use seedbed_core::contract::Duration;
+use seedbed_core::settings::{Node, Value, read};
+use seedbed_scenarios::hunt::Target;
+use seedbed_scenarios::run::{Experiment, Registry, Request, Seeds};
+
+use super::{Done, assignment, program};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Command {
+    /// Search for runs that violate a check, and shrink each to a short scenario
+    Hunt(search::Hunt),
+    /// Shrink one failing run to a short scenario
+    Shrink(search::Shrink),
+    /// Repeat one run with a crash after each of its effects
+    Crashpoints(search::Crashpoints),
+    /// Draw one run, with the causes of its violation
+    Explain(explain::Explain),
+    /// Find the first event in which two runs differ
+    Diverge(explain::Diverge),
+    /// Find the events after which a run was likely to fail
+    Why(explain::Why),
+    /// Hunt planted bugs, and print how long each takes
+    Score(score::Score),
+}
+
+impl Command {
+    pub(super) fn execute(self, registry: &Registry) -> Done {
+        match self {
+            Self::Hunt(it) => it.execute(registry),
+            Self::Shrink(it) => it.execute(registry),
+            Self::Crashpoints(it) => it.execute(registry),
+            Self::Explain(it) => it.execute(registry),
+            Self::Diverge(it) => it.execute(registry),
+            Self::Why(it) => it.execute(registry),
+            Self::Score(it) => it.execute(registry),
+        }
+    }
+}
+
+// One point of a scenario, and a seed.
+#[derive(Args, Clone, Debug)]
+struct Chosen {
+    /// A scenario file, or the name of a built-in scenario
+    file: PathBuf,
+    /// The seed
+    #[arg(long, value_name = "S", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..1 << 63))]
+    seed: u64,
+    /// Override a key of the file, or choose a point of its sweep
+    #[arg(long, value_name = "KEY=VALUE", value_parser = assignment)]
+    set: Vec<(String, String)>,
+    /// Apply the file's `quick` table
+    #[arg(long)]
+    quick: bool,
+}
+
+impl Chosen {
+    fn load<'a>(&self, registry: &'a Registry) -> anyhow::Result<(Experiment, Target<'a>)> {
+        let request = Request {
+            sets: self.set.clone(),
+            is_quick: self.quick,
+            seeds: Some(Seeds(0..1)),
+            program: program(),
+            ..Request::default()
+        };
+        let experiment = Experiment::load(&self.file, registry, request)?;
+        let [point] = &experiment.points[..] else { bail!("{}", super::replay::choose(&experiment)) };
+        let target = Target::new(&experiment, point, registry).map_err(Error::msg)?;
+        Ok((experiment, target))
+    }
+}
+
+fn duration(text: &str) -> Result<Duration, &'static str> {
+    read(&Node::unwritten(Value::Text(text.into())))
+        .map_err(|_| "expected a duration with its unit, such as 30s")
+}
+
+fn save(path: &Path, bytes: impl AsRef<[u8]>) -> anyhow::Result<()> {
+    std::fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
+}

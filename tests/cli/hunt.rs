@@ -1,0 +1,97 @@
+//! `hunt` and the commands around it.
+
+use crate::fixture::Fixture;
+
+const RAFT: &str = "protocol = 'raft'\ncluster.nodes = 3\nrun = { duration = '3s', dice = 'staggered' }\nnetwork.latency = '2ms'\ndisk.sync = '20ms'\n";
+
+fn printed(fixture: &Fixture, code: i32, line: &str) -> String {
+    let done = fixture.seedbed(line.split(' '));
+    assert_eq!(done.code, code, "{line}: {done:?}");
+    if code == 2 { done.err } else { done.out }
+}
+
+#[test]
+fn a_shrunk_file_fails_with_any_seed_needs_each_line_and_is_the_same_for_any_jobs() {
+    let fixture = Fixture::new("hunt");
+    fixture
+        .write("raft.toml", include_str!("../../scenarios/bugs/raft.toml"))
+        .write("documents.toml", include_str!("../../scenarios/bugs/documents.toml"));
+    for bug in ["raft.toml --set flaw=vote-before-disk", "documents.toml --set flaw=answer-early"] {
+        let hunt = |jobs| {
+            (
+                printed(&fixture, 1, &format!("hunt {bug} --runs 20000 --first --jobs {jobs}")),
+                fixture.files("found"),
+            )
+        };
+        assert_eq!(hunt(1), hunt(3));
+    }
+    assert_eq!(fixture.files("found").len(), 2);
+    for (_, text) in fixture.files("found") {
+        let text = String::from_utf8(text).unwrap();
+        let blocks: Vec<_> = text.split("\n\n").collect();
+        assert!((3..=7).contains(&blocks.len()) && !text.contains("[[draw]]"), "{text}");
+        for seed in [0, 77, 123_456] {
+            printed(fixture.write("small.toml", &text), 1, &format!("replay small.toml --seed {seed}"));
+        }
+        printed(&fixture, 0, "replay small.toml --seed 0 --set params.flaw=none");
+        for block in &blocks[1..blocks.len() - 1] {
+            printed(
+                fixture.write("small.toml", text.replacen(block, "", 1)),
+                0,
+                "replay small.toml --seed 0",
+            );
+        }
+    }
+}
+
+#[test]
+fn crash_points_find_an_answer_before_the_sync() {
+    let fixture = Fixture::new("crashpoints");
+    fixture.write("raft.toml", RAFT.replace("3s", "1s"));
+    assert!(printed(&fixture, 0, "crashpoints raft.toml").contains("every check holds"));
+    fixture.write("early.toml", include_str!("../../scenarios/bugs/documents.toml"));
+    let found = printed(
+        &fixture,
+        1,
+        "crashpoints early.toml --set flaw=answer-early --set run.duration=200ms --set workload.stop=200ms",
+    );
+    assert!(found.contains("nothing-acknowledged-is-lost"), "{found}");
+}
+
+#[test]
+fn a_single_message_is_lost_late_or_doubled_and_diverge_finds_it() {
+    let fixture = Fixture::new("message");
+    printed(fixture.write("a.toml", RAFT), 0, "explain a.toml --trace a.json");
+    assert!(printed(&fixture, 0, "diverge a.toml a.json --seed 9").starts_with("equal in all"));
+    let arrivals = |file: &str| fixture.read(file).matches("\"text\":\"Heartbeat {").count();
+    for (fate, copies) in [("'lose'", 0), ("'delay', by = '1ms'", 1), ("'double', by = '1ms'", 2)] {
+        fixture.write(
+            "b.toml",
+            format!("{RAFT}message = [{{ from = 0, to = 2, kind = 'Heartbeat', nth = 7, fate = {fate} }}]"),
+        );
+        printed(&fixture, 0, "explain b.toml --trace b.json");
+        assert_eq!(arrivals("b.json"), arrivals("a.json") - 1 + copies);
+        let first = printed(&fixture, 1, "diverge a.toml b.toml");
+        assert!(first.contains("n2 message from n0: Heartbeat { term: 1, round: 6 }"), "{first}");
+        assert_eq!(first, printed(&fixture, 1, "diverge a.json b.json"));
+    }
+}
+
+#[test]
+fn wrong_input_is_refused_with_its_cause() {
+    let fixture = Fixture::new("hunt-wrong");
+    fixture.write("other.json", "{}");
+    for (more, line, cause) in [
+        ("message = [{ from = 0, to = 3, fate = 'lose' }]", "hunt a.toml", "there is no node 3"),
+        ("command = [{ at = '1s', to = 0, what = 'dance' }]", "hunt a.toml", "no such command"),
+        ("", "hunt a.toml --for 3", "with its unit"),
+        ("", "hunt kv-flaws", "--set flaw="),
+        ("", "shrink a.toml", "violates no promise"),
+        ("", "why a.toml", "violates no check"),
+        ("", "score a.toml", "no bug to find"),
+        ("", "diverge a.toml other.json", "is not a file of"),
+    ] {
+        let said = printed(fixture.write("a.toml", format!("{RAFT}{more}")), 2, line);
+        assert!(said.contains(cause), "{line}: {said}");
+    }
+}

@@ -191,6 +191,10 @@ mod tests {
     struct Stubborn;
 
     impl Ready for Stubborn {
+        fn examine(&self, _: &Trial, _: Option<&mut dyn Listener>, monitor: &Arc<Monitor>) -> Examined {
+            self.run_watched(0, Options::default(), monitor).into()
+        }
+
         fn run_watched(&self, seed: u64, _: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome {
             let steps = || {
                 for step in 1..=5 {

@@ -87,6 +87,13 @@ pub trait Machine: Clone + Serialize + Send + 'static {
         let _ = (moment, outputs);
     }
 
+    /// Does a part of [`advance`](Self::advance), as [`apply_part`](Self::apply_part) does for an entry. Returns whether all is
+    /// done. By default, it does all at once.
+    fn advance_part(&mut self, moment: Moment, outputs: &mut Vec<Self::Output>) -> bool {
+        self.advance(moment, outputs);
+        true
+    }
+
     /// When something is due, such as the end of a lease, if no entry comes before. By default, never.
     fn wake_at(&self) -> Option<Time> {
         None
@@ -101,10 +108,11 @@ pub trait Machine: Clone + Serialize + Send + 'static {
     /// it needs for the next page.
     fn page(&mut self, place: &[u8]) -> Page;
 
-    /// Tells such a clone that nobody will ask for the pages before this place again. A large one frees their content now,
-    /// so that dropping it takes no long step. By default, nothing happens.
-    fn release(&mut self, place: &[u8]) {
-        let _ = place;
+    /// Frees a part of a machine that nobody needs any more, such as that clone. The group calls it in each step until it returns
+    /// true, and drops the rest at once. So a large state takes no long step: see
+    /// [`SharedMap::shed`](crate::ordered::SharedMap::shed). By default, nothing happens.
+    fn shed(&mut self) -> bool {
+        true
     }
 
     /// Adds a page to this machine, which has loaded all pages before it and nothing else. Returns false if it cannot read

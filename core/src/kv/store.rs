@@ -141,6 +141,10 @@ impl Machine for Store {
         super::pages::page(self, place)
     }
 
+    fn shed(&mut self) -> bool {
+        self.items.shed() && self.changes.shed() && self.leases.shed()
+    }
+
     fn load(&mut self, page: &[u8]) -> bool {
         super::pages::load(self, page)
     }

@@ -8,14 +8,21 @@ use crate::replication::{self, Command, MachineSubject, Outcome};
 use crate::settings;
 use crate::settings::Bytes;
 
+const SIZE: Bytes = Bytes(256 << 20);
+
 settings! {
     /// Parameters of replicated keys and values.
-    #[derive(Default)]
     pub struct Parameters {
         /// Parameters of the log.
         pub log: replication::Parameters, flat;
         /// The most bytes of all keys and values. Each replica holds them in memory.
-        pub size: Bytes = Bytes(256 << 20), in Bytes(1 << 10)..=Bytes(1 << 40);
+        pub size: Bytes = SIZE, in Bytes(1 << 10)..=Bytes(1 << 40);
+    }
+}
+
+impl Default for Parameters {
+    fn default() -> Self {
+        Self { log: replication::Parameters::default(), size: SIZE }
     }
 }
 

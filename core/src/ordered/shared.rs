@@ -143,6 +143,14 @@ impl<K: Clone + Ord, V: Clone> SharedMap<K, V> {
         runs.iter().flat_map(|run| run.iter()).skip(at).map(|(key, value)| (key, value))
     }
 
+    /// Removes the last thousand entries or so, to free a large map in short steps. Returns whether it is empty.
+    pub fn shed(&mut self) -> bool {
+        let kept = self.runs.len().saturating_sub(1024 / RUN_MAX);
+        self.len -= self.runs.drain(kept..).map(|run| run.len()).sum::<usize>();
+        self.firsts.truncate(kept);
+        self.is_empty()
+    }
+
     /// The least key.
     #[must_use]
     pub fn first_key(&self) -> Option<&K> {

@@ -45,6 +45,11 @@ impl<T: Clone + Ord> SharedSet<T> {
         self.0.remove(member).is_some()
     }
 
+    /// See [`SharedMap::shed`].
+    pub(crate) fn shed(&mut self) -> bool {
+        self.0.shed()
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         self.0.iter().map(|(member, ())| member)
     }

@@ -18,6 +18,7 @@ use super::members::{Membership, Memberships};
 use super::messages::{Message, Notice, Outcome, Record};
 use super::parameters::Flaw;
 use super::refusal::Refusal;
+use super::retired::FORGOTTEN_BYTES;
 use super::state::State;
 use crate::contract::{Duration, Input, Machine, Protocol, Tag, Time};
 use crate::election::raft::{self, Position, Raft};
@@ -28,8 +29,6 @@ const WRITING_MAX: usize = 2;
 const RECORD_BYTES: usize = 1 << 20;
 /// After a checkpoint, so many bytes of the entries that it covers stay in memory for followers that lack them.
 const KEPT_BYTES: usize = 1 << 20;
-/// The bytes of entries that one step frees. All that a checkpoint covers would take too long.
-const FORGOTTEN_BYTES: usize = 32 << 10;
 /// The log grows to this size before a checkpoint, however large the state is.
 const LOG_MAX: usize = 64 << 20;
 
@@ -243,7 +242,6 @@ impl<M: Machine> Group<M> {
         let Some(mut saving) = self.disk.saving.take() else { return };
         let Some(place) = saving.place else { return self.end_saving(*saving, cx) };
         let Some(page) = saving.state.page(&place) else { return };
-        saving.state.release(&place);
         saving.hash.update(&page.bytes);
         self.disk.write_page(page.bytes, cx);
         if page.next.is_none() {
@@ -257,6 +255,7 @@ impl<M: Machine> Group<M> {
     /// The disk has the whole checkpoint.
     fn end_saving(&mut self, saving: Saving<M>, cx: &mut Cx<'_, M>) {
         let (at, hash) = (saving.state.at, *saving.hash.finalize().as_bytes());
+        self.retired.add(Some(saving.state));
         self.disk.drop_earlier(cx);
         self.disk.checkpoint = (at.index, self.disk.bytes);
         self.disk.checked = Some((at.index, hash));

@@ -159,8 +159,8 @@ impl<M: Machine> Group<M> {
         if self.installing.as_deref().is_none_or(is_other) {
             let state = State::new(&self.config.rules);
             self.disk.begin_generation();
-            self.installing =
-                Some(Box::new(Installing { leader: from, at, members, state, place: Some(Bytes::new()) }));
+            let installing = Installing { leader: from, at, members, state, place: Some(Bytes::new()) };
+            self.retired.add(self.installing.replace(Box::new(installing)).map(|before| before.state));
         }
         self.fetch(cx);
     }
@@ -205,13 +205,14 @@ impl<M: Machine> Group<M> {
         let Installing { leader, members, mut state, .. } = *installing;
         self.disk.drop_earlier(cx);
         if at.index <= self.committed || self.log.has(at) {
-            return;
+            return self.retired.add(Some(state));
         }
         state.at = at;
         self.clock.hear(state.now, cx.now);
         self.disk.restart_after(at.index);
         self.restored = self.restored.min(at.index);
-        (self.state, self.log) = (state, Log::after(at));
+        self.retired.add(Some(std::mem::replace(&mut self.state, state)));
+        self.retired.log = Some(Box::new(std::mem::replace(&mut self.log, Log::after(at))));
         (self.committed, self.verified) = (at.index, at.index);
         self.floor = self.floor.max(at);
         self.members = Memberships::of(at.index, members);

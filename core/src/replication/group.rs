@@ -14,6 +14,7 @@ use super::messages::{Command, Message, Notice, Outcome, Record, Timer, Tip};
 use super::parameters::{Config, Flaw};
 use super::refusal::Refusal;
 use super::requests::Requests;
+use super::retired::Retired;
 use super::state::State;
 use crate::contract::{
     Context, Embeds, Input, InputOf, Lifted, Machine, Members, Never, NodeId, Protocol, Tag, Time,
@@ -59,6 +60,8 @@ pub struct Group<M: Machine> {
     pub(super) local_reads: LocalReads<M>,
     /// Why the node does nothing any more.
     pub(super) halted: Option<Refusal>,
+    #[serde(skip)]
+    pub(super) retired: Retired<M>,
     /// What the protocol around this one must do, as long as this node leads.
     #[serde(skip)]
     pub(super) outputs: Vec<(Origin, M::Output)>,
@@ -142,6 +145,7 @@ impl<M: Machine> Protocol for Group<M> {
             requests: Requests::default(),
             local_reads: LocalReads::default(),
             halted: None,
+            retired: Retired::new(),
             outputs: Vec::new(),
             restored: 0,
             wakes: None,
@@ -150,6 +154,7 @@ impl<M: Machine> Protocol for Group<M> {
 
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
         self.disk.has_voted = false;
+        self.retired.shed();
         match input {
             Input::Start { log } => self.start(log, cx),
             Input::Command { id, .. } if self.halted.is_some() => self.refuse(id, cx),
@@ -344,14 +349,17 @@ impl<M: Machine> Group<M> {
             match notice {
                 election::Notice::Leading { .. } => self.lead(cx),
                 election::Notice::Following { .. } => {
-                    self.leading = None;
+                    self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
                     self.led = cx.now;
                     if self.verified_in != self.term() {
                         self.verified = self.committed;
                     }
                     self.send_again(cx);
                 }
-                election::Notice::SteppedDown { .. } if self.leading.take().is_some() => self.led = cx.now,
+                election::Notice::SteppedDown { .. } if self.leading.is_some() => {
+                    self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
+                    self.led = cx.now;
+                }
                 _ => {}
             }
         }

@@ -48,6 +48,7 @@ mod parameters;
 mod probe;
 mod refusal;
 mod requests;
+mod retired;
 mod sessions;
 mod state;
 mod subject;

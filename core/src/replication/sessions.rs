@@ -138,6 +138,10 @@ impl<A: Clone> Sessions<A> {
         self.clients.range(&client).filter(|(_, session)| session.used >= self.horizon)
     }
 
+    pub(super) fn shed(&mut self) -> bool {
+        self.clients.shed()
+    }
+
     pub(super) fn restore(&mut self, client: u64, session: Session<A>) {
         self.clients.insert(client, session);
     }

@@ -25,6 +25,9 @@ pub(super) struct State<M: Machine> {
     /// The next entry with its index, if the machine has applied a part of it.
     #[serde(skip)]
     pub(super) unfinished: Option<(u64, Shared<M::Entry>)>,
+    /// Whether the machine has done all that was due before that entry.
+    #[serde(skip)]
+    is_advanced: bool,
 }
 
 /// The clients on one page.
@@ -52,7 +55,7 @@ impl<M: Machine> State<M> {
 
     /// The state of a machine that has a past, after a first entry that stands for it.
     pub(super) fn begun(machine: M, at: Position, now: Time) -> Self {
-        Self { at, now, machine, sessions: Sessions::default(), unfinished: None }
+        Self { at, now, machine, sessions: Sessions::default(), unfinished: None, is_advanced: false }
     }
 
     /// The answer to a request that was carried out before.
@@ -76,8 +79,11 @@ impl<M: Machine> State<M> {
         let before = std::mem::replace(&mut self.at, Position { term: entry.term, index });
         self.now = self.now.max(entry.at);
         let moment = Moment { index, now: self.now, draw: 0 };
-        if self.unfinished.take().is_none() {
-            self.machine.advance(moment, outputs);
+        self.is_advanced = self.unfinished.take().is_some() && self.is_advanced
+            || self.machine.advance_part(moment, outputs);
+        if !self.is_advanced {
+            (self.at, self.unfinished) = (before, Some((index, Arc::clone(entry))));
+            return None;
         }
         let Payload::Change { request, draw, entry: change } = &entry.payload else { return None };
         let request = Some(*request).filter(|request| *request != Request::default());
@@ -129,11 +135,9 @@ impl<M: Machine> State<M> {
         }
     }
 
-    /// See [`Machine::release`].
-    pub(super) fn release(&mut self, place: &[u8]) {
-        if let Ok(Place::Machine(place)) = postcard::from_bytes(place) {
-            self.machine.release(&place);
-        }
+    /// See [`Machine::shed`].
+    pub(super) fn shed(&mut self) -> bool {
+        self.sessions.shed() && self.machine.shed()
     }
 
     /// Adds a page to a new state. Returns false if this program cannot read it.

@@ -49,6 +49,11 @@ impl Chunks {
         Some(self.all.get(&id)?.location(id))
     }
 
+    /// See [`Machine::shed`](crate::contract::Machine::shed).
+    pub(super) fn shed(&mut self) -> bool {
+        self.all.shed() && self.members.shed()
+    }
+
     pub(in crate::objects) fn groups(&self) -> impl Iterator<Item = (&Nodes, &Holdings)> {
         self.groups.iter()
     }

@@ -112,6 +112,10 @@ impl Machine for Catalogue {
         Some(self.answer(query).unwrap_or_else(Answer::Refused))
     }
 
+    fn shed(&mut self) -> bool {
+        self.files.shed() && self.parts.shed() && self.shares.shed() && self.chunks.shed()
+    }
+
     fn page(&mut self, place: &[u8]) -> Page {
         self.encode_page(place)
     }

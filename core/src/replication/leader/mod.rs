@@ -101,6 +101,13 @@ impl Progress {
     }
 }
 
+impl<M: Machine> Leading<M> {
+    /// The state that this leader has kept for followers.
+    pub(super) fn into_offer(self) -> Option<State<M>> {
+        self.offer.map(|(state, _)| state)
+    }
+}
+
 impl<M: Machine> Group<M> {
     /// The node has won an election.
     pub(super) fn lead(&mut self, cx: &mut Cx<'_, M>) {
@@ -234,7 +241,7 @@ impl<M: Machine> Group<M> {
                 return;
             }
             let members = self.members.at(self.state.at.index).clone();
-            leading.offer = Some((self.state.clone(), members));
+            self.retired.add(leading.offer.replace((self.state.clone(), members)).map(|(state, _)| state));
         }
         if let Some(progress) = leading.followers.get_mut(&node)
             && let Some((state, members)) = &leading.offer
@@ -280,7 +287,7 @@ impl<M: Machine> Group<M> {
         progress.next = progress.next.max(progress.matched + 1);
         (progress.is_probing, progress.is_installing) = (false, false);
         if !leading.followers.values().any(|progress| progress.is_installing) {
-            leading.offer = None;
+            self.retired.add(leading.offer.take().map(|(state, _)| state));
         }
         self.count(cx);
         self.replicate(cx);

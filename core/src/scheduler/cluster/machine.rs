@@ -10,7 +10,9 @@ use super::questions;
 use crate::contract::{Machine, Moment, Opening, Page, Time};
 use crate::ordered::OrderedMap;
 use crate::replication::Group;
-use crate::scheduler::hub::{self, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules, SlicedSubmission};
+use crate::scheduler::hub::{
+    self, BUDGET, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules, SlicedEvent,
+};
 use crate::scheduler::trust::Identity;
 
 /// A hub and its log.
@@ -50,7 +52,17 @@ pub struct ReplicatedHub {
     #[serde(skip)]
     rest: Option<Bytes>,
     #[serde(skip)]
-    submission: Option<Box<SlicedSubmission>>,
+    unfinished: Option<Box<Progress>>,
+}
+
+/// How far the hub has come with an entry.
+#[derive(Clone, Debug, Default)]
+struct Progress {
+    /// The number of events that are done.
+    done: usize,
+    event: SlicedEvent,
+    /// The answer for the user whose entry it is.
+    reply: Option<Reply>,
 }
 
 fn state<S: Serializer>(hub: &Hub, serializer: S) -> Result<S::Ok, S::Error> {
@@ -61,7 +73,7 @@ impl ReplicatedHub {
     /// A hub with a past.
     pub(super) fn of(hub: Hub) -> Self {
         let (loader, rest) = (HubLoader::default(), None);
-        Self { hub, begun: OrderedMap::new(), draw: 0, loader, rest, submission: None }
+        Self { hub, begun: OrderedMap::new(), draw: 0, loader, rest, unfinished: None }
     }
 
     /// The hub.
@@ -75,37 +87,65 @@ impl ReplicatedHub {
         self.begun.get(&worker).copied().filter(|_| self.hub.has_worker(worker))
     }
 
-    fn decide(&mut self, at: Time, draw: u64, event: &Event, outputs: &mut Vec<Output>) {
+    /// Goes on with an event. Returns whether it is done.
+    fn decide(
+        &mut self,
+        when: (Time, u64),
+        event: &Event,
+        outputs: &mut Vec<Output>,
+        (progress, budget): (&mut Progress, &mut usize),
+    ) -> bool {
         let before = outputs.len();
-        self.hub.decide(at, draw, event, outputs);
+        let is_done = progress.event.advance(&mut self.hub, when, event, outputs, budget);
         for output in &outputs[before..] {
-            if let Output::Lost { worker } = output {
-                self.begun.remove(worker);
+            match output {
+                Output::Lost { worker } => _ = self.begun.remove(worker),
+                Output::Reply { reply, .. } => progress.reply = Some(answer(reply)),
+                _ => {}
             }
         }
+        if is_done {
+            progress.event = SlicedEvent::default();
+        }
+        is_done
     }
 
-    /// Applies an event. Returns the answer for the user whose event it is.
-    fn take(&mut self, at: Time, draw: u64, event: &Event, outputs: &mut Vec<Output>) -> Option<Reply> {
-        if let Some(refusal) = questions::refusal(&self.hub, event) {
-            return Some(Reply::Refused(refusal));
-        }
-        let before = outputs.len();
-        self.decide(at, draw, event, outputs);
-        match event {
-            Event::Result { worker, copy, .. } => {
-                outputs.push(Output::Recorded { worker: *worker, copy: *copy });
-                None
-            }
-            Event::Led => {
+    /// Goes on with the events of a change. Returns whether all are done.
+    fn take(
+        &mut self,
+        moment: Moment,
+        events: &[Event],
+        outputs: &mut Vec<Output>,
+        progress: &mut Progress,
+    ) -> bool {
+        let mut budget = BUDGET;
+        while let Some(event) = events.get(progress.done) {
+            let when = (moment.now, moment.draw.wrapping_add(progress.done as u64));
+            let refusal =
+                (!progress.event.has_begun()).then(|| questions::refusal(&self.hub, event)).flatten();
+            if let Some(refusal) = refusal {
+                progress.reply = Some(Reply::Refused(refusal));
+            } else if budget == 0 || !self.decide(when, event, outputs, (progress, &mut budget)) {
+                return false;
+            } else if let Event::Result { worker, copy, .. } = *event {
+                outputs.push(Output::Recorded { worker, copy });
+            } else if matches!(event, Event::Led) {
                 outputs.push(Output::Resumed);
-                None
             }
-            _ => outputs[before..].iter().find_map(|output| match output {
-                Output::Reply { reply, .. } => Some(answer(reply)),
-                _ => None,
-            }),
+            progress.done += 1;
         }
+        true
+    }
+
+    /// Goes on with what an earlier step has left, or begins anew. Keeps the progress unless `work` is done.
+    fn resume(&mut self, work: impl FnOnce(&mut Self, &mut Progress) -> bool) -> Option<Option<Reply>> {
+        let mut progress = self.unfinished.take().map_or_else(Progress::default, |progress| *progress);
+        self.rest = None;
+        if work(self, &mut progress) {
+            return Some(progress.reply);
+        }
+        self.unfinished = Some(Box::new(progress));
+        None
     }
 }
 
@@ -148,21 +188,9 @@ impl Machine for ReplicatedHub {
     }
 
     fn apply(&mut self, moment: Moment, change: &Arc<Change>, outputs: &mut Vec<Output>) -> Option<Reply> {
-        let Moment { now, draw, .. } = moment;
-        (self.draw, self.rest) = (draw, None);
-        match &**change {
-            Change::Join { worker, begun, .. } if self.begun(*worker) == Some(*begun) => None,
-            Change::Join { worker, begun, capacity } => {
-                let event = Event::Registered { worker: *worker, capacity: capacity.clone() };
-                self.decide(now, draw, &event, outputs);
-                if self.hub.has_worker(*worker) {
-                    self.begun.insert(*worker, *begun);
-                }
-                None
-            }
-            Change::Events(events) => {
-                let each = (draw..=u64::MAX).chain(0..).zip(events);
-                each.fold(None, |reply, (draw, event)| self.take(now, draw, event, outputs).or(reply))
+        loop {
+            if let Some(answer) = self.apply_part(moment, change, outputs) {
+                return answer;
             }
         }
     }
@@ -173,25 +201,40 @@ impl Machine for ReplicatedHub {
         change: &Arc<Change>,
         outputs: &mut Vec<Output>,
     ) -> Option<Option<Reply>> {
-        if let Change::Events(events) = &**change
-            && let [event] = events.as_slice()
-        {
-            if let Some(submission) = &mut self.submission {
-                let reply = submission.advance(&mut self.hub, (moment.now, moment.draw), event, outputs)?;
-                (self.draw, self.rest, self.submission) = (moment.draw, None, None);
-                return Some(Some(answer(&reply)));
+        self.draw = moment.draw;
+        self.resume(|machine, progress| match &**change {
+            Change::Events(events) => machine.take(moment, events, outputs, progress),
+            Change::Join { worker, begun, .. } if machine.begun(*worker) == Some(*begun) => true,
+            Change::Join { worker, begun, capacity } => {
+                let event = Event::Registered { worker: *worker, capacity: capacity.clone() };
+                // In one step, because the node welcomes the worker with its number.
+                while !machine.decide(
+                    (moment.now, moment.draw),
+                    &event,
+                    outputs,
+                    (progress, &mut { usize::MAX }),
+                ) {}
+                if machine.hub.has_worker(*worker) {
+                    machine.begun.insert(*worker, *begun);
+                }
+                true
             }
-            // This step has decoded the entry, which is work enough.
-            self.submission = SlicedSubmission::of(event).map(Box::new);
-        }
-        self.submission.is_none().then(|| self.apply(moment, change, outputs))
+        })
     }
 
     fn advance(&mut self, moment: Moment, outputs: &mut Vec<Output>) {
-        if self.hub.wake_at().is_some_and(|at| at <= moment.now) {
-            self.rest = None;
-            self.decide(moment.now, self.draw.wrapping_add(moment.index), &Event::Tick, outputs);
+        while !self.advance_part(moment, outputs) {}
+    }
+
+    fn advance_part(&mut self, moment: Moment, outputs: &mut Vec<Output>) -> bool {
+        if self.unfinished.is_none() && self.hub.wake_at().is_none_or(|at| at > moment.now) {
+            return true;
         }
+        let when = (moment.now, self.draw.wrapping_add(moment.index));
+        self.resume(|machine, progress| {
+            machine.decide(when, &Event::Tick, outputs, (progress, &mut { BUDGET }))
+        })
+        .is_some()
     }
 
     fn wake_at(&self) -> Option<Time> {
@@ -207,8 +250,8 @@ impl Machine for ReplicatedHub {
         hub.page(place, || rest.get_or_insert_with(|| hub.rest(&(&*begun, *draw))).clone())
     }
 
-    fn release(&mut self, place: &[u8]) {
-        self.hub.release(place);
+    fn shed(&mut self) -> bool {
+        self.hub.shed()
     }
 
     fn load(&mut self, page: &[u8]) -> bool {

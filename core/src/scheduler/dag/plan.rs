@@ -6,89 +6,104 @@ use std::collections::BinaryHeap;
 use super::{Instance, Placement, Schedule};
 use crate::contract::Duration;
 
-/// The schedule so far.
-#[derive(Debug)]
-pub(super) struct Plan<'a> {
-    instance: &'a Instance<'a>,
+/// The schedule so far, and how it goes on. A task is ready when those that it depends on are scheduled. The ready task
+/// with the highest priority is next; of equals, the one with the lower index.
+#[derive(Clone, Debug)]
+pub(crate) struct Planner {
+    priority: Vec<u128>,
+    rule: Rule,
+    /// For each task, the number of its predecessors that have no place yet.
+    missing: Vec<u32>,
+    ready: BinaryHeap<(u128, Reverse<usize>)>,
     busy: Vec<Timeline>,
     placed: Vec<Placement>,
     /// For each processor, when all data of the current task have arrived there. Reused for each task.
     supplied: Vec<u64>,
 }
 
-impl<'a> Plan<'a> {
-    pub(super) fn new(instance: &'a Instance<'a>) -> Self {
-        let processors = instance.processors();
+/// How a task chooses among the offers of the processors.
+#[derive(Clone, Debug)]
+pub(super) enum Rule {
+    /// The earliest end.
+    EarliestFinish,
+    /// The marked tasks go to this processor, all others where they end first.
+    Critical(Vec<bool>, usize),
+    /// The least sum of the start and the cell of this table, which has a row for each task.
+    LeastRest(Vec<u128>),
+}
+
+impl Planner {
+    pub(super) fn new(instance: &Instance<'_>, priority: Vec<u128>, rule: Rule) -> Self {
+        let (processors, missing) = (instance.processors(), instance.graph().needs());
+        let ready = (0..missing.len()).filter(|task| missing[*task] == 0);
         Self {
-            instance,
+            ready: ready.map(|task| (priority[task], Reverse(task))).collect(),
             busy: vec![Timeline::default(); processors],
-            placed: vec![Placement::default(); instance.graph().len()],
+            placed: vec![Placement::default(); missing.len()],
             supplied: vec![0; processors],
+            priority,
+            rule,
+            missing,
         }
     }
 
-    /// Schedules all tasks. A task is ready when those that it depends on are scheduled. The ready task with
-    /// the highest priority is next; of equals, the one with the lower index. `choose` selects its place
-    /// among the offers of the processors.
-    pub(super) fn fill(
-        mut self,
-        priority: &[u128],
-        choose: impl Fn(usize, Offers<'_>) -> Placement,
-    ) -> Schedule {
-        let graph = self.instance.graph();
-        let mut missing = graph.needs();
-        let is_ready = |task: &usize| missing[*task] == 0;
-        let mut ready: BinaryHeap<_> =
-            (0..graph.len()).filter(is_ready).map(|task| (priority[task], Reverse(task))).collect();
-        while let Some((_, Reverse(task))) = ready.pop() {
-            self.supply(task);
-            let place = choose(task, Offers { plan: &self, task });
+    /// Schedules tasks until they and their edges are so many. Returns the schedule after the last task.
+    pub(crate) fn advance(&mut self, instance: &Instance<'_>, mut budget: usize) -> Option<Schedule> {
+        while budget > 0
+            && let Some((_, Reverse(task))) = self.ready.pop()
+        {
+            budget -= 1;
+            self.supplied.fill(0);
+            for (giver, data) in instance.graph().predecessors(task) {
+                let Placement { processor, finish, .. } = self.placed[giver];
+                instance.deliver(data, processor as usize, finish.as_nanos(), &mut self.supplied);
+                budget = budget.saturating_sub(1);
+            }
+            let place = Offers { planner: self, instance, task }.best();
             self.busy[place.processor as usize].occupy(place);
             self.placed[task] = place;
-            for (next, _) in graph.successors(task) {
-                missing[next] -= 1;
-                if missing[next] == 0 {
-                    ready.push((priority[next], Reverse(next)));
+            for (next, _) in instance.graph().successors(task) {
+                self.missing[next] -= 1;
+                if self.missing[next] == 0 {
+                    self.ready.push((self.priority[next], Reverse(next)));
                 }
             }
         }
-        Schedule::new(self.placed, self.instance.processors())
-    }
-
-    fn supply(&mut self, task: usize) {
-        self.supplied.fill(0);
-        for (giver, data) in self.instance.graph().predecessors(task) {
-            let Placement { processor, finish, .. } = self.placed[giver];
-            self.instance.deliver(data, processor as usize, finish.as_nanos(), &mut self.supplied);
-        }
+        self.ready.is_empty().then(|| Schedule::new(std::mem::take(&mut self.placed), instance.processors()))
     }
 }
 
 /// The possible places for one task.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Offers<'a> {
-    plan: &'a Plan<'a>,
+struct Offers<'a> {
+    planner: &'a Planner,
+    instance: &'a Instance<'a>,
     task: usize,
 }
 
 impl Offers<'_> {
     /// The earliest place on a processor: the data have arrived, and the processor is free for the whole
     /// time.
-    pub(super) fn on(self, processor: usize) -> Placement {
-        let cost = self.plan.instance.cost(self.task, processor);
-        let start = self.plan.busy[processor].earliest(self.plan.supplied[processor], cost.as_nanos());
+    fn on(self, processor: usize) -> Placement {
+        let cost = self.instance.cost(self.task, processor);
+        let start = self.planner.busy[processor].earliest(self.planner.supplied[processor], cost.as_nanos());
         let start = Duration::from_nanos(start);
         Placement { processor: processor as u32, start, finish: start + cost }
     }
 
-    /// The earliest place on each processor.
-    pub(super) fn all(self) -> impl Iterator<Item = Placement> {
-        (0..self.plan.busy.len()).map(move |processor| self.on(processor))
-    }
-
-    /// The place with the earliest end.
-    pub(super) fn earliest_finish(self) -> Placement {
-        self.all().min_by_key(|place| place.finish).unwrap_or_default()
+    /// The place that the rule chooses.
+    fn best(self) -> Placement {
+        let processors = self.instance.processors();
+        let all = (0..processors).map(|processor| self.on(processor));
+        let best = match &self.planner.rule {
+            Rule::Critical(is_critical, fastest) if is_critical[self.task] => Some(self.on(*fastest)),
+            Rule::EarliestFinish | Rule::Critical(..) => all.min_by_key(|place| place.finish),
+            Rule::LeastRest(table) => all.min_by_key(|place| {
+                let rest = table[self.task * processors + place.processor as usize];
+                u128::from(place.start.as_nanos()) * self.instance.scale() + rest
+            }),
+        };
+        best.unwrap_or_default()
     }
 }
 

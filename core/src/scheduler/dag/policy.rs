@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::list;
-use super::plan::Plan;
+use super::plan::{Planner, Rule};
 use super::rank::{downward_ranks, upward_ranks};
 use super::{Instance, InstanceError, Schedule};
 use crate::choice;
@@ -37,23 +37,29 @@ impl Policy {
     /// # Errors
     /// [`InstanceError::Table`] if `peft` needs a table of more than [`TABLE_MAX`] cells.
     pub fn schedule(self, instance: &Instance<'_>) -> Result<Schedule, InstanceError> {
+        let planned = self.planner(instance)?.and_then(|mut planner| planner.advance(instance, usize::MAX));
+        Ok(planned.unwrap_or_else(|| list::schedule(instance)))
+    }
+
+    /// What makes the schedule in parts; none if the policy decides during the execution.
+    pub(crate) fn planner(self, instance: &Instance<'_>) -> Result<Option<Planner>, InstanceError> {
         Ok(match self {
-            Self::Heft => heft(instance),
-            Self::Cpop => cpop(instance),
-            Self::Peft => peft(instance)?,
-            Self::DynamicList => list::schedule(instance),
+            Self::Heft => Some(heft(instance)),
+            Self::Cpop => Some(cpop(instance)),
+            Self::Peft => Some(peft(instance)?),
+            Self::DynamicList => None,
         })
     }
 }
 
 /// Source: Topcuoglu, Hariri, Wu: Performance-effective and low-complexity task scheduling for heterogeneous
 /// computing, IEEE TPDS 13(3), 2002.
-fn heft(instance: &Instance<'_>) -> Schedule {
-    Plan::new(instance).fill(&upward_ranks(instance), |_, offers| offers.earliest_finish())
+fn heft(instance: &Instance<'_>) -> Planner {
+    Planner::new(instance, upward_ranks(instance), Rule::EarliestFinish)
 }
 
 /// Source: the same paper.
-fn cpop(instance: &Instance<'_>) -> Schedule {
+fn cpop(instance: &Instance<'_>) -> Planner {
     let upward = upward_ranks(instance);
     let downward = downward_ranks(instance);
     let priority: Vec<u128> = upward.iter().zip(&downward).map(|(up, down)| up + down).collect();
@@ -63,10 +69,7 @@ fn cpop(instance: &Instance<'_>) -> Schedule {
         tasks.map(|task| u128::from(instance.cost(task, *processor).as_nanos())).sum::<u128>()
     };
     let fastest = (0..instance.processors()).min_by_key(critical_cost).unwrap_or_default();
-    Plan::new(instance).fill(&priority, |task, offers| match is_critical[task] {
-        true => offers.on(fastest),
-        false => offers.earliest_finish(),
-    })
+    Planner::new(instance, priority, Rule::Critical(is_critical, fastest))
 }
 
 /// Marks the tasks of the critical path. If there are several such paths, takes the task with the lowest
@@ -87,7 +90,7 @@ fn critical_tasks(instance: &Instance<'_>, priority: &[u128]) -> Vec<bool> {
 
 /// Source: Arabnejad, Barbosa: List scheduling algorithm for heterogeneous systems by an optimistic cost
 /// table, IEEE TPDS 25(3), 2014.
-fn peft(instance: &Instance<'_>) -> Result<Schedule, InstanceError> {
+fn peft(instance: &Instance<'_>) -> Result<Planner, InstanceError> {
     let (tasks, processors) = (instance.graph().len(), instance.processors());
     if tasks.saturating_mul(processors) > TABLE_MAX {
         return Err(InstanceError::Table { tasks, processors, limit: TABLE_MAX });
@@ -99,13 +102,7 @@ fn peft(instance: &Instance<'_>) -> Result<Schedule, InstanceError> {
     // same order.
     let ranks: Vec<u128> =
         rows.map(|(task, row)| row.iter().sum::<u128>() - instance.total_cost(task) * scale).collect();
-    Ok(Plan::new(instance).fill(&ranks, |task, offers| {
-        let end = |place: &super::Placement| {
-            let rest = table[task * processors + place.processor as usize];
-            u128::from(place.start.as_nanos()) * scale + rest
-        };
-        offers.all().min_by_key(end).unwrap_or_default()
-    }))
+    Ok(Planner::new(instance, ranks, Rule::LeastRest(table)))
 }
 
 /// For each task and each processor, the shortest time from its start there to the end of all tasks that

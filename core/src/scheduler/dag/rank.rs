@@ -23,10 +23,11 @@ pub fn upward_ranks(instance: &Instance<'_>) -> Vec<u128> {
 pub fn downward_ranks(instance: &Instance<'_>) -> Vec<u128> {
     let graph = instance.graph();
     let mut ranks = vec![0; graph.len()];
+    let costs: Vec<u128> = (0..graph.len()).map(|task| instance.mean_cost(task)).collect();
     for task in graph.order() {
-        let before = graph.predecessors(task).map(|(giver, data)| {
-            ranks[giver] + instance.mean_cost(giver) + instance.mean_communication(data)
-        });
+        let before = graph
+            .predecessors(task)
+            .map(|(giver, data)| ranks[giver] + costs[giver] + instance.mean_communication(data));
         ranks[task] = before.max().unwrap_or(0);
     }
     ranks

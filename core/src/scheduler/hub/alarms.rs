@@ -1,18 +1,29 @@
 //! Timeouts, and the registration of workers.
 
 use super::Transition;
+use super::cascade::Cascade;
 use super::entry::{CORES_MAX, Capacity, CopyId, CopyOutcome, Output, TaskId, are_tags};
 use super::queue::{LaneId, QueuePolicy};
 use super::stage::{TaskFailure, TaskStage};
 use super::state::{Alarm, SlotState, State};
 use super::window::STALE_MAX;
 use super::workers::Worker;
+use crate::contract::Time;
 use crate::ordered::{OrderedMap, OrderedSet};
 use crate::scheduler::trust::Identity;
 
 /// A task whose workers were lost gets so many attempts beyond its `retries`. One that makes every worker crash must not get
 /// more and more.
 const LOST_MAX: u32 = 3;
+
+/// How far the hub has come with the timeouts that are due.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Tick {
+    /// See [`Transition::is_claimable`].
+    claims: OrderedMap<LaneId, bool>,
+    /// What is left of the last one.
+    cascade: Option<Cascade>,
+}
 
 impl State {
     /// The copies that the hub gave up, and that their worker no longer has if it has only those in `running`.
@@ -100,39 +111,45 @@ impl Transition<'_> {
         }
     }
 
-    /// Handles everything that is due by now.
-    pub(super) fn tick(&mut self) {
-        let mut claims = OrderedMap::new();
-        while let Some((at, alarm)) = self.state.alarms.first().copied()
-            && at <= self.state.now
-        {
-            self.state.alarms.remove(&(at, alarm));
-            match alarm {
-                Alarm::Lease(copy) => {
-                    if self
-                        .state
-                        .copies
-                        .get(&copy)
-                        .is_some_and(|assignment| assignment.slot == SlotState::Live)
-                    {
-                        self.lapse(copy, SlotState::Lapsed);
-                    }
-                }
-                Alarm::Straggler(copy) => self.double(copy),
-                Alarm::Silence(who) => self.listen(who, at),
-                Alarm::Plan(id) => self.unplan(id),
-                Alarm::Rest(id) => {
-                    if self.state.tasks.get(&id).is_some_and(|task| task.stage == TaskStage::Resting) {
-                        self.queue(id);
-                    }
-                }
-                Alarm::ReferenceRun(copy) => self.reference_computed(copy, &CopyOutcome::Failed),
-                Alarm::Patience(id, attempt) => self.lose_patience(id, attempt, &mut claims),
+    /// Handles the timeouts that are due by now, one for each unit of the budget. Returns whether all are done.
+    pub(super) fn tick(&mut self, tick: &mut Tick, budget: &mut usize) -> bool {
+        loop {
+            if tick.cascade.as_mut().is_some_and(|cascade| !self.follow(cascade, budget)) {
+                return false;
             }
+            tick.cascade = None;
+            let due = self.state.alarms.first().copied().filter(|(at, _)| *at <= self.state.now);
+            let Some((at, alarm)) = due else { break };
+            let Some(rest) = budget.checked_sub(1) else { return false };
+            *budget = rest;
+            self.state.alarms.remove(&(at, alarm));
+            tick.cascade = self.ring(at, alarm, &mut tick.claims);
         }
         if self.rules.hub.queue == QueuePolicy::Districloud {
-            self.grow_stale(&mut claims);
+            self.grow_stale(&mut tick.claims);
         }
+        true
+    }
+
+    fn ring(&mut self, at: Time, alarm: Alarm, claims: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
+        match alarm {
+            Alarm::Lease(copy) => {
+                if self.state.copies.get(&copy)?.slot == SlotState::Live {
+                    self.lapse(copy, SlotState::Lapsed);
+                }
+            }
+            Alarm::Straggler(copy) => self.double(copy),
+            Alarm::Silence(who) => self.listen(who, at),
+            Alarm::Plan(id) => self.unplan(id),
+            Alarm::Rest(id) => {
+                if self.state.tasks.get(&id)?.stage == TaskStage::Resting {
+                    self.queue(id);
+                }
+            }
+            Alarm::ReferenceRun(copy) => self.reference_computed(copy, &CopyOutcome::Failed),
+            Alarm::Patience(id, attempt) => return self.lose_patience(id, attempt, claims),
+        }
+        None
     }
 
     /// Asks another worker, too, because a copy takes long.
@@ -175,9 +192,14 @@ impl Transition<'_> {
         found
     }
 
-    fn lose_patience(&mut self, id: TaskId, attempt: u32, claims: &mut OrderedMap<LaneId, bool>) {
+    fn lose_patience(
+        &mut self,
+        id: TaskId,
+        attempt: u32,
+        claims: &mut OrderedMap<LaneId, bool>,
+    ) -> Option<Cascade> {
         let task = self.state.tasks.get(&id);
-        let Some(task) = task.filter(|task| task.stage.is_ready() && task.attempt == attempt) else { return };
+        let task = task.filter(|task| task.stage.is_ready() && task.attempt == attempt)?;
         let (lane, place, wanted) = (task.lane, (task.key, id), task.wanted);
         // All workers that could take it have had it. If some were lost, they may have started again since.
         let more = if task.has_lost && self.rules.decisions >= 3 { LOST_MAX } else { 0 };
@@ -188,8 +210,9 @@ impl Transition<'_> {
                 self.state.queue.block(lane, false);
                 self.unassigned.insert(place);
             }
+            None
         } else {
-            self.end_attempt(id, TaskFailure::Unclaimed, more);
+            self.end_attempt(id, TaskFailure::Unclaimed, more)
         }
     }
 
@@ -198,7 +221,8 @@ impl Transition<'_> {
         let queued: Vec<TaskId> = self.state.queue.window.queued().map(|(id, _)| id).collect();
         for id in queued {
             if !self.is_claimable(id, claims) && self.state.queue.window.stale(id) >= STALE_MAX {
-                self.fail_attempt(id, TaskFailure::Unclaimed);
+                let cascade = self.fail_attempt(id, TaskFailure::Unclaimed);
+                self.complete(cascade);
             }
         }
     }

@@ -80,7 +80,8 @@ impl Transition<'_> {
             state.known_answers.pop_front();
         }
         if is_open {
-            self.accept(id, AcceptedAnswer { answer: Identity::HUB, confidence: Fixed::ONE });
+            let cascade = self.accept(id, AcceptedAnswer { answer: Identity::HUB, confidence: Fixed::ONE });
+            self.complete(cascade);
         }
     }
 

@@ -1,6 +1,7 @@
 //! The life of a task: from its first attempt to its end.
 
 use super::Transition;
+use super::cascade::Cascade;
 use super::entry::{CopyId, CopyOutcome, Output, TaskId};
 use super::queue::QueuePolicy;
 use super::stage::{TaskFailure, TaskStage};
@@ -50,7 +51,13 @@ impl Transition<'_> {
 
     /// Applies the policy's verdict on a task, and updates its stage.
     pub(super) fn weigh(&mut self, id: TaskId) {
-        let Some(task) = self.state.tasks.get(&id).filter(|task| task.stage.is_ready()) else { return };
+        let cascade = self.apply_verdict(id);
+        self.complete(cascade);
+    }
+
+    /// The same, without what follows for other tasks if this one ends.
+    fn apply_verdict(&mut self, id: TaskId) -> Option<Cascade> {
+        let task = self.state.tasks.get(&id).filter(|task| task.stage.is_ready())?;
         let answered = |(_, seat): (Identity, &Seat)| matches!(seat, Seat::Answered { .. });
         let is_forgotten = self.rules.hub.forgets_lost_copies
             && task.has_lost
@@ -66,13 +73,14 @@ impl Transition<'_> {
             Verdict::Accept(accepted) => return self.accept(id, accepted),
             Verdict::Fail(reason) => return self.fail_attempt(id, TaskFailure::Invalid(reason)),
         }
-        let Some(task) = self.state.tasks.get(&id) else { return };
+        let task = self.state.tasks.get(&id)?;
         self.state.queue.window.progress(id, task.live > 0);
         match (task.stage, task.live) {
             (TaskStage::Queued, 1..) => self.enter(id, TaskStage::Running),
             (TaskStage::Running, 0) => self.enter(id, TaskStage::Queued),
             _ => {}
         }
+        None
     }
 
     /// Judges all workers that have answered and were not judged before.
@@ -88,46 +96,24 @@ impl Transition<'_> {
         }
     }
 
-    pub(super) fn accept(&mut self, id: TaskId, accepted: AcceptedAnswer) {
+    pub(super) fn accept(&mut self, id: TaskId, accepted: AcceptedAnswer) -> Option<Cascade> {
         self.judge(id, accepted);
         self.finish(id, TaskStage::Validated(accepted));
-        let state = &mut *self.state;
-        let Some(task) = state.tasks.get(&id) else { return };
-        for dependent in task.dependents.clone() {
-            self.send_on(id, accepted.answer, dependent);
-            let Some(task) = self.state.tasks.get_mut(&dependent) else { continue };
-            task.pending_dependencies = task.pending_dependencies.saturating_sub(1);
-            if task.pending_dependencies == 0 && task.stage == TaskStage::Waiting {
-                self.ready(dependent);
-            }
-        }
-        self.forget_oldest();
-    }
-
-    /// Sends the data of a task to the worker for which a dependent one is planned, unless that has computed them.
-    fn send_on(&mut self, id: TaskId, from: Identity, to: TaskId) {
-        let state = &mut *self.state;
-        let Some(task) = state.tasks.get(&to) else { return };
-        let Some(place) = task.place.as_ref().filter(|place| place.worker != from) else { return };
-        let data = task.dependencies.iter().find(|(dependency, _)| *dependency == id);
-        if let Some((worker, (_, data))) = state.workers.worker(place.worker).zip(data) {
-            let arrival = state.now + worker.receives(data.0);
-            let known = state.extras.arrivals.entry(to).or_default();
-            *known = (*known).max(arrival);
-        }
+        let dependents = self.state.tasks.get(&id)?.dependents.clone();
+        Some(Cascade::Release(id, accepted.answer, dependents.into_iter()))
     }
 
     /// Ends an attempt without an answer: the task rests, or fails.
-    pub(super) fn fail_attempt(&mut self, id: TaskId, failure: TaskFailure) {
-        self.end_attempt(id, failure, 0);
+    pub(super) fn fail_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
+        self.end_attempt(id, failure, 0)
     }
 
     /// The same for a task that may have so many more attempts than its `retries` allow.
-    pub(super) fn end_attempt(&mut self, id: TaskId, failure: TaskFailure, more: u32) {
+    pub(super) fn end_attempt(&mut self, id: TaskId, failure: TaskFailure, more: u32) -> Option<Cascade> {
         let (state, rules) = (&mut *self.state, self.rules);
-        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let task = state.tasks.get_mut(&id)?;
         if task.attempt >= task.spec.retries.saturating_add(more) {
-            return self.give_up(id, TaskStage::Failed(failure));
+            return Some(Cascade::give_up(id, TaskStage::Failed(failure)));
         }
         let doubled = rules.hub.backoff * 1_u64.checked_shl(task.attempt).unwrap_or(u64::MAX);
         task.attempt += 1;
@@ -139,23 +125,10 @@ impl Transition<'_> {
             (task.extra, task.checks, task.has_lost) = (0, 0, false);
         }
         self.enter(id, TaskStage::Resting);
+        None
     }
 
-    /// Ends a task without an answer, and all tasks that depend on it.
-    pub(super) fn give_up(&mut self, id: TaskId, stage: TaskStage) {
-        let mut ends = vec![(id, stage)];
-        while let Some((id, stage)) = ends.pop() {
-            let Some(task) = self.state.tasks.get(&id).filter(|task| !task.stage.is_final()) else {
-                continue;
-            };
-            let failed = TaskStage::Failed(TaskFailure::Dependency(id));
-            ends.extend(task.dependents.iter().map(|dependent| (*dependent, failed)));
-            self.finish(id, stage);
-        }
-        self.forget_oldest();
-    }
-
-    fn finish(&mut self, id: TaskId, stage: TaskStage) {
+    pub(super) fn finish(&mut self, id: TaskId, stage: TaskStage) {
         self.stop(id);
         self.enter(id, stage);
         let state = &mut *self.state;
@@ -206,10 +179,12 @@ impl Transition<'_> {
         }
     }
 
-    /// Forgets the tasks that ended first, with their lost copies.
-    fn forget_oldest(&mut self) {
+    /// Forgets the tasks that ended first, with their lost copies. Returns false if the budget was too small.
+    pub(super) fn forget_oldest(&mut self, budget: &mut usize) -> bool {
         let state = &mut *self.state;
         while state.done.len() > self.rules.hub.remembered as usize {
+            let Some(rest) = budget.checked_sub(1) else { return false };
+            *budget = rest;
             let Some(id) = state.done.pop_front() else { continue };
             state.extras.profiles.remove(&id);
             let Some(task) = state.tasks.remove(id) else { continue };
@@ -220,23 +195,30 @@ impl Transition<'_> {
                 }
             }
         }
+        true
     }
 
     /// Handles the result of a copy. Ignores it if the copy is unknown, or belongs to another worker.
-    pub(super) fn result(&mut self, worker: Identity, copy: CopyId, outcome: &CopyOutcome) {
+    pub(super) fn result(
+        &mut self,
+        worker: Identity,
+        copy: CopyId,
+        outcome: &CopyOutcome,
+    ) -> Option<Cascade> {
         if !self.state.workers.hear(worker, self.state.now) {
             self.outputs.push(Output::Unknown { worker });
         }
         if self.state.copies.get(&copy).is_none_or(|assignment| assignment.worker != worker) {
-            return;
+            return None;
         }
-        let Some(assignment) = self.end(copy) else { return };
+        let assignment = self.end(copy)?;
         if let Some(right) = &assignment.right {
-            return self.checked(worker, right, outcome);
+            self.checked(worker, right, outcome);
+            return None;
         }
         let state = &mut *self.state;
         let task = state.tasks.get_mut(&assignment.task);
-        let Some(task) = task.filter(|task| task.attempt == assignment.attempt) else { return };
+        let task = task.filter(|task| task.attempt == assignment.attempt)?;
         task.live -= u32::from(assignment.slot == SlotState::Live);
         match outcome {
             CopyOutcome::Answered(answer) => {
@@ -245,7 +227,7 @@ impl Transition<'_> {
                 debug_assert!(recorded.is_ok() || self.rules.hub.seat_after_lease, "{recorded:?}");
             }
             // The worker stopped the copy as requested.
-            _ if assignment.slot == SlotState::Revoked => return,
+            _ if assignment.slot == SlotState::Revoked => return None,
             CopyOutcome::Failed | CopyOutcome::Stopped | CopyOutcome::FailedWith(_) => {
                 if let CopyOutcome::FailedWith(reason) = outcome {
                     task.history.fail(reason);
@@ -253,10 +235,9 @@ impl Transition<'_> {
                 self.rules.policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, worker);
             }
         }
-        match task.votes.accepted() {
-            Some(accepted) => self.judge(assignment.task, accepted),
-            None => self.weigh(assignment.task),
-        }
+        let Some(accepted) = task.votes.accepted() else { return self.apply_verdict(assignment.task) };
+        self.judge(assignment.task, accepted);
+        None
     }
 
     /// Removes a copy, and frees its capacity at the worker.

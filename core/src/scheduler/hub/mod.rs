@@ -44,6 +44,7 @@
 
 mod alarms;
 mod audit;
+mod cascade;
 mod checks;
 mod dispatch;
 mod easy;
@@ -92,7 +93,7 @@ pub use plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MA
 pub use profile::Profile;
 pub use queue::{Key, QueuePolicy, Shares};
 pub use rules::{Parameters, Rules};
-pub(crate) use sliced::SlicedSubmission;
+pub(crate) use sliced::{BUDGET, SlicedEvent};
 pub use stage::{TaskFailure, TaskStage};
 pub use state::State;
 pub use view::{EndedTasks, TaskView, WorkView, WorkerView};
@@ -200,20 +201,8 @@ impl Hub {
 
     /// The same for an event and its random number, with the outputs added to others.
     pub fn decide(&mut self, at: Time, draw: u64, event: &Event, outputs: &mut Vec<Output>) {
-        if let Event::Rules { decisions, hub, trust } = event {
-            // Rules that this program cannot read were never valid: the writer had read them, too.
-            if let Some(rules) = Rules::restore(*decisions, hub, trust) {
-                rules.policy(None).take_over(&mut self.state.book);
-                self.rules = Arc::new(rules);
-            }
-        }
-        let mut step = self.transition(at, draw, outputs);
-        // Under new rules, tasks may start that waited under the old ones.
-        step.has_left = matches!(event, Event::Rules { .. });
-        step.in_order = step.has_left || step.keeps_order();
-        step.take(event);
-        step.dispatch(usize::MAX);
-        *outputs = step.outputs;
+        let mut sliced = SlicedEvent::default();
+        while !sliced.advance(self, (at, draw), event, outputs, &mut { usize::MAX }) {}
     }
 
     fn transition(&mut self, at: Time, draw: u64, outputs: &mut Vec<Output>) -> Transition<'_> {
@@ -231,29 +220,6 @@ impl Hub {
             has_left: false,
             holds: Holds::default(),
             parts: Vec::new(),
-        }
-    }
-}
-
-impl Transition<'_> {
-    fn take(&mut self, event: &Event) {
-        match event {
-            Event::Submit { .. } | Event::SubmitProfiled { .. } | Event::SubmitOnce { .. } => {
-                submit::Batch::of(event).into_iter().for_each(|batch| self.submit(batch));
-            }
-            Event::Cancel { command, user, task } => self.cancel(*command, *user, *task),
-            Event::WorkerJoined { worker, capacity } => self.join(*worker, capacity),
-            Event::WorkerLeft { worker } => self.lose(*worker),
-            Event::Heartbeat { worker, running } => self.hear(*worker, running),
-            Event::Result { worker, copy, outcome } => self.result(*worker, *copy, outcome),
-            Event::Tick => self.tick(),
-            Event::ReferenceComputed { copy, outcome } => self.reference_computed(*copy, outcome),
-            Event::Resumed { next_copy } => self.state.next_copy = self.state.next_copy.max(next_copy.0),
-            Event::Clock { epoch } => self.state.epoch = *epoch,
-            Event::Rules { .. } => {}
-            Event::Registered { worker, capacity } => self.register(*worker, capacity),
-            Event::Dropped { worker, copies } => self.drop_copies(*worker, copies),
-            Event::Led => self.begin_watch(),
         }
     }
 }

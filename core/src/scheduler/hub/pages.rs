@@ -121,11 +121,9 @@ impl Hub {
         Page { bytes: bytes.into(), next }
     }
 
-    /// Frees the tasks before this place. Afterwards, the hub is good for nothing but its further pages.
-    pub(crate) fn release(&mut self, place: &[u8]) {
-        if let Ok(Place::Tasks(from)) = postcard::from_bytes(place) {
-            self.state.tasks.release(from);
-        }
+    /// Frees some tasks of a hub that nobody needs any more. Returns whether none is left.
+    pub(crate) fn shed(&mut self) -> bool {
+        self.state.tasks.shed()
     }
 
     /// The rules, something more, and the part of the state that has no pages of its own.

@@ -24,7 +24,7 @@ use super::workers::Worker;
 use crate::choice;
 use crate::contract::{Duration, Time};
 use crate::scheduler::dag::{
-    Costs, Execution, Instance, Link, Network, Policy, Schedule, Speed, TaskGraph, upward_ranks,
+    Costs, Execution, Instance, Link, Network, Planner, Policy, Schedule, Speed, TaskGraph, upward_ranks,
 };
 use crate::scheduler::trust::{Fixed, Identity};
 use crate::settings::Rate;
@@ -35,6 +35,9 @@ pub const PLANNED_TASKS_MAX: usize = 2_000;
 pub const PLANNED_EDGES_MAX: usize = 20_000;
 /// The maximum number of cores in a plan: those of the fastest workers.
 pub const PLANNED_CORES_MAX: usize = 64;
+
+/// The tasks and edges that one step plans. Each takes about a microsecond for all cores.
+const PLANNED_AT_ONCE: usize = 1024;
 
 choice! {
     /// The scheduling of workflows: the order of their tasks, and the workers for them.
@@ -62,6 +65,18 @@ pub(super) struct Place {
     pub(super) before: Option<TaskId>,
     /// The task that is planned after this one on the same core.
     pub(super) after: Option<TaskId>,
+}
+
+/// A workflow whose plan is not finished.
+#[derive(Clone, Debug)]
+pub(super) struct Planning {
+    pub(super) first: TaskId,
+    policy: Policy,
+    graph: TaskGraph,
+    costs: Costs,
+    /// The worker of each processor.
+    owners: Vec<Identity>,
+    planner: Option<Planner>,
 }
 
 /// The workers for which a new workflow is planned.
@@ -123,22 +138,6 @@ impl Crowd<'_> {
     }
 }
 
-/// The schedule of a workflow, and the worker of each processor; none if the workflow is too large.
-fn schedule(
-    policy: Policy,
-    (tasks, profiles): (&[Spec], &[Profile]),
-    graph: &TaskGraph,
-    crowd: &Crowd<'_>,
-) -> Option<(Schedule, Vec<Identity>)> {
-    let cores = crowd.cores();
-    if tasks.len() > PLANNED_TASKS_MAX || graph.edges().count() > PLANNED_EDGES_MAX || cores.is_empty() {
-        return None;
-    }
-    let costs = Crowd::costs(&cores, tasks, profiles);
-    let schedule = policy.schedule(&Instance::new(graph, &costs).ok()?).ok()?;
-    Some((schedule, cores.into_iter().map(|(who, _)| who).collect()))
-}
-
 /// The tasks, the most urgent first. If their costs cannot be compared, each task follows those that it
 /// depends on.
 fn ranked(graph: &TaskGraph, crowd: &Crowd<'_>) -> Vec<usize> {
@@ -152,26 +151,52 @@ fn ranked(graph: &TaskGraph, crowd: &Crowd<'_>) -> Vec<usize> {
 }
 
 impl Transition<'_> {
-    /// Plans a newly accepted workflow, whose tasks have consecutive numbers from `first` on.
-    pub(super) fn plan(
+    /// Begins to plan a newly accepted workflow, whose tasks have consecutive numbers from `first` on. Returns `None` if
+    /// nothing is left to do.
+    pub(super) fn begin_plan(
         &mut self,
         user: UserId,
         first: TaskId,
         (tasks, profiles): (&[Spec], &[Profile]),
-        graph: &TaskGraph,
-    ) {
+        graph: TaskGraph,
+    ) -> Option<Box<Planning>> {
         let policy = self.rules.hub.dag;
         let is_workflow =
             graph.edges().next().is_some() || profiles.iter().any(|profile| profile.in_workflow);
         if policy == DagPolicy::None || !is_workflow {
-            return;
+            return None;
         }
         let crowd = self.crowd(tasks);
-        let planned = policy.planner().and_then(|policy| schedule(policy, (tasks, profiles), graph, &crowd));
-        let Some((schedule, owners)) = planned else {
-            let order = ranked(graph, &crowd);
-            return self.rank(user, first, tasks, &order);
+        let cores = crowd.cores();
+        let fits = tasks.len() <= PLANNED_TASKS_MAX && graph.edges().count() <= PLANNED_EDGES_MAX;
+        if let Some(policy) = policy.planner().filter(|_| fits && !cores.is_empty()) {
+            let costs = Crowd::costs(&cores, tasks, profiles);
+            if Instance::new(&graph, &costs).is_ok() {
+                let owners = cores.into_iter().map(|(who, _)| who).collect();
+                return Some(Box::new(Planning { first, policy, graph, costs, owners, planner: None }));
+            }
+        }
+        let order = ranked(&graph, &crowd);
+        self.rank(user, first, tasks, &order);
+        None
+    }
+
+    /// Plans some more tasks. Returns whether all have their places.
+    pub(super) fn continue_plan(&mut self, user: UserId, tasks: &[Spec], planning: &mut Planning) -> bool {
+        // Neither fails: `begin_plan` has checked the costs and the size.
+        let Ok(instance) = Instance::new(&planning.graph, &planning.costs) else { return true };
+        let Some(planner) = &mut planning.planner else {
+            planning.planner = planning.policy.planner(&instance).ok().flatten();
+            return planning.planner.is_none();
         };
+        let Some(schedule) = planner.advance(&instance, PLANNED_AT_ONCE) else { return false };
+        self.adopt(user, tasks, planning, &schedule);
+        true
+    }
+
+    /// Gives the tasks their keys and places.
+    fn adopt(&mut self, user: UserId, tasks: &[Spec], planning: &Planning, schedule: &Schedule) {
+        let Planning { first, ref graph, ref owners, .. } = *planning;
         let mut order: Vec<usize> = graph.order().collect();
         order.sort_by_key(|task| schedule.places[*task].start);
         self.rank(user, first, tasks, &order);

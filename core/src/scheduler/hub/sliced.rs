@@ -1,75 +1,162 @@
-//! A large submission in several steps, so that the hub's node can send heartbeats in between. The result is the same.
+//! An event in several steps, so that the hub's node can send heartbeats in between. The result does not depend on the pauses.
 
+use std::mem::swap;
+use std::sync::Arc;
+
+use super::alarms::Tick;
+use super::cascade::Cascade;
 use super::submit::{Batch, Phase, SLICE};
-use super::{Event, Hub, Key, Output, Reply, TaskId, Transition};
-use crate::contract::Time;
+use super::{Event, Hub, Key, Output, Reply, RequestError, Rules, TaskId, Transition};
+use crate::contract::{CommandId, Time};
 use crate::ordered::OrderedSet;
 use crate::scheduler::trust::Identity;
 
-/// How far a submission has come, and what its [`Transition`] has noted.
-#[derive(Clone, Debug)]
-pub(crate) struct SlicedSubmission {
-    /// None once the hub has begun to assign the tasks.
-    phase: Option<Phase>,
-    reply: Option<Reply>,
+/// The events, timeouts and dependent tasks that one step handles.
+pub(crate) const BUDGET: usize = 2 * SLICE;
+
+/// How far an event has come, and what its [`Transition`] has noted.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SlicedEvent {
+    next: Next,
     workers_with_room: OrderedSet<Identity>,
     unassigned: OrderedSet<(Key, TaskId)>,
     refused: OrderedSet<(TaskId, Identity)>,
-    in_order: Option<bool>,
+    in_order: bool,
     has_left: bool,
     drawn: Option<u64>,
 }
 
-impl SlicedSubmission {
-    /// None if the event is no large submission.
-    pub(crate) fn of(event: &Event) -> Option<Self> {
-        Batch::of(event).filter(|batch| batch.tasks.len() > SLICE)?;
-        let (reply, workers_with_room, unassigned, refused, in_order, has_left, drawn) = Default::default();
-        Some(Self {
-            phase: Some(Phase::Admit),
-            reply,
-            workers_with_room,
-            unassigned,
-            refused,
-            in_order,
-            has_left,
-            drawn,
-        })
+#[derive(Clone, Debug, Default)]
+enum Next {
+    #[default]
+    Begin,
+    Submit(Box<Phase>),
+    Tick(Tick),
+    /// With the cancellation that waits for its end.
+    Cascade(Cascade, Option<CommandId>),
+    Dispatch,
+    ContinueDispatch,
+    Done,
+}
+
+impl SlicedEvent {
+    pub(crate) const fn has_begun(&self) -> bool {
+        !matches!(self.next, Next::Begin)
     }
 
-    /// Does the next part of [`Hub::decide`]. Returns the reply after the last one.
+    /// Goes on with [`Hub::decide`] until the budget is used up. Returns whether the event is done.
     pub(crate) fn advance(
         &mut self,
         hub: &mut Hub,
         (at, draw): (Time, u64),
         event: &Event,
         outputs: &mut Vec<Output>,
-    ) -> Option<Reply> {
-        let (batch, before) = (Batch::of(event)?, outputs.len());
+        budget: &mut usize,
+    ) -> bool {
+        if let (Next::Begin, Event::Rules { decisions, hub: parameters, trust }) = (&self.next, event) {
+            // Rules that this program cannot read were never valid: the writer had read them, too.
+            if let Some(rules) = Rules::restore(*decisions, parameters, trust) {
+                rules.policy(None).take_over(&mut hub.state.book);
+                hub.rules = Arc::new(rules);
+            }
+        }
         let mut step = hub.transition(at, draw, outputs);
-        step.in_order = *self.in_order.get_or_insert_with(|| step.keeps_order());
         self.exchange(&mut step);
-        let is_done = match self.phase.take() {
-            None => step.continue_dispatch(SLICE),
-            Some(Phase::Done) => step.dispatch(SLICE),
-            Some(phase) => {
-                self.phase = Some(step.continue_submission(batch, phase));
-                false
+        let mut next = std::mem::take(&mut self.next);
+        let is_done = loop {
+            next = step.go_on(next, event, budget);
+            let is_done = matches!(next, Next::Done);
+            if is_done || *budget == 0 {
+                break is_done;
             }
         };
+        self.next = next;
         self.exchange(&mut step);
         *outputs = step.outputs;
-        if let Some(Output::Reply { reply, .. }) = outputs[before..].last() {
-            self.reply = Some(reply.clone());
-        }
-        self.reply.take_if(|_| is_done)
+        is_done
     }
 
     fn exchange(&mut self, step: &mut Transition<'_>) {
-        std::mem::swap(&mut self.workers_with_room, &mut step.workers_with_room);
-        std::mem::swap(&mut self.unassigned, &mut step.unassigned);
-        std::mem::swap(&mut self.refused, &mut step.refused);
-        std::mem::swap(&mut self.has_left, &mut step.has_left);
-        std::mem::swap(&mut self.drawn, &mut step.dice.drawn);
+        swap(&mut self.workers_with_room, &mut step.workers_with_room);
+        swap(&mut self.unassigned, &mut step.unassigned);
+        swap(&mut self.refused, &mut step.refused);
+        swap(&mut self.in_order, &mut step.in_order);
+        swap(&mut self.has_left, &mut step.has_left);
+        swap(&mut self.drawn, &mut step.dice.drawn);
+    }
+}
+
+impl Transition<'_> {
+    /// Does the next part of an event. A part that is enough for a step uses up the budget.
+    fn go_on(&mut self, next: Next, event: &Event, budget: &mut usize) -> Next {
+        match next {
+            Next::Begin => {
+                // Under new rules, tasks may start that waited under the old ones.
+                self.has_left = matches!(event, Event::Rules { .. });
+                self.in_order = self.has_left || self.keeps_order();
+                // This step has decoded the entry, which is work enough if it is large.
+                let is_large = Batch::of(event).is_some_and(Batch::is_large);
+                *budget = if is_large { 0 } else { budget.saturating_sub(1) };
+                self.take(event)
+            }
+            Next::Submit(mut phase) => {
+                let Some(batch) = Batch::of(event) else { return Next::Dispatch };
+                *phase = self.continue_submission(batch, *phase);
+                if batch.is_large() {
+                    *budget = 0;
+                }
+                if matches!(*phase, Phase::Done) { Next::Dispatch } else { Next::Submit(phase) }
+            }
+            Next::Tick(mut tick) => match self.tick(&mut tick, budget) {
+                true => Next::Dispatch,
+                false => Next::Tick(tick),
+            },
+            Next::Cascade(mut cascade, command) => {
+                if !self.follow(&mut cascade, budget) {
+                    return Next::Cascade(cascade, command);
+                }
+                self.outputs
+                    .extend(command.map(|command| Output::Reply { command, reply: Reply::Cancelled }));
+                Next::Dispatch
+            }
+            Next::Dispatch if self.dispatch(BUDGET) => Next::Done,
+            Next::ContinueDispatch if self.continue_dispatch(BUDGET) => Next::Done,
+            Next::Dispatch | Next::ContinueDispatch => {
+                *budget = 0;
+                Next::ContinueDispatch
+            }
+            Next::Done => Next::Done,
+        }
+    }
+
+    fn take(&mut self, event: &Event) -> Next {
+        match event {
+            Event::Submit { .. } | Event::SubmitProfiled { .. } | Event::SubmitOnce { .. } => {
+                return Next::Submit(Box::new(Phase::Admit));
+            }
+            &Event::Cancel { command, user, task } => match self.cancel(user, task) {
+                Some(cascade) => return Next::Cascade(cascade, Some(command)),
+                None => {
+                    self.outputs.push(Output::Reply { command, reply: Reply::Refused(RequestError::NoTask) })
+                }
+            },
+            Event::Result { worker, copy, outcome } => {
+                if let Some(cascade) = self.result(*worker, *copy, outcome) {
+                    return Next::Cascade(cascade, None);
+                }
+            }
+            Event::Tick => return Next::Tick(Tick::default()),
+            Event::WorkerJoined { worker, capacity } => self.join(*worker, capacity),
+            Event::WorkerLeft { worker } => self.lose(*worker),
+            Event::Heartbeat { worker, running } => self.hear(*worker, running),
+            Event::ReferenceComputed { copy, outcome } => self.reference_computed(*copy, outcome),
+            Event::Resumed { next_copy } => self.state.next_copy = self.state.next_copy.max(next_copy.0),
+            Event::Clock { epoch } => self.state.epoch = *epoch,
+            Event::Rules { .. } => {}
+            Event::Registered { worker, capacity } => self.register(*worker, capacity),
+            Event::Dropped { worker, copies } => self.drop_copies(*worker, copies),
+            Event::Led => self.begin_watch(),
+        }
+        Next::Dispatch
     }
 }

@@ -4,8 +4,10 @@ use crate::ordered::OrderedSet;
 use smallvec::SmallVec;
 
 use super::Transition;
+use super::cascade::Cascade;
 use super::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId};
 use super::history::TaskHistory;
+use super::plan::Planning;
 use super::profile::Profile;
 use super::queue::{Key, Shape};
 use super::stage::TaskStage;
@@ -50,6 +52,11 @@ impl<'a> Batch<'a> {
         };
         Some(Self { command, user, key, tasks, edges, profiles })
     }
+
+    /// Whether each phase takes a step of its own.
+    pub(super) const fn is_large(self) -> bool {
+        self.tasks.len() > SLICE || self.edges.len() > 4 * SLICE
+    }
 }
 
 /// What a submission does next.
@@ -58,21 +65,15 @@ pub(super) enum Phase {
     Admit,
     /// Creates the tasks from this place on.
     Create(TaskGraph, usize),
-    Plan(TaskGraph),
+    Accept(TaskGraph),
+    Plan(Box<Planning>),
     /// Queues the tasks from this number on.
     Queue(u64),
     Done,
 }
 
 impl Transition<'_> {
-    /// Submits tasks. Accepts all of them, or none.
-    pub(super) fn submit(&mut self, batch: Batch<'_>) {
-        let mut phase = Phase::Admit;
-        while !matches!(phase, Phase::Done) {
-            phase = self.continue_submission(batch, phase);
-        }
-    }
-
+    /// Does the next part of a submission, which accepts all of its tasks, or none.
     pub(super) fn continue_submission(&mut self, batch: Batch<'_>, phase: Phase) -> Phase {
         let Batch { command, user, key, tasks, edges, profiles } = batch;
         let (first, count) = (TaskId(self.state.next_task), tasks.len() as u32);
@@ -95,20 +96,24 @@ impl Transition<'_> {
                 if from + SLICE < tasks.len() {
                     Phase::Create(graph, from + SLICE)
                 } else {
-                    Phase::Plan(graph)
+                    Phase::Accept(graph)
                 }
             }
-            Phase::Plan(graph) => {
+            Phase::Accept(graph) => {
                 self.state.next_task += u64::from(count);
                 self.state.open += count;
                 *self.state.users.entry(user).or_default() += count;
                 if let Some(key) = key {
                     self.state.submissions.note(user, key, first, (tasks, edges));
                 }
-                self.plan(user, first, (tasks, profiles), &graph);
                 self.outputs.push(Output::Reply { command, reply: Reply::Submitted { first, count } });
-                Phase::Queue(first.0)
+                self.begin_plan(user, first, (tasks, profiles), graph)
+                    .map_or(Phase::Queue(first.0), Phase::Plan)
             }
+            Phase::Plan(mut planning) => match self.continue_plan(user, tasks, &mut planning) {
+                true => Phase::Queue(planning.first.0),
+                false => Phase::Plan(planning),
+            },
             Phase::Queue(from) => {
                 let until = self.state.next_task.min(from + SLICE as u64);
                 for id in (from..until).map(TaskId) {
@@ -175,15 +180,9 @@ impl Transition<'_> {
         }
     }
 
-    /// Cancels a task, and with it all tasks that depend on it.
-    pub(super) fn cancel(&mut self, command: CommandId, user: UserId, id: TaskId) {
-        let task = self.state.tasks.get(&id);
-        let reply = if task.is_some_and(|task| task.user == user && !task.stage.is_final()) {
-            self.give_up(id, TaskStage::Cancelled);
-            Reply::Cancelled
-        } else {
-            Reply::Refused(RequestError::NoTask)
-        };
-        self.outputs.push(Output::Reply { command, reply });
+    /// The task that a user wants to cancel, with all tasks that depend on it; none if the user has no such open task.
+    pub(super) fn cancel(&self, user: UserId, id: TaskId) -> Option<Cascade> {
+        let task = self.state.tasks.get(&id)?;
+        (task.user == user && !task.stage.is_final()).then(|| Cascade::give_up(id, TaskStage::Cancelled))
     }
 }

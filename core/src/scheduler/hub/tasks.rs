@@ -68,11 +68,13 @@ impl Tasks {
         Some(*task)
     }
 
-    /// Removes the whole pages before a task.
-    pub(super) fn release(&mut self, before: TaskId) {
-        while let Some(first) = self.pages.first_key().copied().filter(|first| *first < place(before).0) {
+    /// Removes the first thousand tasks or so. Returns whether none is left.
+    pub(super) fn shed(&mut self) -> bool {
+        for _ in 0..1024 / PAGE {
+            let Some(first) = self.pages.first_key().copied() else { break };
             self.len -= self.pages.remove(&first).map_or(0, |page| page.iter().flatten().count());
         }
+        self.pages.is_empty()
     }
 
     /// All tasks, in ascending order.

@@ -10,7 +10,8 @@ end
 function request()
   sent = sent + 1
   local path = paths[sent % #paths + 1]
-  if method == "GET" then return wrk.format(method, path) end
-  -- Lua interns strings by their ends: equal ends would make this script the bottleneck.
-  return wrk.format(method, path, nil, padding .. string.rep(" ", 1024 - #path) .. path)
+  local head = wrk.format(method, path)
+  if method == "GET" then return head end
+  -- Lua interns strings by their ends: equal ends would make this script the bottleneck. So would a second copy of the body.
+  return head:sub(1, -3) .. "Content-Length: 65536\r\n\r\n" .. padding .. string.rep(" ", 1024 - #path) .. path
 end

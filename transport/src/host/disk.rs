@@ -216,7 +216,7 @@ impl Write {
 const WRITE_OVERHEAD: usize = 64;
 
 impl BlobTask {
-    fn size(&self) -> usize {
+    pub(super) fn size(&self) -> usize {
         match self {
             Self::Store { blob, .. } => WRITE_OVERHEAD + blob.bytes().map_or(0, <[u8]>::len),
             Self::Load { .. } | Self::Drop { .. } => WRITE_OVERHEAD,

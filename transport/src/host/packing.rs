@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use seedbed_core::contract::{BlobId, BlobInput, Tag};
@@ -13,6 +13,9 @@ use crate::store::pack::Pack;
 
 /// The most tasks before a sync.
 const BATCH: usize = 256;
+/// While several clients write blobs up to this size, the writer waits for more of them, for as long as its last commit took.
+const SHORT: usize = 256 << 10;
+const DELAY_MAX: Duration = Duration::from_millis(2);
 /// The pause before another attempt to read, or to free room.
 const PAUSE: Duration = Duration::from_millis(500);
 
@@ -65,30 +68,48 @@ fn read(pack: &Pack, shared: &Shared, tag: Tag, id: BlobId) {
 }
 
 fn write(pack: &Pack, shared: &Shared, tasks: &Receiver<BlobTask>) -> Result<(), StoreError> {
+    let (mut batch, mut delay) = (Vec::new(), Duration::ZERO);
     loop {
         // What cannot be freed is listed again in the next life, which deletes it anew.
         let pause = if pack.reclaim().unwrap_or(false) { Duration::ZERO } else { PAUSE };
-        let first = match tasks.recv_timeout(pause) {
-            Err(RecvTimeoutError::Disconnected) => return Ok(()),
-            first => first.ok(),
-        };
-        let mut results = Vec::new();
-        for task in first.into_iter().chain(tasks.try_iter().take(BATCH)).collect::<Vec<_>>() {
-            match task {
-                BlobTask::Store { tag, blob } => results.push(
-                    match if shared.is_full() { Err(StoreError::Full) } else { pack.put(&blob) } {
-                        Ok(()) => BlobInput::Stored { tag, id: blob.id() },
-                        Err(StoreError::Full) => BlobInput::Refused { tag, id: blob.id() },
-                        Err(error) => return Err(error),
-                    },
-                ),
-                BlobTask::Drop { id } => pack.remove(id),
-                BlobTask::Load { .. } | BlobTask::Show { .. } => {}
+        if batch.is_empty() {
+            match tasks.recv_timeout(pause) {
+                Err(RecvTimeoutError::Disconnected) => return Ok(()),
+                first => batch.extend(first.ok()),
             }
         }
-        if !results.is_empty() {
-            pack.sync()?;
-        }
-        results.into_iter().for_each(|news| shared.report(Report::Blob(news)));
+        thread::sleep(delay);
+        batch.extend(tasks.try_iter().take(BATCH));
+        let bytes: usize = batch.iter().map(BlobTask::size).sum();
+        let began = Instant::now();
+        let stored = commit(pack, shared, std::mem::take(&mut batch))?;
+        batch.extend(tasks.try_recv().ok());
+        // One client never waits for company, and neither do long blobs, whose sync is worth its time.
+        let has_company = stored > 0 && stored + batch.len() > 1 && bytes / stored <= SHORT;
+        delay = if has_company { began.elapsed().min(DELAY_MAX) } else { Duration::ZERO };
     }
+}
+
+/// Carries out tasks with one sync. Returns the number of blobs among them.
+fn commit(pack: &Pack, shared: &Shared, tasks: Vec<BlobTask>) -> Result<usize, StoreError> {
+    let mut results = Vec::new();
+    for task in tasks {
+        match task {
+            BlobTask::Store { tag, blob } => {
+                results.push(match if shared.is_full() { Err(StoreError::Full) } else { pack.put(&blob) } {
+                    Ok(()) => BlobInput::Stored { tag, id: blob.id() },
+                    Err(StoreError::Full) => BlobInput::Refused { tag, id: blob.id() },
+                    Err(error) => return Err(error),
+                })
+            }
+            BlobTask::Drop { id } => pack.remove(id),
+            BlobTask::Load { .. } | BlobTask::Show { .. } => {}
+        }
+    }
+    if !results.is_empty() {
+        pack.sync()?;
+    }
+    let count = results.len();
+    results.into_iter().for_each(|news| shared.report(Report::Blob(news)));
+    Ok(count)
 }

@@ -31,7 +31,7 @@ const READ: usize = 64 << 10;
 const READ_MIN: usize = 16 << 10;
 /// Bulk data is read and written in pieces of this size, with a look at everything else in between: otherwise a
 /// heartbeat would wait while a blob is encrypted.
-const PIECE: usize = 32 << 10;
+const PIECE: usize = 96 << 10;
 /// What leaves on the control lane, in pieces as long as its runs.
 const RUN: usize = 64 << 10;
 /// More than this is not kept for later when there is nothing to write, in bytes.
@@ -71,6 +71,8 @@ struct Flow {
     out: AtomicU32,
     /// Credits to be given back.
     back: AtomicU32,
+    /// So many go back together, so that short frames do not cost a message each.
+    together: u32,
 }
 
 /// Held by frames: gives their credit back in the end.
@@ -81,8 +83,9 @@ impl Drop for Guard {
     fn drop(&mut self) {
         let flow = &self.0;
         flow.out.fetch_sub(1, Relaxed);
-        flow.back.fetch_add(1, Relaxed);
-        flow.peer.lane(flow.lane).outbox.bell.notify_one();
+        if flow.back.fetch_add(1, Relaxed) + 1 >= flow.together {
+            flow.peer.lane(flow.lane).outbox.bell.notify_one();
+        }
     }
 }
 
@@ -130,6 +133,7 @@ impl<'a> Connection<'a> {
             lane: hello.lane,
             out: AtomicU32::new(0),
             back: AtomicU32::new(0),
+            together: shared.config.limits.bulk_credits / 2,
         };
         Self {
             shared,

@@ -18,7 +18,9 @@ use crate::identity::{
 /// TLS reads no more than 4 KiB at once, so what comes is gathered before.
 pub type Socket = BufReader<TcpStream>;
 /// How much is gathered, in bytes.
-const READ: usize = 32 << 10;
+const READ: usize = 80 << 10;
+/// How much is encrypted for one write to the socket, in bytes.
+const WRITE: usize = 128 << 10;
 
 /// Carries byte streams over TLS.
 pub struct Tls {
@@ -59,7 +61,16 @@ impl Tls {
         self.acceptor.clone()
     }
 
-    fn session(&self, peer: NodeId, key: PublicKey, stream: TlsStream<Socket>) -> Session<TlsStream<Socket>> {
+    fn session(
+        &self,
+        peer: NodeId,
+        key: PublicKey,
+        mut stream: TlsStream<Socket>,
+    ) -> Session<TlsStream<Socket>> {
+        match &mut stream {
+            TlsStream::Client(stream) => stream.get_mut().1.set_buffer_limit(Some(WRITE)),
+            TlsStream::Server(stream) => stream.get_mut().1.set_buffer_limit(Some(WRITE)),
+        }
         let roster = self.roster.clone();
         let lost = Box::pin(async move { roster.lost(peer, &key).await });
         Session { stream, peer: Some(peer), lost }

@@ -44,6 +44,9 @@ enum Verb {
         /// A path, which begins with `/`; a prefix, which also ends with `*`; or a tag.
         #[arg(required = true, value_name = "PATH|PREFIX|TAG")]
         targets: Vec<String>,
+        /// Take all targets as tags, also those with a slash.
+        #[arg(long)]
+        tag: bool,
     },
 }
 
@@ -52,8 +55,10 @@ fn kind(target: &str) -> anyhow::Result<(&str, &str)> {
     let start = target.strip_suffix('*').unwrap_or(target);
     match (target.starts_with('/'), start == target) {
         (true, is_whole) if !start.contains('*') => Ok((if is_whole { "path" } else { "prefix" }, start)),
-        (false, _) if !target.contains('*') && !target.contains("://") => Ok(("tag", target)),
-        _ => anyhow::bail!("expected a path such as /a.png, a prefix such as '/images/*', or a tag"),
+        (false, _) if !target.contains(['*', '/']) => Ok(("tag", target)),
+        _ => anyhow::bail!(
+            "expected a path such as /a.png, a prefix such as '/images/*', or a tag (with a slash: --tag)"
+        ),
     }
 }
 
@@ -64,10 +69,12 @@ impl Cache {
                 let fields = ["node", "address", "leased", "keys", "bytes", "requests", "hits", "fetches"];
                 print(&listed(&Nodes::new(endpoints)?.get("/api/v1/cache")?["nodes"], &fields))?;
             }
-            Verb::Purge { endpoints, targets } => {
+            Verb::Purge { endpoints, targets, tag } => {
+                let targets =
+                    targets.iter().map(|target| if *tag { Ok(("tag", &**target)) } else { kind(target) });
+                let targets = targets.collect::<anyhow::Result<Vec<_>>>()?;
                 let mut nodes = Nodes::new(endpoints)?.within(PATIENCE);
-                for target in targets {
-                    let (kind, text) = kind(target)?;
+                for (kind, text) in targets {
                     nodes.ask(|client| {
                         client.send(
                             ureq::http::Method::POST,

@@ -79,6 +79,13 @@ fn public_key(client: &Client, receiver: &str) -> Result<String> {
 
 impl Call {
     pub(super) fn execute(&self) -> Done {
+        let has_receiver = !self.to.is_empty() || self.parameters.iter().any(|pair| pair.starts_with("to="));
+        ensure!(self.name != "hide" || has_receiver, "`hide` needs a receiver: add --to USER");
+        ensure!(
+            self.name == "hide" || self.to.is_empty() && self.cover.is_none(),
+            "--to and --cover are for `hide`"
+        );
+        ensure!(self.name == "reveal" || self.key.is_none(), "--key is for `reveal`");
         let (client, mut parameters, mut input) =
             (self.endpoint.client()?.within(PATIENCE), self.parameters.clone(), Vec::new());
         let key = self.key.as_deref().map(super::user::secrets::private_key).transpose()?;

@@ -52,30 +52,48 @@ impl View {
             .chain(self.api.iter().map(|api| Client::new(api, &self.credentials)))
             .collect::<Result<Vec<_>>>()?;
         ensure!(!clients.is_empty(), "a share for a user needs --api and --token-file");
+        let id = self.id.clone().unwrap_or_else(super::nodes::random);
         let Some(path) = &self.path else {
             ensure!(!io::stdout().is_terminal(), "name a file for the content");
-            return self.fetch(&clients, share, &mut io::stdout());
+            return Self::fetch(&clients, (share, &id), 0, &mut io::stdout());
         };
-        let mut file = File::create_new(path).with_context(|| format!("cannot create {}", path.display()))?;
-        self.fetch(&clients, share, &mut file).inspect_err(|_| _ = fs::remove_file(path))
+        ensure!(fs::symlink_metadata(path).is_err(), "cannot create {}: it exists", path.display());
+        let view = blake3::hash(format!("{share} {id}").as_bytes()).to_hex();
+        let partial = path.with_added_extension(format!("{view:.12}.partial"));
+        let opened = File::options().create(true).append(true).open(&partial);
+        let mut file = opened.with_context(|| format!("cannot create {}", path.display()))?;
+        // A range after the last byte would be refused.
+        let done = file.metadata()?.len().saturating_sub(1);
+        file.set_len(done)?;
+        let fetched = Self::fetch(&clients, (share, &id), done, &mut file);
+        match &fetched {
+            Ok(_) => fs::rename(&partial, path)?,
+            Err(error) if may_pass(error) && file.metadata()?.len() > 0 => {}
+            Err(_) => fs::remove_file(&partial)?,
+        }
+        fetched
     }
 
-    fn fetch(&self, clients: &[Client], share: &str, out: &mut dyn Write) -> Done {
-        let (id, mut done, mut attempts) = (self.id.clone().unwrap_or_else(super::nodes::random), 0, 0);
+    fn fetch(clients: &[Client], (share, id): (&str, &str), mut done: u64, out: &mut dyn Write) -> Done {
         eprintln!("If this is interrupted, repeat it with --id {id}");
-        let mut turn = 0;
+        let (mut turn, mut attempts) = (0, 0);
         loop {
             let before = done;
-            let Err(error) = transfer(&clients[turn % clients.len()], share, &id, &mut done, out) else {
+            let Err(error) = transfer(&clients[turn % clients.len()], share, id, &mut done, out) else {
                 return Ok(Verdict::Holds);
             };
             (turn, attempts) = (turn + 1, if done > before { 0 } else { attempts + 1 });
-            match error.downcast_ref::<ClientError>().map(|error| error.status) {
-                Some(None | Some(500..)) if attempts < ATTEMPTS => std::thread::sleep(Duration::from_secs(1)),
-                _ => return Err(error),
+            if !may_pass(&error) || attempts >= ATTEMPTS {
+                return Err(error);
             }
+            std::thread::sleep(Duration::from_secs(1));
         }
     }
+}
+
+/// Whether another attempt may succeed.
+fn may_pass(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref::<ClientError>().map(|error| error.status), Some(None | Some(500..)))
 }
 
 /// Writes the bytes after those that are done.

@@ -14,7 +14,7 @@ const MODEL_VERSION: u32 = 8;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
-    ("cloud", &["0194e972e9d51b55", "8deb1c4db913e26e", "799cc759be704fbb", "3e8e54832b72e2a7"]),
+    ("cloud", &["0194e972e9d51b55", "8deb1c4db913e26e", "799cc759be704fbb", "0630092679a1d509"]),
     ("raft", &["acfbcaa9799540c8", "3df7b249134af6bd"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "10a8220e6e86c4f0", "41d3efc3a98e44f1"]),
     ("documents", &["9058e2165d6326ea", "e8a08e8b8adfe3ed", "89ca12e3ac5696b2", "2119f59d1aaa450e"]),

@@ -180,3 +180,20 @@ fn stale_answers_bridge_a_slow_or_failing_origin() {
     drop(gate);
     within("the new answer", || edges.iter().all(|edge| get(edge, names[1]) != old[1]).then_some(()));
 }
+
+#[test]
+fn a_client_with_a_cookie_takes_nothing_from_the_others() {
+    let (_fixture, origin, edges) = up("cache-cookie");
+    let guessed = ("x-answer", "last-modified: Wed, 01 Jan 2020 00:00:00 GMT");
+    let reload = || {
+        let headers = [guessed, ("cookie", "a=b"), ("cache-control", "max-age=0")];
+        edges.iter().for_each(|edge| drop(fetch(edge, "GET /a", &headers)));
+        origin.count()
+    };
+    let first = reload() + 1;
+    assert_eq!(crowd(&edges, "GET /a", &[guessed]), [first].into());
+    reload();
+    assert_eq!(crowd(&edges, "GET /a", &[guessed]), [first].into());
+    let events = ("x-answer", "content-type: text/event-stream|cache-control: max-age=99");
+    assert_eq!(crowd(&edges, "GET /events", &[events]).len(), 30);
+}

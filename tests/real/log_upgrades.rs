@@ -171,7 +171,7 @@ fn users_files_shares_functions_and_the_cache_outlast_an_upgrade_node_by_node() 
     use crate::cloud::{Client, fetch};
     const ADMIN: &str = "numbers/token";
     let file = format!(
-        "{CLOUD}[service.access]\n[service.files]\n[service.services]\n[service.cache]\norigin = 'files:'\nlisten = '127.0.0.1:0'"
+        "{CLOUD}[service.access]\n[service.files]\n[service.services]\n[service.cache]\norigin = 'files:site'\nlisten = '127.0.0.1:0'"
     );
     let (mut fixture, mut children) = first_version("all", &file);
     let ready = |fixture: &Fixture| {
@@ -184,7 +184,7 @@ fn users_files_shares_functions_and_the_cache_outlast_an_upgrade_node_by_node() 
         "view {}",
         admin
             .user("app", "files:write services:write cache:write")
-            .done("share index.html --with app --views 3")
+            .done("share index.html --as site/index.html --with app --views 3")
     );
     crate::services::add_echo(&fixture, &admin);
     for node in 0..3 {

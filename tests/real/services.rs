@@ -46,7 +46,9 @@ fn a_function_runs_on_all_nodes_and_outlasts_a_killed_one_and_a_backup() {
     for (client, line, cause) in [
         (&user, "call echo", "fuel"),
         (&user, "call eco", "no such function"),
-        (&user, "call hide", "no grant"),
+        (&user, "call hide to=x", "no grant"),
+        (&admin, "call hide", "needs a receiver"),
+        (&admin, "service add a echo.wasm --fuel 0", "no limit may be 0"),
         (&user, "service remove echo", "no grant"),
         (&admin, "service add hide echo.wasm", "has this name"),
         (&admin, "service add a/b echo.wasm", "a name"),

@@ -68,6 +68,12 @@ impl Parameters {
                 "must be a scheme and a host, such as https://www.example.org".into(),
             ));
         }
+        if self.origin.strip_prefix("files:").is_some_and(|folder| folder.trim_matches('/').is_empty()) {
+            return Err((
+                "origin",
+                "must name a folder, such as `files:site`: the cache makes its files public".into(),
+            ));
+        }
         match self.origin.is_empty()
             || ["http://", "https://", "files:"].iter().any(|start| self.origin.starts_with(start))
         {

@@ -93,7 +93,11 @@ impl Machine for Directory {
         let error =
             if name.len() > 64 || !name.starts_with(char::is_alphanumeric) || !name.chars().all(is_plain) {
                 CallError::Name
-            } else if limits.time > TIME_MAX || limits.memory.0 > 1 << 30 {
+            } else if limits.time > TIME_MAX
+                || limits.time.is_zero()
+                || !(1..=1 << 30).contains(&limits.memory.0)
+                || limits.fuel == 0
+            {
                 CallError::Limits
             } else {
                 let bytes: usize = others().flat_map(|(_, (_, pieces))| pieces).map(Bytes::len).sum();

@@ -89,7 +89,11 @@ impl Services {
         for (number, again) in ended.collect::<Vec<_>>() {
             match again {
                 Some(function) => self.dispatch(number, function, cx),
-                None => self.answer(number, Reply::Refused(CallError::Lost), cx),
+                None => {
+                    // No worker counts this call.
+                    self.worker.status.failed += 1;
+                    self.answer(number, Reply::Refused(CallError::Lost), cx);
+                }
             }
         }
     }

@@ -109,7 +109,7 @@ pub enum CallError {
     Name,
     #[error("a function of the program has this name")]
     BuiltIn,
-    #[error("a function may take at most {TIME_MAX} and 1 GiB")]
+    #[error("a function may take at most {TIME_MAX} and 1 GiB, and no limit may be 0")]
     Limits,
     #[error("there can be {FUNCTIONS_MAX} functions with {} MiB of modules: remove some first", MODULES_MAX >> 20)]
     Full,

@@ -74,7 +74,11 @@ impl Services {
     /// If the function was replaced while the call waited, the new one may run.
     pub(super) fn run(&mut self, number: u64, function: Function, module: Vec<Bytes>, cx: &mut Cx<'_>) {
         let Worker { running, modules, .. } = &mut self.worker;
-        let Some(Run { call, input, .. }) = running.get(&number).cloned() else { return };
+        let Some(Run { call, input, function: asked, .. }) = running.get(&number).cloned() else { return };
+        if asked.repeatable && !function.repeatable {
+            // The gateway would send the call again if this node fails.
+            return self.end_run(number, Err(CallError::Busy), cx);
+        }
         if let Some(id) = function.module {
             modules.retain(|(other, _)| *other != id);
             modules.push_front((id, module.clone()));

@@ -58,12 +58,14 @@ pub(in crate::cli) struct Shares {
     remove: Option<String>,
 }
 
-/// Stores a file of this machine, and replaces none. Returns its name.
-fn upload<'a>(remote: &mut Remote, local: &'a str, name: Option<&'a str>) -> Result<&'a str> {
+/// Stores a file of this machine, and replaces none. Returns its name, and whether it is new.
+fn upload<'a>(remote: &mut Remote, local: &'a str, name: Option<&'a str>) -> Result<(&'a str, bool)> {
     let (name, file) =
         (name.unwrap_or(check_name(local).map_or(super::last_part(local), |()| local)), File::open(local)?);
     let hash = super::checksum(&file)?;
-    match remote.find(name).unwrap_or_default().into_iter().find(|stored| stored.name == name) {
+    let stored = remote.find(name).unwrap_or_default().into_iter().find(|stored| stored.name == name);
+    let is_new = stored.is_none();
+    match stored {
         Some(stored) => {
             ensure!(stored.blake3 == Some(hash), "the store has another {name}: choose a name with --as")
         }
@@ -75,22 +77,34 @@ fn upload<'a>(remote: &mut Remote, local: &'a str, name: Option<&'a str>) -> Res
             &|_| (),
         )?,
     }
-    eprintln!("The store has the file as {}.", plain(name));
-    Ok(name)
+    Ok((name, is_new))
 }
 
 impl Share {
     pub(in crate::cli) fn execute(&self) -> Done {
         let mut remote = Remote::new(&self.endpoints)?;
-        let name = if Path::new(&self.file).is_file() {
+        let is_local = Path::new(&self.file).is_file();
+        ensure!(
+            is_local || self.name.is_none(),
+            "--as needs a file of this machine, and there is no {}",
+            self.file
+        );
+        let (name, is_new) = if is_local {
             upload(&mut remote, &self.file, self.name.as_deref())?
         } else {
-            &self.file
+            (&*self.file, false)
         };
         // A second attempt could grant the views twice, so only the node that has just answered gets the request.
         remote.find(name)?;
         let terms = json!({ "with": self.with, "views": self.views, "lifetime_s": self.until.as_secs() });
-        let share = remote.0.current().post(&path("storage/shares", name), &terms)?;
+        let share = remote.0.current().post(&path("storage/shares", name), &terms).inspect_err(|error| {
+            if is_new && matches!(error.status, Some(400..500)) {
+                let _ = remote.0.change(Method::DELETE, &path("files", name), &[], &[]);
+            }
+        })?;
+        if is_local {
+            eprintln!("The store has the file as {}.", plain(name));
+        }
         eprintln!(
             "Views: {}, until {}. Whoever has seen the file can keep it.",
             self.views,

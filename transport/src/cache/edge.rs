@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::body::{Body, HttpBody};
-use axum::http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_LOCATION, LOCATION};
+use axum::http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_LOCATION, COOKIE, LOCATION};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -193,9 +193,15 @@ impl Edge {
                     return Ok(Filled::Whole(Whole { source: Source::Collapsed, ..whole }));
                 }
                 Some(_) => waits_left -= 1,
+                None if self.was_personal(key) => waits_left -= 1,
                 None => waits_left = 0,
             }
         }
+    }
+
+    /// Whether a response could not be shared, perhaps only because its request had a cookie.
+    fn was_personal(&self, key: &str) -> bool {
+        self.lock().store.peek(key).is_some_and(|known| known.passes(true, now()))
     }
 
     fn plan(self: &Arc<Self>, key: &str, asked: &HeaderMap, for_peer: bool, may_wait: bool) -> Plan {
@@ -220,7 +226,7 @@ impl Edge {
         let is_shared = may_wait
             && is_leased
             && !is_private
-            && known.pass_until <= now
+            && !known.passes(asked.contains_key(COOKIE), now)
             && state.flights.len() < FLIGHTS_MAX;
         let owner = cache::owner(key.as_bytes(), state.owners.iter().copied())
             .filter(|owner| !for_peer && *owner != self.me);
@@ -265,7 +271,7 @@ impl Edge {
             result.send_replace(match &filled {
                 Ok(Filled::Whole(whole)) if whole.stored.is_reusable() => Some(Ok(whole.clone())),
                 // An origin in trouble must not get all waiting requests at once. Its text may be for one client only.
-                Ok(filled) if matches!(filled.status().as_u16(), 502..=504) => {
+                Ok(filled) if matches!(filled.status().as_u16(), 500 | 502..=504) => {
                     Some(Err(Problem::new(filled.status(), "the origin is not available")))
                 }
                 Ok(_) => None,

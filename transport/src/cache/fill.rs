@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::header::{
-    CACHE_CONTROL, CONTENT_LENGTH, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, RANGE,
+    CACHE_CONTROL, CONTENT_LENGTH, COOKIE, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, RANGE,
 };
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::Response;
@@ -123,7 +123,7 @@ impl Edge {
         filled
     }
 
-    /// Replaces the variant of this request, by a response or by none.
+    /// Replaces the variant of this request, by a response or by none. A response to a cookie removes nothing.
     fn keep(&self, miss: &Miss, stored: Option<&Arc<Stored>>) {
         let state = &mut *self.lock();
         let (is_invalid, store) = (*state.invalidations(&miss.key) != miss.invalidations, &mut state.store);
@@ -131,10 +131,12 @@ impl Edge {
             return;
         }
         let mut known = store.peek(&miss.key).cloned().unwrap_or_default();
-        let others = known.responses.iter().filter(|other| !other.matches(&miss.asked));
+        let is_personal = stored.is_none() && miss.asked.contains_key(COOKIE);
+        let others = known.responses.iter().filter(|other| is_personal || !other.matches(&miss.asked));
         known.responses = stored.into_iter().chain(others).take(VARIANTS_MAX).cloned().collect();
-        known.pass_until =
+        let until =
             if stored.is_some_and(|stored| stored.is_reusable()) { Duration::ZERO } else { now() + PASS };
+        known.pass_until[usize::from(is_personal)..].fill(until);
         store.insert(&miss.key, known, miss.owner.is_some());
     }
 

@@ -1,7 +1,7 @@
 //! A folder of the cloud's files as a site.
 
 use axum::http::header::{
-    ALLOW, CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, DATE, X_CONTENT_TYPE_OPTIONS,
+    ALLOW, CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, DATE, LOCATION, X_CONTENT_TYPE_OPTIONS,
 };
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -10,6 +10,7 @@ use seedbed_core::objects::Files;
 
 use super::fields::set;
 use crate::http::{ApiState, Problem};
+use crate::objects::read;
 
 pub(super) async fn serve(
     api: &ApiState<Files>,
@@ -21,21 +22,27 @@ pub(super) async fn serve(
     if !matches!(*method, Method::GET | Method::HEAD) {
         return Ok((StatusCode::METHOD_NOT_ALLOWED, [(ALLOW, "GET, HEAD")]).into_response());
     }
-    let path = decoded(key.split('?').next().unwrap_or_default());
-    let name = format!(
-        "{folder}{}{}",
-        String::from_utf8_lossy(&path),
-        if path.ends_with(b"/") { "index.html" } else { "" }
-    );
-    let mut response =
-        crate::objects::read(api.clone(), name.strip_prefix('/').unwrap_or(&name), method, asked).await?;
+    let (written, query) = key.split_at(key.find('?').unwrap_or(key.len()));
+    let path = String::from_utf8_lossy(&decoded(written)).into_owned();
+    let name = format!("{folder}{path}{}", if path.ends_with('/') { "index.html" } else { "" });
+    let name = name.strip_prefix('/').unwrap_or(&name);
+    let mut response = match read(api.clone(), name, method, asked).await {
+        Err(problem) if problem.status == StatusCode::NOT_FOUND && !path.ends_with('/') => {
+            // Relative links in the page of a folder need the slash.
+            let index =
+                read(api.clone(), &format!("{name}/index.html"), &Method::HEAD, &HeaderMap::new()).await;
+            index.map_err(|_| problem)?;
+            return Ok((StatusCode::FOUND, [(LOCATION, format!("{written}/{query}"))]).into_response());
+        }
+        other => other?,
+    };
     let headers = response.headers_mut();
     // On its own port, a page cannot reach the keys in the tab of the cloud's page.
     [CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY].into_iter().for_each(|name| _ = headers.remove(name));
     set(headers, X_CONTENT_TYPE_OPTIONS, "nosniff");
     set(headers, DATE, &httpdate::fmt_http_date(std::time::SystemTime::now()));
     if headers.get(CONTENT_TYPE).is_some_and(|kind| kind == "application/octet-stream")
-        && let Some(kind) = mime_guess::from_path(&name).first_raw()
+        && let Some(kind) = mime_guess::from_path(name).first_raw()
     {
         set(headers, CONTENT_TYPE, kind);
     }

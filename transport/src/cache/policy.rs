@@ -106,6 +106,9 @@ pub(super) fn age(headers: &HeaderMap) -> Duration {
     )
 }
 
+/// Media types whose clients act on each part as it arrives.
+const ENDLESS: [&str; 2] = ["text/event-stream", "multipart/x-mixed-replace"];
+
 /// How a response that may be stored may be used.
 pub(super) struct Policy {
     library: CachePolicy,
@@ -128,7 +131,10 @@ impl Policy {
         // These depend on fields of the request that are no part of the key.
         let is_partial = matches!(status.as_u16(), ..200 | 206 | 304 | 412 | 416 | 428 | 429 | 431);
         let is_unknown = directives.any(&["must-understand"]) && status.canonical_reason().is_none();
+        let is_endless = list(headers, "content-type")
+            .any(|kind| ENDLESS.iter().any(|it| kind.to_ascii_lowercase().starts_with(it)));
         if is_partial
+            || is_endless
             || is_unknown
             || headers.contains_key(SET_COOKIE) && !parameters.store_cookies
             || list(headers, VARY).any(|name| name == "*" || name.eq_ignore_ascii_case("x-forwarded-for"))

@@ -44,8 +44,15 @@ pub(super) struct Stored {
 pub(super) struct Variants {
     /// The newest first.
     pub(super) responses: Vec<Arc<Stored>>,
-    /// Until then, requests do not wait for each other, because the last response could not be shared.
-    pub(super) pass_until: Duration,
+    /// Until then, requests do not wait for each other, because the last response could not be shared. The second time is
+    /// for requests with cookies, whose responses say nothing about those of other clients.
+    pub(super) pass_until: [Duration; 2],
+}
+
+impl Variants {
+    pub(super) fn passes(&self, has_cookie: bool, now: Duration) -> bool {
+        now < self.pass_until[usize::from(has_cookie)]
+    }
 }
 
 impl Stored {

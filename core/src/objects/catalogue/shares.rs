@@ -64,6 +64,12 @@ impl Share {
 /// A share, with the id and the time of each view.
 pub(super) type Shared = (Arc<Share>, Vec<(u64, u64)>);
 
+/// Whether no view can begin or go on any more.
+fn has_ended((share, views): &Shared, now: u64) -> bool {
+    let is_over = |(_, began): &(u64, u64)| now.saturating_sub(*began) >= VIEW_SECONDS;
+    now >= share.until || views.len() >= share.views as usize && views.last().is_some_and(is_over)
+}
+
 impl Catalogue {
     pub(super) fn share(&mut self, id: u64, share: &Arc<Share>) -> Result<(), FileError> {
         if !(1..=VIEWS_MAX).contains(&share.views) || self.shares.get(&id).is_some() {
@@ -74,9 +80,16 @@ impl Catalogue {
         for id in ended.map(|(id, _)| *id).take(LISTED_MAX).collect::<Vec<_>>() {
             self.shares.remove(&id);
         }
-        let own = self.shares.iter().filter(|(_, (other, _))| other.owner == share.owner).count();
-        if self.shares.len() >= SHARES_MAX.0 || own >= SHARES_MAX.1 {
-            return Err(FileError::TooManyShares);
+        let is_own = |other: &Share| other.owner == share.owner;
+        let has_room = self.shares.iter().filter(|(_, (other, _))| is_own(other)).count() < SHARES_MAX.1;
+        if self.shares.len() >= SHARES_MAX.0 || !has_room {
+            let mut spare = self
+                .shares
+                .iter()
+                .filter(|(_, old)| (has_room || is_own(&old.0)) && has_ended(old, share.since));
+            let id = spare.next().map(|(id, _)| *id).ok_or(FileError::TooManyShares)?;
+            drop(spare);
+            self.shares.remove(&id);
         }
         self.shares.insert(id, (Arc::clone(share), Vec::new()));
         Ok(())
@@ -112,6 +125,21 @@ impl Catalogue {
 mod tests {
     use super::*;
     use crate::contract::Machine;
+
+    #[test]
+    fn a_share_that_has_ended_makes_room_for_a_new_one() {
+        let mut catalogue = Catalogue::default();
+        let share = |since| {
+            let viewer = Viewer::Link([0; 32]);
+            Arc::new(Share { file: "a".into(), object: 1, owner: None, viewer, views: 1, since, until: 9000 })
+        };
+        (0..SHARES_MAX.1 as u64).for_each(|id| catalogue.share(id, &share(0)).unwrap());
+        catalogue.view(5, 1, 0).unwrap();
+        assert_eq!(catalogue.share(2000, &share(VIEW_SECONDS - 1)), Err(FileError::TooManyShares));
+        assert_eq!(catalogue.share(2000, &share(VIEW_SECONDS)), Ok(()));
+        assert_eq!(catalogue.view(5, 2, VIEW_SECONDS), Err(FileError::NoShare));
+        assert_eq!(catalogue.share(2001, &share(VIEW_SECONDS)), Err(FileError::TooManyShares));
+    }
 
     #[test]
     fn views_count_once_outlast_a_checkpoint_and_end() {

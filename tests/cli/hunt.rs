@@ -85,7 +85,9 @@ fn wrong_input_is_refused_with_its_cause() {
         ("message = [{ from = 0, to = 3, fate = 'lose' }]", "hunt a.toml", "there is no node 3"),
         ("command = [{ at = '1s', to = 0, what = 'dance' }]", "hunt a.toml", "no such command"),
         ("", "hunt a.toml --for 3", "with its unit"),
-        ("", "hunt kv-flaws", "--set flaw="),
+        ("", "shrink kv-flaws", "--set flaw="),
+        ("", "hunt a.toml --out a.toml", "is not a folder"),
+        ("", "explain a.toml --out ./a.toml", "is the scenario"),
         ("", "shrink a.toml", "violates no promise"),
         ("", "why a.toml", "violates no check"),
         ("", "score a.toml", "no bug to find"),
@@ -94,4 +96,12 @@ fn wrong_input_is_refused_with_its_cause() {
         let said = printed(fixture.write("a.toml", format!("{RAFT}{more}")), 2, line);
         assert!(said.contains(cause), "{line}: {said}");
     }
+}
+
+#[test]
+fn the_scenario_that_new_writes_can_be_hunted_as_it_is() {
+    let fixture = Fixture::new("hunt-new");
+    printed(&fixture, 0, "new mine.toml");
+    let said = printed(&fixture, 0, "hunt mine.toml --runs 8");
+    assert!(said.contains("point 4 of 4: loss=") && said.matches("holds in 8 runs").count() == 4, "{said}");
 }

@@ -86,6 +86,10 @@ struct Tracer {
     arriving: Option<(Life, u64)>,
     /// The actions that will end faults, with the events that began those.
     ends: Vec<(Action, usize)>,
+    /// The time and the node of the last event.
+    last: (u64, usize),
+    /// A message that has left since then, because a sync has ended.
+    released: Option<Event>,
 }
 
 impl Tracer {
@@ -94,6 +98,7 @@ impl Tracer {
     }
 
     fn push(&mut self, event: Event, state: u64) {
+        (self.last, self.released) = ((event.at, event.node), None);
         let mut digest = Digest::new(state);
         digest.encode(&(event.at, event.node, event.from, &event.text, &event.effects));
         if self.is_recording() {
@@ -154,6 +159,11 @@ impl Listener for Tracer {
             text,
             ..Event::default()
         };
+        if let Happening::Sent(to, _, message) = what
+            && self.last != (now.0, node.0 as usize)
+        {
+            self.released = Some(event("sync", format!("ends, and {message:?} leaves for {to}")));
+        }
         match what {
             _ if self.trace.marks.len() >= MARKS_MAX => {}
             Happening::Decoded(life, ordinal) => self.arriving = Some((life, ordinal)),
@@ -219,8 +229,10 @@ impl Trace {
         if case.failure().is_some() && ran.failures.is_empty() {
             return Err("the run fails only if its messages are not encoded, or is not deterministic: try `--set run.wire=true`".into());
         }
-        if let Some(panicked) = tracer.step.take() {
-            tracer.push(panicked, 0);
+        // A step that has panicked, or a message that has violated a check as it left.
+        let is_sudden = ran.failures.first().is_some_and(|failure| !failure.is_late);
+        if let Some(last) = tracer.step.take().or(tracer.released.take().filter(|_| is_sudden)) {
+            tracer.push(last, 0);
         }
         let nodes = (0..cluster.nodes).map(|node| cluster.name(NodeId(node))).collect();
         let mut trace = Self {

@@ -45,6 +45,8 @@ impl<'a> Reducer<'a> {
             }
         }
         self.shorten(Duration::ZERO);
+        // In a simpler and shorter world, some may never strike.
+        self.remove_faults_of_file();
         self.remove_lines();
         // Without a line that says otherwise, all these runs had seed 0.
         let has_seed = self.case.lines.iter().any(|line| line.is_draw() && line.at().is_zero());
@@ -93,6 +95,10 @@ impl<'a> Reducer<'a> {
     fn write_out_faults(&mut self) {
         let faults = concrete::faults(&self.case, &self.case.run().faults);
         self.replace(|line| matches!(line, Line::Fault(..)), faults, 1000, |it| it.fault.clear());
+        self.remove_faults_of_file();
+    }
+
+    fn remove_faults_of_file(&mut self) {
         for index in (0..self.case.scenario.fault.len()).rev() {
             self.change(|it| drop(it.fault.remove(index)));
         }

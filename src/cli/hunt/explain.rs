@@ -8,7 +8,7 @@ use seedbed_scenarios::explain::{Side, Trace, diverge, why};
 use seedbed_scenarios::input;
 use seedbed_scenarios::run::{Registry, replay_command};
 
-use super::{Chosen, save};
+use super::Chosen;
 use crate::cli::{Done, Verdict, assignment, print};
 
 const TRACE_MAX: u64 = 512 << 20;
@@ -56,7 +56,7 @@ impl Explain {
             (path, trace.html(&replay_command(&experiment, &experiment.points[0], self.chosen.seed)).into())
         }));
         for (path, bytes) in files {
-            save(&path, &bytes)?;
+            self.chosen.save(&path, &bytes)?;
             eprintln!("wrote {} ({} kB)", path.display(), bytes.len().div_ceil(1000));
         }
         if self.mermaid {
@@ -94,7 +94,10 @@ impl Diverge {
 }
 
 fn side(chosen: &Chosen, registry: &Registry) -> anyhow::Result<Side> {
-    if chosen.file.extension().is_none_or(|ending| ending != "json") {
+    // No scenario begins with a brace.
+    let mut first = [0];
+    let _ = std::fs::File::open(&chosen.file).and_then(|mut file| std::io::Read::read(&mut file, &mut first));
+    if first != *b"{" && chosen.file.extension().is_none_or(|ending| ending != "json") {
         return Ok(Side::Run(chosen.load(registry)?.1.seed(chosen.seed)));
     }
     let name = chosen.file.display();

@@ -64,7 +64,7 @@ struct Chosen {
 }
 
 impl Chosen {
-    fn load<'a>(&self, registry: &'a Registry) -> anyhow::Result<(Experiment, Target<'a>)> {
+    fn experiment(&self, registry: &Registry) -> anyhow::Result<Experiment> {
         let request = Request {
             sets: self.set.clone(),
             is_quick: self.quick,
@@ -73,9 +73,25 @@ impl Chosen {
             ..Request::default()
         };
         let experiment = Experiment::load(&self.file, registry, request)?;
+        if experiment.scenario().check.iter().any(|check| check.metric.is_some()) {
+            eprintln!("note: only `run` judges the file's bounds on metrics");
+        }
+        Ok(experiment)
+    }
+
+    fn load<'a>(&self, registry: &'a Registry) -> anyhow::Result<(Experiment, Target<'a>)> {
+        let experiment = self.experiment(registry)?;
         let [point] = &experiment.points[..] else { bail!("{}", super::replay::choose(&experiment)) };
         let target = Target::new(&experiment, point, registry).map_err(Error::msg)?;
         Ok((experiment, target))
+    }
+
+    /// Writes a file, unless it is the scenario.
+    fn save(&self, path: &Path, bytes: impl AsRef<[u8]>) -> anyhow::Result<()> {
+        if path.canonicalize().is_ok_and(|path| self.file.canonicalize().is_ok_and(|file| file == path)) {
+            bail!("{} is the scenario: choose another file for the output", path.display());
+        }
+        save(path, bytes)
     }
 }
 

@@ -3,6 +3,7 @@
 #[cfg(feature = "real")]
 pub mod deploy;
 pub mod explain;
+pub mod explore;
 pub mod format;
 pub mod hunt;
 pub mod input;

@@ -1,18 +1,32 @@
-//! `seedbed replay FOLDER --node K`: the recorded lives of a node, lived again.
+//! `seedbed replay FOLDER`: the recorded lives of a node or of a cluster, lived again.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, bail, ensure};
 use seedbed_core::contract::NodeId;
-use seedbed_scenarios::recording::{self, ReplayReport};
+use seedbed_scenarios::recording::{self, Matched, Messages, ReplayReport};
 use seedbed_scenarios::run::Registry;
 
 use super::{Done, Verdict, print};
 
+/// Replays one node, or all that have recordings in or below the folder.
+pub(super) fn replay(dir: &Path, node: Option<u32>, service: Option<&str>, registry: &Registry) -> Done {
+    let holds = match node {
+        Some(node) => replay_node(dir, NodeId(node), None, registry)?,
+        None => replay_cluster(dir, service, registry)?,
+    };
+    Ok(if holds { Verdict::Holds } else { Verdict::Violated })
+}
+
 /// Lives all recorded lives of a node again, and tells of each whether it did the same.
-pub(super) fn replay(dir: &Path, node: u32, registry: &Registry) -> Done {
-    let node = NodeId(node);
+fn replay_node(
+    dir: &Path,
+    node: NodeId,
+    messages: Option<&mut Messages>,
+    registry: &Registry,
+) -> anyhow::Result<bool> {
     let about = recording::about(dir, node)?;
     let protocol = registry.find(&about.protocol).with_context(|| {
         let known: Vec<&str> = registry.names().collect();
@@ -22,14 +36,72 @@ pub(super) fn replay(dir: &Path, node: u32, registry: &Registry) -> Done {
             known.join(", ")
         )
     })?;
-    let lives = protocol.replay(dir, node)?;
+    let lives = protocol.replay(dir, node, messages)?;
     let mut text = format!("{} node {} of {}\n", about.protocol, node.0, about.nodes);
     for life in &lives {
         tell(life, &mut text);
     }
     print(&text)?;
-    let holds = lives.iter().all(ReplayReport::is_identical);
-    Ok(if holds { Verdict::Holds } else { Verdict::Violated })
+    Ok(lives.iter().all(ReplayReport::is_identical))
+}
+
+/// A cloud has its recordings in `n0/recording/SERVICE`.
+const DEPTH: usize = 3;
+
+/// Finds the folder with the recordings of each node.
+fn find(
+    dir: &Path,
+    service: Option<&str>,
+    depth: usize,
+    found: &mut BTreeMap<NodeId, PathBuf>,
+) -> anyhow::Result<()> {
+    let is_meant = service.is_none_or(|service| dir.ends_with(service));
+    for node in recording::nodes(dir)?.into_iter().filter(|_| is_meant) {
+        if let Some(other) = found.insert(node, dir.into()) {
+            bail!(
+                "both {} and {} have recordings of {node}: name the folder of one cluster, and for a cloud --service",
+                other.display(),
+                dir.display()
+            );
+        }
+    }
+    if depth > 0 {
+        for entry in dir.read_dir()?.flatten().filter(|entry| entry.file_type().is_ok_and(|it| it.is_dir())) {
+            find(&entry.path(), service, depth - 1, found)?;
+        }
+    }
+    Ok(())
+}
+
+fn replay_cluster(dir: &Path, service: Option<&str>, registry: &Registry) -> anyhow::Result<bool> {
+    let (mut found, mut messages, mut holds) = (BTreeMap::new(), Messages::default(), true);
+    find(dir, service, DEPTH, &mut found)?;
+    let of = service.map_or_else(String::new, |service| format!(" of the service {service}"));
+    ensure!(
+        !found.is_empty(),
+        "{} has no recordings{of}: a cluster records with `record = true`",
+        dir.display()
+    );
+    for (node, dir) in &found {
+        holds &= replay_node(dir, *node, Some(&mut messages), registry)?;
+    }
+    let Matched { matched, lost, unrecorded, unaddressed, unexplained } = messages.pair();
+    let mut text =
+        format!("messages: {matched} matched, {lost} lost or under way, {unexplained} unexplained\n");
+    if unrecorded > 0 {
+        writeln!(
+            text,
+            "  {unrecorded} more are from steps that were not replayed, such as the last ones before a SIGKILL"
+        )?;
+    }
+    if unaddressed > 0 {
+        writeln!(
+            text,
+            "  {unaddressed} more are in recordings of the first release, which cannot be matched"
+        )?;
+    }
+    print(&text)?;
+    Ok(holds && unexplained == 0)
 }
 
 fn tell(replayed: &ReplayReport, text: &mut String) {

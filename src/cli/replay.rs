@@ -16,24 +16,28 @@ use seedbed_sim::fault::Timed;
 use super::repeated::earlier;
 use super::{Done, Verdict, assignment, marked, print, program};
 
-/// Repeat one run of a scenario event by event, or replay the recorded inputs of a real node.
+/// Repeat one run of a scenario event by event, or replay the recorded inputs of real nodes.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed replay quickstart --seed 3 --set protocol=raft --log - | less
   seedbed replay quickstart --seed 3 --set protocol=raft --save-faults faults.jsonl
   seedbed replay quickstart --seed 3 --set protocol=raft --faults faults.jsonl
-  seedbed replay recordings/ --node 0")]
+  seedbed replay recordings/ --node 0
+  seedbed replay .seedbed/elections")]
 pub(super) struct Replay {
     /// A scenario file, the name of a built-in scenario, `-` for standard input, or a folder of recordings.
     #[arg(value_name = "FILE|FOLDER")]
     file: PathBuf,
     /// The seed of the run to repeat.
-    #[arg(long, value_name = "S", required_unless_present = "node", allow_negative_numbers = true)]
+    #[arg(long, value_name = "S", allow_negative_numbers = true)]
     seed: Option<u64>,
     /// The node whose recorded inputs are replayed. The command compares the effects of each step with the
-    /// recorded ones.
+    /// recorded ones. Default: all nodes in or below the folder, with their messages matched.
     #[arg(long, value_name = "K", conflicts_with_all = OF_A_RUN)]
     node: Option<u32>,
+    /// The service whose recordings are replayed, in the folder of a cloud.
+    #[arg(long, value_name = "NAME", conflicts_with = "node", conflicts_with_all = OF_A_RUN)]
+    service: Option<String>,
     /// Set a key of the scenario, or choose the value of an axis of its sweep.
     #[arg(long, value_name = "KEY=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
@@ -62,11 +66,18 @@ const OF_A_RUN: [&str; 8] = ["seed", "set", "quick", "faults", "save_faults", "l
 
 impl Replay {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
-        match (self.node, self.seed) {
-            (Some(node), _) => recorded(&self.file, node, registry),
-            (None, Some(seed)) => self.run(seed, registry),
-            (None, None) => bail!("name a seed with --seed, or a recorded node with --node"),
+        if let Some(seed) = self.seed {
+            return self.run(seed, registry);
         }
+        let has_option = !self.set.is_empty() || self.quick || self.audit;
+        let has_file =
+            [&self.faults, &self.save_faults, &self.log, &self.gantt].iter().any(|path| path.is_some());
+        if self.node.is_none() && (!self.file.is_dir() || has_option || has_file) {
+            bail!(
+                "name the run of a scenario with --seed <S>, or a folder of recordings without further options"
+            );
+        }
+        recorded(&self.file, self.node, self.service.as_deref(), registry)
     }
 
     fn run(&self, seed: u64, registry: &Registry) -> Done {
@@ -126,12 +137,10 @@ fn is_repeated(
 }
 
 #[cfg(feature = "real")]
-fn recorded(dir: &Path, node: u32, registry: &Registry) -> Done {
-    super::recorded::replay(dir, node, registry)
-}
+use super::recorded::replay as recorded;
 
 #[cfg(not(feature = "real"))]
-fn recorded(_: &Path, _: u32, _: &Registry) -> Done {
+fn recorded(_: &Path, _: Option<u32>, _: Option<&str>, _: &Registry) -> Done {
     bail!("this build can only simulate: to replay recordings, build seedbed with the feature `real`")
 }
 

@@ -5,6 +5,7 @@ mod coins;
 mod diff;
 mod docs;
 mod experiment;
+mod explore;
 mod fixture;
 mod golden;
 #[cfg(feature = "real")]

@@ -29,6 +29,19 @@ fn a_node_stops_when_it_is_asked() {
 }
 
 #[test]
+fn a_recorded_cluster_lives_again_with_its_messages_matched() {
+    let mut fixture = Fixture::up("recorded-cluster", &["--set", "nodes=3", "--set", "record=true"]);
+    let (first, term) = fixture.leader(&[0, 1, 2], |_, _| true);
+    fixture.kill(first);
+    fixture.restart(first);
+    fixture.leader(&[0, 1, 2], |_, later| later > term);
+    fixture.succeed(&["down", "--dir", "five"]);
+    let said = fixture.succeed(&["replay", "five"]);
+    assert_eq!(said.matches("effects identical").count(), 4, "{said}");
+    assert!(said.contains(", 0 unexplained") && !said.contains("messages: 0 matched"), "{said}");
+}
+
+#[test]
 fn a_node_runs_once() {
     let mut fixture = rested("once");
     fixture.spawn(["node", "five/n0/NODE.toml"], "log");

@@ -119,6 +119,12 @@ pub trait Probe<P: Protocol>: Clone + Send {
         let _ = view;
         unknown_condition(condition)
     }
+
+    /// Hashes what the probe remembers and later verdicts depend on, such as who has voted for whom. `seedbed explore` merges
+    /// two states only if these are equal, too. Leave out times and counters for metrics.
+    fn memory(&self, hasher: &mut dyn std::hash::Hasher) {
+        let _ = hasher;
+    }
 }
 
 /// The results that a probe collects in one run: metrics, violations, timelines.

@@ -7,6 +7,7 @@
 //! they lead counts as split-brain, whatever their terms.
 
 use crate::ordered::OrderedMap;
+use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 
 use super::trial::{Leader, Trial};
@@ -139,6 +140,11 @@ struct Stretches {
 }
 
 impl<P: Elector> Probe<P> for ElectionProbe<P> {
+    fn memory(&self, mut hasher: &mut dyn Hasher) {
+        (&self.leader_of, &self.vote_of).hash(&mut hasher);
+        self.nodes.iter().for_each(|node| hasher.write_u64(node.term));
+    }
+
     fn new(config: &P::Config, nodes: u32) -> Self {
         let unseen = NodeRecord { state: DOWN, since: Time::ZERO, term: 0, polled: None, campaigned: None };
         Self {

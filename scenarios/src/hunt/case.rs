@@ -95,6 +95,8 @@ pub(crate) struct Ran<L> {
     pub(super) cost: u64,
 }
 
+const EXPLORED_NODES_MAX: u32 = 32;
+
 impl<'a> Target<'a> {
     /// Takes the checks that apply to the point, except bounds on metrics: those hold only for the faults of the file.
     ///
@@ -139,6 +141,18 @@ impl<'a> Target<'a> {
             (it.title, it.question, it.notes, it.chart, it.table) = Default::default();
         });
         Ok(Self { case: case.ok_or("the scenario is not valid without its bounds on metrics")?, ..target })
+    }
+
+    /// Tries all orders of events within the bounds of `[explore]`.
+    ///
+    /// # Errors
+    /// The world is too large, or the protocol needs a clock, blobs or jobs.
+    pub fn explore(&self) -> Result<crate::explore::Explored, String> {
+        let Case { scenario, ready, .. } = &self.case;
+        if scenario.cluster.nodes > EXPLORED_NODES_MAX {
+            return Err(format!("`explore` takes at most {EXPLORED_NODES_MAX} nodes: lower `cluster.nodes`"));
+        }
+        crate::explore::explore(&mut *ready.model(&scenario.explore), &scenario.explore)
     }
 
     /// The run of the file with this seed.

@@ -12,6 +12,7 @@ impl Target<'_> {
         let (mut scenario, (script, faults)) = ((*case.scenario).clone(), line::split(&case.lines));
         scenario.fault.extend(faults);
         (scenario.script, scenario.hunt) = (script, HuntSpec::default());
+        scenario.explore = Default::default();
         (scenario.run.duration, scenario.run.heal, scenario.run.seeds) = (case.duration, case.heal, 1);
         let said: String = failure.to_string().chars().take_while(|c| !c.is_control()).take(300).collect();
         let mut text =

@@ -21,7 +21,7 @@ enum Item<'a> {
 #[derive(Clone)]
 pub(super) struct Agenda<'a>(Vec<(Time, Item<'a>)>);
 
-pub(super) fn command<P: Subject>(spec: &CommandSpec) -> Result<P::Command, Problem> {
+pub(crate) fn command<P: Subject>(spec: &CommandSpec) -> Result<P::Command, Problem> {
     serde_json::from_value((*spec.what.0).clone())
         .map_err(|error| Problem::new(spec.what.span, format!("the protocol has no such command: {error}")))
 }

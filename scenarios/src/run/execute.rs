@@ -15,9 +15,10 @@ use super::monitor::Monitor;
 use super::observer::Observer;
 use super::prepare::Plan;
 use super::trial::{Examined, Listener, Relay, Trial};
+use crate::explore::{Model, TypedModel};
 #[cfg(feature = "real")]
 use crate::real::Scratch;
-use crate::scenario::Rule;
+use crate::scenario::{ExploreSpec, Rule};
 
 /// How one run differs from the usual.
 #[derive(Debug, Default)]
@@ -80,6 +81,10 @@ pub trait Ready: Send + Sync {
     #[doc(hidden)]
     fn examine(&self, trial: &Trial, listener: Option<&mut dyn Listener>, monitor: &Arc<Monitor>)
     -> Examined;
+
+    /// The protocol for [`explore`](crate::explore::explore).
+    #[doc(hidden)]
+    fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a>;
 }
 
 /// A scenario at one point, for one protocol.
@@ -181,6 +186,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn parameters(&self) -> &str {
         &self.parameters
+    }
+
+    fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a> {
+        Box::new(TypedModel::<P>::new(self.config_of(0), &self.plan, spec))
     }
 
     #[cfg(feature = "real")]

@@ -32,9 +32,10 @@ mod until;
 
 #[cfg(feature = "real")]
 pub(crate) use {
-    clients::Clients, conditions::Conditions, execute::PreparedRun, failure::caught, observer::Observer,
-    target::ClientTarget,
+    clients::Clients, conditions::Conditions, execute::PreparedRun, observer::Observer, target::ClientTarget,
 };
+
+pub(crate) use {agenda::command, failure::caught, prepare::Plan};
 
 pub use copy::{Asked, COPY, CopiedFile};
 pub use execute::{Options, Ready, RuleViolation, RunOutcome};

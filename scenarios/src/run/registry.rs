@@ -188,6 +188,7 @@ pub trait Entry: Send + Sync {
         &self,
         dir: &std::path::Path,
         node: seedbed_core::contract::NodeId,
+        messages: Option<&mut recording::Messages>,
     ) -> Result<Vec<recording::ReplayReport>, recording::RecordingError>;
     /// Whether it can run with these parameters among so many nodes.
     ///
@@ -309,8 +310,9 @@ impl<P: Subject> Entry for Registration<P> {
         &self,
         dir: &std::path::Path,
         node: seedbed_core::contract::NodeId,
+        messages: Option<&mut recording::Messages>,
     ) -> Result<Vec<recording::ReplayReport>, recording::RecordingError> {
-        recording::replay::<P>(dir, node, configured::<P>)
+        recording::replay_with::<P>(dir, node, configured::<P>, messages)
     }
     fn accepts(&self, params: &Node, nodes: u32) -> Result<(), Problems> {
         let settings: P::Settings = seedbed_core::settings::read(params)?;

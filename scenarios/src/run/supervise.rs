@@ -191,6 +191,10 @@ mod tests {
     struct Stubborn;
 
     impl Ready for Stubborn {
+        fn model<'a>(&'a self, _: &'a crate::scenario::ExploreSpec) -> Box<dyn crate::explore::Model + 'a> {
+            unreachable!("nothing explores this run")
+        }
+
         fn examine(&self, _: &Trial, _: Option<&mut dyn Listener>, monitor: &Arc<Monitor>) -> Examined {
             self.run_watched(0, Options::default(), monitor).into()
         }

@@ -26,7 +26,8 @@ pub use network::{BurstSpec, Exception, NetworkSpec, ReorderSpec};
 pub use reference::{ReferenceSpec, Several};
 pub use report::{ChartSpec, Kind, Statistic, TableSpec};
 pub use script::{
-    AddedFault, CommandSpec, CrashSpec, DrawSpec, HuntSpec, Json, MessageFate, MessageSpec, Script,
+    AddedFault, CommandSpec, CrashSpec, DrawSpec, ExploreSpec, HuntSpec, Json, MessageFate, MessageSpec,
+    Script,
 };
 pub use workload::{Arrivals, Workload, Workloads};
 
@@ -72,6 +73,8 @@ settings! {
         pub script: Script, flat;
         /// What `seedbed hunt` may vary.
         pub hunt: HuntSpec = HuntSpec::default();
+        /// The bounds of `seedbed explore`.
+        pub explore: ExploreSpec = ExploreSpec::default();
         /// The checks. Without any, all checks of the protocol apply.
         pub check: Vec<Check> = Vec::new(), in 0..=100;
         /// The keys that vary.

@@ -148,6 +148,26 @@ fn json(node: &Node) -> serde_json::Value {
     }
 }
 
+settings! {
+    /// The bounds of `seedbed explore`.
+    pub struct ExploreSpec {
+        /// The most timeouts in a run, of all nodes together. Default: any number.
+        pub timers: Option<u32> = None, in 0..=1_000_000;
+        /// The most crashes in a run. A node loses its unsynced writes, and starts again.
+        pub crashes: u32 = 0, in 0..=1000;
+        /// If true, the network may lose any message. That adds states, and no violations: a message may also be late.
+        pub lossy: bool = false;
+        /// If true, the network may deliver each message any number of times.
+        pub duplicates: bool = false;
+        /// The number of random draws with which each step is tried.
+        pub draws: u32 = 8, in 1..=10_000;
+        /// The most events in a run. Default: any number.
+        pub depth: Option<u32> = None, in 1..=100_000;
+        /// The search ends after about so many states.
+        pub states: u32 = 1_000_000, in 1..=2_000_000_000;
+    }
+}
+
 impl Setting for Json {
     fn shape() -> Shape {
         Shape::Any

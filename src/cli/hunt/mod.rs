@@ -1,6 +1,7 @@
 //! The commands that find, shrink and explain failures.
 
 mod explain;
+mod explore;
 mod score;
 mod search;
 
@@ -23,6 +24,8 @@ pub(super) enum Command {
     Shrink(search::Shrink),
     /// Repeat one run with a crash after each of its effects
     Crashpoints(search::Crashpoints),
+    /// Try all orders of the events in a small world
+    Explore(explore::Explore),
     /// Draw one run, with the causes of its violation
     Explain(explain::Explain),
     /// Find the first event in which two runs differ
@@ -39,6 +42,7 @@ impl Command {
             Self::Hunt(it) => it.execute(registry),
             Self::Shrink(it) => it.execute(registry),
             Self::Crashpoints(it) => it.execute(registry),
+            Self::Explore(it) => it.execute(registry),
             Self::Explain(it) => it.execute(registry),
             Self::Diverge(it) => it.execute(registry),
             Self::Why(it) => it.execute(registry),

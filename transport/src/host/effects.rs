@@ -10,7 +10,7 @@ use super::node::Node;
 use crate::link::{Link, SendError};
 
 /// Messages of one step are numbered within it by this many bits, as in the simulator.
-const SENDS_BITS: u32 = 24;
+pub(crate) const SENDS_BITS: u32 = 24;
 
 impl<P: Protocol> Node<P> {
     pub(super) fn carry_out(&mut self, step: u64) {

@@ -20,6 +20,7 @@ mod stopwatch;
 mod timers;
 
 pub use counters::Counters;
+pub(crate) use effects::SENDS_BITS;
 pub use handle::{CommandError, ExitReason, Handle, LifeHandle};
 pub use jobs::{Service, Services};
 pub use setup::{Setup, start};

@@ -15,14 +15,16 @@
 
 mod encode;
 mod entry;
+mod matching;
 mod reader;
 mod recorder;
 mod replay;
 
 pub use entry::About;
-pub use reader::{RecordingError, about, lives};
+pub use matching::{Matched, Messages};
+pub use reader::{RecordingError, about, lives, nodes};
 pub use recorder::{Meter, Recorder};
-pub use replay::{Difference, ReplayReport, Verdict, replay};
+pub use replay::{Difference, ReplayReport, Verdict, replay, replay_with};
 
 /// A name of version 0.1.0, for programs that use it.
 #[doc(hidden)]

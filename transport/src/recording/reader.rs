@@ -50,23 +50,35 @@ fn others(nodes: &[NodeId]) -> String {
     }
 }
 
-/// The recorded lives of a node, oldest first.
-///
-/// # Errors
-/// If there are none, or the folder cannot be read.
-pub fn lives(dir: &Path, node: NodeId) -> Result<Vec<LifeNumber>, RecordingError> {
+fn files(dir: &Path) -> Result<Vec<(NodeId, LifeNumber)>, RecordingError> {
     let unreadable = |error| RecordingError::Unreadable { path: dir.into(), error };
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).map_err(unreadable)? {
         found.extend(entry.map_err(unreadable)?.file_name().to_str().and_then(parse));
     }
+    Ok(found)
+}
+
+/// The nodes that have recordings in a folder, in ascending order.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn nodes(dir: &Path) -> Result<Vec<NodeId>, RecordingError> {
+    let mut nodes: Vec<NodeId> = files(dir)?.into_iter().map(|(node, _)| node).collect();
+    nodes.sort_unstable();
+    nodes.dedup();
+    Ok(nodes)
+}
+
+/// The recorded lives of a node, oldest first.
+///
+/// # Errors
+/// If there are none, or the folder cannot be read.
+pub fn lives(dir: &Path, node: NodeId) -> Result<Vec<LifeNumber>, RecordingError> {
     let mut lives: Vec<LifeNumber> =
-        found.iter().filter(|(other, _)| *other == node).map(|(_, life)| *life).collect();
+        files(dir)?.into_iter().filter(|(other, _)| *other == node).map(|(_, life)| life).collect();
     if lives.is_empty() {
-        let mut nodes: Vec<NodeId> = found.into_iter().map(|(node, _)| node).collect();
-        nodes.sort_unstable();
-        nodes.dedup();
-        return Err(RecordingError::Absent { dir: dir.into(), node, nodes });
+        return Err(RecordingError::Absent { dir: dir.into(), node, nodes: nodes(dir)? });
     }
     lives.sort_unstable();
     Ok(lives)

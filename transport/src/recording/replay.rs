@@ -6,10 +6,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use seedbed_core::contract::{
-    Context, Dice, EffectOf, InputOf, Keys, Life as LifeNumber, NodeId, Protocol, Time,
+    Context, Dice, Effect, EffectOf, Input, InputOf, Keys, Life as LifeNumber, NodeId, Protocol, Time,
 };
 
 use super::entry::{About, Entry, digest};
+use super::matching::Messages;
 use super::reader::{Next, Reader, RecordingError, lives};
 
 /// What a recorded life came to, lived again.
@@ -95,6 +96,19 @@ pub fn replay<P: Protocol>(
     node: NodeId,
     configure: impl Fn(&About) -> Result<P::Config, String>,
 ) -> Result<Vec<ReplayReport>, RecordingError> {
+    replay_with::<P>(dir, node, configure, None)
+}
+
+/// The same as [`replay`], and notes what the node has sent and received.
+///
+/// # Errors
+/// The same as for [`replay`].
+pub fn replay_with<P: Protocol>(
+    dir: &Path,
+    node: NodeId,
+    configure: impl Fn(&About) -> Result<P::Config, String>,
+    mut messages: Option<&mut Messages>,
+) -> Result<Vec<ReplayReport>, RecordingError> {
     let lives = lives(dir, node)?;
     // One after the other: there may be more files than a process can open.
     let mut is_known = false;
@@ -120,7 +134,7 @@ pub fn replay<P: Protocol>(
             });
         }
         let config = configure(&reader.life.about).map_err(|what| reader.unusable(what))?;
-        Replayer::<P>::new(reader, &Arc::new(config)).run()
+        Replayer::<P>::new(reader, &Arc::new(config)).run(messages.as_deref_mut())
     };
     lives.into_iter().map(run).collect()
 }
@@ -142,11 +156,17 @@ impl<P: Protocol> Replayer<P> {
         Self { reader, keys, state, effects: VecDeque::new(), steps: 0, version: P::VERSION }
     }
 
-    fn run(mut self) -> Result<ReplayReport, RecordingError> {
+    fn run(mut self, mut messages: Option<&mut Messages>) -> Result<ReplayReport, RecordingError> {
         let mut same = 0;
         let (mut verdict, mut is_torn) = (Verdict::Identical, false);
         loop {
-            match self.reader.next::<InputOf<P>>() {
+            let (node, life) = (self.reader.life.node, self.reader.life.life);
+            let next = self.reader.next::<InputOf<P>>();
+            let origin = match next {
+                Next::Entry(Entry::Received { life, ordinal, .. }) => Some((life, ordinal)),
+                _ => None,
+            };
+            match next {
                 Next::End => break,
                 Next::Torn => {
                     is_torn = true;
@@ -158,9 +178,15 @@ impl<P: Protocol> Replayer<P> {
                     Entry::Step { seq, now, wall, input } | Entry::Received { seq, now, wall, input, .. },
                 ) if seq == self.steps => {
                     let recorded = self.recorded(seq, &mut is_torn)?;
+                    if let (Some(messages), Input::Message { from, message, .. }) = (&mut messages, &input) {
+                        messages.received((*from, node), origin, message);
+                    }
                     if let Some(found) = self.step(seq, (now, wall), input, recorded) {
                         verdict = found;
                         break;
+                    }
+                    if let Some(messages) = &mut messages {
+                        messages.stepped((node, life, seq), self.sent());
                     }
                     same += u64::from(recorded.is_some());
                     if is_torn {
@@ -183,6 +209,14 @@ impl<P: Protocol> Replayer<P> {
             steps += u64::from(matches!(entry, Entry::Effects { .. }));
         }
         Ok(ReplayReport { life, steps, same, verdict, is_torn, program })
+    }
+
+    /// The messages of the last step.
+    fn sent(&self) -> impl Iterator<Item = (NodeId, &P::Message)> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Send { to, message, .. } => Some((*to, message)),
+            _ => None,
+        })
     }
 
     /// The fingerprint that was recorded of this step; none if the recording ends before it.

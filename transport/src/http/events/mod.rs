@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use seedbed_core::contract::{Life, NodeId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_json::value::RawValue;
 use tokio::sync::watch;
 
 use file::File;
@@ -30,17 +31,17 @@ const LINES_MAX: usize = 64 << 10;
 
 /// Something that happened to a node.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Event {
+pub struct Event<W = Value> {
     /// Counts the events of a node from 1.
     pub seq: u64,
     /// What happened.
     #[serde(flatten)]
-    pub details: EventDetails,
+    pub details: EventDetails<W>,
 }
 
 /// What happened, where and when.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct EventDetails {
+pub struct EventDetails<W = Value> {
     /// To which node.
     pub node: NodeId,
     /// In which of its lives.
@@ -54,7 +55,7 @@ pub struct EventDetails {
     /// What sort of thing it was.
     pub kind: Kind,
     /// The details: what depends on the kind.
-    pub what: Value,
+    pub what: W,
     /// To which service, if the node is one of a cloud.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
@@ -84,6 +85,36 @@ pub enum Kind {
     Full,
 }
 
+/// JSON as text. Most events are never read, and a tree of values for each took a quarter of a busy hub's time.
+type Encoded = Box<RawValue>;
+
+/// The same as [`value`], as text.
+fn encoded<T: Serialize + fmt::Debug>(value: &T) -> Encoded {
+    let text = serde_json::value::to_raw_value(value);
+    text.or_else(|_| serde_json::value::to_raw_value(&format!("{value:?}"))).unwrap_or_default()
+}
+
+impl<W> EventDetails<W> {
+    fn map<V>(self, change: impl FnOnce(W) -> V) -> EventDetails<V> {
+        let Self { node, life, step, wall, steady_ns, kind, what, service } = self;
+        EventDetails { node, life, step, wall, steady_ns, kind, what: change(what), service }
+    }
+}
+
+impl EventDetails {
+    fn encoded(self) -> EventDetails<Encoded> {
+        self.map(|what| encoded(&what))
+    }
+}
+
+impl Event<Encoded> {
+    /// What is nested too deeply to be read stays text.
+    fn decoded(&self) -> Event {
+        let decode = |what: Encoded| serde_json::from_str(what.get()).unwrap_or_else(|_| what.get().into());
+        Event { seq: self.seq, details: self.details.clone().map(decode) }
+    }
+}
+
 impl fmt::Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(f)
@@ -104,7 +135,7 @@ struct Shared {
 
 #[derive(Debug)]
 struct Ring {
-    events: VecDeque<Event>,
+    events: VecDeque<Event<Encoded>>,
     newest: u64,
     capacity: usize,
     file: Option<File>,
@@ -166,7 +197,10 @@ impl EventLog {
         let (file, events) = File::open(path, file_max, EVENTS_MAX)?;
         Ok(Self::from_ring(Ring {
             newest: events.back().map_or(0, |event| event.seq),
-            events,
+            events: events
+                .into_iter()
+                .map(|Event { seq, details }| Event { seq, details: details.encoded() })
+                .collect(),
             capacity: EVENTS_MAX,
             file: Some(file),
             lines: Vec::new(),
@@ -187,6 +221,10 @@ impl EventLog {
 
     /// Adds events, which are written together, and wakes those who wait for them; the number of the last.
     pub fn append_all(&self, details: impl IntoIterator<Item = EventDetails>) -> u64 {
+        self.append_encoded(details.into_iter().map(EventDetails::encoded))
+    }
+
+    fn append_encoded(&self, details: impl IntoIterator<Item = EventDetails<Encoded>>) -> u64 {
         let mut ring = self.ring();
         details.into_iter().for_each(|details| ring.push(details));
         ring.write();
@@ -208,14 +246,14 @@ impl EventLog {
         };
         let skipped = if gap.is_some() { 0 } else { after.saturating_add(1).saturating_sub(oldest) };
         let skipped = usize::try_from(skipped).unwrap_or(usize::MAX);
-        Batch { events: ring.events.iter().skip(skipped).take(count).cloned().collect(), gap }
+        Batch { events: ring.events.iter().skip(skipped).take(count).map(Event::decoded).collect(), gap }
     }
 
     /// The last events, oldest first.
     #[must_use]
     pub fn last(&self, count: usize) -> Vec<Event> {
         let ring = self.ring();
-        ring.events.iter().skip(ring.events.len().saturating_sub(count)).cloned().collect()
+        ring.events.iter().skip(ring.events.len().saturating_sub(count)).map(Event::decoded).collect()
     }
 
     /// The number of the oldest event that is held; one more than the newest if there is none.
@@ -250,19 +288,14 @@ impl Default for EventLog {
 }
 
 impl Ring {
-    fn push(&mut self, details: EventDetails) {
-        let mut event = Event { seq: self.newest.saturating_add(1), details };
-        let start = self.lines.len();
-        self.encode(&event);
-        // The line is longer than what happened, which is seldom long.
-        if self.lines.len() - start > WHAT_MAX {
-            let length = event.details.what.to_string().len();
-            if length > WHAT_MAX {
-                event.details.what = serde_json::json!({ "omitted_bytes": length });
-                self.lines.truncate(start);
-                self.encode(&event);
-            }
+    fn push(&mut self, mut details: EventDetails<Encoded>) {
+        let length = details.what.get().len();
+        if length > WHAT_MAX {
+            details.what = encoded(&serde_json::json!({ "omitted_bytes": length }));
         }
+        let event = Event { seq: self.newest.saturating_add(1), details };
+        let written = serde_json::to_writer(&mut self.lines, &event);
+        debug_assert!(written.is_ok(), "{written:?}");
         self.lines.push(b'\n');
         self.waiting += 1;
         self.newest = event.seq;
@@ -273,11 +306,6 @@ impl Ring {
         if self.lines.len() >= LINES_MAX {
             self.write();
         }
-    }
-
-    fn encode(&mut self, event: &Event) {
-        let encoded = serde_json::to_writer(&mut self.lines, event);
-        debug_assert!(encoded.is_ok(), "{encoded:?}");
     }
 
     /// Writes the lines that wait.

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use super::{EventDetails, EventLog, Kind};
+use super::{EventDetails, EventLog, Kind, encoded};
 use crate::host::{Moment, Watch};
 
 /// Records that wait for the disk before they are told; of more, the oldest are not told.
@@ -144,7 +144,7 @@ impl Observer {
         Self { service, tells_peers: is_first, ..self }
     }
 
-    fn details(&self, moment: Moment, kind: Kind, what: Value) -> EventDetails {
+    fn details<W>(&self, moment: Moment, kind: Kind, what: W) -> EventDetails<W> {
         let service = self.service.clone().filter(|_| !matches!(kind, Kind::Link | Kind::Members));
         let Moment { node, life, step, now, wall, .. } = moment;
         let wall = SystemTime::UNIX_EPOCH + Duration::from_nanos(wall.0);
@@ -248,7 +248,7 @@ impl<P: Subject> Watch<P> for Observer {
         for effect in effects {
             match effect {
                 Effect::Notify { notice } if P::is_routine(notice) => routine += 1,
-                Effect::Notify { notice } => told.push(self.details(moment, Kind::Notice, value(notice))),
+                Effect::Notify { notice } => told.push(self.details(moment, Kind::Notice, encoded(notice))),
                 Effect::Persist { record, .. } => {
                     written += 1;
                     if P::TELLS_RECORDS {
@@ -271,12 +271,12 @@ impl<P: Subject> Watch<P> for Observer {
         }
         let role = state.role();
         if role != self.role {
-            told.push(self.details(moment, Kind::Role, json!({ "from": self.role, "to": role })));
+            told.push(self.details(moment, Kind::Role, json!({ "from": self.role, "to": role })).encoded());
             self.role = role;
             is_news = true;
         }
         if !told.is_empty() {
-            self.log.append_all(told);
+            self.log.append_encoded(told);
         }
         let mut snapshot = self.observed.lock();
         snapshot.steps += 1;

@@ -1,4 +1,4 @@
-//! `steps_harness [CASE]`: the longest step of a replicated log under its hardest loads. The goal is 10 ms.
+//! `steps_harness [CASE]`: the longest step of a replicated log under its hardest loads. The goal is 10 ms. Needs 10 GiB.
 //!
 //! The nodes are simulated, so a case takes the same steps each time. Each step counts with its shortest time of three runs,
 //! which leaves out the pauses of the machine. In each case, a replica misses half of the load, and then catches up.
@@ -135,12 +135,22 @@ fn planned(dag: DagPolicy) -> Times {
     hubs(dag, 600, [submission(2000, 1, edges)])
 }
 
+/// More tasks than a hub remembers.
+fn busy() -> Times {
+    let module = |number: u8| Command::Store {
+        module: [&b"\0asm\x01\0\0\0"[..], &vec![number; (4 << 20) - 8]].concat().into(),
+    };
+    let commands =
+        (0..240).map(|number| if number % 12 == 0 { module(number) } else { submission(TASKS, 1, []) });
+    hubs(DagPolicy::None, 10, commands)
+}
+
 type Case = (&'static str, fn() -> Times);
 
 const CASES: [Case; 10] = [
     ("kv: 1,000,000 keys", || keys(1_000_000, 100)),
     ("kv: 4,000 values of 60 KiB", || keys(4_000, kv::VALUE_MAX)),
-    ("hubs: 300,000 tasks", || hubs(DagPolicy::None, 10, (0..30).map(|_| submission(TASKS, 1, [])))),
+    ("hubs: 2,200,000 tasks, and modules of 4 MiB", busy),
     ("hubs: 300,000 tasks wait", || hubs(DagPolicy::None, 600, (0..30).map(|_| submission(TASKS, 1000, [])))),
     ("hubs: 10,000 tasks time out", || hubs(DagPolicy::None, 10, [submission(TASKS, 1000, [])])),
     ("hubs: 10,000 dependents start", || hubs(DagPolicy::DynamicList, 600, [fan(1)])),

@@ -1,9 +1,8 @@
 //! The part of the log that a node holds in memory: everything after its last checkpoint, and some before.
 
-use std::collections::VecDeque;
-
 use serde::Serialize;
 
+use super::blocks::Blocks;
 use super::entry::Shared;
 use crate::election::raft::Position;
 
@@ -12,7 +11,7 @@ use crate::election::raft::Position;
 pub(super) struct Log<E> {
     /// The position of the entry before the first one.
     base: Position,
-    entries: VecDeque<Held<E>>,
+    entries: Blocks<Held<E>>,
     /// The encoded length of all entries before the first one that this life has seen.
     #[serde(skip)]
     forgotten: usize,
@@ -28,7 +27,7 @@ struct Held<E> {
 
 impl<E: Serialize> Log<E> {
     pub(super) const fn after(base: Position) -> Self {
-        Self { base, entries: VecDeque::new(), forgotten: 0 }
+        Self { base, entries: Blocks::new(), forgotten: 0 }
     }
 
     /// The position before the first entry.
@@ -118,9 +117,9 @@ impl<E: Serialize> Log<E> {
     pub(super) fn batch(&self, from: u64, count: usize, bytes: usize) -> Vec<Shared<E>> {
         let Some(place) = self.place(from) else { return Vec::new() };
         let limit = self.end(from - 1).saturating_add(bytes);
-        let rest = self.entries.range(place..).take(count);
+        let rest = self.entries.from(place).take(count);
         let fitting = rest.take_while(|held| held.end <= limit).count().max(1);
-        self.entries.range(place..place + fitting).map(|held| held.entry.clone()).collect()
+        self.entries.from(place).take(fitting).map(|held| held.entry.clone()).collect()
     }
 
     /// The last position that this log may share with one that has the entry `other`: not after it, and not of a later

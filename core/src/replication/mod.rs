@@ -35,6 +35,7 @@
 //! - All replicas save their state at the same entries, and compare its hash. One that differs from the majority stops.
 
 mod apply;
+mod blocks;
 mod disk;
 mod embedded;
 mod entry;

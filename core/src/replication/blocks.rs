@@ -1,0 +1,104 @@
+//! A queue in blocks. One that is a single array copies a million entries in the step in which it grows.
+
+use std::collections::VecDeque;
+use std::ops::Index;
+
+use serde::ser::SerializeSeq;
+use serde::{Serialize, Serializer};
+
+const BLOCK: usize = 4096;
+
+/// All blocks but the first and the last are full. Only a single block may be empty.
+#[derive(Clone, Debug)]
+pub(super) struct Blocks<T> {
+    blocks: VecDeque<VecDeque<T>>,
+    len: usize,
+}
+
+impl<T> Blocks<T> {
+    pub(super) const fn new() -> Self {
+        Self { blocks: VecDeque::new(), len: 0 }
+    }
+
+    pub(super) const fn len(&self) -> usize {
+        self.len
+    }
+
+    pub(super) fn back(&self) -> Option<&T> {
+        self.blocks.back()?.back()
+    }
+
+    pub(super) fn push_back(&mut self, item: T) {
+        match self.blocks.back_mut().filter(|last| last.len() < BLOCK) {
+            Some(last) => last.push_back(item),
+            None => self.blocks.push_back(VecDeque::from([item])),
+        }
+        self.len += 1;
+    }
+
+    pub(super) fn pop_front_if(&mut self, is_meant: impl FnOnce(&mut T) -> bool) -> Option<T> {
+        let item = self.blocks.front_mut()?.pop_front_if(is_meant)?;
+        self.len -= 1;
+        self.blocks.pop_front_if(|first| first.is_empty() && self.len > 0);
+        Some(item)
+    }
+
+    /// Keeps the first items.
+    pub(super) fn truncate(&mut self, len: usize) {
+        while self.len > len
+            && let Some(last) = self.blocks.back_mut()
+        {
+            let removed = last.len().min(self.len - len);
+            last.truncate(last.len() - removed);
+            self.len -= removed;
+            self.blocks.pop_back_if(|last| last.is_empty());
+        }
+    }
+
+    /// The items from this place on.
+    pub(super) fn from(&self, place: usize) -> impl Iterator<Item = &T> {
+        (place..self.len).map(|place| &self[place])
+    }
+}
+
+impl<T> Index<usize> for Blocks<T> {
+    type Output = T;
+
+    fn index(&self, place: usize) -> &T {
+        match place.checked_sub(self.blocks[0].len()) {
+            None => &self.blocks[0][place],
+            Some(rest) => &self.blocks[1 + rest / BLOCK][rest % BLOCK],
+        }
+    }
+}
+
+impl<T: Serialize> Serialize for Blocks<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut list = serializer.serialize_seq(Some(self.len))?;
+        self.blocks.iter().flatten().try_for_each(|item| list.serialize_element(item))?;
+        list.end()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_is_the_queue_of_the_standard_library() {
+        let (mut blocks, mut model, mut items) = (Blocks::new(), VecDeque::new(), 0..);
+        let counts = [0, 1, BLOCK - 1, BLOCK, 2 * BLOCK + 1];
+        for round in 0..counts.len().pow(3) {
+            let [pushed, popped, cut] =
+                [0, 1, 2].map(|nth| counts[round / counts.len().pow(nth) % counts.len()]);
+            for item in items.by_ref().take(pushed) {
+                blocks.push_back(item);
+                model.push_back(item);
+            }
+            (0..popped).for_each(|_| assert_eq!(blocks.pop_front_if(|_| true), model.pop_front()));
+            model.truncate(model.len().saturating_sub(cut));
+            blocks.truncate(model.len());
+            assert!(blocks.from(0).eq(&model) && blocks.back() == model.back(), "round {round}");
+        }
+    }
+}

@@ -37,7 +37,8 @@ def nginx(folder: pathlib.Path, server: str, http: str = "") -> contextlib.Abstr
 
 def wrk(url: str, connections: int, *options: object, seconds: int = 3) -> tuple[float, float]:
     """Requests a second, and their 99th percentile in ms. Every request must succeed."""
-    said = call(need("wrk", "install wrk"), "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout=20s", "--latency", url, *options)
+    said = call(need("wrk", "install wrk"), "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout=20s", "--latency",
+                url, *options)
     if "Non-2xx" in said or "Socket errors" in said:
         raise Missing(f"requests failed:\n{said}")
     slow, unit = re.findall(r"99%\s+([\d.]+)(\w+)", said)[0]

@@ -101,7 +101,7 @@ fn a_vote_before_the_disk_needs_a_crash_and_has_a_short_counterexample() {
         ),
         (&[flaw, "explore.crashes=0"], 0, "one-vote-per-term"),
         (&[], 0, "incomplete, all runs of up to 7 events"),
-        (&["explore.timers=1", "explore.crashes=0"], 0, "no state is left"),
+        (&["explore.timers=1", "explore.crashes=0", "explore.depth=99"], 0, "no state is left"),
         (&["params.stickiness=true", "params.pre_vote=true"], 2, "depend on the clock"),
         (&["cluster.nodes=33"], 2, "at most 32 nodes"),
     ] {

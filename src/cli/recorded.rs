@@ -36,7 +36,7 @@ fn replay_node(
             known.join(", ")
         )
     })?;
-    let lives = protocol.replay(dir, node, messages)?;
+    let lives = protocol.replay_with(dir, node, messages)?;
     let mut text = format!("{} node {} of {}\n", about.protocol, node.0, about.nodes);
     for life in &lives {
         tell(life, &mut text);

@@ -188,6 +188,18 @@ pub trait Entry: Send + Sync {
         &self,
         dir: &std::path::Path,
         node: seedbed_core::contract::NodeId,
+    ) -> Result<Vec<recording::ReplayReport>, recording::RecordingError> {
+        self.replay_with(dir, node, None)
+    }
+    /// The same, and notes what the node has sent and received.
+    ///
+    /// # Errors
+    /// The same as for [`replay`](Self::replay).
+    #[cfg(feature = "real")]
+    fn replay_with(
+        &self,
+        dir: &std::path::Path,
+        node: seedbed_core::contract::NodeId,
         messages: Option<&mut recording::Messages>,
     ) -> Result<Vec<recording::ReplayReport>, recording::RecordingError>;
     /// Whether it can run with these parameters among so many nodes.
@@ -306,7 +318,7 @@ impl<P: Subject> Entry for Registration<P> {
         Err(problems)
     }
     #[cfg(feature = "real")]
-    fn replay(
+    fn replay_with(
         &self,
         dir: &std::path::Path,
         node: seedbed_core::contract::NodeId,

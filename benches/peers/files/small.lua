@@ -1,17 +1,24 @@
 -- For wrk: requests to the paths in a file, one after another. Each PUT has 64 KiB that no other has.
-local method, paths, sent = nil, {}, 0
-local padding = string.rep("x", 65536 - 1024)
+local ffi = require("ffi")
+local SIZE = 65536
+local buffer = ffi.new("char[?]", 2 * SIZE)
+-- The servers share the cores with this script. The paths stay one string: the garbage collector would visit each of them
+-- every few requests.
+local method, paths, at = nil, nil, 1
 
 function init(args)
-  method = args[1]
-  for path in io.lines(args[2]) do paths[#paths + 1] = path end
+  method, paths = args[1], assert(io.open(args[2])):read("*a") .. "\n"
 end
 
 function request()
-  sent = sent + 1
-  local path = paths[sent % #paths + 1]
+  local stop = paths:find("\n", at, true)
+  local path = paths:sub(at, stop - 1)
+  at = stop % #paths + 1
   local head = wrk.format(method, path)
   if method == "GET" then return head end
-  -- Lua interns strings by their ends: equal ends would make this script the bottleneck. So would a second copy of the body.
-  return head:sub(1, -3) .. "Content-Length: 65536\r\n\r\n" .. padding .. string.rep(" ", 1024 - #path) .. path
+  head = head:sub(1, -3) .. "Content-Length: " .. SIZE .. "\r\n\r\n"
+  ffi.copy(buffer, head)
+  -- Lua interns strings by their ends: equal ends would make this script the bottleneck.
+  ffi.copy(buffer + #head + SIZE - #path, path)
+  return ffi.string(buffer, #head + SIZE)
 end

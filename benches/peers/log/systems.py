@@ -122,8 +122,8 @@ class Seedbed(System):
 
     def start(self, node: int) -> Process:
         file = self.home / f"n{node}/NODE.toml"
-        # As `up` starts it: without pages of 2 MiB.
-        environment = {**os.environ, "MIMALLOC_ALLOW_THP": "0"}
+        # As `up` starts it: with its settings for the allocator.
+        environment = {**os.environ, "MIMALLOC_ALLOW_THP": "0", "MIMALLOC_PURGE_DELAY": "100"}
         return self.place.processes.start(self.place.target / "seedbed", "node", file, log=self.log, env=environment)
 
     def leader(self) -> int | None:

@@ -55,6 +55,8 @@ pub(super) struct Opened {
     path: PathBuf,
     format: DataFormat,
     store: OpenedStore<StoreLog>,
+    /// Segments of chunks that the disk could not read.
+    unreadable: Vec<PathBuf>,
 }
 
 /// What all protocols of a node share.
@@ -110,14 +112,17 @@ impl Runner {
         let format = DataFormat::check(&path, &self.about.protocol, self.versions)?;
         let mut store =
             StoreLog::open(&path.join("store"), Options { create: !has_run, ..Options::default() })?;
+        let mut unreadable = Vec::new();
         if self.packs_blobs {
-            store.store.set_pack(Pack::open(&path.join(pack::FOLDER))?);
+            let pack = Pack::open(&path.join(pack::FOLDER))?;
+            unreadable = pack.unreadable();
+            store.store.set_pack(pack);
         }
         format.save()?;
         if let Some(path) = marker {
             std::fs::write(&path, "").map_err(|error| ServeError::Failed { path, error })?;
         }
-        Ok(Opened { runner: self, path, format, store })
+        Ok(Opened { runner: self, path, format, store, unreadable })
     }
 }
 
@@ -132,6 +137,15 @@ impl Opened {
         ServiceVersions { protocol, oldest: self.format.agreed, newest: versions.1 }
     }
 
+    fn warn_of_unreadable(&self, log: &Log) {
+        for path in &self.unreadable {
+            log.warn(format_args!(
+                "the disk could not read {}, so the node runs without its chunks: remove the file once `seedbed files health` succeeds",
+                path.display()
+            ));
+        }
+    }
+
     /// Starts its host, and the tasks beside it, which end with the runtime.
     pub(super) fn start(
         self,
@@ -140,7 +154,9 @@ impl Opened {
         shared: &Shared<'_>,
     ) -> Result<HostedNode, ServeError> {
         let versions = self.versions();
-        let Self { runner: Runner { name, begin, has_short_steps, about, .. }, path, format, store } = self;
+        self.warn_of_unreadable(shared.log);
+        let Self { runner: Runner { name, begin, has_short_steps, about, .. }, path, format, store, .. } =
+            self;
         let Shared { plan, roster_service, peers, .. } = shared;
         let (file, me) = (&plan.file, NodeId(*plan.file.node));
         let names = http::About {

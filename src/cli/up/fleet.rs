@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use seedbed_scenarios::deploy::{NodeFolder, Process};
 
-/// The allocator reads it when a process begins. A node is small: pages of 2 MiB, each hardly used, would be
-/// most of the memory that it takes.
-const HUGE_PAGES: &str = "MIMALLOC_ALLOW_THP";
+/// The allocator reads these variables when a process begins. A node is small: pages of 2 MiB, each hardly used, would be
+/// most of its memory. And it returns free memory after 100 ms, not after a second, in which many chunks pass through it.
+const ALLOCATOR: [(&str, &str); 2] = [("MIMALLOC_ALLOW_THP", "0"), ("MIMALLOC_PURGE_DELAY", "100")];
 
 /// The nodes of a cluster, each a process. Those that still run are killed when this is dropped, unless they
 /// were let go.
@@ -114,9 +114,7 @@ impl Member {
         // A group of its own: Ctrl-C is for this program, which stops its nodes itself.
         let mut command = Command::new(program);
         command.arg("node").arg(self.folder.node_path()).stdin(Stdio::null()).stdout(Stdio::null());
-        if std::env::var_os(HUGE_PAGES).is_none() {
-            command.env(HUGE_PAGES, "0");
-        }
+        command.envs(ALLOCATOR.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
         let child = command.stderr(log).process_group(0).spawn();
         let child = child.with_context(|| format!("cannot start {}", program.display()))?;
         let process = Process::of(child.id());

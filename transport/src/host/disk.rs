@@ -16,7 +16,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
 use super::packing::Packing;
-use crate::store::pack::Pack;
+use crate::store::pack::{Caching, Pack};
 use crate::store::{Store, StoreError};
 
 /// The node's side of the disk thread, which ends with it and drops the store.
@@ -52,6 +52,7 @@ pub(super) enum BlobTask {
     Store {
         tag: Tag,
         blob: Blob,
+        caching: Caching,
     },
     Load {
         tag: Tag,
@@ -357,7 +358,7 @@ impl Shared {
     fn attend(&self, store: &mut dyn Store, task: BlobTask) -> Result<(), StoreError> {
         self.backlog.fetch_sub(task.size(), Ordering::Relaxed);
         let news = match task {
-            BlobTask::Store { tag, blob } => match store.put(&blob) {
+            BlobTask::Store { tag, blob, .. } => match store.put(&blob) {
                 Ok(()) => BlobInput::Stored { tag, id: blob.id() },
                 Err(StoreError::Full) => BlobInput::Refused { tag, id: blob.id() },
                 Err(error) => return Err(error),

@@ -8,12 +8,16 @@ use super::gate::Promise;
 use super::jobs::JobAdmission;
 use super::node::Node;
 use crate::link::{Link, SendError};
+use crate::store::pack::Caching;
 
 /// Messages of one step are numbered within it by this many bits, as in the simulator.
 pub(crate) const SENDS_BITS: u32 = 24;
 
 impl<P: Protocol> Node<P> {
-    pub(super) fn carry_out(&mut self, step: u64) {
+    pub(super) fn carry_out(&mut self, step: u64, is_from_peer: bool) {
+        // Only the node that a client has asked keeps a new blob in the page cache. Replicas and repair would push out what
+        // clients read, and fresh pages for them cost more CPU time than their writes.
+        let caching = if is_from_peer { Caching::Evict } else { Caching::Keep };
         let mut ordinal = step << SENDS_BITS;
         while let Some(effect) = self.effects.pop_front() {
             match effect {
@@ -40,7 +44,7 @@ impl<P: Protocol> Node<P> {
                 Effect::Checkpoint { tag, records } => {
                     self.write(step, tag, Change::Replace(records.iter().map(encoded).collect()));
                 }
-                Effect::StoreBlob { tag, blob } => self.disk.blob(BlobTask::Store { tag, blob }),
+                Effect::StoreBlob { tag, blob } => self.disk.blob(BlobTask::Store { tag, blob, caching }),
                 Effect::LoadBlob { tag, id } => self.disk.blob(BlobTask::Load { tag, id }),
                 Effect::DropBlob { id } => self.disk.blob(BlobTask::Drop { id }),
                 Effect::Run { job } => self.run(job),

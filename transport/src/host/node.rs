@@ -418,7 +418,7 @@ impl<P: Protocol> Node<P> {
         }
         self.watch.watch.stepped(moment, &self.state, &self.effects);
         self.counters.steps += 1;
-        self.carry_out(number);
+        self.carry_out(number, moment.origin.is_some());
     }
 
     /// Waits for the disk, so that what rests on it can leave; the node hears of nothing any more.

@@ -95,8 +95,9 @@ fn commit(pack: &Pack, shared: &Shared, tasks: Vec<BlobTask>) -> Result<usize, S
     let mut results = Vec::new();
     for task in tasks {
         match task {
-            BlobTask::Store { tag, blob } => {
-                results.push(match if shared.is_full() { Err(StoreError::Full) } else { pack.put(&blob) } {
+            BlobTask::Store { tag, blob, caching } => {
+                let stored = if shared.is_full() { Err(StoreError::Full) } else { pack.put(&blob, caching) };
+                results.push(match stored {
                     Ok(()) => BlobInput::Stored { tag, id: blob.id() },
                     Err(StoreError::Full) => BlobInput::Refused { tag, id: blob.id() },
                     Err(error) => return Err(error),
@@ -111,5 +112,6 @@ fn commit(pack: &Pack, shared: &Shared, tasks: Vec<BlobTask>) -> Result<usize, S
     }
     let count = results.len();
     results.into_iter().for_each(|news| shared.report(Report::Blob(news)));
+    pack.evict();
     Ok(count)
 }

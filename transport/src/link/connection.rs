@@ -186,14 +186,13 @@ impl<'a> Connection<'a> {
     // Reading.
 
     async fn read(&self, mut stream: impl AsyncRead + Unpin, mut buffer: BytesMut) -> DisconnectReason {
+        let mut since_yield = 0;
         loop {
             let missing = match self.take(&mut buffer).await {
                 Ok(missing) => missing,
                 Err(why) => return why,
             };
-            if buffer.capacity() - buffer.len() < missing.max(READ_MIN) {
-                buffer.reserve(missing.max(READ));
-            }
+            make_room(&mut buffer, missing, self.lane);
             let piece = if self.lane == Lane::Bulk { PIECE } else { usize::MAX };
             let read = match stream.read_buf(&mut (&mut buffer).limit(piece)).await {
                 Ok(0) => return self.left(),
@@ -202,7 +201,9 @@ impl<'a> Connection<'a> {
             };
             self.shared.counters.add(Count::BytesReceived, read as u64);
             self.heard.store(self.now(), Relaxed);
-            if self.lane == Lane::Bulk {
+            since_yield = (since_yield + read).min(PIECE);
+            if self.lane == Lane::Bulk && since_yield == PIECE {
+                since_yield = 0;
                 tokio::task::yield_now().await;
             }
         }
@@ -441,6 +442,21 @@ async fn until_next(mut turns: watch::Receiver<Turn>) -> DisconnectReason {
         Ok(()) => turns.borrow().why.clone(),
         // The peer is held by this very task.
         Err(_) => DisconnectReason::Removed,
+    }
+}
+
+/// Makes room for the missing bytes of a frame.
+fn make_room(buffer: &mut BytesMut, missing: usize, lane: Lane) {
+    let (room, size) = (buffer.capacity() - buffer.len(), buffer.len() + missing);
+    if lane == Lane::Control || size < READ {
+        if room < missing.max(READ_MIN) {
+            buffer.reserve(missing.max(READ));
+        }
+    } else if room < missing {
+        // A blob keeps the buffer of its frame. So a long frame gets one of its own size, which never grows.
+        let mut own = BytesMut::with_capacity(size);
+        own.extend_from_slice(buffer);
+        *buffer = own;
     }
 }
 

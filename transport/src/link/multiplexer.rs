@@ -15,7 +15,7 @@ use crate::task::BoxFuture;
 
 /// The bytes that may wait for one service in each lane. Further frames get lost, so that a stalled service stalls no other.
 const WAITING_MAX: usize = 2 * frame::FRAME_MAX;
-/// What a waiting frame takes besides its bytes.
+/// What a waiting run of frames takes besides its bytes.
 const OVERHEAD: usize = 128;
 /// Shorter frames are copied, so that they do not keep a much larger buffer in memory.
 const SHARED_MIN: usize = 64 << 10;
@@ -116,17 +116,30 @@ async fn distribute(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counter
     }
 }
 
-/// Hands each frame to its service. Skips those of services that this node does not run.
+/// The first frame and the short ones of the same service after it: that service, their number and their size.
+fn first_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError> {
+    let frame::Sealed { header, mut size, .. } = frame::open(bytes)?;
+    let mut count = 1;
+    while let Ok(next) = frame::open(&bytes[size..])
+        && next.header.protocol == header.protocol
+        && size + next.size < SHARED_MIN
+    {
+        (count, size) = (count + 1, size + next.size);
+    }
+    Ok((header.protocol, count, size))
+}
+
+/// Hands the frames to their services, run by run. Skips those of services that this node does not run.
 fn split(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> Result<(), frame::FrameError> {
     let mut rest = frames.bytes.clone();
     while !rest.is_empty() {
-        let frame::Sealed { header, size, .. } = frame::open(&rest)?;
+        let (protocol, count, size) = first_run(&rest)?;
         let bytes = rest.split_to(size);
-        let Some(inbox) = inboxes.iter().find(|inbox| inbox.protocol == header.protocol) else { continue };
+        let Some(inbox) = inboxes.iter().find(|inbox| inbox.protocol == protocol) else { continue };
         let Ok(room) =
             Arc::clone(&inbox.room[frames.lane as usize]).try_acquire_many_owned((size + OVERHEAD) as u32)
         else {
-            counters.one(Count::DroppedFull);
+            counters.add(Count::DroppedFull, count);
             continue;
         };
         let bytes = if size < SHARED_MIN { Bytes::copy_from_slice(&bytes) } else { bytes };
@@ -178,7 +191,7 @@ mod tests {
         };
         let ((first, stalled), (second, mut running)) = (inbox(1), inbox(2));
         let (inboxes, mut bytes) = ([first, second], Vec::new());
-        for protocol in [1, 9, 2] {
+        for protocol in [1, 9, 2, 2] {
             frame::seal(
                 frame::Header { protocol, life: Life(0), ordinal: 0 },
                 frame::KIND_MESSAGE,
@@ -192,7 +205,7 @@ mod tests {
         for _ in 0..10 {
             split(&frames, &inboxes, &counters).unwrap();
             let Ok((Incoming::Frames(own), _)) = running.try_recv() else { panic!("no frame") };
-            assert_eq!(frame::open(&own.bytes).unwrap().header.protocol, 2);
+            assert_eq!(own.bytes, frames.bytes[frames.bytes.len() / 2..]);
         }
         assert_eq!((stalled.len(), running.len()), (2, 0));
     }

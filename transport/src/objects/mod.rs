@@ -27,7 +27,7 @@ pub const CHECKSUM: &str = "x-checksum-blake3";
 /// The most chunks of one request that are on their way.
 const WINDOW: usize = 6;
 /// Each request may have one chunk on its way. All requests of the process share so many further ones.
-static EXTRA_CHUNKS: Semaphore = Semaphore::const_new(12);
+static EXTRA_CHUNKS: Semaphore = Semaphore::const_new(8);
 /// Longer content is encrypted and hashed on another thread.
 const SHORT: usize = 128 << 10;
 

@@ -8,9 +8,11 @@ mod segment;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use rustix::io::Errno;
 use seedbed_core::contract::{Blob, BlobId};
 
 use self::segment::{Extent, SIZE, SLOTS, TABLE};
@@ -19,6 +21,8 @@ use super::files::{self, damaged, failed, refused};
 
 /// The folder of a pack, beside the store of its node.
 pub const FOLDER: &str = "chunks";
+/// The extension of a segment whose table the disk could not read.
+const UNREADABLE: &str = "unreadable";
 /// Blobs leave so much of the disk to the logs, or a quarter of a small disk.
 const RESERVE: u64 = 1 << 30;
 
@@ -39,6 +43,27 @@ struct Writer {
     used: BTreeMap<u32, usize>,
     /// What is deleted, and still on disk.
     deleted: BTreeMap<u32, Vec<Extent>>,
+    /// The bytes of the newest segment that are to leave the page cache.
+    cold: Vec<Range<u32>>,
+}
+
+/// Whether a blob stays in the page cache after it is synced.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Caching {
+    Keep,
+    Evict,
+}
+
+impl Writer {
+    fn evict(&mut self) {
+        let Some((file, _)) = &self.open else { return self.cold.clear() };
+        self.cold.drain(..).for_each(|bytes| segment::evict(file, bytes));
+    }
+}
+
+/// Whether an error says that the disk has lost something. Too many open files, for example, say nothing about that.
+fn is_loss(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::NOENT | Errno::IO))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -68,8 +93,17 @@ impl Pack {
     fn recover(&self, number: u32) -> io::Result<()> {
         let (mut index, mut writer, file) =
             (lock(&self.index), lock(&self.writer), segment::open(&self.dir, number)?);
+        let table = match segment::table(&file, number) {
+            Err(error) if is_loss(&error) => {
+                // The node starts without these blobs, and repair replaces them. The bytes stay, because the error may pass.
+                let path = segment::path(&self.dir, number);
+                fs::rename(&path, path.with_extension(UNREADABLE))?;
+                return File::open(&self.dir)?.sync_all();
+            }
+            table => table?,
+        };
         let (mut used, mut end) = (0, TABLE);
-        for (id, extent) in segment::table(&file, number)? {
+        for (id, extent) in table {
             if number == writer.last && matches!(extent.read(&file, id), Ok(None)) {
                 extent.clear(&file)?;
                 continue;
@@ -90,6 +124,14 @@ impl Pack {
         Ok(())
     }
 
+    /// The segments that the pack has set aside, because the disk could not read them.
+    #[must_use]
+    pub fn unreadable(&self) -> Vec<PathBuf> {
+        let mut paths = files::list(&self.dir).unwrap_or_default();
+        paths.retain(|path| path.extension().is_some_and(|extension| extension == UNREADABLE));
+        paths
+    }
+
     /// How many more bytes the disk takes, if it tells.
     pub(crate) fn room(&self) -> Option<u64> {
         let disk = rustix::fs::statvfs(&self.dir).ok()?;
@@ -102,16 +144,10 @@ impl Pack {
         rest.take(limit).map(|(id, extent)| (*id, extent.length.into())).collect()
     }
 
-    /// Reads and verifies a blob. Errors that say nothing about it, such as too many open files, are not `Damaged`.
+    /// Reads and verifies a blob. Only a loss is `Damaged`.
     pub(crate) fn load(&self, id: BlobId) -> Result<Option<Blob>, StoreError> {
         let Some(extent) = lock(&self.index).get(&id).copied() else { return Ok(None) };
         let path = segment::path(&self.dir, extent.segment);
-        let is_loss = |error: &io::Error| {
-            matches!(
-                rustix::io::Errno::from_io_error(error),
-                Some(rustix::io::Errno::NOENT | rustix::io::Errno::IO)
-            )
-        };
         match File::open(&path).and_then(|file| extent.read(&file, id)) {
             Ok(Some(blob)) => Ok(Some(blob)),
             Err(error) if !is_loss(&error) => Err(failed(&path)(error)),
@@ -125,17 +161,19 @@ impl Pack {
     }
 
     /// Writes a blob, which is durable after the next sync.
-    pub(crate) fn put(&self, blob: &Blob) -> Result<(), StoreError> {
+    pub(crate) fn put(&self, blob: &Blob, caching: Caching) -> Result<(), StoreError> {
         let length = blob
             .bytes()
             .map(<[u8]>::len)
             .filter(|length| *length <= (SIZE - TABLE) as usize)
             .ok_or(StoreError::Full)? as u32;
         let writer = &mut *lock(&self.writer);
-        if let Some((file, next)) =
-            writer.open.take_if(|(_, next)| next.slot == SLOTS || next.offset + length > SIZE)
+        if let Some((file, next)) = &writer.open
+            && (next.slot == SLOTS || next.offset + length > SIZE)
         {
             file.set_len(next.offset.into()).and_then(|()| file.sync_data()).map_err(failed(&self.dir))?;
+            writer.evict();
+            writer.open = None;
         }
         let (file, next) = match &mut writer.open {
             Some(open) => open,
@@ -149,6 +187,11 @@ impl Pack {
         let extent = Extent { length, ..*next };
         extent.write(file, blob).map_err(refused(&self.dir))?;
         (next.slot, next.offset) = (extent.slot + 1, extent.end());
+        match (caching, writer.cold.last_mut()) {
+            (Caching::Keep, _) => {}
+            (Caching::Evict, Some(last)) if last.end == extent.offset => last.end = extent.end(),
+            (Caching::Evict, _) => writer.cold.push(extent.offset..extent.end()),
+        }
         *writer.used.entry(extent.segment).or_default() += 1;
         if let Some(older) = lock(&self.index).insert(blob.id(), extent) {
             writer.deleted.entry(older.segment).or_default().push(older);
@@ -162,6 +205,11 @@ impl Pack {
         // Writes to a file that somebody has removed would succeed, and be lost.
         let path = segment::path(&self.dir, next.segment);
         file.sync_data().and_then(|()| fs::metadata(&path)).map(drop).map_err(failed(&path))
+    }
+
+    /// Takes the blobs that are not to stay there out of the page cache. They must be synced.
+    pub(crate) fn evict(&self) {
+        lock(&self.writer).evict();
     }
 
     pub(crate) fn remove(&self, id: BlobId) {
@@ -242,8 +290,9 @@ mod tests {
         let dir = std::env::temp_dir().join(format!("seedbed-pack-{}", std::process::id()));
         let blobs: Vec<Blob> = (0..SLOTS + 2).map(|number| Blob::new(number.to_le_bytes())).collect();
         let pack = Pack::open(&dir).unwrap();
-        blobs.iter().for_each(|blob| pack.put(blob).unwrap());
+        blobs.iter().for_each(|blob| pack.put(blob, Caching::Evict).unwrap());
         pack.sync().unwrap();
+        pack.evict();
         pack.remove(blobs[1].id());
         let pinned = Pinned::new(&dir).unwrap();
         assert!(!pack.reclaim().unwrap());
@@ -263,5 +312,24 @@ mod tests {
         blobs.iter().for_each(|blob| pack.remove(blob.id()));
         while pack.reclaim().unwrap() {}
         fs::remove_dir(&dir).expect("no segment is left");
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_pack_opens_without_the_blobs_of_an_unreadable_segment() {
+        let dir = std::env::temp_dir().join(format!("seedbed-pack-unreadable-{}", std::process::id()));
+        let [old, new] = [*b"old", *b"new"].map(Blob::new);
+        Pack::open(&dir).unwrap().put(&old, Caching::Keep).unwrap();
+        // A read at the start of this file fails as on a bad sector.
+        std::os::unix::fs::symlink("/proc/self/mem", segment::path(&dir, 2)).unwrap();
+        let pack = Pack::open(&dir).unwrap();
+        assert_eq!(pack.unreadable(), [dir.join("0000000002.unreadable")]);
+        pack.put(&new, Caching::Keep).unwrap();
+        Pinned::new(&dir).unwrap().copy(&dir.join("backup")).unwrap();
+        let pack = Pack::open(&dir.join("backup")).unwrap();
+        for blob in [old, new] {
+            assert_eq!(pack.load(blob.id()).unwrap(), Some(blob));
+        }
+        fs::remove_dir_all(&dir).unwrap();
     }
 }

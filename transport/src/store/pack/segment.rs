@@ -2,10 +2,12 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
+use std::num::NonZero;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FallocateFlags, fallocate};
+use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate};
 use seedbed_core::contract::{Blob, BlobId};
 
 pub(super) const SLOTS: u32 = 1024;
@@ -42,6 +44,13 @@ pub(super) fn create(dir: &Path, number: u32) -> io::Result<File> {
     let _ = fallocate(&file, FallocateFlags::empty(), 0, SIZE.into());
     File::open(dir)?.sync_all()?;
     Ok(file)
+}
+
+/// Asks the system to take synced bytes out of the page cache.
+pub(super) fn evict(file: &File, bytes: Range<u32>) {
+    if let Some(length) = NonZero::new(bytes.len() as u64) {
+        let _ = fadvise(file, bytes.start.into(), Some(length), Advice::DontNeed);
+    }
 }
 
 /// The blobs in a file that was just opened. A damaged slot loses its own blob, and no other.

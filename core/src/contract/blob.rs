@@ -1,5 +1,6 @@
 //! Blobs: large pieces of data, stored under their hash and sent beside messages.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -7,9 +8,25 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 /// The name of a blob: the BLAKE3 hash of its bytes. A synthetic blob may have any unique name.
-#[derive(Clone, Copy, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(transparent)]
 pub struct BlobId(pub [u8; 32]);
+
+/// The order of the bytes. Two hashes nearly always differ in their first word, which saves the call of `memcmp`.
+impl Ord for BlobId {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        let first = |id: &Self| u64::from_be_bytes(id.0.as_chunks().0[0]);
+        first(self).cmp(&first(other)).then_with(|| self.0.cmp(&other.0))
+    }
+}
+
+impl PartialOrd for BlobId {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 impl fmt::Debug for BlobId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

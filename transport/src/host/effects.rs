@@ -17,7 +17,7 @@ impl<P: Protocol> Node<P> {
     pub(super) fn carry_out(&mut self, step: u64, is_from_peer: bool) {
         // Only the node that a client has asked keeps a new blob in the page cache. Replicas and repair would push out what
         // clients read, and fresh pages for them cost more CPU time than their writes.
-        let caching = if is_from_peer { Caching::Evict } else { Caching::Keep };
+        let caching = if is_from_peer { Caching::Bypass } else { Caching::Keep };
         let mut ordinal = step << SENDS_BITS;
         while let Some(effect) = self.effects.pop_front() {
             match effect {

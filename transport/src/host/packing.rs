@@ -112,6 +112,5 @@ fn commit(pack: &Pack, shared: &Shared, tasks: Vec<BlobTask>) -> Result<usize, S
     }
     let count = results.len();
     results.into_iter().for_each(|news| shared.report(Report::Blob(news)));
-    pack.evict();
     Ok(count)
 }

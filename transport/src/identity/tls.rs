@@ -29,6 +29,10 @@ pub const ALPN_ROSTER: &[u8] = b"seedbed-roster/1";
 /// What those speak who want to become peers.
 pub const ALPN_JOIN: &[u8] = b"seedbed-join/1";
 
+/// The bytes of a TLS record. With the largest size, rustls copies each record of a long frame to an address that is five
+/// bytes past its source, modulo the page size. On AMD processors, such a copy takes several times as long.
+const RECORD_MAX: usize = 16_000;
+
 /// What stands before the key in a SubjectPublicKeyInfo (RFC 8410, section 4).
 const SPKI_PREFIX: [u8; 12] = *b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00";
 
@@ -99,6 +103,7 @@ pub fn serving(key: &SecretKey, trust: Trust, alpn: &[&[u8]]) -> Result<Arc<Serv
     config.send_tls13_tickets = 0;
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.max_early_data_size = 0;
+    config.max_fragment_size = Some(RECORD_MAX);
     Ok(Arc::new(config))
 }
 
@@ -119,6 +124,7 @@ pub fn dialling(key: &SecretKey, trust: Trust, alpn: &[u8]) -> Result<Arc<Client
     config.resumption = Resumption::disabled();
     config.enable_sni = false;
     config.enable_early_data = false;
+    config.max_fragment_size = Some(RECORD_MAX);
     Ok(Arc::new(config))
 }
 

@@ -29,8 +29,9 @@ use super::{Frames, Incoming};
 const READ: usize = 64 << 10;
 /// With less room than this, a read is given a new buffer.
 const READ_MIN: usize = 16 << 10;
-/// Bulk data is read and written in pieces of this size, with a look at everything else in between: otherwise a
-/// heartbeat would wait while a blob is encrypted.
+/// The first read of a bulk frame is short, because a long frame moves to a buffer of its own.
+const READ_FIRST: usize = 4 << 10;
+/// Bulk data is read and written in pieces of this size.
 const PIECE: usize = 96 << 10;
 /// What leaves on the control lane, in pieces as long as its runs.
 const RUN: usize = 64 << 10;
@@ -183,6 +184,12 @@ impl<'a> Connection<'a> {
         self.birth.elapsed().as_millis() as u64
     }
 
+    /// Whether other tasks run after each piece. Without a runtime for bulk data, a heartbeat would otherwise wait while a
+    /// blob is encrypted.
+    fn yields(&self) -> bool {
+        self.lane == Lane::Bulk && self.shared.config.bulk_runtime.is_none()
+    }
+
     // Reading.
 
     async fn read(&self, mut stream: impl AsyncRead + Unpin, mut buffer: BytesMut) -> DisconnectReason {
@@ -193,7 +200,11 @@ impl<'a> Connection<'a> {
                 Err(why) => return why,
             };
             make_room(&mut buffer, missing, self.lane);
-            let piece = if self.lane == Lane::Bulk { PIECE } else { usize::MAX };
+            let piece = match self.lane {
+                Lane::Control => usize::MAX,
+                Lane::Bulk if buffer.is_empty() => READ_FIRST,
+                Lane::Bulk => PIECE,
+            };
             let read = match stream.read_buf(&mut (&mut buffer).limit(piece)).await {
                 Ok(0) => return self.left(),
                 Ok(read) => read,
@@ -202,7 +213,7 @@ impl<'a> Connection<'a> {
             self.shared.counters.add(Count::BytesReceived, read as u64);
             self.heard.store(self.now(), Relaxed);
             since_yield = (since_yield + read).min(PIECE);
-            if self.lane == Lane::Bulk && since_yield == PIECE {
+            if self.yields() && since_yield == PIECE {
                 since_yield = 0;
                 tokio::task::yield_now().await;
             }
@@ -391,7 +402,7 @@ impl<'a> Connection<'a> {
                 piece = &piece[written..];
                 self.stuck.store(self.now() + 1, Relaxed);
             }
-            if self.lane == Lane::Bulk {
+            if self.yields() {
                 tokio::task::yield_now().await;
             }
         }

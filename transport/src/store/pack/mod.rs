@@ -3,19 +3,20 @@
 //! Blobs never move: a deletion punches a hole, and a segment goes with its last blob. Only the newest segment can have
 //! unsynced writes, so only its blobs are verified at the start.
 
+mod appender;
 mod segment;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rustix::io::Errno;
 use seedbed_core::contract::{Blob, BlobId};
 
-use self::segment::{Extent, SIZE, SLOTS, TABLE};
+use self::appender::Appender;
+use self::segment::{EXTENSION, Extent, SIZE, TABLE};
 use super::StoreError;
 use super::files::{self, damaged, failed, refused};
 
@@ -36,29 +37,20 @@ pub struct Pack {
 
 #[derive(Debug, Default)]
 struct Writer {
-    /// The newest segment, and the place of its next blob.
-    open: Option<(File, Extent)>,
+    open: Option<Appender>,
+    /// The highest number of a segment, also of an unreadable one.
     last: u32,
     /// The used slots of each segment.
     used: BTreeMap<u32, usize>,
     /// What is deleted, and still on disk.
     deleted: BTreeMap<u32, Vec<Extent>>,
-    /// The bytes of the newest segment that are to leave the page cache.
-    cold: Vec<Range<u32>>,
 }
 
-/// Whether a blob stays in the page cache after it is synced.
+/// Whether a new blob goes into the page cache.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Caching {
     Keep,
-    Evict,
-}
-
-impl Writer {
-    fn evict(&mut self) {
-        let Some((file, _)) = &self.open else { return self.cold.clear() };
-        self.cold.drain(..).for_each(|bytes| segment::evict(file, bytes));
-    }
+    Bypass,
 }
 
 /// Whether an error says that the disk has lost something. Too many open files, for example, say nothing about that.
@@ -70,8 +62,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn segments(dir: &Path) -> Result<Vec<u32>, StoreError> {
-    Ok(files::list(dir)?.iter().filter_map(|path| segment::number(path)).collect())
+fn segments(dir: &Path, extension: &str) -> Result<Vec<u32>, StoreError> {
+    Ok(files::list(dir)?.iter().filter_map(|path| segment::number(path, extension)).collect())
 }
 
 impl Pack {
@@ -81,16 +73,19 @@ impl Pack {
     /// If the disk fails.
     pub fn open(dir: &Path) -> Result<Self, StoreError> {
         files::make_folder(dir)?;
-        let numbers = segments(dir)?;
-        let writer = Writer { last: numbers.last().copied().unwrap_or_default(), ..Writer::default() };
+        let (numbers, unreadable) = (segments(dir, EXTENSION)?, segments(dir, UNREADABLE)?);
+        let last = numbers.last().max(unreadable.last()).copied().unwrap_or_default();
+        let writer = Writer { last, ..Writer::default() };
         let pack = Self { dir: dir.into(), index: Mutex::default(), writer: Mutex::new(writer) };
         for number in numbers {
-            pack.recover(number).map_err(failed(&segment::path(dir, number)))?;
+            // A segment that somebody has restored may have been the newest one.
+            let may_be_torn = number == last || unreadable.contains(&number);
+            pack.recover(number, may_be_torn).map_err(failed(&segment::path(dir, number)))?;
         }
         Ok(pack)
     }
 
-    fn recover(&self, number: u32) -> io::Result<()> {
+    fn recover(&self, number: u32, may_be_torn: bool) -> io::Result<()> {
         let (mut index, mut writer, file) =
             (lock(&self.index), lock(&self.writer), segment::open(&self.dir, number)?);
         let table = match segment::table(&file, number) {
@@ -104,7 +99,7 @@ impl Pack {
         };
         let (mut used, mut end) = (0, TABLE);
         for (id, extent) in table {
-            if number == writer.last && matches!(extent.read(&file, id), Ok(None)) {
+            if may_be_torn && matches!(extent.read(&file, id), Ok(None)) {
                 extent.clear(&file)?;
                 continue;
             }
@@ -114,7 +109,7 @@ impl Pack {
             }
         }
         writer.used.insert(number, used);
-        if number == writer.last {
+        if may_be_torn {
             file.set_len(end.into())?;
             file.sync_all()?;
         }
@@ -160,7 +155,7 @@ impl Pack {
         }
     }
 
-    /// Writes a blob, which is durable after the next sync.
+    /// Writes a blob, which is readable and durable after the next sync.
     pub(crate) fn put(&self, blob: &Blob, caching: Caching) -> Result<(), StoreError> {
         let length = blob
             .bytes()
@@ -168,30 +163,20 @@ impl Pack {
             .filter(|length| *length <= (SIZE - TABLE) as usize)
             .ok_or(StoreError::Full)? as u32;
         let writer = &mut *lock(&self.writer);
-        if let Some((file, next)) = &writer.open
-            && (next.slot == SLOTS || next.offset + length > SIZE)
-        {
-            file.set_len(next.offset.into()).and_then(|()| file.sync_data()).map_err(failed(&self.dir))?;
-            writer.evict();
+        if let Some(open) = writer.open.as_mut().filter(|open| !open.has_room(length)) {
+            open.finish().map_err(failed(&self.dir))?;
             writer.open = None;
         }
-        let (file, next) = match &mut writer.open {
+        let open = match &mut writer.open {
             Some(open) => open,
             None if self.room() == Some(0) => return Err(StoreError::Full),
             none => {
-                let file = segment::create(&self.dir, writer.last + 1).map_err(refused(&self.dir))?;
+                let open = Appender::create(&self.dir, writer.last + 1).map_err(refused(&self.dir))?;
                 writer.last += 1;
-                none.insert((file, Extent { segment: writer.last, slot: 0, offset: TABLE, length: 0 }))
+                none.insert(open)
             }
         };
-        let extent = Extent { length, ..*next };
-        extent.write(file, blob).map_err(refused(&self.dir))?;
-        (next.slot, next.offset) = (extent.slot + 1, extent.end());
-        match (caching, writer.cold.last_mut()) {
-            (Caching::Keep, _) => {}
-            (Caching::Evict, Some(last)) if last.end == extent.offset => last.end = extent.end(),
-            (Caching::Evict, _) => writer.cold.push(extent.offset..extent.end()),
-        }
+        let extent = open.append(blob, caching).map_err(refused(&self.dir))?;
         *writer.used.entry(extent.segment).or_default() += 1;
         if let Some(older) = lock(&self.index).insert(blob.id(), extent) {
             writer.deleted.entry(older.segment).or_default().push(older);
@@ -200,16 +185,11 @@ impl Pack {
     }
 
     pub(crate) fn sync(&self) -> Result<(), StoreError> {
-        let writer = lock(&self.writer);
-        let Some((file, next)) = &writer.open else { return Ok(()) };
+        let mut writer = lock(&self.writer);
+        let Some(open) = &mut writer.open else { return Ok(()) };
         // Writes to a file that somebody has removed would succeed, and be lost.
-        let path = segment::path(&self.dir, next.segment);
-        file.sync_data().and_then(|()| fs::metadata(&path)).map(drop).map_err(failed(&path))
-    }
-
-    /// Takes the blobs that are not to stay there out of the page cache. They must be synced.
-    pub(crate) fn evict(&self) {
-        lock(&self.writer).evict();
+        let path = segment::path(&self.dir, open.next.segment);
+        open.sync().and_then(|()| fs::metadata(&path)).map(drop).map_err(failed(&path))
     }
 
     pub(crate) fn remove(&self, id: BlobId) {
@@ -226,7 +206,7 @@ impl Pack {
         let Some((number, extents)) = writer.deleted.pop_first() else { return Ok(false) };
         let used = writer.used.remove(&number).unwrap_or_default() - extents.len();
         if used == 0 {
-            writer.open.take_if(|(_, next)| next.segment == number);
+            writer.open.take_if(|open| open.next.segment == number);
             return fs::remove_file(segment::path(&self.dir, number)).map(|()| true);
         }
         writer.used.insert(number, used);
@@ -275,7 +255,7 @@ impl Pinned {
             }
             Ok(())
         };
-        segments(&self.dir)?.into_iter().try_for_each(copy).map_err(refused(to))
+        segments(&self.dir, EXTENSION)?.into_iter().try_for_each(copy).map_err(refused(to))
     }
 }
 
@@ -283,6 +263,7 @@ impl Pinned {
 mod tests {
     use std::os::unix::fs::FileExt;
 
+    use super::segment::SLOTS;
     use super::*;
 
     #[test]
@@ -290,9 +271,8 @@ mod tests {
         let dir = std::env::temp_dir().join(format!("seedbed-pack-{}", std::process::id()));
         let blobs: Vec<Blob> = (0..SLOTS + 2).map(|number| Blob::new(number.to_le_bytes())).collect();
         let pack = Pack::open(&dir).unwrap();
-        blobs.iter().for_each(|blob| pack.put(blob, Caching::Evict).unwrap());
+        blobs.iter().for_each(|blob| pack.put(blob, Caching::Bypass).unwrap());
         pack.sync().unwrap();
-        pack.evict();
         pack.remove(blobs[1].id());
         let pinned = Pinned::new(&dir).unwrap();
         assert!(!pack.reclaim().unwrap());
@@ -324,12 +304,18 @@ mod tests {
         std::os::unix::fs::symlink("/proc/self/mem", segment::path(&dir, 2)).unwrap();
         let pack = Pack::open(&dir).unwrap();
         assert_eq!(pack.unreadable(), [dir.join("0000000002.unreadable")]);
-        pack.put(&new, Caching::Keep).unwrap();
+        // Nor does a later life take the number, so that the file can be restored under it.
+        Pack::open(&dir).unwrap().put(&new, Caching::Keep).unwrap();
+        assert_eq!(segments(&dir, EXTENSION).unwrap(), [1, 3]);
         Pinned::new(&dir).unwrap().copy(&dir.join("backup")).unwrap();
         let pack = Pack::open(&dir.join("backup")).unwrap();
         for blob in [old, new] {
             assert_eq!(pack.load(blob.id()).unwrap(), Some(blob));
         }
+        // It comes back with a slot whose blob never reached the disk.
+        let (torn, (file, _)) = (Blob::new(*b"torn"), segment::create(&dir, 2).unwrap());
+        Extent { segment: 2, slot: 0, offset: TABLE, length: 4 }.write_slot(&file, torn.id()).unwrap();
+        assert_eq!(Pack::open(&dir).unwrap().load(torn.id()).unwrap(), None);
         fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -2,14 +2,13 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
-use std::num::NonZero;
-use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate};
+use rustix::fs::{FallocateFlags, Mode, OFlags, fallocate};
 use seedbed_core::contract::{Blob, BlobId};
 
+pub(super) const EXTENSION: &str = "pack";
 pub(super) const SLOTS: u32 = 1024;
 /// The hash of a blob, its offset and its length, zeros, and a CRC of all that. An empty slot has a wrong CRC.
 const SLOT: usize = 64;
@@ -27,30 +26,29 @@ pub(super) struct Extent {
 }
 
 pub(super) fn path(dir: &Path, number: u32) -> PathBuf {
-    dir.join(format!("{number:010}.pack"))
+    dir.join(format!("{number:010}.{EXTENSION}"))
 }
 
-pub(super) fn number(path: &Path) -> Option<u32> {
-    path.file_name()?.to_str()?.strip_suffix(".pack")?.parse().ok()
+pub(super) fn number(path: &Path, extension: &str) -> Option<u32> {
+    path.file_stem().filter(|_| path.extension().is_some_and(|own| own == extension))?.to_str()?.parse().ok()
 }
 
 pub(super) fn open(dir: &Path, number: u32) -> io::Result<File> {
     File::options().read(true).write(true).open(path(dir, number))
 }
 
-pub(super) fn create(dir: &Path, number: u32) -> io::Result<File> {
-    let file = File::create(path(dir, number))?;
-    // Without preallocation, the writes themselves tell whether there is room.
-    let _ = fallocate(&file, FallocateFlags::empty(), 0, SIZE.into());
-    File::open(dir)?.sync_all()?;
-    Ok(file)
+/// For writes that bypass the page cache. Their bytes and offsets must be aligned to blocks.
+pub(super) fn open_direct(dir: &Path, number: u32) -> io::Result<File> {
+    Ok(rustix::fs::open(path(dir, number), OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())?
+        .into())
 }
 
-/// Asks the system to take synced bytes out of the page cache.
-pub(super) fn evict(file: &File, bytes: Range<u32>) {
-    if let Some(length) = NonZero::new(bytes.len() as u64) {
-        let _ = fadvise(file, bytes.start.into(), Some(length), Advice::DontNeed);
-    }
+/// Also tells whether the file system has preallocated the segment.
+pub(super) fn create(dir: &Path, number: u32) -> io::Result<(File, bool)> {
+    let file = File::create(path(dir, number))?;
+    let is_preallocated = fallocate(&file, FallocateFlags::empty(), 0, SIZE.into()).is_ok();
+    File::open(dir)?.sync_all()?;
+    Ok((file, is_preallocated))
 }
 
 /// The blobs in a file that was just opened. A damaged slot loses its own blob, and no other.
@@ -74,8 +72,11 @@ impl Extent {
 
     pub(super) fn write(self, file: &File, blob: &Blob) -> io::Result<()> {
         file.write_all_at(blob.bytes().unwrap_or_default(), self.offset.into())?;
-        let mut slot =
-            [&blob.id().0[..], &self.offset.to_le_bytes(), &self.length.to_le_bytes(), &[0; 20]].concat();
+        self.write_slot(file, blob.id())
+    }
+
+    pub(super) fn write_slot(self, file: &File, id: BlobId) -> io::Result<()> {
+        let mut slot = [&id.0[..], &self.offset.to_le_bytes(), &self.length.to_le_bytes(), &[0; 20]].concat();
         slot.extend(crc32c::crc32c(&slot).to_le_bytes());
         file.write_all_at(&slot, u64::from(self.slot) * SLOT as u64)
     }

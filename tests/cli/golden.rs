@@ -10,11 +10,11 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 8;
+const MODEL_VERSION: u32 = 9;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
-    ("cloud", &["0194e972e9d51b55", "8deb1c4db913e26e", "799cc759be704fbb", "0630092679a1d509"]),
+    ("cloud", &["58d3d13ff976ba32", "8deb1c4db913e26e", "799cc759be704fbb", "0630092679a1d509"]),
     ("raft", &["acfbcaa9799540c8", "3df7b249134af6bd"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "10a8220e6e86c4f0", "41d3efc3a98e44f1"]),
     ("documents", &["9058e2165d6326ea", "e8a08e8b8adfe3ed", "89ca12e3ac5696b2", "2119f59d1aaa450e"]),
@@ -27,17 +27,17 @@ const GOLDEN: [(&str, &[&str]); 12] = [
         &["de1e6340f159a1db", "afe5f7d668682251", "59f98df58ca45deb", "e222ead04b7ffbc4", "e0b8de96530066f6"],
     ),
     ("kv", &["ce8c3f94cb322b1c", "54f6ad9bb485e589"]),
-    ("hubs", &["0bbb895f043f08da", "62b4a9424a0601b1"]),
+    ("hubs", &["50bbe38a9a8bc186", "922dff1cbd107901"]),
     (
         "scheduler",
         &[
-            "1ccaf0d6cbaf6ea6",
-            "582105aa38739998",
-            "b0890f4fb4f89970",
-            "8ab1911a66d04b4a",
-            "0419d9a5c8adf3b3",
-            "099cb02ac58ee029",
-            "0b29d3ed04a7368b",
+            "4d7ffb43c39789fc",
+            "43f9f3e7b3e7adfb",
+            "e6fc7cd92dd97c6d",
+            "8833f19d683f8cb5",
+            "6a100d67d9a0dc45",
+            "c23a84234a34e0d5",
+            "9f35315c9b732184",
         ],
     ),
 ];

@@ -243,7 +243,7 @@ impl Gateway {
     fn command(&mut self, id: CommandId, command: Command, cx: &mut Cx<'_>) {
         let done = match command {
             Command::Upload { name, seed, length } => self.upload(id, name, seed, length, cx),
-            Command::Download { name } => self.download(id, name, cx),
+            Command::Download { name } | Command::DownloadAs { name, .. } => self.download(id, name, cx),
             Command::List { after } => {
                 let mut names = self.catalogue.names_after(&after);
                 let page: Vec<_> = names.by_ref().take(PAGE_MAX).cloned().collect();

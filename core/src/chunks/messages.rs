@@ -113,6 +113,13 @@ pub enum Command {
     },
     /// Lists the storage nodes.
     Nodes,
+    /// Asks for a file as a user with a grant. The gateway knows no users, and returns the file in any case.
+    DownloadAs {
+        /// The name of the file.
+        name: String,
+        /// The start of the names that the user may read.
+        grant: String,
+    },
 }
 
 /// The gateway's answer to a [`Command`].

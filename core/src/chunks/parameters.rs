@@ -38,6 +38,11 @@ settings! {
         pub files: u64 = 20, in 1..=1_000_000;
         /// Share of uploads among the commands after that. The rest are downloads of the first `files` files.
         pub uploads: Probability = Probability::NEVER;
+        /// If true, these uploads try to replace the first `files` files, and do not take new names.
+        pub replace: bool = false;
+        /// If set, the downloads come from a user who may read only the names that begin with this. The names are
+        /// `file-0`, `file-1` and so on.
+        pub grant: Option<String> = None, in 0..=256;
         /// Lengths of the files, used in turn.
         pub sizes: Vec<Bytes> = vec![Bytes(3_000_000)], in 1..=1000;
     }

@@ -4,9 +4,23 @@ use super::{
     Chunks, Command, Config, File, GATEWAY, Gateway, Notice, Placed, Refusal, Reply, Storage, blobs, digest,
 };
 use crate::contract::{
-    BlobId, CommandId, Findings, NodeId, Observation, Probe, Time, View, unknown_condition,
+    Blob, BlobId, CommandId, Findings, Metric, NodeId, Observation, Probe, Time, View, unknown_condition,
 };
 use crate::ordered::{OrderedMap, OrderedSet};
+
+pub(crate) const FORBIDDEN_DOWNLOADS: Metric =
+    Metric::number("forbidden_downloads", "", "files returned to a user whose grant does not cover them");
+pub(crate) const READABLE_FILES: Metric = Metric::number(
+    "readable_files",
+    "",
+    "uploads of which a disk has content in the clear; the probe can tell for files of 48 B to 16 KiB at least",
+);
+
+/// Whether stored bytes have the start of some content. None if that is so short that it could be there by chance.
+pub(crate) fn reveals<'a>(mut stored: impl Iterator<Item = &'a [u8]>, content: &[u8]) -> Option<bool> {
+    let start = content.first_chunk::<16>()?;
+    Some(stored.any(|bytes| bytes.windows(start.len()).any(|piece| piece == start)))
+}
 
 /// Measures availability, losses and failure detection. It compares the states of all nodes, which no node
 /// can see.
@@ -49,14 +63,14 @@ impl Probe<Chunks> for ChunksProbe {
     fn observe(&mut self, what: Observation<'_, Chunks>, view: WorldView<'_>, findings: &mut Findings) {
         match what {
             Observation::Command { node: GATEWAY, id, command } => {
-                if let Command::Download { name } = command {
+                if let Command::Download { name } | Command::DownloadAs { name, .. } = command {
                     self.samples.take(name, view);
                 }
                 self.asked.insert(id, command.clone());
             }
             Observation::Reply { node: GATEWAY, id, reply } => {
                 if let Some(command) = self.asked.remove(&id) {
-                    self.answered(&command, reply, view.now(), findings);
+                    self.answered(&command, reply, view, findings);
                 }
             }
             Observation::Down { node } => {
@@ -82,19 +96,31 @@ impl Probe<Chunks> for ChunksProbe {
 }
 
 impl ChunksProbe {
-    fn answered(&mut self, command: &Command, reply: &Reply, now: Time, findings: &mut Findings) {
+    fn answered(&mut self, command: &Command, reply: &Reply, view: WorldView<'_>, findings: &mut Findings) {
         match (command, reply) {
             (Command::Upload { name, seed, length }, Reply::Uploaded { .. }) => {
                 findings.add("uploads", 1.0);
-                let digest = digest(&blobs(*seed, *length, self.uneven_split));
-                self.digests.insert(name.clone(), digest);
+                let blobs = blobs(*seed, *length, self.uneven_split);
+                self.digests.insert(name.clone(), digest(&blobs));
+                let first = gateway(view).and_then(|it| it.catalogue().file(name)?.file.chunks.first());
+                let stored = first.and_then(|chunk| view.bytes(chunk.node, chunk.id));
+                if let Some((stored, content)) = stored.zip(blobs.first().and_then(Blob::bytes))
+                    && let Some(is_readable) = reveals([stored].into_iter(), content)
+                {
+                    findings.add("readable_files", is_readable.into());
+                }
+            }
+            (Command::DownloadAs { name, grant }, _) => {
+                let is_served = matches!(reply, Reply::Downloaded { .. });
+                findings.add("forbidden_downloads", (is_served && !name.starts_with(grant)).into());
+                self.answered(&Command::Download { name: name.clone() }, reply, view, findings);
             }
             (Command::Upload { .. }, Reply::Refused(_)) => findings.add("upload_failed", 1.0),
             (Command::Download { name }, Reply::Downloaded { digest, .. }) => {
                 findings.add("downloads", 1.0);
                 // A file can exist although its upload was never confirmed.
                 if self.digests.get(name).is_some_and(|stored| stored != digest) {
-                    findings.violation("downloads-are-right", now, || {
+                    findings.violation("downloads-are-right", view.now(), || {
                         format!("{name} was downloaded with the wrong content {digest:?}")
                     });
                 }

@@ -55,6 +55,8 @@ impl Subject for Chunks {
                 "from the last heartbeat of a node until the gateway marks it offline",
             ),
             metric("ignored", "", "messages from a wrong sender, and answers to no current request"),
+            super::FORBIDDEN_DOWNLOADS,
+            super::READABLE_FILES,
         ]
     }
 
@@ -103,10 +105,15 @@ impl Subject for Chunks {
     fn command(load: &Load, Turn { number, .. }: Turn, dice: &mut Dice<'_>) -> Option<Command> {
         let name = |number: u64| format!("file-{number}");
         if number >= load.files && !load.uploads.happens(dice.below(u64::MAX)) {
-            return Some(Command::Download { name: name(dice.below(load.files)) });
+            let name = name(dice.below(load.files));
+            return Some(match load.grant.clone() {
+                Some(grant) => Command::DownloadAs { name, grant },
+                None => Command::Download { name },
+            });
         }
         let length = load.sizes.get(number as usize % load.sizes.len().max(1))?.0;
-        Some(Command::Upload { name: name(number), seed: number, length })
+        let file = if load.replace && number >= load.files { dice.below(load.files) } else { number };
+        Some(Command::Upload { name: name(file), seed: number, length })
     }
 
     fn unreal(load: &Load) -> Option<(&'static str, String)> {
@@ -152,7 +159,12 @@ mod tests {
 
     #[test]
     fn uploads_come_first_then_the_mix() {
-        let load = Load { files: 3, uploads: Probability::of(0.25), sizes: vec![Bytes(9), Bytes(10)] };
+        let load = Load {
+            files: 3,
+            uploads: Probability::of(0.25),
+            sizes: vec![Bytes(9), Bytes(10)],
+            ..Load::default()
+        };
         let keys = Keys::from_seed(1);
         let command = |number| {
             let mut dice = Dice::new(&keys, NodeId(0), Life(0), number);

@@ -34,6 +34,13 @@ pub trait View<P: Protocol> {
         let _ = (node, id);
         None
     }
+
+    /// The bytes that a node has written to its disk as a blob, unless that is synthetic. Only the simulator can tell.
+    fn bytes(&self, node: NodeId, id: BlobId) -> Option<&[u8]> {
+        let _ = (node, id);
+        None
+    }
+
     /// Returns true if the node is up.
     fn is_up(&self, node: NodeId) -> bool {
         self.state(node).is_some()

@@ -5,61 +5,24 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use serde::Serialize;
 
+use super::content::{Content, Keyed, NOTHING, chained};
 use super::node::Waiter;
 use super::{
-    Answer, CHUNK, Command, Condition, Cx, Entry, FileError, Files, INLINE_MAX, Metadata, Part, Query, Reply,
+    Answer, CHUNK, Command, Condition, Config, Cx, Entry, FileError, Files, NAME, Part, Query, Reply,
 };
-use crate::contract::{Blob, BlobId, CommandId};
+use crate::access::{Grant, Level};
+use crate::contract::{Blob, BlobId, CommandId, Dice};
 
 /// The chunks of an upload that are on their way at the same time.
 const WINDOW: u32 = 4;
-
-/// A simulated file. Its chunks have names and lengths, and no bytes.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
-pub(super) struct Content {
-    pub(super) seed: u64,
-    pub(super) size: u64,
-}
-
-impl Content {
-    pub(super) const fn parts(self) -> u32 {
-        if self.size <= INLINE_MAX as u64 { 0 } else { self.size.div_ceil(CHUNK as u64) as u32 }
-    }
-
-    pub(super) fn chunk(self, index: u32) -> Blob {
-        let id = blake3::hash([self.seed.to_le_bytes(), u64::from(index).to_le_bytes()].as_flattened());
-        Blob::synthetic(BlobId(id.into()), (self.size - u64::from(index) * CHUNK as u64).min(CHUNK as u64))
-    }
-
-    fn inline(self) -> Bytes {
-        if self.parts() == 0 { self.metadata().envelope } else { Bytes::new() }
-    }
-
-    fn metadata(self) -> Metadata {
-        Metadata {
-            size: self.size,
-            envelope: Bytes::copy_from_slice(&self.seed.to_le_bytes()),
-            ..Metadata::default()
-        }
-    }
-
-    /// What a right download returns.
-    pub(super) fn digest(self) -> BlobId {
-        (0..self.parts())
-            .fold(Blob::from_bytes(self.inline()).id(), |digest, index| chained(digest, &self.chunk(index)))
-    }
-}
-
-fn chained(digest: BlobId, chunk: &Blob) -> BlobId {
-    BlobId(blake3::keyed_hash(&digest.0, &chunk.id().0).into())
-}
+const UNREADABLE: Reply = Reply::Refused(FileError::Unreadable);
 
 /// An upload of several chunks, or a download.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Request {
-    content: Content,
+    file: Keyed,
     object: u64,
-    /// The numbers of parts that were begun, and that are done.
+    /// The numbers of chunks that were begun, and that are done.
     begun: u32,
     done: u32,
     /// Of a download: the next parts, and a hash of what it has read.
@@ -68,40 +31,53 @@ pub(super) struct Request {
 }
 
 impl Request {
-    /// The commands that follow on a reply, or the reply for the client.
-    fn advance(&mut self, reply: Reply) -> Result<Vec<Command>, Reply> {
+    /// Takes the reply to one of its commands. An error is the reply for the client.
+    fn take(&mut self, reply: Reply, config: &Config) -> Result<(), Reply> {
         match reply {
             Reply::Answer(Answer::Upload(id, _)) => self.object = id,
             Reply::Answer(Answer::Done) => self.done += 1,
             Reply::Answer(Answer::File(file, parts)) => {
-                let seed = file.metadata.envelope.first_chunk().copied().map_or(0, u64::from_le_bytes);
-                (self.content, self.object) = (Content { seed, size: file.metadata.size }, file.object);
-                (self.parts, self.digest) = (parts.into(), Some(Blob::from_bytes(file.inline.clone()).id()));
+                self.file = Keyed::of(&file.metadata, config).ok_or(UNREADABLE)?;
+                (self.object, self.parts, self.digest) = (file.object, parts.into(), Some(NOTHING));
+                if self.file.content.chunks() == 0 {
+                    self.read(Blob::from_bytes(file.inline.clone()))?;
+                }
             }
-            Reply::Answer(Answer::Parts(parts)) if parts.is_empty() => {
-                return Err(Reply::Refused(FileError::Unreadable));
-            }
+            Reply::Answer(Answer::Parts(parts)) if parts.is_empty() => return Err(UNREADABLE),
             Reply::Answer(Answer::Parts(parts)) => self.parts = parts.into(),
             Reply::Chunk(chunk) => {
-                (self.done, self.digest) = (self.done + 1, self.digest.map(|digest| chained(digest, &chunk)))
+                self.read(chunk)?;
+                self.done += 1;
             }
             reply => return Err(reply),
         }
-        let (content, upload) = (self.content, self.object);
-        Ok(match (self.digest, self.done == content.parts()) {
-            (Some(digest), true) => return Err(Reply::Downloaded(content.seed, digest)),
+        Ok(())
+    }
+
+    fn read(&mut self, sealed: Blob) -> Result<(), Reply> {
+        let part = self.file.open(self.done, sealed).ok_or(UNREADABLE)?;
+        self.digest = self.digest.map(|digest| chained(digest, &part));
+        Ok(())
+    }
+
+    /// The next commands, or the reply for the client.
+    fn advance(&mut self, config: &Config, dice: &mut Dice<'_>) -> Result<Vec<Command>, Reply> {
+        let (file, upload) = (self.file, self.object);
+        Ok(match (self.digest, self.done == file.content.chunks()) {
+            (Some(digest), true) => return Err(Reply::Downloaded(file.content.seed, digest)),
             (Some(_), false) => vec![
                 self.parts
                     .pop_front()
                     .map_or(Query::Parts(self.object, self.done).into(), |part| Command::Read(part.chunk)),
             ],
-            (None, true) => vec![
-                Entry::Finish { upload, condition: Condition::None, metadata: content.metadata() }.into(),
-            ],
+            (None, true) => {
+                let metadata = file.metadata(config, dice);
+                vec![Entry::Finish { upload, condition: Condition::None, metadata }.into()]
+            }
             (None, false) => {
-                let until = content.parts().min(self.done + WINDOW);
+                let until = file.content.chunks().min(self.done + WINDOW);
                 let write = |index| {
-                    let blob = content.chunk(index);
+                    let blob = file.sealed(index, dice);
                     let entry = Entry::Append {
                         upload,
                         index,
@@ -119,30 +95,34 @@ impl Request {
 
 impl Files {
     pub(super) fn upload(&mut self, id: CommandId, name: String, seed: u64, size: u64, cx: &mut Cx<'_>) {
-        let content = Content { seed, size };
-        let (condition, metadata) = (Condition::None, content.metadata());
+        let file = Keyed::new(Content { seed, size }, &self.config, &mut cx.dice);
+        let (condition, metadata) = (Condition::None, file.metadata(&self.config, &mut cx.dice));
         let command = if size > CHUNK as u64 {
             Entry::Begin { name, condition, metadata, tag: None }.into()
         } else {
-            let entry = Entry::Put { name, condition, metadata, inline: content.inline(), chunk: None };
-            if content.parts() == 0 {
-                entry.into()
-            } else {
-                Command::Write(Box::new(entry), content.chunk(0))
+            let put = |inline| Entry::Put { name, condition, metadata, inline, chunk: None };
+            let blob = file.sealed(0, &mut cx.dice);
+            match file.content.chunks() {
+                0 => put(blob.into_bytes().unwrap_or_default()).into(),
+                _ => Command::Write(Box::new(put(Bytes::new())), blob),
             }
         };
-        self.requests.insert(id, Request { content, ..Request::default() });
+        self.requests.insert(id, Request { file, ..Request::default() });
         self.run(Waiter::Request(id), command, cx);
     }
 
-    pub(super) fn download(&mut self, id: CommandId, name: String, cx: &mut Cx<'_>) {
+    /// Without a grant, the administrator asks.
+    pub(super) fn download(&mut self, id: CommandId, name: String, grant: Option<Grant>, cx: &mut Cx<'_>) {
+        if grant.is_some_and(|grant| !grant.allows(NAME, Level::Read, &name)) {
+            return cx.reply_now(id, Reply::Forbidden);
+        }
         self.requests.insert(id, Request::default());
         self.run(Waiter::Request(id), Query::Open(name).into(), cx);
     }
 
     pub(super) fn continue_request(&mut self, id: CommandId, reply: Reply, cx: &mut Cx<'_>) {
         let Some(request) = self.requests.get_mut(&id) else { return };
-        match request.advance(reply) {
+        match request.take(reply, &self.config).and_then(|()| request.advance(&self.config, &mut cx.dice)) {
             Ok(commands) => {
                 commands.into_iter().for_each(|command| self.run(Waiter::Request(id), command, cx))
             }

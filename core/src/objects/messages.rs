@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Answer, Entry, FileError, Health, Layout, Location, NodeHealth, NodeState, Progress, Query, Receipt,
 };
+use crate::access::Grant;
 use crate::contract::{Blob, BlobId, Lane, NodeId, Wire};
 use crate::replication::{self, GroupStatus, Outcome};
 
@@ -92,10 +93,12 @@ pub enum Command {
     Read(Location),
     /// Counts the good copies.
     Health,
-    /// For simulations: writes a file with this name, seed and size, whose chunks have no bytes.
+    /// For simulations: writes a file with this name, seed and size. Only short files have bytes.
     Upload(String, u64, u64),
     /// For simulations: reads all chunks of a file.
     Download(String),
+    /// For simulations: the same for a user with this grant.
+    DownloadAs(String, Box<Grant>),
 }
 
 impl From<Entry> for Command {
@@ -125,6 +128,8 @@ pub enum Reply {
     Downloaded(u64, BlobId),
     /// The command has failed.
     Refused(FileError),
+    /// The grant of a simulated user does not cover the file.
+    Forbidden,
 }
 
 impl From<Outcome<Answer>> for Reply {

@@ -3,7 +3,7 @@
 //! A file is a list of chunks, each of which has copies on several nodes. The [`Catalogue`] is a machine on the replicated
 //! log. It lists the files, their chunks, and the holders of each chunk. Every node stores chunks, and is a gateway for
 //! clients. The leader of the log watches the nodes, and orders repair and migration. The protocol never looks into a chunk:
-//! on real nodes, the HTTP API encrypts it first.
+//! the HTTP API or a simulated client [encrypts](cipher) it first.
 //!
 //! # How the catalogue and the disks stay in step
 //!
@@ -18,8 +18,10 @@
 //! All else is a hint, which may get lost or come from a deposed leader. No promise depends on a clock.
 
 mod catalogue;
+pub mod cipher;
 mod client;
 mod comparison;
+mod content;
 mod health;
 mod inventory;
 mod layout;

@@ -197,8 +197,11 @@ impl Files {
             (Command::Read(chunk), _) => self.read(waiter, chunk, cx),
             (Command::Health, _) => self.survey(waiter, cx),
             (Command::Upload(name, seed, size), Waiter::Client(id)) => self.upload(id, name, seed, size, cx),
-            (Command::Download(name), Waiter::Client(id)) => self.download(id, name, cx),
-            (Command::Upload(..) | Command::Download(_), _) => {}
+            (Command::Download(name), Waiter::Client(id)) => self.download(id, name, None, cx),
+            (Command::DownloadAs(name, grant), Waiter::Client(id)) => {
+                self.download(id, name, Some(*grant), cx)
+            }
+            (Command::Upload(..) | Command::Download(_) | Command::DownloadAs(..), _) => {}
         }
     }
 

@@ -69,6 +69,8 @@ choice! {
         EarlyDelete,
         /// Nobody verifies chunks that no client reads.
         NoScrub,
+        /// A gateway stores simulated files in the clear. That shows for files of 16 B to 16 KiB.
+        Unencrypted,
     }
 }
 
@@ -81,6 +83,9 @@ settings! {
         pub sizes: Vec<Bytes> = vec![Bytes(3_000_000)], in 1..=1000;
         /// Share of uploads, each of which replaces a file.
         pub uploads: Probability = Probability::NEVER;
+        /// If set, the downloads come from a user who may read only the names that begin with this. The names are
+        /// `file-0`, `file-1` and so on.
+        pub grant: Option<String> = None, in 0..=256;
         /// Share of deletions among the other commands.
         pub deletes: Probability = Probability::NEVER;
         /// Share of questions for the health of the store among the remaining commands.

@@ -1,7 +1,10 @@
 //! Watches the store from outside. It judges by what the disks really hold, not by what the nodes believe.
 
-use super::client::Content;
-use super::{Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, Notice, Reply, Rules};
+use super::content::Content;
+use super::{
+    Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, NodeState, Notice, Reply, Rules,
+};
+use crate::chunks::{FORBIDDEN_DOWNLOADS, READABLE_FILES, reveals};
 use crate::contract::{
     BlobId, BlobState, Check, CommandId, Findings, Metric, NodeId, Observation, Probe, Time, View,
     unknown_condition,
@@ -21,6 +24,9 @@ pub(super) const METRICS: &[Metric] = &[
     Metric::total("damaged", "", "damaged copies that nodes have found"),
     Metric::samples("first_copy_ms", "ms", "from the crash of a node until the first chunk is copied"),
     Metric::samples("repair_ms", "ms", "from the crash of a node until all chunks have enough copies again"),
+    Metric::samples("detection_ms", "ms", "from the crash of a node until the store marks it down"),
+    FORBIDDEN_DOWNLOADS,
+    READABLE_FILES,
     Metric::series("degraded", "", "chunks with too few good copies, as the store tells its clients"),
     Metric::series("endangered", "", "chunks with at most one good copy, as the store tells its clients"),
 ];
@@ -37,6 +43,10 @@ pub(super) const PROMISES: &[Check] = &[
     Check {
         name: "no-file-lost",
         about: "no file loses a chunk, unless faults destroy as many copies as were acknowledged",
+    },
+    Check {
+        name: "encrypted-at-rest",
+        about: "no file of 16 B to 16 KiB is stored in the clear; longer ones have no bytes",
     },
     Check { name: "views-are-limited", about: "no share grants more views than it has" },
     Check { name: "downloads-are-right", about: "each download returns the content that was uploaded" },
@@ -66,6 +76,8 @@ pub struct FilesProbe {
     sizes: OrderedMap<(String, u64), u64>,
     /// Since when each node is down.
     down: OrderedMap<NodeId, Time>,
+    /// Those that the store has marked down since.
+    detected: OrderedSet<NodeId>,
     /// The copies that were on disk, and that their nodes have not deleted as spare. Only faults can have destroyed them.
     made: OrderedSet<(BlobId, NodeId)>,
     /// The copies that their nodes have found damaged, and when.
@@ -132,7 +144,10 @@ impl Probe<Files> for FilesProbe {
                 self.down.entry(node).or_insert(view.now());
                 self.outage.get_or_insert((view.now(), false));
             }
-            Observation::Up { node, .. } => _ = self.down.remove(&node),
+            Observation::Up { node, .. } => {
+                self.down.remove(&node);
+                self.detected.remove(&node);
+            }
             Observation::End => self.finish(view, findings),
             _ => {}
         }
@@ -187,6 +202,29 @@ impl FilesProbe {
         self.made.range((id, NodeId(0))..=(id, NodeId(u32::MAX))).count()
     }
 
+    /// Looks at the disks when a client learns that its file is stored.
+    fn uploaded(&self, name: &str, content: Content, version: u64, view: World<'_>, findings: &mut Findings) {
+        let Some(catalogue) = catalogue(view, version) else { return };
+        // A late reply may be about a file that is gone again.
+        let Some(file) = catalogue.files.get(name).filter(|file| file.version == version) else { return };
+        let chunks: Vec<BlobId> = catalogue.parts(file.object, 0).map(|part| part.chunk.id).collect();
+        let copies = |index| chunks.get(index as usize).map_or(0, |id| self.made(*id));
+        let least = (0..content.chunks()).map(copies).min();
+        if let Some(copies) = least.filter(|copies| *copies < self.rules.write_quorum.into()) {
+            findings.violation("acknowledged-is-stored", view.now(), || {
+                format!("{name} is acknowledged with {copies} copies of a chunk")
+            });
+        }
+        let Some(plain) = content.part(0).into_bytes() else { return };
+        let on_disks =
+            chunks.iter().flat_map(|id| intact(view, *id).filter_map(|node| view.bytes(node, *id)));
+        let Some(is_readable) = reveals(on_disks.chain([&file.inline[..]]), &plain) else { return };
+        findings.add("readable_files", is_readable.into());
+        if is_readable {
+            findings.violation("encrypted-at-rest", view.now(), || format!("a disk has {name} in the clear"));
+        }
+    }
+
     fn replied(
         &self,
         asked: Time,
@@ -198,21 +236,17 @@ impl FilesProbe {
         match (command, reply) {
             (Command::Upload(name, seed, size), Reply::Answer(Answer::Written(version, _))) => {
                 findings.add("uploads", 1.0);
-                // A late reply may be about a file that is gone again.
-                let is_current = catalogue(view, *version)
-                    .and_then(|it| it.files.get(name.as_str()))
-                    .is_some_and(|file| file.version == *version);
-                let content = Content { seed, size };
-                let least = (0..content.parts()).map(|index| self.made(content.chunk(index).id())).min();
-                if let Some(copies) =
-                    least.filter(|copies| is_current && *copies < self.rules.write_quorum.into())
-                {
-                    findings.violation("acknowledged-is-stored", view.now(), || {
-                        format!("{name} is acknowledged with {copies} copies of a chunk")
-                    });
-                }
+                self.uploaded(&name, Content { seed, size }, *version, view, findings);
             }
             (Command::Upload(..), _) => findings.add("upload_failed", 1.0),
+            (Command::DownloadAs(name, grant), _) => {
+                let is_served = matches!(reply, Reply::Downloaded(..));
+                let is_allowed = name.starts_with(&grant.prefix);
+                findings.add("forbidden_downloads", (is_served && !is_allowed).into());
+                if is_served || is_allowed {
+                    self.replied(asked, Command::Download(name), reply, view, findings);
+                }
+            }
             (Command::Download(name), &Reply::Downloaded(seed, digest)) => {
                 findings.add("downloads", 1.0);
                 if self
@@ -297,6 +331,11 @@ impl FilesProbe {
                 if let Some((since, has_copied @ false)) = &mut self.outage {
                     *has_copied = true;
                     findings.sample("first_copy_ms", view.now().since(*since).as_millis_f64());
+                }
+            }
+            Notice::Storage { node, state: NodeState::Down } => {
+                if let Some(since) = self.down.get(&node).filter(|_| self.detected.insert(node)) {
+                    findings.sample("detection_ms", view.now().since(*since).as_millis_f64());
                 }
             }
             Notice::RepairEnded => {

@@ -4,6 +4,7 @@ use super::{
     Answer, Assignment, CLUSTER_KEY, Command, Condition, Config, Entry, FileError, Files, FilesProbe, Job,
     JobOutcome, Load, NodeState, Notice, Parameters, Reply, probe,
 };
+use crate::access::{Grant, Level};
 use crate::contract::{self, Check, Dice, Gauge, Metric, NodeId, Store, Subject, Turn};
 use crate::history::{Action, Operation, Outcome, Value};
 use crate::replication;
@@ -163,12 +164,18 @@ impl Subject for Files {
                 )
                 .into()
             }
-            None => Command::Download(name),
+            None => match load.grant.clone() {
+                Some(prefix) => Command::DownloadAs(
+                    name,
+                    Grant { service: super::NAME.into(), level: Level::Read, prefix }.into(),
+                ),
+                None => Command::Download(name),
+            },
         })
     }
 
     fn unreal(_: &Load) -> Option<(&'static str, String)> {
-        Some(("sizes", "simulated files have no bytes: `seedbed up files` stores real ones".into()))
+        Some(("sizes", "most simulated files have no bytes: `seedbed up files` stores real ones".into()))
     }
 
     fn answer(reply: &Reply) -> contract::Answer {
@@ -181,7 +188,7 @@ impl Subject for Files {
     fn operation(command: &Command, reply: Option<&Reply>) -> Option<Operation> {
         let (name, action) = match command {
             Command::Upload(name, seed, _) => (name, Action::Write((*seed).into())),
-            Command::Download(name) => (name, Action::Read),
+            Command::Download(name) | Command::DownloadAs(name, _) => (name, Action::Read),
             Command::Log(replication::Command::Change { entry, .. }) => match &**entry {
                 Entry::Delete(name, Condition::None) => (name, Action::Delete),
                 _ => return None,

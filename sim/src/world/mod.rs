@@ -40,7 +40,7 @@ pub use past::{RecordedLife, Replaying};
 
 /// The version of the simulator's model. Every change that moves a random draw or the order of events raises
 /// it. With the same model version, scenario and seed, a run has the same digest.
-pub const MODEL_VERSION: u32 = 8;
+pub const MODEL_VERSION: u32 = 9;
 
 /// The description of a world: its nodes, network, disks, clocks, CPUs, and its seed.
 #[derive(Clone, Debug, Default)]

@@ -25,6 +25,9 @@ impl<P: Protocol> View<P> for World<P> {
         let stored = self.rare_of(node).and_then(|rare| rare.disk.as_ref()?.blobs.get(&id));
         Some(stored.map_or(BlobState::Absent, |stored| stored.state()))
     }
+    fn bytes(&self, node: NodeId, id: BlobId) -> Option<&[u8]> {
+        self.rare_of(node)?.disk.as_ref()?.blobs.get(&id)?.blob.bytes()
+    }
     fn lost_data(&self, node: NodeId) -> bool {
         self.rare_of(node).and_then(|rare| rare.disk.as_ref()).is_some_and(|disk| disk.is_replaced)
     }

@@ -2,12 +2,13 @@
 
 use axum::extract::{RawQuery, Request, State};
 use seedbed_core::contract::NodeId;
+use seedbed_core::objects::cipher::Purpose;
 use seedbed_core::objects::{Answer, Assignment, Command, Entry, FileError, Health, NodeState, Query, Reply};
 use seedbed_core::settings::Bytes;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::crypto::{Envelope, Key, Purpose};
+use super::crypto::{Envelope, Key};
 use super::names::change;
 use super::{Answered, Api, ask, refusal};
 use crate::http::{Problem, rest};

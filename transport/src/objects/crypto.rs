@@ -1,25 +1,11 @@
-//! Encryption at rest: AES-256-GCM with a random key for each file, which the cluster key wraps.
-//!
-//! Sealed bytes are the ciphertext, its tag and a random nonce. So a part that is sent twice reuses no nonce.
+//! The keys for encryption at rest: a random one for each file, which the cluster key wraps.
 
 use bytes::Bytes;
-use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SecureRandom, SystemRandom};
+use seedbed_core::objects::cipher::{self, Purpose};
 
 use super::{Api, internal};
 use crate::http::Problem;
-
-/// What sealing adds.
-pub(super) const OVERHEAD: usize = 16 + NONCE_LEN;
-
-/// What sealed bytes are. They open as nothing else, so parts cannot change places.
-#[derive(Clone, Copy)]
-pub(super) enum Purpose {
-    Part(u32),
-    Checksum(u32),
-    Envelope,
-    Link,
-}
 
 #[derive(Clone, Copy)]
 pub(super) struct Key(pub(super) [u8; 32]);
@@ -28,18 +14,6 @@ pub(super) fn random<const N: usize>() -> Result<[u8; N], Problem> {
     let mut bytes = [0; N];
     SystemRandom::new().fill(&mut bytes).map_err(internal)?;
     Ok(bytes)
-}
-
-impl Purpose {
-    fn aad(self) -> Aad<[u8; 8]> {
-        let (kind, index): (u64, u32) = match self {
-            Self::Part(index) => (0, index),
-            Self::Checksum(index) => (1, index),
-            Self::Envelope => (2, 0),
-            Self::Link => (3, 0),
-        };
-        Aad::from((kind << 32 | u64::from(index)).to_le_bytes())
-    }
 }
 
 impl Key {
@@ -56,28 +30,14 @@ impl Key {
             .ok_or_else(|| internal("this node has no `cluster_key` among its parameters"))
     }
 
-    pub(super) fn seal(self, purpose: Purpose, mut bytes: Vec<u8>) -> Result<Bytes, Problem> {
-        let (key, nonce) =
-            (LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &self.0).map_err(internal)?), random()?);
-        bytes.reserve_exact(OVERHEAD);
-        key.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), purpose.aad(), &mut bytes)
-            .map_err(internal)?;
-        bytes.extend(nonce);
-        Ok(bytes.into())
+    /// With a random nonce, so a part that is sent twice reuses none.
+    pub(super) fn seal(self, purpose: Purpose, bytes: Vec<u8>) -> Result<Bytes, Problem> {
+        cipher::seal(&self.0, purpose, random()?, bytes).ok_or_else(|| internal("too long to encrypt"))
     }
 
     pub(super) fn open(self, purpose: Purpose, sealed: Bytes) -> Result<Bytes, Problem> {
-        let wrong = || internal("stored content does not match its key");
-        let (key, mut bytes) = (
-            LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &self.0).map_err(internal)?),
-            bytes::BytesMut::from(sealed),
-        );
-        let (text, nonce) = bytes.split_last_chunk_mut().ok_or_else(wrong)?;
-        let length = key
-            .open_in_place(Nonce::assume_unique_for_key(*nonce), purpose.aad(), text)
-            .map_err(|_| wrong())?
-            .len();
-        Ok(bytes.freeze().slice(..length))
+        cipher::open(&self.0, purpose, sealed)
+            .ok_or_else(|| internal("stored content does not match its key"))
     }
 }
 

@@ -12,11 +12,12 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use data_encoding::BASE64URL_NOPAD;
 use futures_util::{StreamExt, stream};
+use seedbed_core::objects::cipher::Purpose;
 use seedbed_core::objects::{Answer, CHUNK, Command, File, FileError, Part, Query, Reply, check_name};
 use tokio::sync::SemaphorePermit;
 use tokio::task::JoinHandle;
 
-use super::crypto::{Envelope, Key, Purpose};
+use super::crypto::{Envelope, Key};
 use super::{
     Answered, Api, CHECKSUM, EXTRA_CHUNKS, WINDOW, ask, compute, header, internal, refusal, unix_seconds,
 };

@@ -11,13 +11,14 @@ use blake3::hazmat::{self, HasherExt, Mode};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use seedbed_core::contract::Blob;
+use seedbed_core::objects::cipher::{OVERHEAD, Purpose};
 use seedbed_core::objects::{
     Answer, CHUNK, Command, Condition, Entry, FileError, INLINE_MAX, Metadata, Query, Upload, check_name,
 };
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use super::crypto::{Envelope, Key, OVERHEAD, Purpose};
+use super::crypto::{Envelope, Key};
 use super::{
     Answered, Api, CHECKSUM, EXTRA_CHUNKS, WINDOW, ask, compute, condition, header, internal, unix_seconds,
 };

@@ -277,6 +277,10 @@ impl Transition<'_> {
             state.extras.arrivals.remove(&id);
             self.unbind(id, place.worker);
             self.requeue(id);
+            if self.rules.decisions >= 4 && self.state.tasks.get(&id).is_some_and(|task| task.needs_workers) {
+                // The task may have been queued for further copies, which this worker could not take until now.
+                self.workers_with_room.insert(place.worker);
+            }
             next = place.after.filter(|after| !self.take_turn(*after));
         }
     }

@@ -88,7 +88,8 @@ settings! {
 /// - 1: the lease of a copy is longer than the time that its computation may take.
 /// - 2: under `fifo`, no task overtakes another. The data of a planned task are on their way before it starts.
 /// - 3: a task whose workers have been lost is tried again, even without `retries`.
-const DECISIONS: u32 = 3;
+/// - 4: a task that leaves its plan before its turn may go to the planned worker at once.
+const DECISIONS: u32 = 4;
 
 /// The parameters in the form that the hub uses.
 #[derive(Clone, Debug)]

@@ -2,6 +2,7 @@
 
 use crate::ordered::OrderedSet;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 use super::*;
 
@@ -211,6 +212,43 @@ fn a_task_that_is_given_twice_is_seen() {
     assert!(given_once(&[notice(TaskStage::Cancelled), notice(TaskStage::Cancelled)]).is_err());
 }
 
+/// The properties have found this log. The task waits for its turn in a plan, and is queued for a second copy.
+#[test]
+fn a_task_whose_plan_expires_may_go_to_its_planned_worker() {
+    let parameters = Parameters {
+        queue: QueuePolicy::Fifo,
+        node: NodePolicy::Districloud,
+        dag: DagPolicy::Cpop,
+        binding: Binding::Push,
+        health: Health::Fixed,
+        stragglers: 0,
+        active: 1,
+        ..Parameters::default()
+    };
+    let deeds = [
+        (4, [178, 41683, 13]),
+        (4, [7217, 5676, 0]),
+        (0, [44928, 18774, 242]),
+        (3, [41085, 10503, 54668]),
+        (13, [0, 0, 0]),
+        (13, [47200, 31547, 0]),
+        (13, [45949, 195, 0]),
+        (13, [1032, 0, 0]),
+        (11, [126, 0, 0]),
+    ];
+    let overlooked = |decisions| {
+        let mut rules = Arc::unwrap_or_clone(rules(&parameters, Validation::Districloud));
+        rules.decisions = decisions;
+        let mut bench = Bench::with(Arc::new(rules));
+        for (kind, numbers) in deeds {
+            let event = bench.event(Deed { kind, numbers });
+            bench.apply_unseen(event);
+        }
+        bench.overlooked()
+    };
+    assert_eq!([3, 4].map(overlooked), [Some((TaskId(6), Identity(4))), None]);
+}
+
 /// The hub, after it was saved page by page and loaded again.
 fn paged(hub: &Hub) -> Hub {
     let (mut loader, mut place) = (HubLoader::default(), Vec::new());
@@ -229,6 +267,8 @@ fn paged(hub: &Hub) -> Hub {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
     #[test]
     fn no_task_is_lost_and_none_accepted_twice((parameters, validation) in parameters(), deeds in deeds()) {
         let mut bench = Bench::new(&parameters, validation);

@@ -7,9 +7,7 @@ use serde::Serialize;
 
 use super::content::{Content, Keyed, NOTHING, chained};
 use super::node::Waiter;
-use super::{
-    Answer, CHUNK, Command, Condition, Config, Cx, Entry, FileError, Files, NAME, Part, Query, Reply,
-};
+use super::{Answer, CHUNK, Command, Condition, Cx, Entry, FileError, Files, NAME, Part, Query, Reply};
 use crate::access::{Grant, Level};
 use crate::contract::{Blob, BlobId, CommandId, Dice};
 
@@ -32,12 +30,12 @@ pub(super) struct Request {
 
 impl Request {
     /// Takes the reply to one of its commands. An error is the reply for the client.
-    fn take(&mut self, reply: Reply, config: &Config) -> Result<(), Reply> {
+    fn take(&mut self, reply: Reply) -> Result<(), Reply> {
         match reply {
             Reply::Answer(Answer::Upload(id, _)) => self.object = id,
             Reply::Answer(Answer::Done) => self.done += 1,
             Reply::Answer(Answer::File(file, parts)) => {
-                self.file = Keyed::of(&file.metadata, config).ok_or(UNREADABLE)?;
+                self.file = Keyed::of(&file.metadata).ok_or(UNREADABLE)?;
                 (self.object, self.parts, self.digest) = (file.object, parts.into(), Some(NOTHING));
                 if self.file.content.chunks() == 0 {
                     self.read(Blob::from_bytes(file.inline.clone()))?;
@@ -61,7 +59,7 @@ impl Request {
     }
 
     /// The next commands, or the reply for the client.
-    fn advance(&mut self, config: &Config, dice: &mut Dice<'_>) -> Result<Vec<Command>, Reply> {
+    fn advance(&mut self, dice: &mut Dice<'_>) -> Result<Vec<Command>, Reply> {
         let (file, upload) = (self.file, self.object);
         Ok(match (self.digest, self.done == file.content.chunks()) {
             (Some(digest), true) => return Err(Reply::Downloaded(file.content.seed, digest)),
@@ -71,7 +69,7 @@ impl Request {
                     .map_or(Query::Parts(self.object, self.done).into(), |part| Command::Read(part.chunk)),
             ],
             (None, true) => {
-                let metadata = file.metadata(config, dice);
+                let metadata = file.metadata(dice);
                 vec![Entry::Finish { upload, condition: Condition::None, metadata }.into()]
             }
             (None, false) => {
@@ -95,8 +93,8 @@ impl Request {
 
 impl Files {
     pub(super) fn upload(&mut self, id: CommandId, name: String, seed: u64, size: u64, cx: &mut Cx<'_>) {
-        let file = Keyed::new(Content { seed, size }, &self.config, &mut cx.dice);
-        let (condition, metadata) = (Condition::None, file.metadata(&self.config, &mut cx.dice));
+        let file = Keyed::new(Content { seed, size }, self.config.parameters.flaw, &mut cx.dice);
+        let (condition, metadata) = (Condition::None, file.metadata(&mut cx.dice));
         let command = if size > CHUNK as u64 {
             Entry::Begin { name, condition, metadata, tag: None }.into()
         } else {
@@ -122,7 +120,7 @@ impl Files {
 
     pub(super) fn continue_request(&mut self, id: CommandId, reply: Reply, cx: &mut Cx<'_>) {
         let Some(request) = self.requests.get_mut(&id) else { return };
-        match request.take(reply, &self.config).and_then(|()| request.advance(&self.config, &mut cx.dice)) {
+        match request.take(reply).and_then(|()| request.advance(&mut cx.dice)) {
             Ok(commands) => {
                 commands.into_iter().for_each(|command| self.run(Waiter::Request(id), command, cx))
             }

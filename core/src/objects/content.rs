@@ -4,11 +4,13 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use super::cipher::{self, Purpose};
-use super::{CHUNK, Config, Flaw, INLINE_MAX, Metadata};
+use super::{CHUNK, Flaw, INLINE_MAX, Metadata};
 use crate::contract::{Blob, BlobId, Dice};
 
 /// Files up to this size have bytes. The chunks of longer ones have only names and lengths.
 const REAL_MAX: u64 = 16 << 10;
+/// Simulated files have a cluster key of their own. The dice can repeat a nonce, so they must not draw one for a real key.
+const CLUSTER_KEY: [u8; 32] = [0; 32];
 
 /// A simulated file, as its client has it.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
@@ -55,29 +57,24 @@ pub(super) struct Keyed {
     key: Option<[u8; 32]>,
 }
 
-/// A scenario needs no `cluster_key`.
-fn cluster_key(config: &Config) -> &[u8; 32] {
-    config.keys.first().unwrap_or(&[0; 32])
-}
-
 fn seal(key: &[u8; 32], purpose: Purpose, bytes: Vec<u8>, dice: &mut Dice<'_>) -> Bytes {
     cipher::seal(key, purpose, dice.secret().as_chunks().0[0], bytes).unwrap_or_default()
 }
 
 impl Keyed {
-    pub(super) fn new(content: Content, config: &Config, dice: &mut Dice<'_>) -> Self {
-        Self { content, key: (config.parameters.flaw != Flaw::Unencrypted).then(|| dice.secret()) }
+    pub(super) fn new(content: Content, flaw: Flaw, dice: &mut Dice<'_>) -> Self {
+        Self { content, key: (flaw != Flaw::Unencrypted).then(|| dice.secret()) }
     }
 
     /// The envelope has the seed where that of a real file has the checksum.
-    pub(super) fn metadata(self, config: &Config, dice: &mut Dice<'_>) -> Metadata {
+    pub(super) fn metadata(self, dice: &mut Dice<'_>) -> Metadata {
         let secrets = self.content.seed.to_le_bytes().into_iter().chain(self.key.into_iter().flatten());
-        let envelope = seal(cluster_key(config), Purpose::Envelope, secrets.collect(), dice);
+        let envelope = seal(&CLUSTER_KEY, Purpose::Envelope, secrets.collect(), dice);
         Metadata { size: self.content.size, envelope, ..Metadata::default() }
     }
 
-    pub(super) fn of(metadata: &Metadata, config: &Config) -> Option<Self> {
-        let secrets = cipher::open(cluster_key(config), Purpose::Envelope, metadata.envelope.clone())?;
+    pub(super) fn of(metadata: &Metadata) -> Option<Self> {
+        let secrets = cipher::open(&CLUSTER_KEY, Purpose::Envelope, metadata.envelope.clone())?;
         let (seed, key) = secrets.split_first_chunk()?;
         let content = Content { seed: u64::from_le_bytes(*seed), size: metadata.size };
         Some(Self { content, key: key.try_into().ok() })

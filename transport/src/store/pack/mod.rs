@@ -1,7 +1,7 @@
 //! Many blobs in packed, preallocated segments, with one sync for all that are written together.
 //!
 //! Blobs never move: a deletion punches a hole, and a segment goes with its last blob. Only the newest segment can have
-//! unsynced writes, so only its blobs are verified at the start.
+//! unsynced writes, so a node verifies only its blobs at the start, and those of a segment that somebody has restored.
 
 mod appender;
 mod segment;
@@ -80,27 +80,31 @@ impl Pack {
         for number in numbers {
             // A segment that somebody has restored may have been the newest one.
             let may_be_torn = number == last || unreadable.contains(&number);
-            pack.recover(number, may_be_torn).map_err(failed(&segment::path(dir, number)))?;
+            let path = segment::path(dir, number);
+            let file = segment::open(dir, number).map_err(failed(&path))?;
+            match segment::table(&file, number) {
+                // The node starts without these blobs, and repair replaces them. The bytes stay, because the error may pass.
+                Err(error) if is_loss(&error) => files::rename(&path, &path.with_extension(UNREADABLE))?,
+                table => table
+                    .and_then(|table| pack.recover(&file, number, table, may_be_torn))
+                    .map_err(failed(&path))?,
+            }
         }
         Ok(pack)
     }
 
-    fn recover(&self, number: u32, may_be_torn: bool) -> io::Result<()> {
-        let (mut index, mut writer, file) =
-            (lock(&self.index), lock(&self.writer), segment::open(&self.dir, number)?);
-        let table = match segment::table(&file, number) {
-            Err(error) if is_loss(&error) => {
-                // The node starts without these blobs, and repair replaces them. The bytes stay, because the error may pass.
-                let path = segment::path(&self.dir, number);
-                fs::rename(&path, path.with_extension(UNREADABLE))?;
-                return File::open(&self.dir)?.sync_all();
-            }
-            table => table?,
-        };
+    fn recover(
+        &self,
+        file: &File,
+        number: u32,
+        table: Vec<(BlobId, Extent)>,
+        may_be_torn: bool,
+    ) -> io::Result<()> {
+        let (mut index, mut writer) = (lock(&self.index), lock(&self.writer));
         let (mut used, mut end) = (0, TABLE);
         for (id, extent) in table {
-            if may_be_torn && matches!(extent.read(&file, id), Ok(None)) {
-                extent.clear(&file)?;
+            if may_be_torn && matches!(extent.read(file, id), Ok(None)) {
+                extent.clear(file)?;
                 continue;
             }
             (used, end) = (used + 1, extent.end());
@@ -122,9 +126,8 @@ impl Pack {
     /// The segments that the pack has set aside, because the disk could not read them.
     #[must_use]
     pub fn unreadable(&self) -> Vec<PathBuf> {
-        let mut paths = files::list(&self.dir).unwrap_or_default();
-        paths.retain(|path| path.extension().is_some_and(|extension| extension == UNREADABLE));
-        paths
+        let numbers = segments(&self.dir, UNREADABLE).unwrap_or_default();
+        numbers.iter().map(|number| segment::path(&self.dir, *number).with_extension(UNREADABLE)).collect()
     }
 
     /// How many more bytes the disk takes, if it tells.

@@ -24,7 +24,7 @@ pub(super) struct Members {
     #[command(subcommand)]
     verb: Verb,
     /// In a cloud: the service whose log is meant.
-    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access", "files", "cache", "services"])]
+    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access", "files", "cache", "services", "tasks"])]
     service: String,
 }
 
@@ -79,6 +79,7 @@ impl Members {
             "files" => "/api/v1/storage/voters",
             "cache" => "/api/v1/cache/voters",
             "services" => "/api/v1/calls/voters",
+            "tasks" => "/api/v1/hubs/voters",
             _ => "/api/v1/voters",
         };
         settle(match &self.verb {

@@ -4,6 +4,7 @@ mod catalogue;
 mod coins;
 mod diff;
 mod docs;
+mod embedded;
 mod experiment;
 mod explore;
 mod fixture;

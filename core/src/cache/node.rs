@@ -1,3 +1,5 @@
+//! A node of the cache: its lease, its purges, and the requests between edges.
+
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -7,25 +9,23 @@ use super::{
     Answer, Command, Config, Cx, Entry, Flaw, Header, History, Message, News, Notice, Purges, Query, Reply,
     Status, Ticket, Timer,
 };
-use crate::contract::{
-    Blob, CommandId, Duration, Embeds, Input, InputOf, Lifted, Never, NodeId, Protocol, Tag, Time,
-};
+use crate::contract::{Blob, CommandId, Duration, Input, InputOf, Never, NodeId, Protocol, Time};
 use crate::mesh::{Arrival, HEARTBEAT, Mesh};
 use crate::ordered::OrderedMap;
-use crate::replication::{self, Group, Outcome};
-
-type Log = Group<Purges>;
+use crate::replication::{self, Embedded, EmbedsLog, Group, MessageOf, Outcome, Refusal, Stepped};
 
 /// The requests of other edges that wait for this one.
 const REQUESTS_MAX: usize = 65_536;
+/// A purge waits for a lease, and for one part in so many of it. chrony corrects a clock at up to 8.33 %. If it slows down
+/// the holder of the lease and speeds up the node that waits, the lease seems 18.2 % longer.
+const LEASE_MARGIN_PARTS: u64 = 5;
 
 /// A node of the cache.
 #[derive(Clone, Debug, Serialize)]
 pub struct Cache {
     #[serde(skip)]
     pub(super) config: Arc<Config>,
-    pub(super) log: Log,
-    asked: OrderedMap<u64, Waiter>,
+    pub(super) log: Embedded<Purges, Waiter>,
     pub(super) mesh: Mesh<Status, Header>,
     pub(super) status: Status,
     history: Arc<History>,
@@ -42,33 +42,41 @@ pub struct Cache {
 }
 
 #[derive(Clone, Copy, Debug, Serialize)]
-enum Waiter {
+pub(super) enum Waiter {
     Client(CommandId),
     /// With the time at which the node asked.
     Lease(Time),
 }
 
-impl Embeds<Log> for Cache {
-    type Slot = ();
+impl EmbedsLog for Cache {
+    type Machine = Purges;
 
-    fn message((): (), message: <Log as Protocol>::Message) -> Message {
+    fn embedded_log(&self) -> Option<&Embedded<Purges, impl Sized>> {
+        Some(&self.log)
+    }
+
+    fn wrap_message(message: MessageOf<Purges>) -> Message {
         Message::Log(Box::new(message))
     }
 
-    fn timer((): (), timer: replication::Timer) -> Timer {
+    fn wrap_timer(timer: replication::Timer) -> Timer {
         Timer::Log(timer)
     }
 
-    fn record((): (), record: Self::Record) -> Self::Record {
+    fn wrap_record(record: replication::Record<Entry>) -> Self::Record {
         record
     }
 
-    fn job((): (), job: Never) -> Self::Job {
-        match job {}
+    fn wrap_notice(notice: replication::Notice) -> Notice {
+        Notice::Log(notice)
     }
 
-    fn tag((): (), tag: Tag) -> Tag {
-        tag
+    fn log_message(message: &Message) -> Option<&MessageOf<Purges>> {
+        if let Message::Log(message) = message { Some(message) } else { None }
+    }
+
+    fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
+        if let Notice::Log(notice) = notice { Some(notice) } else { None }
     }
 }
 
@@ -85,22 +93,19 @@ impl Protocol for Cache {
     type Outcome = Never;
 
     fn boot(config: &Arc<Config>, me: NodeId) -> Self {
-        let (asked, status, history, lease, purging, forwarded, requests, poll, has_news) =
-            Default::default();
         Self {
             config: Arc::clone(config),
-            log: Log::boot(&config.log, me),
+            log: Embedded::boot(&config.log, me),
             mesh: Mesh::new(config.nodes),
+            status: Status::default(),
+            history: Arc::default(),
+            lease: Time::ZERO,
+            purging: OrderedMap::new(),
+            forwarded: OrderedMap::new(),
+            requests: Vec::new(),
+            poll: None,
+            has_news: false,
             model: Model::new(config),
-            asked,
-            status,
-            history,
-            lease,
-            purging,
-            forwarded,
-            requests,
-            poll,
-            has_news,
         }
     }
 
@@ -127,6 +132,9 @@ impl Protocol for Cache {
             Input::Link { .. } => self.mesh.tell(&self.status, cx),
             Input::Full { record } => self.step_log(Input::Full { record }, cx),
             Input::Blob(_) | Input::Ran { .. } => {}
+        }
+        if self.log.halted().is_some() {
+            self.withdraw(cx);
         }
         self.end_purges(cx);
         if self.has_news
@@ -281,7 +289,7 @@ impl Cache {
             }
             Answer::Unknown => {
                 // If the voters have lost their log, its versions begin again. Other answers on their way are for the old one.
-                self.asked.retain(|_, waiter| matches!(waiter, Waiter::Client(_)));
+                self.log.retain_waiters(|waiter| matches!(waiter, Waiter::Client(_)));
                 (self.history, self.lease, self.has_news) = (Arc::default(), Time::ZERO, true);
                 self.ask(
                     Waiter::Lease(asked),
@@ -300,6 +308,19 @@ impl Cache {
         }
     }
 
+    /// The log has halted, so this node cannot tell which purges count. It gives up its lease, and all requests go to the origin.
+    fn withdraw(&mut self, cx: &mut Cx<'_>) {
+        self.has_news |= self.lease != Time::ZERO;
+        self.lease = Time::ZERO;
+        if self.status.leased {
+            self.set_status(Status { leased: false, ..self.status.clone() }, cx);
+        }
+        // The other nodes may follow a log that lacks these purges.
+        for (id, _) in std::mem::take(&mut self.purging) {
+            cx.reply_now(id, Reply::Log(Outcome::Refused(Refusal::Unknown)));
+        }
+    }
+
     fn end_purges(&mut self, cx: &mut Cx<'_>) {
         self.purging.retain(|id, (version, edges)| {
             edges.retain(|(node, end)| {
@@ -315,36 +336,44 @@ impl Cache {
     }
 
     fn ask(&mut self, waiter: Waiter, command: replication::Command<Entry, Query>, cx: &mut Cx<'_>) {
-        let number = self.mesh.next_number();
-        self.asked.insert(number, waiter);
-        self.step_log(Input::Command { id: CommandId(number), command }, cx);
+        let stepped = self.log.ask(self.mesh.next_number(), waiter, command, cx);
+        self.on_log(stepped, cx);
     }
 
-    fn step_log(&mut self, input: InputOf<Log>, cx: &mut Cx<'_>) {
-        let Lifted { notices, replies } = cx.embed((), |cx| self.log.step(input, cx));
-        notices.into_iter().for_each(|notice| cx.notify(Notice::Log(notice)));
-        for (id, _, outcome) in replies {
-            match (self.asked.remove(&id.0), outcome) {
-                (Some(Waiter::Lease(asked)), Outcome::Done { answer, .. }) => {
-                    self.on_lease(asked, answer, cx)
+    fn step_log(&mut self, input: InputOf<Group<Purges>>, cx: &mut Cx<'_>) {
+        let stepped = self.log.step(input, cx);
+        self.on_log(stepped, cx);
+    }
+
+    fn on_log(&mut self, stepped: Stepped<Purges, Waiter>, cx: &mut Cx<'_>) {
+        // A node that must join first drops the answers to its earlier requests for a lease: see `on_lease`.
+        let mut must_join = false;
+        for (waiter, outcome) in stepped.answers {
+            match (waiter, outcome) {
+                (Waiter::Lease(asked), Outcome::Done { answer, .. }) if !must_join => {
+                    must_join = answer == Answer::Unknown;
+                    self.on_lease(asked, answer, cx);
                 }
-                (Some(Waiter::Client(id)), Outcome::Done { answer: Answer::Purged(version, edges), .. }) => {
-                    edges.iter().for_each(|(node, _)| cx.send_now(*node, Message::Renew));
-                    // The rates of two clocks may differ by 5 %.
-                    let ends = edges.iter().map(|(node, lease)| {
-                        (*node, cx.now + *lease + Duration::from_nanos(lease.as_nanos() / 20))
-                    });
-                    let longest = if self.config.parameters.flaw == Flaw::NoWait {
-                        cx.now + HEARTBEAT
-                    } else {
-                        Time::MAX
-                    };
-                    self.purging
-                        .insert(id, (version, ends.map(|(node, end)| (node, end.min(longest))).collect()));
+                (Waiter::Lease(_), _) => {}
+                (Waiter::Client(id), Outcome::Done { answer: Answer::Purged(version, edges), .. }) => {
+                    self.await_edges(id, version, &edges, cx);
                 }
-                (Some(Waiter::Client(id)), outcome) => cx.reply_now(id, Reply::Log(outcome)),
-                _ => {}
+                (Waiter::Client(id), outcome) => cx.reply_now(id, Reply::Log(outcome)),
             }
         }
+    }
+
+    /// A purge is committed. It ends when each of these nodes has confirmed it, or has no lease any more.
+    fn await_edges(&mut self, id: CommandId, version: u64, edges: &[(NodeId, Duration)], cx: &mut Cx<'_>) {
+        let mut ends = Vec::new();
+        for &(node, lease) in edges {
+            cx.send_now(node, Message::Renew);
+            let wait = match self.config.parameters.flaw {
+                Flaw::NoWait => HEARTBEAT,
+                _ => lease + Duration::from_nanos(lease.as_nanos() / LEASE_MARGIN_PARTS),
+            };
+            ends.push((node, cx.now + wait));
+        }
+        self.purging.insert(id, (version, ends));
     }
 }

@@ -1,9 +1,11 @@
-use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Reply};
+//! The cache as a subject of experiments and clusters, and its probe.
+
+use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Purges, Reply};
 use crate::contract::{
     Answer, Check, CommandId, Dice, Findings, Gauge, Metric, Observation, Probe, Subject, Time, Turn, View,
 };
 use crate::ordered::OrderedMap;
-use crate::replication;
+use crate::replication::{self, LogProbe};
 
 impl Subject for Cache {
     type Settings = Parameters;
@@ -34,10 +36,15 @@ impl Subject for Cache {
     }
 
     fn checks() -> Vec<Check> {
-        vec![Check {
+        let own = Check {
             name: "purged-is-gone",
             about: "no request that begins after a purge has ended gets content from before it",
-        }]
+        };
+        [[own].as_slice(), replication::PROMISES].concat()
+    }
+
+    fn conditions() -> Vec<Check> {
+        replication::CONDITIONS.to_vec()
     }
 
     fn roles() -> &'static [&'static str] {
@@ -61,7 +68,7 @@ impl Subject for Cache {
     }
 
     fn gauges(&self) -> Vec<Gauge> {
-        vec![
+        let mut gauges = vec![
             Gauge::number("seedbed_cache_requests_total", "Requests of clients.", self.status.requests),
             Gauge::number(
                 "seedbed_cache_hits_total",
@@ -70,7 +77,9 @@ impl Subject for Cache {
             ),
             Gauge::number("seedbed_cache_fetches_total", "Requests to the origin.", self.status.fetches),
             Gauge::number("seedbed_cache_bytes", "Memory of the stored responses.", self.status.bytes),
-        ]
+        ];
+        gauges.extend(self.log.group_gauges());
+        gauges
     }
 
     fn supply(
@@ -107,6 +116,7 @@ pub struct CacheProbe {
     /// For a purge, when it began. For a request, the time of the oldest content that it may get.
     open: OrderedMap<CommandId, (String, Time)>,
     answers: u64,
+    log: LogProbe<Purges>,
 }
 
 impl Probe<Cache> for CacheProbe {
@@ -115,6 +125,7 @@ impl Probe<Cache> for CacheProbe {
     }
 
     fn observe(&mut self, what: Observation<'_, Cache>, view: &dyn View<Cache>, findings: &mut Findings) {
+        self.log.observe(&what, view, findings);
         match what {
             Observation::Notice { notice: Notice::Fetched(number), .. } => {
                 _ = self.fetched.insert(*number, view.now())
@@ -148,5 +159,9 @@ impl Probe<Cache> for CacheProbe {
             }
             _ => {}
         }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Cache>) -> bool {
+        self.log.holds(condition, view)
     }
 }

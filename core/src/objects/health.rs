@@ -54,7 +54,7 @@ pub struct Progress {
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Survey {
-    waiter: Waiter,
+    pub(super) waiter: Waiter,
     /// Until when the node waits for the others; none once it has asked the catalogue.
     deadline: Option<Time>,
     silent: OrderedSet<NodeId>,

@@ -15,15 +15,14 @@ use super::scrub::Scrub;
 use super::transfers::Transfers;
 use super::writing::Write;
 use super::{
-    Catalogue, Command, Config, Cx, Job, JobOutcome, Layout, Message, Notice, Output, Progress, Record,
-    Reply, Timer,
+    Catalogue, Command, Config, Cx, Entry, Job, JobOutcome, Layout, Message, Notice, Output, Progress,
+    Record, Reply, Timer,
 };
 use crate::contract::{
-    Blob, BlobId, CommandId, Context, Duration, Embeds, Input, InputOf, Lifted, Never, NodeId, Protocol, Tag,
-    Time,
+    Blob, BlobId, CommandId, Context, Duration, Input, InputOf, NodeId, Protocol, Tag, Time,
 };
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::replication::{self, Group, Origin, Refusal};
+use crate::replication::{self, Embedded, EmbedsLog, Group, MessageOf, Origin, Refusal, Stepped};
 
 type Log = Group<Catalogue>;
 
@@ -35,9 +34,8 @@ const COMMANDS_MAX: usize = 4096;
 pub struct Files {
     #[serde(skip)]
     pub(super) config: Arc<Config>,
-    pub(super) log: Log,
-    /// Who waits for the log, by the numbers that this node gives its requests.
-    asked: OrderedMap<u64, Waiter>,
+    pub(super) log: Embedded<Catalogue, Waiter>,
+    /// The number of this node's latest request to the log.
     last_asked: u64,
     /// The nodes that may lead.
     peers: OrderedSet<NodeId>,
@@ -71,23 +69,36 @@ pub(super) enum Waiter {
     Reporting,
 }
 
-impl Embeds<Log> for Files {
-    type Slot = ();
+impl EmbedsLog for Files {
+    type Machine = Catalogue;
+    const LAST_TAG: Tag = Tag(1);
 
-    fn message((): (), message: <Log as Protocol>::Message) -> Message {
+    fn embedded_log(&self) -> Option<&Embedded<Catalogue, impl Sized>> {
+        Some(&self.log)
+    }
+
+    fn wrap_message(message: MessageOf<Catalogue>) -> Message {
         Message::Log(Box::new(message))
     }
-    fn timer((): (), timer: replication::Timer) -> Timer {
+
+    fn wrap_timer(timer: replication::Timer) -> Timer {
         Timer::Log(timer)
     }
-    fn record((): (), record: <Log as Protocol>::Record) -> Record {
+
+    fn wrap_record(record: replication::Record<Arc<Entry>>) -> Self::Record {
         Record::Log(record)
     }
-    fn job((): (), job: Never) -> Job {
-        match job {}
+
+    fn wrap_notice(notice: replication::Notice) -> Notice {
+        Notice::Log(notice)
     }
-    fn tag((): (), tag: Tag) -> Tag {
-        Tag(tag.0 + 1)
+
+    fn log_message(message: &Message) -> Option<&MessageOf<Catalogue>> {
+        if let Message::Log(message) = message { Some(message) } else { None }
+    }
+
+    fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
+        if let Notice::Log(notice) = notice { Some(notice) } else { None }
     }
 }
 
@@ -106,8 +117,7 @@ impl Protocol for Files {
     fn boot(config: &Arc<Config>, me: NodeId) -> Self {
         Self {
             config: Arc::clone(config),
-            log: Log::boot(&config.log, me),
-            asked: OrderedMap::new(),
+            log: Embedded::boot(&config.log, me),
             last_asked: 0,
             peers: config.log.voters.iter().copied().collect(),
             leader: None,
@@ -131,6 +141,7 @@ impl Protocol for Files {
         let before = (self.log.last_checkpoint(), self.reporting.catalogue);
         match input {
             Input::Start { log } => return self.start(log, cx),
+            _ if self.log.halted().is_some() && is_for_storage(&input) => {}
             Input::Command { id, .. } if self.is_busy() => {
                 cx.reply_now(id, Reply::Refused(Refusal::Busy.into()))
             }
@@ -146,11 +157,14 @@ impl Protocol for Files {
             Input::Blob(news) => self.on_disk(news, cx),
             Input::Ran { outcome, .. } => self.on_job(outcome, cx),
             Input::Full { record: Record::Log(record) } => self.step_log(Input::Full { record }, cx),
-            // Promises of the log may have waited behind it.
             Input::Full { .. } if self.log.members().contains(cx.me) => {
-                self.step_log(Input::Full { record: replication::Record::Vote(Default::default()) }, cx);
+                let stepped = self.log.on_other_record_refused(cx);
+                self.on_log(stepped, cx);
             }
             Input::Full { .. } => {}
+        }
+        if let Some(refusal) = self.log.halted() {
+            self.refuse_open_commands(refusal, cx);
         }
         // Anew after each checkpoint, so that the store can free the start of its log. It comes last in the step, because a
         // full disk names only the first record that it refuses.
@@ -163,6 +177,17 @@ impl Protocol for Files {
 
     fn role(&self) -> &'static str {
         self.log.role()
+    }
+}
+
+/// Whether an input is for the node's work with chunks. A node whose log has halted ignores these inputs. So it deletes
+/// nothing, and the others take it for down and replace its copies.
+fn is_for_storage(input: &InputOf<Files>) -> bool {
+    match input {
+        Input::Message { message, .. } => !matches!(message, Message::Log(_)),
+        Input::Timer { timer } => !matches!(timer, Timer::Log(_)),
+        Input::Link { .. } | Input::Blob(_) | Input::Ran { .. } => true,
+        Input::Start { .. } | Input::Command { .. } | Input::Members(_) | Input::Full { .. } => false,
     }
 }
 
@@ -185,13 +210,30 @@ impl Files {
         self.writes.len() + self.reads.len() + self.surveys.len() + self.requests.len() >= COMMANDS_MAX
     }
 
+    /// Ends the commands that wait for other nodes. The log itself ends those that wait for it.
+    fn refuse_open_commands(&mut self, refusal: Refusal, cx: &mut Cx<'_>) {
+        let writes = std::mem::take(&mut self.writes).into_iter().filter_map(|(_, write)| write.waiter);
+        let reads = std::mem::take(&mut self.reads).into_iter().flat_map(|(_, read)| read.waiters);
+        let surveys = std::mem::take(&mut self.surveys).into_iter().map(|(_, survey)| survey.waiter);
+        for waiter in writes.chain(reads).chain(surveys) {
+            if matches!(waiter, Waiter::Client(_) | Waiter::Request(_)) {
+                self.reply(waiter, Reply::Refused(refusal.into()), cx);
+            }
+        }
+    }
+
     /// Carries out a command, for a client or for a part of this node.
     pub(super) fn run(&mut self, waiter: Waiter, command: Command, cx: &mut Cx<'_>) {
+        if let Some(refusal) = self.log.halted()
+            && !matches!(command, Command::Log(_))
+        {
+            return self.reply(waiter, Reply::Refused(refusal.into()), cx);
+        }
         match (command, waiter) {
             (Command::Log(command), _) => {
                 self.last_asked += 1;
-                self.asked.insert(self.last_asked, waiter);
-                self.step_log(Input::Command { id: CommandId(self.last_asked), command }, cx);
+                let stepped = self.log.ask(self.last_asked, waiter, command, cx);
+                self.on_log(stepped, cx);
             }
             (Command::Write(entry, blob), _) => self.write(waiter, *entry, blob, cx),
             (Command::Read(chunk), _) => self.read(waiter, chunk, cx),
@@ -225,6 +267,7 @@ impl Files {
             Message::Layout(index, ..) if index < self.layout_index => {}
             Message::Layout(index, layout, progress) => {
                 (self.layout_index, self.layout, self.progress) = (index, layout, progress);
+                self.reporting.compare_with(index, self.layout.nodes.get(&cx.me));
                 self.leader = Some((from, cx.now));
                 self.with_log(|log, cx| log.suggest_leader(from, cx), cx);
             }
@@ -276,17 +319,21 @@ impl Files {
     }
 
     fn step_log(&mut self, input: InputOf<Log>, cx: &mut Cx<'_>) {
-        self.with_log(|log, cx| log.step(input, cx), cx);
+        let stepped = self.log.step(input, cx);
+        self.on_log(stepped, cx);
     }
 
-    /// Runs a step of the log, and carries out what follows from it.
+    /// Calls a method of the log, and carries out what follows from it.
     pub(super) fn with_log(&mut self, run: impl FnOnce(&mut Log, &mut Context<'_, Log>), cx: &mut Cx<'_>) {
-        let Lifted { notices, replies } = cx.embed((), |cx| run(&mut self.log, cx));
-        notices.into_iter().for_each(|notice| cx.notify(Notice::Log(notice)));
+        let stepped = self.log.run(run, cx);
+        self.on_log(stepped, cx);
+    }
+
+    fn on_log(&mut self, stepped: Stepped<Catalogue, Waiter>, cx: &mut Cx<'_>) {
         if self.log.leads() != self.coordinator.is_some() {
             self.coordinator = self.log.leads().then(Box::default);
         }
-        for (origin, output) in self.log.take_outputs() {
+        for (origin, output) in stepped.outputs {
             if let Output::State(node, state) = output
                 && origin != Origin::Restored
             {
@@ -296,10 +343,8 @@ impl Files {
                 coordinator.note(&output, cx.now);
             }
         }
-        for (id, _, outcome) in replies {
-            if let Some(waiter) = self.asked.remove(&id.0) {
-                self.reply(waiter, outcome.into(), cx);
-            }
+        for (waiter, outcome) in stepped.answers {
+            self.reply(waiter, outcome.into(), cx);
         }
     }
 }

@@ -10,6 +10,7 @@ use crate::contract::{
     unknown_condition,
 };
 use crate::ordered::{OrderedMap, OrderedSet};
+use crate::replication::LogProbe;
 
 pub(super) const METRICS: &[Metric] = &[
     Metric::number("uploads", "", "files stored"),
@@ -86,6 +87,7 @@ pub struct FilesProbe {
     outage: Option<(Time, bool)>,
     /// The limit of each share, and the views that were granted.
     shares: OrderedMap<u64, (u32, OrderedSet<u64>)>,
+    log: LogProbe<Catalogue>,
 }
 
 fn live(view: World<'_>) -> impl Iterator<Item = (NodeId, &Files)> {
@@ -119,6 +121,7 @@ impl Probe<Files> for FilesProbe {
     }
 
     fn observe(&mut self, what: Observation<'_, Files>, view: World<'_>, findings: &mut Findings) {
+        self.log.observe(&what, view, findings);
         match what {
             Observation::Command { id, command, .. } => {
                 if let Command::Upload(name, seed, size) = command {
@@ -154,6 +157,9 @@ impl Probe<Files> for FilesProbe {
     }
 
     fn holds(&self, condition: &str, view: World<'_>) -> bool {
+        if CONDITIONS.iter().all(|own| own.name != condition) {
+            return self.log.holds(condition, view);
+        }
         let leader = live(view)
             .filter(|(_, state)| state.log.leads() && state.log.committed() > 0)
             .max_by_key(|(_, state)| state.log.term());

@@ -11,7 +11,7 @@ use crate::contract::{Blob, BlobId, NodeId, Time};
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Read {
     chunk: Location,
-    waiters: Vec<Waiter>,
+    pub(super) waiters: Vec<Waiter>,
     deadline: Time,
     /// The nodes that were asked in this round, and the one whose answer is due.
     asked: Nodes,

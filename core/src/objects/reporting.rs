@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::node::Waiter;
-use super::{Answer, Cx, Entry, FileError, Files, Flaw, Notice, Reply, Report};
+use super::{Answer, Cx, Entry, FileError, Files, Flaw, Notice, Reply, Report, StorageNode};
 use crate::contract::{BlobId, Time};
 use crate::ordered::OrderedSet;
 
@@ -31,6 +31,52 @@ pub(super) struct Reporting {
     is_waiting: bool,
     sent: Option<Report>,
     number: u64,
+    /// It only keeps the node from deleting, and only after the log has lost entries. So digests leave it out.
+    #[serde(skip)]
+    witness: Witness,
+}
+
+/// What this life of the node knows the catalogue to have. If the catalogue lacks it later, old copies have replaced the
+/// disks of its voters. Such a catalogue takes the chunks of the files that it has forgotten for orphans.
+#[derive(Clone, Copy, Debug, Default)]
+struct Witness {
+    /// An entry that was committed before the node's open request began.
+    committed: u64,
+    /// The node's latest registration or report that the catalogue has answered.
+    answered: Option<Answered>,
+    is_catalogue_behind: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Answered {
+    index: u64,
+    incarnation: u64,
+    /// The number of the report; 0 for the registration.
+    report: u64,
+}
+
+impl Witness {
+    /// A request always becomes a later entry than all that were committed before it began.
+    fn note(&mut self, answered: Answered) {
+        self.is_catalogue_behind |= answered.index <= self.committed;
+        self.committed = self.committed.max(answered.index);
+        self.answered = Some(answered);
+    }
+}
+
+impl Reporting {
+    /// Whether the catalogue has lost entries that this node knows of. The node then deletes no spare chunks.
+    pub(super) const fn is_catalogue_behind(&self) -> bool {
+        self.witness.is_catalogue_behind
+    }
+
+    /// Compares the node's own memory with what a leader knows of it at an entry of the log.
+    pub(super) fn compare_with(&mut self, index: u64, known: Option<&StorageNode>) {
+        if let Some(answered) = self.witness.answered.filter(|answered| answered.index <= index) {
+            let latest = known.map(|known| (known.incarnation, known.report));
+            self.witness.is_catalogue_behind |= latest < Some((answered.incarnation, answered.report));
+        }
+    }
 }
 
 impl Files {
@@ -42,7 +88,8 @@ impl Files {
     /// Registers or reports, if there is a reason.
     pub(super) fn report(&mut self, cx: &mut Cx<'_>) {
         let reporting = &mut self.reporting;
-        if reporting.is_waiting || reporting.is_foreign || !self.inventory.is_complete {
+        let is_excluded = reporting.is_foreign || self.log.halted().is_some();
+        if reporting.is_waiting || is_excluded || !self.inventory.is_complete {
             return;
         }
         // A registration that had no answer may have arrived after a later one.
@@ -62,6 +109,7 @@ impl Files {
             },
         };
         self.reporting.is_waiting = true;
+        self.reporting.witness.committed = self.reporting.witness.committed.max(self.log.committed());
         self.run(Waiter::Reporting, entry.into(), cx);
     }
 
@@ -98,13 +146,24 @@ impl Files {
         reporting.is_waiting = false;
         match (reply, reporting.sent.take()) {
             (Reply::Answer(Answer::Registered(catalogue, incarnation)), _) => {
+                if reporting.catalogue.is_some_and(|earlier| earlier != catalogue) {
+                    // Only a node without chunks can register with another catalogue.
+                    reporting.witness = Witness::default();
+                }
+                reporting.witness.note(Answered { index: incarnation, incarnation, report: 0 });
                 (reporting.catalogue, reporting.incarnation, reporting.is_compared) =
                     (Some(catalogue), Some(incarnation), false);
                 self.comparisons.restart();
                 self.beat(cx);
             }
             (Reply::Answer(Answer::Spare(index, places)), Some(report)) => {
-                self.delete_spare(&report, index, &places, cx)
+                reporting.witness.note(Answered {
+                    index,
+                    incarnation: report.incarnation,
+                    report: report.number,
+                });
+                let may_delete = !reporting.is_catalogue_behind() && self.log.halted().is_none();
+                self.delete_spare(&report, index, if may_delete { &places } else { &[] }, cx);
             }
             (Reply::Refused(FileError::Foreign), _) => reporting.is_foreign = true,
             (reply, report) => {

@@ -12,6 +12,9 @@ use crate::replication;
 /// The chunks that one job lists.
 const LISTED_MAX: usize = 8192;
 
+const CATALOGUE_IS_BEHIND: &str = "the catalogue has lost changes that it had confirmed, so this node deletes no chunks: \
+    put the voters' latest data back, or restart this node to accept the loss";
+
 /// Clients move on to new shares, so that some have views left at each fault.
 fn sharing(views: u32, number: u64, dice: &mut Dice<'_>) -> Entry {
     let id = number / (8 * u64::from(views)) + dice.below(3);
@@ -55,11 +58,11 @@ impl Subject for Files {
     }
 
     fn checks() -> Vec<Check> {
-        probe::PROMISES.to_vec()
+        [probe::PROMISES, replication::PROMISES].concat()
     }
 
     fn conditions() -> Vec<Check> {
-        probe::CONDITIONS.to_vec()
+        [probe::CONDITIONS, replication::CONDITIONS].concat()
     }
 
     fn roles() -> &'static [&'static str] {
@@ -82,6 +85,9 @@ impl Subject for Files {
     fn unready(&self) -> Option<String> {
         if self.reporting.is_foreign {
             return Some(FileError::Foreign.to_string());
+        }
+        if self.reporting.is_catalogue_behind() && self.log.halted().is_none() {
+            return Some(CATALOGUE_IS_BEHIND.into());
         }
         self.log.unready().or_else(|| {
             self.reporting
@@ -106,6 +112,7 @@ impl Subject for Files {
                 own.damaged,
             ),
         ];
+        gauges.extend(self.log.group_gauges());
         if self.log.leads() {
             let below = |copies: u8| {
                 let groups = chunks.groups().filter(|(holders, _)| {

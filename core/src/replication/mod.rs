@@ -2,7 +2,7 @@
 //!
 //! [`Group`] is Raft whole. It contains the election of [`raft`](crate::election::raft), and adds the log, commitment,
 //! checkpoints, changes of members, reads and the memory of requests. A group of one node runs the same code. A protocol
-//! embeds a group, or is one: see [`kv`](crate::kv).
+//! is a group, like [`kv`](crate::kv), or contains one: see [`Embedded`].
 //!
 //! Sources: D. Ongaro and J. Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("paper"), and
 //! D. Ongaro, "Consensus: Bridging Theory and Practice", 2014 ("thesis").
@@ -38,11 +38,13 @@ mod apply;
 mod blocks;
 mod disk;
 mod embedded;
+mod embedding;
 mod entry;
 mod follower;
 mod group;
 mod leader;
 mod log;
+mod log_probe;
 mod members;
 mod messages;
 mod parameters;
@@ -56,8 +58,10 @@ mod subject;
 #[cfg(test)]
 mod tests;
 
+pub use embedding::{CommandOf, Embedded, EmbedsLog, MessageOf, Stepped};
 pub use entry::{Asker, ENTRY_MAX, Entry, Payload, Request};
 pub use group::{Group, Origin, ROLES};
+pub use log_probe::LogProbe;
 pub use members::{MemberChange, MemberError, Membership};
 pub use messages::{Ask, Command, GroupStatus, Message, Notice, Outcome, Record, Timer, Tip};
 pub use parameters::{Config, Flaw, Parameters};

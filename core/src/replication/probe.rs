@@ -94,7 +94,42 @@ struct Seen {
 }
 
 impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
-    fn new(_: &super::Config<M::Rules>, nodes: u32) -> Self {
+    fn new(config: &super::Config<M::Rules>, nodes: u32) -> Self {
+        Self::of(config, nodes)
+    }
+
+    fn observe(
+        &mut self,
+        what: Observation<'_, Group<M>>,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        match what {
+            Observation::Command {
+                id, command: Command::Query(query) | Command::ReadLocal(query), ..
+            } if !M::PROMISES.is_empty() && self.queries.len() < ENTRIES_MAX => {
+                self.queries.insert(id, query.clone());
+            }
+            Observation::Reply { node, id, reply } => {
+                let query = self.queries.remove(&id);
+                let Outcome::Done { index, answer } = reply else { return self.look(node, view, findings) };
+                self.answered(node, *index, view, findings);
+                if let Some((check, wrong)) = query.and_then(|query| M::judge(&query, answer)) {
+                    findings.violation(check, view.now(), || format!("{node} {wrong}"));
+                }
+            }
+            other => self.watch(other, view, findings),
+        }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Group<M>>) -> bool {
+        Self::is_met(condition, view)
+    }
+}
+
+/// What holds for any machine. [`LogProbe`](super::LogProbe) calls these methods for a log inside another protocol.
+impl<M: Machine> GroupProbe<M> {
+    pub(super) fn of(_: &super::Config<M::Rules>, nodes: u32) -> Self {
         Self {
             nodes: vec![Seen::default(); nodes as usize],
             leaders: OrderedMap::new(),
@@ -112,7 +147,8 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
         }
     }
 
-    fn observe(
+    /// Handles all events but commands and replies.
+    pub(super) fn watch(
         &mut self,
         what: Observation<'_, Group<M>>,
         view: &dyn View<Group<M>>,
@@ -136,30 +172,31 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
                 self.notice(node, notice, view, findings);
                 self.look(node, view, findings);
             }
-            Observation::Command {
-                id, command: Command::Query(query) | Command::ReadLocal(query), ..
-            } if !M::PROMISES.is_empty() && self.queries.len() < ENTRIES_MAX => {
-                self.queries.insert(id, query.clone());
-            }
-            Observation::Reply { node, id, reply } => {
-                self.look(node, view, findings);
-                let query = self.queries.remove(&id);
-                if let Outcome::Done { index, answer } = reply {
-                    self.reply(*index, view, findings);
-                    if let Some((check, wrong)) = query.and_then(|query| M::judge(&query, answer)) {
-                        findings.violation(check, view.now(), || format!("{node} {wrong}"));
-                    }
-                }
-            }
             Observation::Up { node, .. } => self.up(node, view),
             Observation::Down { node } => self.down(node, view.now()),
             Observation::Links if !self.behind.is_empty() => self.is_void = true,
             Observation::End => self.finish(view, findings),
-            Observation::Command { .. } | Observation::Links | Observation::Healed => {}
+            Observation::Command { .. }
+            | Observation::Reply { .. }
+            | Observation::Links
+            | Observation::Healed => {}
         }
     }
 
-    fn holds(&self, condition: &str, view: &dyn View<Group<M>>) -> bool {
+    /// A node has given an answer that names this entry.
+    pub(super) fn answered(
+        &mut self,
+        node: NodeId,
+        index: u64,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        self.look(node, view, findings);
+        self.reply(index, view, findings);
+    }
+
+    /// Whether one of the [`CONDITIONS`] holds.
+    pub(super) fn is_met(condition: &str, view: &dyn View<Group<M>>) -> bool {
         match condition {
             "has-leader" => has_leader(view),
             "caught-up" => latest_leader(view).is_some_and(|(_, leading)| {

@@ -112,14 +112,7 @@ impl<M: MachineSubject> Subject for Group<M> {
     }
 
     fn gauges(&self) -> Vec<Gauge> {
-        let mut gauges = vec![
-            Gauge::number("seedbed_log_committed", "The last committed entry of the log.", self.committed()),
-            Gauge::number(
-                "seedbed_log_applied",
-                "The last entry that this node has applied.",
-                self.applied(),
-            ),
-        ];
+        let mut gauges = self.group_gauges();
         gauges.extend(self.machine().gauges());
         gauges
     }

@@ -1,3 +1,5 @@
+//! A node that takes calls and runs them: which of its parts handles which input.
+
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -8,20 +10,17 @@ use super::{
     Answer, CallError, Command, Config, Cx, Directory, Entry, Function, Header, Job, JobOutcome, Message,
     Notice, Query, Reply, Status, TIME_MAX, Timer,
 };
-use crate::contract::{Blob, CommandId, Embeds, Input, InputOf, Lifted, Never, NodeId, Protocol, Tag};
+use crate::contract::{Blob, CommandId, Input, InputOf, NodeId, Protocol};
 use crate::mesh::{Arrival, HEARTBEAT, Mesh};
 use crate::ordered::OrderedMap;
-use crate::replication::{self, Group, Outcome};
-
-type Log = Group<Directory>;
+use crate::replication::{self, Embedded, EmbedsLog, Group, MessageOf, Outcome, Stepped};
 
 /// A node that takes calls, and runs them.
 #[derive(Clone, Debug, Serialize)]
 pub struct Services {
     #[serde(skip)]
     pub(super) config: Arc<Config>,
-    pub(super) log: Log,
-    asked: OrderedMap<u64, Waiter>,
+    pub(super) log: Embedded<Directory, Waiter>,
     pub(super) mesh: Mesh<Status, Header>,
     /// The functions of the program, once they are listed.
     pub(super) built_in: Option<OrderedMap<String, Function>>,
@@ -36,27 +35,35 @@ pub(super) enum Waiter {
     Worker(u64),
 }
 
-impl Embeds<Log> for Services {
-    type Slot = ();
+impl EmbedsLog for Services {
+    type Machine = Directory;
 
-    fn message((): (), message: <Log as Protocol>::Message) -> Message {
+    fn embedded_log(&self) -> Option<&Embedded<Directory, impl Sized>> {
+        Some(&self.log)
+    }
+
+    fn wrap_message(message: MessageOf<Directory>) -> Message {
         Message::Log(Box::new(message))
     }
 
-    fn timer((): (), timer: replication::Timer) -> Timer {
+    fn wrap_timer(timer: replication::Timer) -> Timer {
         Timer::Log(timer)
     }
 
-    fn record((): (), record: Self::Record) -> Self::Record {
+    fn wrap_record(record: replication::Record<Entry>) -> Self::Record {
         record
     }
 
-    fn job((): (), job: Never) -> Self::Job {
-        match job {}
+    fn wrap_notice(notice: replication::Notice) -> Notice {
+        Notice::Log(notice)
     }
 
-    fn tag((): (), tag: Tag) -> Tag {
-        tag
+    fn log_message(message: &Message) -> Option<&MessageOf<Directory>> {
+        if let Message::Log(message) = message { Some(message) } else { None }
+    }
+
+    fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
+        if let Notice::Log(notice) = notice { Some(notice) } else { None }
     }
 }
 
@@ -73,15 +80,13 @@ impl Protocol for Services {
     type Outcome = JobOutcome;
 
     fn boot(config: &Arc<Config>, me: NodeId) -> Self {
-        let (asked, built_in, gateway, worker) = Default::default();
         Self {
             config: Arc::clone(config),
-            log: Log::boot(&config.log, me),
+            log: Embedded::boot(&config.log, me),
             mesh: Mesh::new(config.nodes),
-            asked,
-            built_in,
-            gateway,
-            worker,
+            built_in: None,
+            gateway: Gateway::default(),
+            worker: Worker::default(),
         }
     }
 
@@ -104,6 +109,7 @@ impl Protocol for Services {
                 self.mesh.lose(peer);
                 self.give_up(&[peer], cx);
             }
+            Input::Link { .. } if self.log.halted().is_some() => {}
             Input::Link { .. } => self.mesh.tell(&self.worker.status, cx),
             Input::Full { record } => self.step_log(Input::Full { record }, cx),
             Input::Ran { outcome: JobOutcome::Listed(names), .. } => {
@@ -140,7 +146,10 @@ impl Services {
                 cx.reply_now(id, Reply::Refused(CallError::BuiltIn));
             }
             Command::Log(command) => self.ask(Waiter::Client(id), command, cx),
-            Command::Call(call, input) => self.call(id, built_in.get(&call.name).copied(), call, input, cx),
+            Command::Call(call, input) => match self.log.halted() {
+                Some(refusal) => cx.reply_now(id, Reply::Refused(CallError::Log(refusal))),
+                None => self.call(id, built_in.get(&call.name).copied(), call, input, cx),
+            },
             Command::Status => cx.reply_now(id, Reply::Status(self.statuses(cx.me))),
         }
     }
@@ -195,7 +204,11 @@ impl Services {
             cx.run(Job::List);
         }
         self.refuse_late_calls(cx);
-        let lost = self.mesh.beat(&self.worker.status, cx);
+        // A node whose log has halted sends no heartbeats, so that the other gateways stop choosing it.
+        let lost = match self.log.halted() {
+            Some(_) => Vec::new(),
+            None => self.mesh.beat(&self.worker.status, cx),
+        };
         self.give_up(&lost, cx);
     }
 
@@ -205,18 +218,18 @@ impl Services {
         command: replication::Command<Entry, Query>,
         cx: &mut Cx<'_>,
     ) {
-        let number = self.mesh.next_number();
-        self.asked.insert(number, waiter);
-        self.step_log(Input::Command { id: CommandId(number), command }, cx);
+        let stepped = self.log.ask(self.mesh.next_number(), waiter, command, cx);
+        self.on_log(stepped, cx);
     }
 
-    fn step_log(&mut self, input: InputOf<Log>, cx: &mut Cx<'_>) {
-        let Lifted { notices, replies } = cx.embed((), |cx| self.log.step(input, cx));
-        notices.into_iter().for_each(|notice| cx.notify(Notice::Log(notice)));
-        for (id, _, outcome) in replies {
-            if let Some(waiter) = self.asked.remove(&id.0) {
-                self.on_outcome(waiter, outcome, cx);
-            }
+    fn step_log(&mut self, input: InputOf<Group<Directory>>, cx: &mut Cx<'_>) {
+        let stepped = self.log.step(input, cx);
+        self.on_log(stepped, cx);
+    }
+
+    fn on_log(&mut self, stepped: Stepped<Directory, Waiter>, cx: &mut Cx<'_>) {
+        for (waiter, outcome) in stepped.answers {
+            self.on_outcome(waiter, outcome, cx);
         }
     }
 

@@ -1,10 +1,12 @@
-use super::{Call, Command, Config, Job, JobOutcome, Load, Notice, Parameters, Reply, Services};
+//! Functions as a subject of experiments and clusters, and their probe.
+
+use super::{Call, Command, Config, Directory, Job, JobOutcome, Load, Notice, Parameters, Reply, Services};
 use crate::contract::{
     Answer, Blob, BlobId, Check, Dice, Duration, Findings, Gauge, Metric, NodeId, Observation, Probe, Store,
     Subject, Turn, View,
 };
 use crate::ordered::OrderedSet;
-use crate::replication;
+use crate::replication::{self, LogProbe};
 
 /// The functions of simulated nodes.
 const MODELS: [(&str, bool); 2] = [("once", false), ("repeatable", true)];
@@ -34,7 +36,13 @@ impl Subject for Services {
     }
 
     fn checks() -> Vec<Check> {
-        vec![Check { name: "at-most-once", about: "no call runs twice, unless its function is repeatable" }]
+        let own =
+            Check { name: "at-most-once", about: "no call runs twice, unless its function is repeatable" };
+        [[own].as_slice(), replication::PROMISES].concat()
+    }
+
+    fn conditions() -> Vec<Check> {
+        replication::CONDITIONS.to_vec()
     }
 
     fn roles() -> &'static [&'static str] {
@@ -57,7 +65,7 @@ impl Subject for Services {
 
     fn gauges(&self) -> Vec<Gauge> {
         let status = self.worker.status;
-        vec![
+        let mut gauges = vec![
             Gauge::number("seedbed_calls_open", "Calls that run or wait on this node.", status.load),
             Gauge::number(
                 "seedbed_calls_completed_total",
@@ -65,7 +73,9 @@ impl Subject for Services {
                 status.completed,
             ),
             Gauge::number("seedbed_calls_failed_total", "Calls that have ended without one.", status.failed),
-        ]
+        ];
+        gauges.extend(self.log.group_gauges());
+        gauges
     }
 
     fn is_routine(notice: &Notice) -> bool {
@@ -104,7 +114,11 @@ impl Subject for Services {
 
 /// Counts the runs of each call, which has an input of its own.
 #[derive(Clone, Debug, Default)]
-pub struct ServicesProbe(OrderedSet<BlobId>);
+pub struct ServicesProbe {
+    /// The inputs of the calls that have begun.
+    begun: OrderedSet<BlobId>,
+    log: LogProbe<Directory>,
+}
 
 impl Probe<Services> for ServicesProbe {
     fn new(_: &Config, _: u32) -> Self {
@@ -117,9 +131,10 @@ impl Probe<Services> for ServicesProbe {
         view: &dyn View<Services>,
         findings: &mut Findings,
     ) {
+        self.log.observe(&what, view, findings);
         match what {
             Observation::Notice { node, notice: Notice::Began(input, repeatable) }
-                if !self.0.insert(*input) =>
+                if !self.begun.insert(*input) =>
             {
                 findings.add("repeated", 1.0);
                 if !repeatable {
@@ -136,5 +151,9 @@ impl Probe<Services> for ServicesProbe {
             }
             _ => {}
         }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Services>) -> bool {
+        self.log.holds(condition, view)
     }
 }

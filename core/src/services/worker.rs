@@ -75,6 +75,9 @@ impl Services {
     pub(super) fn run(&mut self, number: u64, function: Function, module: Vec<Bytes>, cx: &mut Cx<'_>) {
         let Worker { running, modules, .. } = &mut self.worker;
         let Some(Run { call, input, function: asked, .. }) = running.get(&number).cloned() else { return };
+        if let Some(refusal) = self.log.halted() {
+            return self.end_run(number, Err(CallError::Log(refusal)), cx);
+        }
         if asked.repeatable && !function.repeatable {
             // The gateway would send the call again if this node fails.
             return self.end_run(number, Err(CallError::Busy), cx);

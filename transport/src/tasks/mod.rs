@@ -11,11 +11,13 @@ mod submission;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use seedbed_core::scheduler::cluster::{Cluster, Job, JobOutcome};
+use seedbed_core::replication::{self, GroupStatus};
+use seedbed_core::scheduler::cluster::{Cluster, Command, Job, JobOutcome, Reply};
 
 use crate::compute;
 use crate::host::Services;
-use crate::http::Resources;
+use crate::http::{Problem, Resources};
+use crate::voters::{self, Replicated};
 
 pub use handlers::WAIT_MAX;
 pub use submission::SUBMITTED_MAX;
@@ -24,7 +26,21 @@ pub use submission::SUBMITTED_MAX;
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles all handlers.
 pub fn resources() -> Resources<Cluster> {
-    Resources { routes: routes::ROUTES, schemas: routes::schemas }
+    let schemas = || routes::schemas().into_iter().chain(voters::schemas()).collect();
+    Resources { routes: routes::ROUTES, schemas }
+}
+
+impl Replicated for Cluster {
+    fn ask(change: Option<voters::Change>) -> Command {
+        Command::Log(change.map_or(replication::Command::Status, voters::command))
+    }
+
+    fn members(reply: Reply) -> Result<Box<GroupStatus>, Problem> {
+        match reply {
+            Reply::Log(status) => Ok(status),
+            other => Err(errors::unexpected(other)),
+        }
+    }
 }
 
 /// What workers compute with: see [`compute`].

@@ -13,8 +13,10 @@ use crate::http::rest::schema::{
 };
 use crate::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
 use crate::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route};
+use crate::voters;
 
 const TASKS: &str = "/api/v1/tasks";
+const VOTERS: &str = "/api/v1/hubs/voters";
 const TASK: &str = "/api/v1/tasks/{task}";
 const RESULT: &str = "/api/v1/tasks/{task}/result";
 const MODULES: &str = "/api/v1/modules";
@@ -191,6 +193,8 @@ pub(super) const ROUTES: &[Route<ApiState<Cluster>>] = &[
         ),
         handler: || get(handlers::summary),
     },
+    voters::list_route(VOTERS),
+    voters::change_route(VOTERS),
 ];
 
 /// Schemas of requests and answers.

@@ -9,12 +9,12 @@ use serde::Serialize;
 
 use super::Cx;
 use super::hub_node::HubNode;
-use super::machine::Change;
+use super::machine::{Change, ReplicatedHub};
 use super::messages::{Command, Query, Refusal, Reply};
 use super::questions;
-use crate::contract::{CommandId, Input};
+use crate::contract::CommandId;
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::replication::{self, Outcome};
+use crate::replication::{self, CommandOf, Outcome};
 use crate::scheduler::call::MODULE_BYTES_MAX;
 use crate::scheduler::hub::{Event, Hub, TaskId, TaskStage};
 
@@ -53,7 +53,9 @@ impl Clients {
 
 impl HubNode {
     pub(super) fn command(&mut self, id: CommandId, command: Command, cx: &mut Cx<'_>) {
-        if let Some(refusal) = self.unavailable() {
+        // An operator must reach the log also if it is full or has halted.
+        let is_for_log = matches!(command, Command::Log(_)) && self.has_log();
+        if let Some(refusal) = self.unavailable().filter(|_| !is_for_log) {
             return cx.reply_now(id, Reply::Refused(refusal));
         }
         match command {
@@ -88,7 +90,26 @@ impl HubNode {
                 self.keep(id, &module, cx);
             }
             Command::Store { .. } => cx.reply_now(id, Reply::Refused(Refusal::Module)),
+            Command::Log(command) => self.operate(id, command, cx),
         }
+    }
+
+    /// Passes an operator's command to the log.
+    fn operate(&mut self, id: CommandId, command: CommandOf<ReplicatedHub>, cx: &mut Cx<'_>) {
+        use replication::Command::{Change, Members, Query, ReadLocal};
+        let reason = match command {
+            Change { .. } | Query(_) | ReadLocal(_) => {
+                "only the hubs themselves read and write the entries of their log"
+            }
+            Members(_) => "the hubs are the first `replicas` nodes: raise that parameter to add one",
+            command => return self.ask(id, command, cx),
+        };
+        cx.reply_now(id, Reply::Refused(Refusal::Submission(reason.into())));
+    }
+
+    fn ask(&mut self, id: CommandId, command: CommandOf<ReplicatedHub>, cx: &mut Cx<'_>) {
+        let stepped = self.log.ask(id.0, id, command, cx);
+        self.on_log(stepped, cx);
     }
 
     fn submit(&mut self, id: CommandId, event: Event, wait: bool, cx: &mut Cx<'_>) {
@@ -99,13 +120,11 @@ impl HubNode {
             self.clients.submitting.insert(id);
         }
         let entry = Arc::new(Change::Events(vec![event]));
-        let command = replication::Command::Change { entry, key: None };
-        self.step_log(Input::Command { id, command }, cx);
+        self.ask(id, replication::Command::Change { entry, key: None }, cx);
     }
 
     fn query(&mut self, id: CommandId, query: Query, cx: &mut Cx<'_>) {
-        let command = replication::Command::Query(query);
-        self.step_log(Input::Command { id, command }, cx);
+        self.ask(id, replication::Command::Query(query), cx);
     }
 
     /// The log has an answer for a client of this node.
@@ -113,7 +132,8 @@ impl HubNode {
         let reply = match outcome {
             Outcome::Done { answer: Some(reply), .. } => reply,
             Outcome::Refused(refusal) => Reply::Refused(refusal.into()),
-            Outcome::Done { answer: None, .. } | Outcome::Status(_) => return,
+            Outcome::Status(status) => Reply::Log(status),
+            Outcome::Done { answer: None, .. } => return,
         };
         let waits_for_all = self.clients.submitting.remove(&id);
         let asked = self.clients.asking.remove(&id);
@@ -151,6 +171,18 @@ impl HubNode {
             self.clients.waiting.insert((task, id));
         } else {
             cx.reply_now(id, Reply::Refused(Refusal::Crowded));
+        }
+    }
+
+    /// The log has halted, so this hub will not learn of the end of any task.
+    pub(super) fn dismiss_waiting(&mut self, cx: &mut Cx<'_>) {
+        let Some(refusal) = self.unavailable() else { return };
+        for (_, command) in std::mem::take(&mut self.clients.waiting) {
+            cx.reply_now(command, Reply::Refused(refusal.clone()));
+        }
+        // These tasks were accepted, so the refusal must not say that nothing has happened.
+        for (_, batch) in std::mem::take(&mut self.clients.batches) {
+            cx.reply_now(batch.command, Reply::Refused(replication::Refusal::Unknown.into()));
         }
     }
 

@@ -9,7 +9,7 @@
 
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use super::clients::Clients;
 use super::machine::{Change, HubLog, ReplicatedHub};
@@ -17,9 +17,9 @@ use super::messages::{AssignedCopy, Job, JobOutcome, Message, Notice, Record, Re
 use super::modules::Modules;
 use super::parameters::Config;
 use super::{Cluster, Cx, store};
-use crate::contract::{Blob, Context, Duration, Input, InputOf, Lifted, NodeId, Protocol, Time};
+use crate::contract::{Blob, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::replication::{self, Origin};
+use crate::replication::{self, Embedded, Origin, Stepped};
 use crate::scheduler::hub::{self, CopyId, Event, Hub, Output, TaskId, Watch};
 use crate::scheduler::trust::{Comparator, Identity};
 
@@ -38,7 +38,9 @@ const CLOCK_TOLERANCE: Duration = Duration::from_secs(1);
 pub struct HubNode {
     #[serde(skip)]
     pub(super) config: Arc<Config>,
-    pub(super) log: HubLog,
+    /// Only clients wait for the log.
+    #[serde(serialize_with = "without_waiters")]
+    pub(super) log: Embedded<ReplicatedHub, CommandId>,
     /// Whether this hub leads, and knows everything that was decided before.
     leads: bool,
     /// The workers, as long as this hub leads.
@@ -59,6 +61,14 @@ pub struct HubNode {
     is_converting: bool,
     /// Why the node does nothing in this life.
     stopped: Option<Refusal>,
+}
+
+/// The waiters add nothing to the state: the log's own requests name the same commands.
+fn without_waiters<S: Serializer>(
+    log: &Embedded<ReplicatedHub, CommandId>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    log.group().serialize(serializer)
 }
 
 /// The messages that follow from one input, collected so that each node gets one.
@@ -88,7 +98,7 @@ impl HubNode {
     pub(super) fn new(config: &Arc<Config>, me: NodeId) -> Self {
         Self {
             config: Arc::clone(config),
-            log: HubLog::boot(&config.log, me),
+            log: Embedded::boot(&config.log, me),
             leads: false,
             watch: Watch::default(),
             greeted: OrderedSet::new(),
@@ -112,13 +122,13 @@ impl HubNode {
     /// The state machine that makes the decisions.
     #[must_use]
     pub const fn hub(&self) -> &Hub {
-        self.log.machine().hub()
+        self.log().machine().hub()
     }
 
     /// The log that all hubs share.
     #[must_use]
     pub const fn log(&self) -> &HubLog {
-        &self.log
+        self.log.group()
     }
 
     pub(super) fn other_hubs(&self, me: NodeId) -> impl Iterator<Item = NodeId> + use<> {
@@ -128,7 +138,13 @@ impl HubNode {
     /// Why the hub takes no commands.
     pub(super) fn unavailable(&self) -> Option<Refusal> {
         let is_full = self.log.is_full() && self.log.leader().is_none();
-        self.stopped.clone().or_else(|| is_full.then_some(Refusal::Full))
+        let halted = self.log.halted().map(Refusal::from);
+        self.stopped.clone().or(halted).or_else(|| is_full.then_some(Refusal::Full))
+    }
+
+    /// Whether the log runs in this life. It may have halted since.
+    pub(super) const fn has_log(&self) -> bool {
+        self.stopped.is_none()
     }
 
     pub(super) fn step(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
@@ -141,6 +157,8 @@ impl HubNode {
             Input::Message { from, message: Message::Log(message), .. } if self.config.is_hub(from) => {
                 self.step_log(Input::Message { from, message: *message, blob: None }, cx);
             }
+            // A hub whose log has halted neither hears workers nor hands out modules.
+            Input::Message { .. } | Input::Blob(_) if self.log.halted().is_some() => {}
             Input::Message { from, message, blob } => self.hear(from, message, blob, cx),
             Input::Timer { timer: Timer::Log(timer) } => self.step_log(Input::Timer { timer }, cx),
             Input::Timer { timer: Timer::Silence } => self.look_for_silent(cx),
@@ -151,9 +169,9 @@ impl HubNode {
                 cx.set(Timer::Convert, FULL_PAUSE);
             }
             Input::Full { record: Record::Log(record) } => self.step_log(Input::Full { record }, cx),
-            // Promises of the shared log may have waited behind it.
             Input::Full { record: Record::Converted } => {
-                self.step_log(Input::Full { record: replication::Record::Vote(Default::default()) }, cx);
+                let stepped = self.log.on_other_record_refused(cx);
+                self.on_log(stepped, cx);
             }
             Input::Ran { job, outcome } => {
                 self.computing = None;
@@ -217,29 +235,35 @@ impl HubNode {
     /// The disk was full before.
     fn convert_again(&mut self, cx: &mut Cx<'_>) {
         self.stopped = None;
-        let log = HubLog::boot(&self.config.log, cx.me);
+        let log = Embedded::boot(&self.config.log, cx.me);
         let before = std::mem::replace(&mut self.log, log);
         self.convert(before.machine().clone(), cx);
     }
 
-    pub(super) fn step_log(&mut self, input: InputOf<HubLog>, cx: &mut Cx<'_>) {
-        self.with_log(|log, cx| log.step(input, cx), cx);
+    fn step_log(&mut self, input: InputOf<HubLog>, cx: &mut Cx<'_>) {
+        let stepped = self.log.step(input, cx);
+        self.on_log(stepped, cx);
     }
 
-    /// Runs a step of the log, and carries out everything that follows from it.
-    pub(super) fn with_log(
-        &mut self,
-        run: impl FnOnce(&mut HubLog, &mut Context<'_, HubLog>),
-        cx: &mut Cx<'_>,
-    ) {
-        let log = &mut self.log;
-        let Lifted { notices, replies } = cx.embed((), |cx| run(log, cx));
-        self.leads &= self.log.leads();
-        let is_installed = notices.iter().any(|it| matches!(it, replication::Notice::Installed { .. }));
-        for notice in notices {
-            cx.notify(Notice::Log(notice));
+    /// Calls a method of the log, and carries out everything that follows from it.
+    fn with_log(&mut self, run: impl FnOnce(&mut HubLog, &mut Context<'_, HubLog>), cx: &mut Cx<'_>) {
+        let stepped = self.log.run(run, cx);
+        self.on_log(stepped, cx);
+    }
+
+    /// Carries out what follows from a step of the log. The leader then lets the hubs join that have no vote yet.
+    pub(super) fn on_log(&mut self, stepped: Stepped<ReplicatedHub, CommandId>, cx: &mut Cx<'_>) {
+        self.carry_out_step(stepped, cx);
+        if self.log.members().voters.len() != self.config.parameters.replicas as usize && self.log.leads() {
+            let hubs: Vec<NodeId> = self.config.hubs().collect();
+            let stepped = self.log.run(|log, cx| log.aim_for(&hubs, cx), cx);
+            self.carry_out_step(stepped, cx);
         }
-        let outputs = self.log.take_outputs();
+    }
+
+    fn carry_out_step(&mut self, stepped: Stepped<ReplicatedHub, CommandId>, cx: &mut Cx<'_>) {
+        let Stepped { outputs, answers, is_installed } = stepped;
+        self.leads &= self.log.leads();
         if !outputs.is_empty() {
             let mut outbox = Outbox::default();
             for (origin, output) in outputs {
@@ -250,13 +274,11 @@ impl HubNode {
         if is_installed {
             self.look_for_ended(cx);
         }
-        for (id, _, outcome) in replies {
+        for (id, outcome) in answers {
             self.answered(id, outcome, cx);
         }
-        if self.log.members().voters.len() != self.config.parameters.replicas as usize && self.log.leads() {
-            let hubs: Vec<NodeId> = self.config.hubs().collect();
-            let log = &mut self.log;
-            cx.embed((), |cx| log.aim_for(&hubs, cx));
+        if self.log.halted().is_some() {
+            self.dismiss_waiting(cx);
         }
     }
 

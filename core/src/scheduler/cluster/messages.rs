@@ -234,6 +234,9 @@ pub enum Command {
         /// If true, the hub answers only when the last task has ended.
         wait: bool,
     },
+    /// An operator's command for the log of the hubs, such as a list of its members. The hub refuses changes of entries and of
+    /// members.
+    Log(replication::Command<Arc<Change>, Query>),
 }
 
 /// A question about the hub's state.
@@ -293,6 +296,8 @@ pub enum Reply {
     },
     /// The hub refused the command, and changed nothing.
     Refused(Refusal),
+    /// The members of the hubs' log.
+    Log(Box<replication::GroupStatus>),
 }
 
 /// The reason why the hub refused a command.

@@ -39,9 +39,8 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::contract::{Context, Embeds, InputOf, Never, NodeId, Protocol, Tag};
-use crate::replication;
-use machine::HubLog;
+use crate::contract::{Context, InputOf, NodeId, Protocol};
+use crate::replication::{self, Embedded, EmbedsLog, MessageOf};
 
 pub use byzantine::Byzantine;
 pub use hub_node::HubNode;
@@ -123,6 +122,7 @@ impl Protocol for Cluster {
 
     fn role(&self) -> &'static str {
         match self {
+            Self::Hub(hub_node) if hub_node.log().halted().is_some() => "halted",
             Self::Hub(hub_node) if hub_node.config.parameters.replicas == 1 || hub_node.log().leads() => {
                 "hub"
             }
@@ -133,22 +133,34 @@ impl Protocol for Cluster {
     }
 }
 
-impl Embeds<HubLog> for Cluster {
-    type Slot = ();
-    fn message((): (), message: <HubLog as Protocol>::Message) -> Message {
+impl EmbedsLog for Cluster {
+    type Machine = ReplicatedHub;
+
+    fn embedded_log(&self) -> Option<&Embedded<ReplicatedHub, impl Sized>> {
+        self.hub().map(|hub_node| &hub_node.log)
+    }
+
+    fn wrap_message(message: MessageOf<ReplicatedHub>) -> Message {
         Message::Log(Box::new(message))
     }
-    fn timer((): (), timer: replication::Timer) -> Timer {
+
+    fn wrap_timer(timer: replication::Timer) -> Timer {
         Timer::Log(timer)
     }
-    fn record((): (), record: <HubLog as Protocol>::Record) -> Record {
+
+    fn wrap_record(record: replication::Record<Arc<Change>>) -> Self::Record {
         Record::Log(record)
     }
-    fn job((): (), job: Never) -> Job {
-        match job {}
+
+    fn wrap_notice(notice: replication::Notice) -> Notice {
+        Notice::Log(notice)
     }
-    /// The log uses no tag 0, which holds the records of earlier versions.
-    fn tag((): (), tag: Tag) -> Tag {
-        tag
+
+    fn log_message(message: &Message) -> Option<&MessageOf<ReplicatedHub>> {
+        if let Message::Log(message) = message { Some(message) } else { None }
+    }
+
+    fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
+        if let Notice::Log(notice) = notice { Some(notice) } else { None }
     }
 }

@@ -1,6 +1,6 @@
 //! Hub and workers as a subject of experiments.
 
-use super::messages::{Command, Job, JobOutcome, Notice, Reply};
+use super::messages::{Command, Job, JobOutcome, Notice, Refusal, Reply};
 use super::{Cluster, ClusterProbe, Config, Load, Parameters};
 use crate::contract::{Answer, Check, Dice, Duration, Gauge, Metric, Store, Subject, Turn};
 use crate::replication;
@@ -23,18 +23,19 @@ impl Subject for Cluster {
     }
 
     fn checks() -> Vec<Check> {
-        super::probe::checks()
+        [super::probe::checks().as_slice(), replication::PROMISES].concat()
     }
 
     fn conditions() -> Vec<Check> {
-        vec![
+        let own = [
             Check { name: "all-done", about: "every accepted task has ended" },
             Check { name: "all-validated", about: "every accepted task is validated" },
-        ]
+        ];
+        [own.as_slice(), replication::CONDITIONS].concat()
     }
 
     fn roles() -> &'static [&'static str] {
-        &["hub", "standby", "worker", "saboteur"]
+        &["hub", "standby", "worker", "saboteur", "halted"]
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {
@@ -63,7 +64,9 @@ impl Subject for Cluster {
 
     fn unready(&self) -> Option<String> {
         let hub_node = self.hub()?;
-        hub_node.unavailable().map(|refusal| refusal.to_string()).or_else(|| hub_node.log().unready())
+        // The log says best why it has halted.
+        let refusal = hub_node.unavailable().filter(|refusal| !matches!(refusal, Refusal::Log(_)));
+        refusal.map(|refusal| refusal.to_string()).or_else(|| hub_node.log().unready())
     }
 
     fn is_routine(notice: &Notice) -> bool {
@@ -77,13 +80,15 @@ impl Subject for Cluster {
         };
         let hub = hub_node.hub();
         let ended = hub.ended();
-        vec![
+        let mut gauges = vec![
             Gauge::number("seedbed_tasks_open", "Unfinished tasks.", hub.open().into()),
             Gauge::number("seedbed_tasks_validated_total", "Tasks with an accepted answer.", ended.validated),
             Gauge::number("seedbed_tasks_failed_total", "Failed tasks.", ended.failed),
             Gauge::number("seedbed_tasks_cancelled_total", "Cancelled tasks.", ended.cancelled),
             Gauge::number("seedbed_workers", "Registered workers.", hub.worker_count() as u64),
-        ]
+        ];
+        gauges.extend(hub_node.log().group_gauges());
+        gauges
     }
 
     fn caveats() -> &'static [&'static str] {

@@ -11,8 +11,9 @@ use std::sync::Arc;
 
 use super::hub_node::node;
 use super::messages::{Notice, Reply};
-use super::{Cluster, Config, HubNode};
-use crate::contract::{Findings, NodeId, Observation, Probe, Time, View, unknown_condition};
+use super::{Cluster, Config, HubNode, ReplicatedHub};
+use crate::contract::{Findings, NodeId, Observation, Probe, Time, View};
+use crate::replication::LogProbe;
 use crate::scheduler::hub::{Hub, TaskId, TaskStage};
 use crate::scheduler::trust::Identity;
 use machines::Machines;
@@ -39,6 +40,7 @@ pub struct ClusterProbe {
     /// When the hub first registered each identity.
     joined: OrderedMap<Identity, Time>,
     messages: u64,
+    log: LogProbe<ReplicatedHub>,
 }
 
 type WorldView<'a> = &'a dyn View<Cluster>;
@@ -63,10 +65,12 @@ impl Probe<Cluster> for ClusterProbe {
             assigned: OrderedSet::new(),
             joined: OrderedMap::new(),
             messages: 0,
+            log: LogProbe::default(),
         }
     }
 
     fn observe(&mut self, what: Observation<'_, Cluster>, view: WorldView<'_>, findings: &mut Findings) {
+        self.log.observe(&what, view, findings);
         match what {
             // What a hub sends itself tells it what its disk has.
             Observation::Sent { from, to, .. } => self.messages += u64::from(from != to),
@@ -101,7 +105,7 @@ impl Probe<Cluster> for ClusterProbe {
             "all-validated" => {
                 hub(&self.config, view).is_some_and(|hub| hub.ended().validated == hub.submitted())
             }
-            other => unknown_condition(other),
+            other => self.log.holds(other, view),
         }
     }
 }

@@ -1,0 +1,182 @@
+//! The protocols that contain a replicated log: Raft's checks run for them, and their own promises hold under faults.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use seedbed::contract::{
+    Blob, CommandId, Context, Dice, Effect, EffectOf, Input, InputOf, Keys, Life, NodeId, Subject, Time,
+};
+use seedbed::replication::{EmbedsLog, Record, Refusal};
+use seedbed_core::scheduler::cluster as hubs;
+use seedbed_core::{cache, objects, services};
+
+use crate::fixture::Fixture;
+
+const PROTOCOLS: [&str; 4] = ["cache", "services", "files", "scheduler"];
+
+/// A scenario of five nodes, of which three vote. Its clients write to the log.
+fn scenario(protocol: &str, rest: &str) -> String {
+    let (params, command) = match protocol {
+        "cache" => ("", "keys = 5, purges = 0.5"),
+        "files" => ("", "files = 4, sizes = [\"100B\", \"10kB\"], uploads = 0.5"),
+        "scheduler" => ("replicas = 3", "work = \"10ms\""),
+        _ => ("", ""),
+    };
+    format!(
+        r#"
+protocol = "{protocol}"
+cluster.nodes = 5
+network.latency = {{ distribution = "uniform", from = "1ms", to = "3ms" }}
+params = {{ {params} }}
+workload = {{ kind = "poisson", every = "50ms", to = "0+1+2", command = {{ {command} }} }}
+{rest}"#
+    )
+}
+
+#[test]
+fn each_protocol_with_a_log_lists_the_checks_of_raft() {
+    let fixture = Fixture::new("embedded-list");
+    for protocol in PROTOCOLS {
+        let listed = fixture.seedbed(["list", protocol]).out;
+        for check in seedbed::replication::PROMISES {
+            assert!(listed.contains(check.name), "{protocol} lacks {}", check.name);
+        }
+    }
+}
+
+/// All voters crash at once, again and again, while their disks are slow.
+const POWER_CUTS: &str = r#"
+run = { duration = "6s", heal = "2s", seeds = 2 }
+disk.sync = "40ms"
+fault = [{ kind = "crash", target = "0+1+2", first = "1500ms", every = "1500ms", lasts = "10ms" }]
+sweep = [{ key = "params.log.flaw", name = "flaw", values = ["none", "unsynced"] }]
+check = [
+    { check = "leader-completeness", only = { flaw = "none" } },
+    { check = "state-machine-safety", only = { flaw = "none" } },
+    { check = "nothing-lost", only = { flaw = "none" } },
+    { eventually = "has-leader", only = { flaw = "none" } },
+    { name = "found", check = "leader-completeness", only = { flaw = "unsynced" }, expect = "violated" },
+]
+"#;
+
+#[test]
+fn a_flaw_of_the_log_breaks_a_check_of_raft_in_the_protocol_around_it() {
+    let fixture = Fixture::new("embedded-flaw");
+    for protocol in ["cache", "files", "scheduler"] {
+        fixture.write("cuts.toml", scenario(protocol, POWER_CUTS)).run("cuts.toml", protocol, &[]);
+    }
+}
+
+/// Node 4 holds a lease by a slow clock, and is cut off again and again.
+const SLEW: &str = r#"
+protocol = "cache"
+run = { duration = "20s", seeds = 2 }
+cluster.nodes = 5
+network.latency = "1ms"
+params.origin_time = "1ms"
+params.lease = "1s"
+workload = [
+    { kind = "poisson", every = "5ms", to = "4", command = { keys = 3 } },
+    { kind = "poisson", every = "30ms", to = "0", command = { keys = 3, purges = 1.0 } },
+]
+fault = [
+    { kind = "clock-drift", target = "4", ppm = -83333, at = "0s" },
+    { kind = "clock-drift", target = "0", ppm = 0, at = "0s", name = "purger" },
+    { kind = "partition", sides = ["4"], first = "1s", every = "2130ms", lasts = "1400ms" },
+]
+sweep = [{ key = "fault.purger.ppm", name = "purger", values = [0, 83333] }]
+check = [{ check = "purged-is-gone" }]
+"#;
+
+#[test]
+fn a_purge_outlasts_the_lease_of_a_node_whose_clock_chrony_slews() {
+    Fixture::new("embedded-slew").write("slew.toml", SLEW).run("slew.toml", "out", &[]);
+}
+
+/// All voters go back to a time before the uploads. The other nodes hold the chunks, and stay up. Later files have no chunks.
+const FORGOTTEN_FILES: &str = r#"
+protocol = "files"
+run = { duration = "30s", seeds = 2 }
+cluster.nodes = 6
+network.latency = "1ms"
+params.node = [{ weight = 0 }, { weight = 0 }, { weight = 0 }]
+params.timeout = "500ms"
+workload = [
+    { kind = "constant", every = "100ms", start = "3s", count = 4, command = { files = 4, sizes = ["10kB"] } },
+    { kind = "constant", every = "100ms", start = "8s", count = 40, command = { files = 40, sizes = ["100B"] } },
+]
+fault = [{ kind = "restore", target = "0+1+2", at = "2s", lasts = "4s" }]
+check = [{ metric = "uploads >= 40" }, { metric = "orphans == 12" }]
+"#;
+
+#[test]
+fn nodes_delete_no_chunks_for_a_catalogue_that_has_gone_back() {
+    Fixture::new("embedded-behind").write("behind.toml", FORGOTTEN_FILES).run("behind.toml", "out", &[]);
+}
+
+/// Node 0 of five, whose disk says that its log has halted.
+struct Halted<P>(P);
+
+impl<P: Subject + EmbedsLog> Halted<P> {
+    fn start() -> Self {
+        let config = Arc::new(P::config(&P::Settings::default(), 5).expect("the defaults are valid"));
+        let mut node = Self(P::boot(&config, NodeId(0)));
+        node.step(Input::Start { log: vec![P::wrap_record(Record::Diverged { index: 1 })] });
+        assert_eq!(node.0.role(), "halted");
+        assert!(node.0.unready().is_some());
+        assert!(node.0.gauges().iter().any(|gauge| gauge.name == "seedbed_log_applied"));
+        node
+    }
+
+    fn step(&mut self, input: InputOf<P>) -> VecDeque<EffectOf<P>> {
+        let (keys, mut effects) = (Keys::from_seed(0), VecDeque::new());
+        let dice = Dice::new(&keys, NodeId(0), Life(0), 0);
+        self.0.step(input, &mut Context::new(Time(1), Time(1), NodeId(0), dice, &mut effects));
+        effects
+    }
+
+    fn ask(&mut self, command: P::Command) -> Option<P::Reply> {
+        self.step(Input::Command { id: CommandId(1), command }).into_iter().find_map(|effect| match effect {
+            Effect::Reply { reply, .. } => Some(reply),
+            _ => None,
+        })
+    }
+
+    /// Whether an input causes nothing but timers.
+    fn ignores(&mut self, input: InputOf<P>) -> bool {
+        self.step(input).iter().all(|effect| matches!(effect, Effect::SetTimer { .. }))
+    }
+}
+
+#[test]
+fn a_node_whose_log_has_halted_serves_nothing() {
+    let (from, blob, refusal) = (NodeId(1), Blob::new([1]), Refusal::Diverged);
+
+    let mut files = Halted::<objects::Files>::start();
+    let chunk = objects::Location { id: blob.id(), length: 1, holders: Default::default() };
+    assert_eq!(files.ask(objects::Command::Read(chunk)), Some(objects::Reply::Refused(refusal.into())));
+    assert!(files.ignores(Input::Message { from, message: objects::Message::Fetch(blob.id()), blob: None }));
+    assert!(files.ignores(Input::Timer { timer: objects::Timer::Heartbeat }));
+
+    let mut functions = Halted::<services::Services>::start();
+    let listed = services::JobOutcome::Listed(vec![("once".into(), false)]);
+    functions.step(Input::Ran { job: services::Job::List, outcome: listed });
+    let call = services::Call { name: "once".into(), parameters: String::new() };
+    let reply = functions.ask(services::Command::Call(call, blob.clone()));
+    assert_eq!(reply, Some(services::Reply::Refused(services::CallError::Log(refusal))));
+    assert!(functions.ignores(Input::Timer { timer: services::Timer::Heartbeat }));
+
+    let mut hub = Halted::<hubs::Cluster>::start();
+    let reply = hub.ask(hubs::Command::Store { module: vec![1].into() });
+    assert_eq!(reply, Some(hubs::Reply::Refused(refusal.into())));
+    assert!(hub.ignores(Input::Message {
+        from,
+        message: hubs::Message::Want { module: blob.id() },
+        blob: None
+    }));
+
+    let mut edge = Halted::<cache::Cache>::start();
+    edge.step(Input::Timer { timer: cache::Timer::Heartbeat });
+    let reply = edge.ask(cache::Command::Poll(cache::Status { leased: true, ..cache::Status::default() }));
+    assert!(matches!(reply, Some(cache::Reply::News(news)) if news.lease.is_zero()));
+}

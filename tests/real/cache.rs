@@ -33,6 +33,7 @@ impl Origin {
             .find_map(|line| line.strip_prefix("x-answer: "))
             .unwrap_or("cache-control: max-age=999|cache-tag: a, news");
         let status = if lines[0].starts_with("GET") && *self.gate.read().unwrap() { 500 } else { 200 };
+        let status = if lines.iter().any(|line| line.starts_with("if-match")) { 412 } else { status };
         let padding = " ".repeat(if lines[0].contains("large") { 200_000 } else { 0 });
         let _ = write!(
             stream,
@@ -114,6 +115,10 @@ fn a_cold_key_is_fetched_once_and_a_purge_reaches_a_node_that_is_cut_off() {
     let before = origin.count();
     assert_eq!(crowd(&edges, "GET /changed", &[]), [before + 1].into());
     assert_eq!(fetch(&edges[0], "GET /changed", &[("if-match", "\"old\"")]).0, 412);
+    // These responses are too large to be stored. The owner of a URL asks the origin without the condition.
+    for nth in 0..10 {
+        assert_eq!(fetch(&edges[0], &format!("GET /large-{nth}"), &[("if-match", "\"old\"")]).0, 412);
+    }
     fixture.cut(2, &[0, 1]);
     admin.done("cache purge /a");
     assert!(crowd(&edges, "GET /a", &[]).first() > Some(&before));
@@ -196,4 +201,17 @@ fn a_client_with_a_cookie_takes_nothing_from_the_others() {
     assert_eq!(crowd(&edges, "GET /a", &[guessed]), [first].into());
     let events = ("x-answer", "content-type: text/event-stream|cache-control: max-age=99");
     assert_eq!(crowd(&edges, "GET /events", &[events]).len(), 30);
+}
+
+#[test]
+fn a_cache_of_an_https_origin_does_not_start_without_root_certificates() {
+    let fixture = Fixture::of("cache-roots", "cloud", seedbed::scenarios::run::Registry::ours());
+    let cache = "[service.cache.params]\norigin = 'https://127.0.0.1:1'\nlisten = '127.0.0.1:0'";
+    fixture.write("cloud.toml", &format!("nodes = 1\n{cache}"));
+    fixture.write("no-roots.pem", "");
+    let mut up = fixture.command(["up", "cloud.toml", "--dir", "cloud", "--detach"]);
+    let ended =
+        up.env("SSL_CERT_FILE", fixture.path("no-roots.pem")).env_remove("SSL_CERT_DIR").output().unwrap();
+    let told = String::from_utf8_lossy(&ended.stderr).into_owned() + &fixture.read("cloud/n0/log");
+    assert!(!ended.status.success() && told.contains("no root certificates"), "{told}");
 }

@@ -112,8 +112,8 @@ impl Client<'_> {
             200..=299 => event("ok", &told, version),
             404 if method == "GET" => event("ok", &Value::Null, None),
             412 => event("refused", &told, version),
-            // Nothing was changed, for certain, unless the node stopped meanwhile.
-            503 if !text.contains("stopped before") => event("fail", &told, None),
+            // Nothing was changed, for certain.
+            503 => event("fail", &told, None),
             _ => event("info", &told, None),
         });
         match status {

@@ -71,6 +71,9 @@ impl Services {
     pub(super) fn answer(&mut self, number: u64, reply: Reply, cx: &mut Cx<'_>) {
         if let Some(open) = self.gateway.open.remove(&number) {
             self.gateway.bytes -= open.input.length();
+            // These refusals say that the function has not run, but an earlier attempt may have.
+            let is_refused = matches!(reply, Reply::Refused(CallError::Busy | CallError::Log(_)));
+            let reply = if is_refused && open.attempts > 1 { Reply::Refused(CallError::Lost) } else { reply };
             cx.reply_now(open.id, reply);
         }
     }

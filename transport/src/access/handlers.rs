@@ -13,6 +13,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::http::{ApiState, Caller, Problem, rest, token_of};
+use crate::services::sealed;
 
 type Api = State<ApiState<Access>>;
 type Named<T = String> = Result<Path<T>, PathRejection>;
@@ -64,7 +65,8 @@ async fn change(api: &Api, user: String, change: Change) -> Answered {
     else {
         return Ok(StatusCode::NO_CONTENT.into_response());
     };
-    let Answer::Key(credential) = ask(api, Command::Query(Query::Key(id))).await? else {
+    let found = ask(api, Command::Query(Query::Key(id))).await.map_err(Problem::after_write)?;
+    let Answer::Key(credential) = found else {
         return Err(Problem::unexpected_reply());
     };
     let mut told = described_key(&credential.key);
@@ -158,10 +160,17 @@ pub(super) async fn encryption_key(api: Api, name: Named) -> Answered {
 pub(super) async fn set_encryption_key(api: Api, caller: Caller, name: Named, request: Request) -> Answered {
     let name = own(&caller, name?.0)?;
     let body: Value = api.json(request).await?;
+    let name = own(&caller.confirmed().await?, name)?;
     let key =
         body["encryption_key"].as_str().and_then(|key| BASE64.decode(key.as_bytes()).ok()?.try_into().ok());
-    let key = key.ok_or_else(|| {
+    let key: [u8; 32] = key.ok_or_else(|| {
         Problem::bad_request("expected `encryption_key`: a public X25519 key, 32 bytes in Base64")
     })?;
+    if !sealed::is_public_key(&key) {
+        return Err(Problem::bad_request(
+            "`encryption_key` is a point of low order, with which nothing can be encrypted: register the public half of a \
+             real X25519 key",
+        ));
+    }
     change(&api, name, Change::EncryptionKey(key)).await
 }

@@ -21,7 +21,7 @@ use super::fill::{Filled, Miss, Source, Whole};
 use super::origin::Origin;
 use super::policy::Directives;
 use super::stored::{Stored, Variants, now};
-use crate::http::{ApiState, Problem};
+use crate::http::{ApiState, Problem, rest};
 
 /// The bytes of all responses on their way into the store. Further ones pass.
 const BUFFERED_MAX: usize = 256 << 20;
@@ -138,6 +138,7 @@ impl Edge {
         body: Incoming,
         client: IpAddr,
     ) -> Result<(Response, Source), Problem> {
+        rest::check_transfer_coding(&head.headers)?;
         let mut asked = self.origin.admit(key, &head.headers, client)?;
         if matches!(head.method, Method::GET | Method::HEAD) {
             if Directives::of(&asked).any(&["only-if-cached"]) {

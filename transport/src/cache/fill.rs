@@ -203,6 +203,13 @@ impl Edge {
                 stored.body = body;
                 whole(stored, Source::Origin)
             }
+            // The origin has not seen the conditions of the client, and their answer needs no body.
+            Err(_) if wants_all && !miss.for_peer && stored.conditional_status(&miss.asked).is_some() => {
+                if !miss.is_private {
+                    self.keep(miss, None);
+                }
+                Filled::Stream(stored.respond(&miss.asked, now()))
+            }
             Err(_)
                 if wants_all
                     && !miss.for_peer

@@ -55,20 +55,26 @@ enum Source {
 }
 
 impl Source {
-    fn http(base: &str) -> Option<Self> {
-        let uri: Uri = base.parse().ok().filter(|_| !base.contains(['?', '#']))?;
-        let port = uri.authority()?.as_str().strip_prefix(uri.host().filter(|host| !host.is_empty())?)?;
-        (port.is_empty() || port.strip_prefix(':')?.parse::<u16>().is_ok()).then_some(())?;
+    fn http(base: &str) -> Result<Self, &'static str> {
+        let uri = plain_url(base).ok_or(
+            "must be `files:FOLDER`, or a URL without user and query, such as http://127.0.0.1:8000",
+        )?;
         let (mut roots, mut tcp) = (RootCertStore::empty(), HttpConnector::new());
-        if uri.scheme_str()? == "https" {
+        if uri.scheme_str() == Some("https") {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+            if roots.is_empty() {
+                return Err(
+                    "uses HTTPS, and this machine has no root certificates to check it with: install the package \
+                            `ca-certificates`, or name a PEM file in the variable SSL_CERT_FILE",
+                );
+            }
         }
         tcp.set_nodelay(true);
         tcp.enforce_http(false);
         let tls = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
         let tls = tls
             .with_safe_default_protocol_versions()
-            .ok()?
+            .map_err(|_| "needs a version of TLS that this program lacks")?
             .with_root_certificates(roots)
             .with_no_client_auth();
         let connector = HttpsConnectorBuilder::new()
@@ -82,8 +88,16 @@ impl Source {
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(Duration::from_secs(4))
             .pool_max_idle_per_host(128);
-        Some(Self::Http(client.build(connector).into()))
+        Ok(Self::Http(client.build(connector).into()))
     }
+}
+
+/// The URL, if it has a scheme and a host, and no user, query or fragment.
+fn plain_url(text: &str) -> Option<Uri> {
+    let uri: Uri = text.parse().ok().filter(|_| !text.contains(['?', '#']))?;
+    let port = uri.authority()?.as_str().strip_prefix(uri.host().filter(|host| !host.is_empty())?)?;
+    let has_valid_port = port.is_empty() || port.strip_prefix(':')?.parse::<u16>().is_ok();
+    (has_valid_port && uri.scheme().is_some()).then_some(uri)
 }
 
 impl Origin {
@@ -97,12 +111,7 @@ impl Origin {
             Some(folder) => {
                 (folder, Source::Files(files.ok_or("is a folder, so the cloud needs the service `files`")?))
             }
-            None => (
-                base,
-                Source::http(base).ok_or(
-                    "must be `files:FOLDER`, or a URL without user and query, such as http://127.0.0.1:8000",
-                )?,
-            ),
+            None => (base, Source::http(base)?),
         };
         let mut public = HeaderMap::new();
         if let Some(url) = &parameters.public_url {

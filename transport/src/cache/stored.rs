@@ -4,17 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::http::header::{
-    AGE, CONTENT_LENGTH, CONTENT_RANGE, DATE, ETAG, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE,
-    IF_UNMODIFIED_SINCE, LAST_MODIFIED, RANGE, VARY,
-};
+use axum::http::header::{AGE, CONTENT_LENGTH, CONTENT_RANGE, ETAG, LAST_MODIFIED, RANGE, VARY};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use seedbed_core::cache::{Cached, Parameters};
 
-use super::fields::{date, list, set, text};
+use super::fields::{list, set, text};
 use super::policy::Policy;
+use crate::http::conditions::{Conditions, Reading, Validators};
 use crate::http::rest;
 
 /// About the memory of a response without its fields and body.
@@ -31,6 +29,7 @@ pub(super) struct Stored {
     pub(super) status: StatusCode,
     pub(super) headers: HeaderMap,
     pub(super) body: Bytes,
+    validators: Validators,
     /// None if it is only for the request that has brought it.
     pub(super) policy: Option<Policy>,
     /// The fields of that request which `Vary` names.
@@ -72,6 +71,7 @@ impl Stored {
             status,
             headers: copies.collect(),
             body,
+            validators: Validators::of_response(fields),
             policy,
             variant: Vec::new(),
             arrival: (now(), age),
@@ -135,39 +135,30 @@ impl Stored {
         self.policy.as_ref().map(within).unwrap_or_default()
     }
 
-    fn is_unexpected(&self, asked: &HeaderMap) -> bool {
-        if asked.contains_key(IF_MATCH) {
-            let own = text(&self.headers, ETAG).filter(|tag| !tag.starts_with("W/"));
-            return !list(asked, IF_MATCH).any(|tag| tag == "*" || Some(tag) == own);
-        }
-        date(asked, IF_UNMODIFIED_SINCE).is_some_and(|since| date(&self.headers, LAST_MODIFIED) > Some(since))
-    }
-
-    fn is_unmodified(&self, asked: &HeaderMap) -> bool {
-        if asked.contains_key(IF_NONE_MATCH) {
-            let own = text(&self.headers, ETAG).unwrap_or_default();
-            return list(asked, IF_NONE_MATCH)
-                .any(|tag| tag == "*" || tag.trim_start_matches("W/") == own.trim_start_matches("W/"));
-        }
-        let modified = || date(&self.headers, LAST_MODIFIED).or_else(|| date(&self.headers, DATE));
-        date(asked, IF_MODIFIED_SINCE)
-            .is_some_and(|since| modified().is_some_and(|modified| modified <= since))
-    }
-
     fn range(&self, asked: &HeaderMap) -> Option<std::ops::Range<u64>> {
         let range = rest::range(&text(asked, RANGE)?, self.body.len() as u64)?;
-        let is_own = |value: &HeaderValue| {
-            !value.as_bytes().starts_with(b"W/")
-                && [ETAG, LAST_MODIFIED].iter().any(|name| self.headers.get(name) == Some(value))
-        };
-        (self.status == StatusCode::OK && asked.get(IF_RANGE).is_none_or(is_own)).then_some(range)
+        (self.status == StatusCode::OK && self.validators.allow_range(asked)).then_some(range)
+    }
+
+    /// The status that the conditions of a request put in the place of this response's: 304 or 412. Conditions do not apply
+    /// to errors and redirections (RFC 9110, section 13.2.1).
+    pub(super) fn conditional_status(&self, asked: &HeaderMap) -> Option<StatusCode> {
+        if !self.status.is_success() {
+            return None;
+        }
+        match Conditions::lenient(asked).check_read(&self.validators) {
+            Ok(Reading::Content) => None,
+            Ok(Reading::NotModified) => Some(StatusCode::NOT_MODIFIED),
+            Err(problem) => Some(problem.status),
+        }
     }
 
     pub(super) fn respond(&self, asked: &HeaderMap, now: Duration) -> Response {
         let (mut status, mut headers, mut body) = (self.status, self.headers.clone(), self.body.clone());
-        if status.is_success() && self.is_unexpected(asked) {
+        let conditional = self.conditional_status(asked);
+        if conditional == Some(StatusCode::PRECONDITION_FAILED) {
             return StatusCode::PRECONDITION_FAILED.into_response();
-        } else if status.is_success() && self.is_unmodified(asked) {
+        } else if conditional == Some(StatusCode::NOT_MODIFIED) {
             (status, body) = (StatusCode::NOT_MODIFIED, Bytes::new());
             headers.remove(CONTENT_LENGTH);
         } else if let Some(range) = self.range(asked) {

@@ -54,6 +54,10 @@
 //! filled or copied costs one more for each 64 bytes. Floats are those of IEEE 754, and every NaN that is computed is
 //! the canonical one.
 //!
+//! So that no module takes long to compile, it has at most 10,000 functions with 32 parameters and 32 results each, 1,000
+//! globals, 1,000 data segments and 1,000 element segments. If its functions have 1,000 bytes or more together, they must have
+//! 40 bytes on average.
+//!
 //! [`Limits::memory`]: seedbed_core::scheduler::call::Limits::memory
 
 mod deadline;

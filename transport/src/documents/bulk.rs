@@ -50,7 +50,17 @@ pub(super) async fn write(
     let mut outcomes = std::pin::pin!(asked.buffered(AT_ONCE));
     let (mut ids, mut refused, mut count) = (String::new(), String::new(), 0usize);
     while let Some(part) = outcomes.next().await {
-        let part = part.map_err(|(line, problem)| ended(line, count, &problem))?;
+        let part = match part {
+            Ok(part) => part,
+            Err((line, problem)) => {
+                // Later parts are under way. The status 503 is true only if the node refuses each of them, too.
+                let mut is_untouched = count == 0 && is_unavailable(&problem);
+                while is_untouched && let Some(later) = outcomes.next().await {
+                    is_untouched = later.is_err_and(|(_, problem)| is_unavailable(&problem));
+                }
+                return Err(if is_untouched { problem } else { ended(line, count, problem) });
+            }
+        };
         for (line, outcome) in part {
             ids.push_str(if ids.is_empty() { "" } else { "," });
             match outcome {
@@ -59,7 +69,7 @@ pub(super) async fn write(
                     ids.push_str(&key.json());
                 }
                 // Of one that refuses for want of room, others may be lucky: but the client had better wait.
-                Err(problem) if problem.status.is_server_error() => return Err(ended(line, count, &problem)),
+                Err(problem) if problem.status.is_server_error() => return Err(ended(line, count, problem)),
                 Err(problem) => {
                     ids.push_str("null");
                     refused.push_str(if refused.is_empty() { "" } else { "," });
@@ -105,8 +115,13 @@ fn together(lines: Vec<(usize, Bytes)>) -> Vec<Vec<(usize, Bytes)>> {
     parts
 }
 
+fn is_unavailable(problem: &Problem) -> bool {
+    problem.status == StatusCode::SERVICE_UNAVAILABLE
+}
+
 /// What a client is told when not all lines were tried: what is certain, and what is not.
-fn ended(line: usize, count: usize, problem: &Problem) -> Problem {
+fn ended(line: usize, count: usize, problem: Problem) -> Problem {
+    let problem = problem.after_write();
     let detail = format!(
         "line {line}: {}; {count} documents before this line are written, and some after it may be, too",
         problem.detail

@@ -9,10 +9,10 @@ use seedbed_core::access::Level;
 use seedbed_core::sync::replica::{Command, DocumentView, Replica, Reply};
 use serde_json::json;
 
-use super::condition::{self, Reading};
 use super::target::{self, InCollection, InDocument, Key};
 use super::writing::Plan;
 use super::{errors, query};
+use crate::http::conditions::{self, Conditions, Reading, Validators};
 use crate::http::rest::{self, json_text};
 use crate::http::{ApiState, Caller, Problem};
 
@@ -60,15 +60,15 @@ pub(super) async fn document(
         Reply::Document(found) => found,
         other => return Err(errors::unexpected(other)),
     };
-    let tags = [(header::ETAG, condition::tag(&found.version)), (header::CACHE_CONTROL, CACHE)];
-    match condition::reading(&headers, found.version)? {
-        Reading::Unchanged => Ok((StatusCode::NOT_MODIFIED, tags).into_response()),
-        Reading::Whole if siblings => {
+    let tags = [(header::ETAG, conditions::tag(found.version)), (header::CACHE_CONTROL, CACHE)];
+    match Conditions::strict(&headers)?.check_read(&Validators::of_version(found.version))? {
+        Reading::NotModified => Ok((StatusCode::NOT_MODIFIED, tags).into_response()),
+        Reading::Content if siblings => {
             let mut text = String::new();
             push(&mut text, &found);
             Ok((tags, json_text(text)).into_response())
         }
-        Reading::Whole => {
+        Reading::Content => {
             let body = found.document.ok_or_else(lost)?;
             Ok((tags, json_text(body.as_str().to_owned())).into_response())
         }

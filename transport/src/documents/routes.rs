@@ -16,7 +16,7 @@ use crate::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Sc
 const COLLECTIONS: &str = "/api/v1/collections";
 const COLLECTION: &str = "/api/v1/collections/{collection}";
 const DOCUMENTS: &str = "/api/v1/collections/{collection}/documents";
-const DOCUMENT: &str = "/api/v1/collections/{collection}/documents/{id}";
+const DOCUMENT: &str = "/api/v1/collections/{collection}/documents/{*id}";
 const BULK: &str = "/api/v1/collections/{collection}/bulk";
 const MATCHING: &str = "/api/v1/collections/{collection}/delete-matching";
 const CHANGES: &str = "/api/v1/collections/{collection}/changes";
@@ -52,7 +52,7 @@ const NAME: Parameter = Parameter {
 const ID: Parameter = Parameter {
     name: "id",
     place: Place::Path,
-    about: "The `_id` of the document, percent-encoded.",
+    about: "The `_id` of the document, percent-encoded. Slashes may stay as they are.",
     schema: key,
 };
 /// The `_id` of a document.

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use seedbed_core::contract::Json;
 use seedbed_core::sync::replica::{Command, Replica, Reply};
 use seedbed_core::sync::{Deletes, FieldKind, Name, Pointer, Schema};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::condition::{self, Precondition};
+use super::condition::{self, Precondition, Write};
 use super::copies::Copies;
 use super::errors;
 use super::target::{self, InCollection, InDocument, Key};
+use crate::http::conditions::{self, Conditions};
 use crate::http::rest::{self, json_text};
 use crate::http::{ApiState, Problem};
 
@@ -124,18 +124,13 @@ pub(super) async fn add(
 ) -> Result<Response, Problem> {
     let (collection, copies) = (target::collection(path)?, Copies::read(request.uri())?);
     let document = target::json(&api, request, &["application/json"]).await?;
-    added(&api, copies, collection, document).await
+    let key = Key::of(&document)?;
+    let reply = copies.ask(&api, Command::AddDocument { collection: collection.clone(), document }).await?;
+    added(&collection, key, reply)
 }
 
-async fn added(
-    api: &ApiState<Replica>,
-    copies: Copies,
-    collection: Name,
-    document: Json,
-) -> Result<Response, Problem> {
-    let key = Key::of(&document)?;
-    let command = Command::AddDocument { collection: collection.clone(), document };
-    let reply = copies.ask(api, command).await?;
+/// What is told of a new document. `key` is the `_id` that the request has named.
+fn added(collection: &Name, key: Option<Key>, reply: Reply) -> Result<Response, Problem> {
     let Reply::Written { id, .. } = reply else { return Err(errors::unexpected(reply)) };
     let key = Key::written(id, key);
     let location = format!("/api/v1/collections/{collection}/documents/{}", rest::escaped(&key.to_string()));
@@ -151,7 +146,7 @@ fn written(status: StatusCode, key: &Key, reply: Reply) -> Result<Response, Prob
     match reply {
         Reply::Written { version, .. } => {
             let body = json_text(format!("{{\"_id\":{},\"version\":\"{version}\"}}", key.json()));
-            Ok((status, [(header::ETAG, condition::tag(&version))], body).into_response())
+            Ok((status, [(header::ETAG, conditions::tag(version))], body).into_response())
         }
         other => Err(errors::unexpected(other)),
     }
@@ -168,12 +163,24 @@ pub(super) async fn put(
     let sent = is_canonical.then(|| document.clone());
     let document = if key.is_name() { key.put_into(&document)? } else { document };
     let id = key.id;
-    let mut response = match condition::expected(&api, &headers, &collection, id).await? {
-        Precondition::Absence => put_new(&api, copies, collection.clone(), &key, &document).await?,
-        expected => {
-            let (collection, expected) = (collection.clone(), expected.version());
-            let command = Command::PutDocument { collection, id, document, expected };
-            let reply = copies.ask(&api, command).await?;
+    let conditions = Conditions::strict(&headers)?;
+    let write = Write { api: &api, collection: &collection, id, conditions, copies };
+    let command = |precondition: Precondition| {
+        let collection = collection.clone();
+        Ok(match precondition {
+            // Where there must be nothing, a document is added under its name: whoever is faster wins.
+            Precondition::Absence => Command::AddDocument { collection, document: key.put_into(&document)? },
+            other => Command::PutDocument {
+                collection,
+                id,
+                document: document.clone(),
+                expected: other.of_existing()?,
+            },
+        })
+    };
+    let mut response = match write.run(command).await? {
+        (Precondition::Absence, reply) => added(&collection, Some(key), reply)?,
+        (_, reply) => {
             let is_new = matches!(reply, Reply::Written { is_new: true, .. });
             written(if is_new { StatusCode::CREATED } else { StatusCode::OK }, &key, reply)?
         }
@@ -183,7 +190,7 @@ pub(super) async fn put(
         None => false,
         // The write is on disk, whatever comes of this question.
         Some(sent) => condition::found(&api, &collection, id).await.ok().flatten().is_some_and(|found| {
-            let tag = condition::tag(&found.version);
+            let tag = conditions::tag(found.version);
             found.document == Some(sent) && response.headers().get(header::ETAG) == Some(&tag)
         }),
     };
@@ -191,21 +198,6 @@ pub(super) async fn put(
         response.headers_mut().remove(header::ETAG);
     }
     Ok(response)
-}
-
-/// Where there must be nothing, a document is added under its name: whoever was faster wins.
-async fn put_new(
-    api: &ApiState<Replica>,
-    copies: Copies,
-    collection: Name,
-    key: &Key,
-    document: &Json,
-) -> Result<Response, Problem> {
-    let document = key.put_into(document)?;
-    added(api, copies, collection, document).await.map_err(|problem| match problem.status {
-        StatusCode::CONFLICT => Problem::new(StatusCode::PRECONDITION_FAILED, problem.detail),
-        _ => problem,
-    })
 }
 
 /// The media types of a patch: the right one, and what many clients send.
@@ -226,8 +218,13 @@ pub(super) async fn patch(
         }
         read => read?,
     };
-    let expected = condition::expected(&api, &headers, &collection, id).await?.version();
-    let reply = copies.ask(&api, Command::UpdateDocument { collection, id, patch, expected }).await?;
+    let conditions = Conditions::strict(&headers)?;
+    let write = Write { api: &api, collection: &collection, id, conditions, copies };
+    let command = |precondition: Precondition| {
+        let expected = precondition.of_existing()?;
+        Ok(Command::UpdateDocument { collection: collection.clone(), id, patch: patch.clone(), expected })
+    };
+    let (_, reply) = write.run(command).await?;
     written(StatusCode::OK, &key, reply)
 }
 
@@ -238,8 +235,14 @@ pub(super) async fn delete(
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
     let ((collection, Key { id, .. }), copies) = (target::document(path)?, Copies::read(&uri)?);
-    let expected = condition::expected(&api, &headers, &collection, id).await?.version();
-    match copies.ask(&api, Command::DeleteDocument { collection, id, expected }).await? {
+    let conditions = Conditions::strict(&headers)?;
+    let write = Write { api: &api, collection: &collection, id, conditions, copies };
+    let command = |precondition: Precondition| {
+        let expected = precondition.of_existing()?;
+        Ok(Command::DeleteDocument { collection: collection.clone(), id, expected })
+    };
+    let (_, reply) = write.run(command).await?;
+    match reply {
         Reply::Deleted { .. } => Ok(StatusCode::NO_CONTENT),
         other => Err(errors::unexpected(other)),
     }

@@ -95,6 +95,15 @@ pub enum CommandError {
     DiskFull,
 }
 
+/// Why a command has no reply, for those who must know whether it may have had an effect.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Unanswered {
+    /// The life of the node was over before it got the command. The command has had no effect.
+    Undelivered,
+    /// The node may have got the command.
+    Delivered(CommandError),
+}
+
 /// Why a life is over.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ExitReason {
@@ -171,21 +180,26 @@ impl<P: Protocol> Handle<P> {
         limit: Duration,
         command: P::Command,
     ) -> Result<P::Reply, CommandError> {
-        self.long_command(limit.min(self.limit), command).await
+        self.deliver(self.bounded(limit), command).await.map_err(|unanswered| match unanswered {
+            Unanswered::Undelivered => CommandError::Ended,
+            Unanswered::Delivered(error) => error,
+        })
     }
 
-    /// For a command that has a deadline of its own, which may be later than that of others.
-    pub(crate) async fn long_command(
-        &self,
-        limit: Duration,
-        command: P::Command,
-    ) -> Result<P::Reply, CommandError> {
+    /// This time, or the knob `command` if that is shorter.
+    pub(crate) fn bounded(&self, limit: Duration) -> Duration {
+        limit.min(self.limit)
+    }
+
+    /// Gives the node a command, and waits so long for the reply, whatever the knob says.
+    pub(crate) async fn deliver(&self, limit: Duration, command: P::Command) -> Result<P::Reply, Unanswered> {
         let (reply, answer) = oneshot::channel();
         let answered = async {
-            self.ask.send(CommandRequest { command, reply }).await.map_err(|_| CommandError::Ended)?;
-            answer.await.unwrap_or(Err(CommandError::Ended))
+            self.ask.send(CommandRequest { command, reply }).await.map_err(|_| Unanswered::Undelivered)?;
+            answer.await.unwrap_or(Err(CommandError::Ended)).map_err(Unanswered::Delivered)
         };
-        tokio::time::timeout(limit, answered).await.unwrap_or(Err(CommandError::TimedOut))
+        let late = Unanswered::Delivered(CommandError::TimedOut);
+        tokio::time::timeout(limit, answered).await.unwrap_or(Err(late))
     }
 }
 

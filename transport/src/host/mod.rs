@@ -21,6 +21,7 @@ mod timers;
 
 pub use counters::Counters;
 pub(crate) use effects::SENDS_BITS;
+pub(crate) use handle::Unanswered;
 pub use handle::{CommandError, ExitReason, Handle, LifeHandle};
 pub use jobs::{Service, Services};
 pub use setup::{Setup, start};

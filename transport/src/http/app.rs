@@ -138,6 +138,11 @@ impl Connections {
     }
 }
 
+/// A route as the label of a metric. Queries of dashboards name the routes of keys and documents without a star.
+fn label(path: &str) -> String {
+    path.replace("{*key}", "{key}").replace("{*id}", "{id}")
+}
+
 /// Answers, counted by route and status: both are few.
 #[derive(Debug, Default)]
 pub(super) struct Requests {
@@ -159,14 +164,14 @@ impl Requests {
         let counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
         let figure = |(&(path, status), &count): (&(&str, u16), &u64)| {
             Figure::counter("seedbed_http_requests_total", "Answered requests, by route and status.", count)
-                .with("path", path)
+                .with("path", label(path))
                 .with("status", status.to_string())
         };
         let mut figures: Vec<Figure> = counts.iter().map(figure).collect();
         let durations = self.durations.lock().unwrap_or_else(PoisonError::into_inner);
         for (path, durations) in &*durations {
             let about = "Time from a request to the start of its answer, by route.";
-            let labels = [("path", (*path).to_owned())];
+            let labels = [("path", label(path))];
             figures.extend(Figure::histogram("seedbed_http_request_seconds", about, &labels, durations));
         }
         figures

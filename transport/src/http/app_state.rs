@@ -15,6 +15,7 @@ use futures_util::{Stream, StreamExt};
 use serde::de::DeserializeOwned;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::caller::Caller;
 use super::problem::Problem;
 use super::rest::excerpt;
 use super::route::{Operation, Scope};
@@ -135,7 +136,7 @@ impl AppState {
     }
 
     /// A body of one of these kinds, or of any, within its bounds of length and time. Long ones wait until
-    /// there is room for them.
+    /// there is room for them. The caller must still have key and grant when all of it is there.
     pub(super) async fn payload(
         &self,
         mut request: Request,
@@ -155,6 +156,7 @@ impl AppState {
             return Err(too_long());
         }
         let length = size.upper().map_or(body_max, |upper| upper.min(body_max as u64) as usize);
+        let caller: Caller = request.extensions().get().cloned().unwrap_or_default();
         let arrived = async {
             let place = self.room(length).await?;
             Bytes::from_request(request, &()).await.map(|bytes| Payload { bytes, place }).map_err(|error| {
@@ -164,10 +166,12 @@ impl AppState {
                 }
             })
         };
-        tokio::time::timeout(self.limits().request, arrived).await.unwrap_or_else(|_| {
+        let payload = tokio::time::timeout(self.limits().request, arrived).await.unwrap_or_else(|_| {
             let detail = "the request body did not arrive in time: send the request again";
             Err(Problem::new(StatusCode::REQUEST_TIMEOUT, detail))
-        })
+        })?;
+        caller.confirmed().await?;
+        Ok(payload)
     }
 
     /// Room for a body of so many bytes; short ones need none.

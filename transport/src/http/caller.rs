@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use seedbed_core::access::{Credential, Grant, Level, User};
 
+use super::guard::Claim;
 use super::problem::Problem;
 use super::rest;
 use super::route::{Operation, Scope};
@@ -19,25 +20,45 @@ pub const CLUSTER: &str = "cluster";
 /// Who has sent a request: a user, or somebody whom no grants limit, such as the administrator. Handlers take it as an
 /// argument.
 #[derive(Clone, Debug, Default)]
-pub struct Caller(Option<(Arc<Credential>, Arc<str>)>);
+pub struct Caller(Option<Admitted>);
+
+/// A user whom the guard has let in.
+#[derive(Clone, Debug)]
+struct Admitted {
+    credential: Arc<Credential>,
+    claim: Arc<Claim>,
+}
 
 impl Caller {
-    /// A user who asks this service.
-    pub(super) fn of(credential: Arc<Credential>, service: &Arc<str>) -> Self {
-        Self(Some((credential, Arc::clone(service))))
+    /// The user who makes this claim.
+    pub(super) const fn of(credential: Arc<Credential>, claim: Arc<Claim>) -> Self {
+        Self(Some(Admitted { credential, claim }))
     }
 
     /// The user, if it is one.
     #[must_use]
     pub fn user(&self) -> Option<&User> {
-        self.0.as_ref().map(|(credential, _)| &credential.user)
+        self.0.as_ref().map(|admitted| &admitted.credential.user)
+    }
+
+    /// The same caller with the grants of this moment. A client decides how long its body takes, so a handler asks this
+    /// between the body and the write. [`ApiState::body`](super::ApiState::body) does so, for the grant of the operation.
+    ///
+    /// # Errors
+    /// If the key is removed or has expired (401), or if no grant covers the operation any more (403).
+    pub async fn confirmed(&self) -> Result<Self, Problem> {
+        match &self.0 {
+            None => Ok(Self(None)),
+            // In a box, so that requests without a user do not carry its state.
+            Some(admitted) => Box::pin(admitted.claim.check()).await,
+        }
     }
 
     /// Whether the caller may do so much with the thing of this name. The empty name stands for the whole service.
     #[must_use]
     pub fn may(&self, level: Level, name: &str) -> bool {
-        self.0.as_ref().is_none_or(|(credential, service)| {
-            credential.user.grants.iter().any(|grant| grant.allows(service, level, name))
+        self.0.as_ref().is_none_or(|Admitted { credential, claim }| {
+            credential.user.grants.iter().any(|grant| grant.allows(claim.service(), level, name))
         })
     }
 
@@ -46,10 +67,10 @@ impl Caller {
     /// # Errors
     /// If the caller may not: 403, with the missing grant.
     pub fn require(&self, level: Level, name: &str) -> Result<(), Problem> {
-        let Some((credential, service)) = self.0.as_ref().filter(|_| !self.may(level, name)) else {
+        let Some(Admitted { credential, claim }) = self.0.as_ref().filter(|_| !self.may(level, name)) else {
             return Ok(());
         };
-        let needed = Grant { service: service.to_string(), level, prefix: rest::excerpt(name).into() };
+        let needed = Grant { service: claim.service().into(), level, prefix: rest::excerpt(name).into() };
         let detail = format!("the user {} has no grant that covers `{needed}`", credential.user.name);
         Err(Problem::new(StatusCode::FORBIDDEN, detail))
     }

@@ -8,7 +8,7 @@ use super::problem::Problem;
 
 const METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
 const REQUEST_HEADERS: &str = "authorization, content-type, if-match, if-none-match, idempotency-key, last-event-id, range, if-range, \
-     x-checksum-blake3, x-share-secret";
+     if-modified-since, if-unmodified-since, x-checksum-blake3, x-share-secret";
 const ANSWER_HEADERS: &str =
     "etag, location, retry-after, content-range, content-disposition, x-checksum-blake3, x-views-left";
 /// How long a browser may remember the answer to a preflight request, in seconds.

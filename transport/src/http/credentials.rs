@@ -31,6 +31,13 @@ pub(crate) fn token_of(credential: &Credential) -> String {
 #[derive(Clone, Copy)]
 pub(super) struct ShownKey(u64, blake3::Hash);
 
+/// Without the secret.
+impl std::fmt::Debug for ShownKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("ShownKey").field(&self.0).finish_non_exhaustive()
+    }
+}
+
 impl ShownKey {
     pub(super) fn parse(token: &[u8]) -> Option<Self> {
         let (id, secret) = std::str::from_utf8(token).ok()?.strip_prefix(USER_SECRET)?.split_once('-')?;

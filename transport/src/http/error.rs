@@ -1,6 +1,6 @@
 //! The errors of a node, as the HTTP server tells them.
 
-use crate::host::CommandError;
+use crate::host::{CommandError, Unanswered};
 
 /// Why a node did not do as it was asked.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
@@ -8,14 +8,16 @@ pub enum NodeError {
     /// It cannot make sense of what it was asked.
     #[error("{0}")]
     Unreadable(String),
-    /// It did not answer in time. What was asked may yet be done.
-    #[error("the node did not reply in time; it may still carry out the request")]
+    /// It did not answer in time, or stopped before it answered. What was asked may be done, or may yet be.
+    #[error(
+        "the node stopped, or did not reply in time: the cluster may still carry out the request, or may have done so"
+    )]
     TimedOut,
     /// Too much waits for it already. Nothing was done.
     #[error("the queue of the node is full: try again later")]
     Busy,
-    /// It is down, or went down before it answered: what was asked may have been done.
-    #[error("the node is down, or stopped before it replied: try again when it runs")]
+    /// It was down when it was asked. Nothing was done.
+    #[error("the node is down: try again when it runs")]
     Down,
     /// Its disk had no room for what was asked. It may write it when there is room.
     #[error("the disk of the node is full; it may still carry out the request when there is room")]
@@ -31,11 +33,19 @@ pub enum NodeError {
     NotOffered,
 }
 
+impl From<Unanswered> for NodeError {
+    fn from(unanswered: Unanswered) -> Self {
+        match unanswered {
+            Unanswered::Undelivered => Self::Down,
+            Unanswered::Delivered(error) => error.into(),
+        }
+    }
+}
+
 impl From<CommandError> for NodeError {
     fn from(error: CommandError) -> Self {
         match error {
-            CommandError::TimedOut => Self::TimedOut,
-            CommandError::Ended => Self::Down,
+            CommandError::TimedOut | CommandError::Ended => Self::TimedOut,
             CommandError::DiskFull => Self::DiskFull,
         }
     }

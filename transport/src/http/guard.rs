@@ -18,7 +18,9 @@ use super::caller::{self, CLUSTER, Caller};
 use super::cors;
 use super::credentials::{FRESH, ShownKey};
 use super::keys::Keys;
+use super::linger::Unread;
 use super::problem::Problem;
+use super::rest;
 use super::route::{Access, Operation};
 
 /// Stands before an operation, or before the answer that there is none.
@@ -32,11 +34,17 @@ pub(super) struct Guard {
 
 /// Refuses requests that are not addressed to this server, and those that need the token and do not show it;
 /// adds the headers that tell browsers what they may do with answers.
-pub(super) async fn guard(State(guard): State<Guard>, request: Request, next: Next) -> Response {
+pub(super) async fn guard(State(guard): State<Guard>, mut request: Request, next: Next) -> Response {
     let app = &guard.app;
     let origin = cors::origin(app, request.headers());
-    let mut response = match is_for_us(app, &request) {
-        Err(problem) => problem.into_response(),
+    let unread = Unread::watch(&mut request);
+    let is_readable = is_for_us(app, &request).and_then(|()| rest::check_transfer_coding(request.headers()));
+    let mut response = match is_readable {
+        Err(problem) => {
+            // That hands its body to `unread`.
+            drop(request);
+            problem.into_response()
+        }
         Ok(()) if cors::is_preflight(&request) => cors::preflight(origin.is_some()),
         Ok(()) => {
             let began = Instant::now();
@@ -51,6 +59,10 @@ pub(super) async fn guard(State(guard): State<Guard>, request: Request, next: Ne
             response
         }
     };
+    // A client whose body was too slow has had its time.
+    if let Some(unread) = unread.filter(|_| response.status() != StatusCode::REQUEST_TIMEOUT) {
+        unread.discard(app.limits().request);
+    }
     cors::allow(app, origin, response.headers_mut());
     for (name, value) in HEADERS {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
@@ -83,8 +95,9 @@ impl Guard {
                 "this request needs the API token, not the key of a user",
             ));
         }
-        let (level, name) = (operation.level, caller::named(operation, &mut request).await);
-        let caller = self.authorise(key, level, name.as_deref()).await?;
+        let name = caller::named(operation, &mut request).await;
+        let claim = Arc::new(Claim { guard: self.clone(), key, level: operation.level, name });
+        let caller = claim.check().await?;
         may_change(&self.app, operation)?;
         request.extensions_mut().insert(caller);
         let response = next.run(request).await;
@@ -92,22 +105,41 @@ impl Guard {
             return Ok(response);
         }
         // A stream must not outlast its key or grant.
-        let guard = self.clone();
         let revoked = async move {
-            while guard.authorise(key, level, name.as_deref()).await.is_ok() {
+            while claim.check().await.is_ok() {
                 tokio::time::sleep(FRESH).await;
             }
         };
         Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(revoked))))
     }
+}
 
-    async fn authorise(&self, key: ShownKey, level: Level, name: Option<&str>) -> Result<Caller, Problem> {
-        let access = self
-            .app
+/// The key that a request shows, and the grant that it needs. It is checked before the handler runs, and again while a slow
+/// request or a stream lasts.
+#[derive(Debug)]
+pub(super) struct Claim {
+    guard: Guard,
+    key: ShownKey,
+    level: Level,
+    /// What the grant must cover; none if the handler decides.
+    name: Option<String>,
+}
+
+impl Claim {
+    pub(super) fn service(&self) -> &str {
+        &self.guard.service
+    }
+
+    /// The caller, if the key is valid and has the grant at this moment.
+    pub(super) async fn check(self: &Arc<Self>) -> Result<Caller, Problem> {
+        let app = &self.guard.app;
+        let access = app
             .access()
             .ok_or_else(|| Problem::new(StatusCode::UNAUTHORIZED, "this cluster has no users"))?;
-        let caller = Caller::of(self.app.credentials().check(access, key).await?, &self.service);
-        name.map_or(Ok(()), |name| caller.require(level, name))?;
+        let caller = Caller::of(app.credentials().check(access, self.key).await?, Arc::clone(self));
+        if let Some(name) = &self.name {
+            caller.require(self.level, name)?;
+        }
         Ok(caller)
     }
 }

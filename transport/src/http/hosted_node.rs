@@ -79,7 +79,8 @@ impl<P: Subject> TypedApi for ApiOf<P> {
             let command = serde_json::from_value(command).map_err(|error| {
                 NodeError::Unreadable(format!("invalid command for this protocol: {error}"))
             })?;
-            let reply = self.handle.command(command).await.map_err(NodeError::from)?;
+            let limit = self.handle.bounded(std::time::Duration::MAX);
+            let reply = self.handle.deliver(limit, command).await?;
             Ok(super::events::value(&reply))
         })
     }

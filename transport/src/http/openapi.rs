@@ -85,7 +85,8 @@ fn responses(operation: &Operation) -> Value {
         (408, "The request body did not arrive in time.", Body::Problem),
         (413, "The request body is too large.", Body::Problem),
         (415, "The `Content-Type` header does not name an expected type.", Body::Problem),
-        (503, "The node is down, or its queue is full.", Body::Problem),
+        (501, "The body has another transfer coding than `chunked`.", Body::Problem),
+        super::rest::NODE_DOWN,
     ];
     let access: &[&[Answer]] = match operation.access {
         Access::Anyone => &[ADDRESS],

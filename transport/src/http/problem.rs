@@ -39,6 +39,22 @@ impl Problem {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "the reply of the node does not match the command")
     }
 
+    /// The same problem in a request that may have changed something by an earlier step. The status 503 promises that
+    /// nothing was changed, so it becomes 504.
+    #[must_use]
+    pub fn after_write(self) -> Self {
+        match self.status {
+            StatusCode::SERVICE_UNAVAILABLE => {
+                let detail = format!(
+                    "a part of the request may have been carried out, and a later step was refused ({})",
+                    self.detail
+                );
+                Self::new(StatusCode::GATEWAY_TIMEOUT, detail)
+            }
+            _ => self,
+        }
+    }
+
     /// As the body of an answer.
     #[must_use]
     pub fn json(&self) -> String {

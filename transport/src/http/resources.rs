@@ -101,7 +101,7 @@ impl<P: Subject> ApiState<P> {
     pub(crate) async fn ask_patiently(&self, command: P::Command) -> Result<P::Reply, Problem> {
         self.0
             .handle
-            .long_command(std::time::Duration::from_mins(15), command)
+            .deliver(std::time::Duration::from_mins(15), command)
             .await
             .map_err(|error| NodeError::from(error).into())
     }
@@ -120,16 +120,19 @@ impl<P: Subject> ApiState<P> {
     /// Asks something of the node, and waits for the reply: one that promises something comes when the disk has it.
     ///
     /// # Errors
-    /// If the node is down or does not answer in time.
+    /// 503 if the node is down and has not got the command. 504 if it stops, or does not answer in time: then the command
+    /// may have an effect. A handler that has written something by an earlier command passes errors through
+    /// [`Problem::after_write`].
     pub async fn ask(&self, command: P::Command) -> Result<P::Reply, Problem> {
-        let limit = self.0.app.limits().command;
-        self.0.handle.command_within(limit, command).await.map_err(|error| NodeError::from(error).into())
+        let limit = self.0.handle.bounded(self.0.app.limits().command);
+        self.0.handle.deliver(limit, command).await.map_err(|error| NodeError::from(error).into())
     }
 
     /// The body of a request, if it is of one of these media types, or without any, and not longer than this.
     ///
     /// # Errors
-    /// If it is not, or does not come in time, or too many long ones come at once.
+    /// If it is not, or does not come in time, or too many long ones come at once. If the user has lost the key or
+    /// the grant for the request while the body arrived.
     pub async fn body(&self, request: Request, kinds: &[&str], body_max: usize) -> Result<Payload, Problem> {
         self.0.app.payload(request, kinds, body_max).await
     }

@@ -22,7 +22,7 @@ use super::page;
 use super::problem::Problem;
 use super::resources::Routes;
 use super::rest::schema;
-use super::rest::{NO_REPLY, excerpt, json};
+use super::rest::{NO_REPLY, NODE_DOWN, excerpt, json};
 use super::route::{Body, Operation, Parameter, Place, Route};
 use super::stream::Cursor;
 
@@ -92,7 +92,7 @@ const ROUTES: &[Route<Arc<App>>] = &[
             &[
                 (200, "The reply.", Body::Json("Reply")),
                 (400, "The command is invalid for the protocol.", Body::Problem),
-                (503, "The node is down, or its queue is full.", Body::Problem),
+                NODE_DOWN,
                 NO_REPLY,
             ],
         )

@@ -13,8 +13,9 @@ use seedbed_core::kv::{Answer, Entry, Item, Kv, LIST_MAX, Query, VALUE_MAX};
 use seedbed_core::replication::Command;
 use serde_json::{Value, json};
 
-use super::conditions::{self, Expected};
+use super::conditions::write_if;
 use super::errors;
+use crate::http::conditions::{self, Conditions, Reading, Validators};
 use crate::http::{ApiState, Caller, Problem, rest};
 
 pub(super) type KeyPath = Result<Path<String>, PathRejection>;
@@ -95,9 +96,10 @@ pub(super) async fn get(
         _ => return Err(Problem::unexpected_reply()),
     };
     let found = found.ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "there is no such key"))?;
-    let mut response = match conditions::is_known(&headers, found.version)? {
-        true => StatusCode::NOT_MODIFIED.into_response(),
-        false => {
+    let current = Validators::of_version(found.version);
+    let mut response = match Conditions::strict(&headers)?.check_read(&current)? {
+        Reading::NotModified => StatusCode::NOT_MODIFIED.into_response(),
+        Reading::Content => {
             let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
             (kind, found.value.clone()).into_response()
         }
@@ -111,27 +113,6 @@ pub(super) async fn get(
     Ok(response)
 }
 
-/// The version that a key must have.
-async fn version(api: &ApiState<Kv>, headers: &HeaderMap, key: &Arc<str>) -> Result<Option<u64>, Problem> {
-    match conditions::expected(headers)? {
-        Expected::Anything => Ok(None),
-        Expected::Version(version) => Ok(Some(version)),
-        Expected::Existing => match query(api, Query::Get { key: key.clone() }, false).await? {
-            (_, Answer::Item(Some(found))) => Ok(Some(found.version)),
-            _ => Err(Problem::new(StatusCode::PRECONDITION_FAILED, "there is no such key")),
-        },
-    }
-}
-
-/// The key has another version than the client expects.
-fn conflict(version: u64) -> Problem {
-    let detail = match version {
-        0 => "there is no such key".to_owned(),
-        version => format!("the key has the version {version}"),
-    };
-    Problem::new(StatusCode::PRECONDITION_FAILED, detail)
-}
-
 pub(super) async fn put(
     State(api): State<ApiState<Kv>>,
     caller: Caller,
@@ -142,21 +123,21 @@ pub(super) async fn put(
     let key: Arc<str> = key.into();
     let asked = rest::pairs(request.uri().query(), &["lease"])?;
     let lease = asked.first().map(|(_, value)| rest::natural("`lease`:", value)).transpose()?;
-    if lease.is_some() {
-        // Leases have no owners.
-        caller.require(Level::Write, "")?;
-    }
     let headers = request.headers().clone();
-    let expected = version(&api, &headers, &key).await?;
+    let conditions = Conditions::strict(&headers)?;
     // A copy: the body is a part of the connection's buffer, and would keep all of it in memory as long as the value lives.
     let value = Bytes::copy_from_slice(&api.body(request, &[], VALUE_MAX).await?.bytes);
-    match change(&api, &headers, Entry::Put { key, value, lease, expected }).await? {
+    if lease.is_some() {
+        // Leases have no owners.
+        caller.confirmed().await?.require(Level::Write, "")?;
+    }
+    let entry = |expected| Entry::Put { key: key.clone(), value: value.clone(), lease, expected };
+    match write_if(&conditions, |expected| change(&api, &headers, entry(expected))).await? {
         Answer::Written { version, is_new } => {
             let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
             let body = rest::json(&json!({ "version": version }));
             Ok((status, [(header::ETAG, conditions::tag(version))], body).into_response())
         }
-        Answer::Conflict { version } => Err(conflict(version)),
         _ => Err(Problem::unexpected_reply()),
     }
 }
@@ -164,13 +145,13 @@ pub(super) async fn put(
 pub(super) async fn delete(State(api): State<ApiState<Kv>>, path: KeyPath, headers: HeaderMap) -> Answered {
     let Path(key) = path?;
     let key: Arc<str> = key.into();
-    let expected = version(&api, &headers, &key).await?;
-    match change(&api, &headers, Entry::Delete { key, expected }).await? {
+    let conditions = Conditions::strict(&headers)?;
+    let entry = |expected| Entry::Delete { key: key.clone(), expected };
+    match write_if(&conditions, |expected| change(&api, &headers, entry(expected))).await? {
         Answer::Deleted { existed: true } => Ok(StatusCode::NO_CONTENT.into_response()),
         Answer::Deleted { existed: false } => {
             Err(Problem::new(StatusCode::NOT_FOUND, "there is no such key"))
         }
-        Answer::Conflict { version } => Err(conflict(version)),
         _ => Err(Problem::unexpected_reply()),
     }
 }

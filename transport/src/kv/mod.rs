@@ -4,7 +4,7 @@
 //! Any node answers. A version is the entity tag of a value, so conditions on it (RFC 9110, section 13) make a compare-and-set.
 
 mod changes;
-pub(crate) mod conditions;
+mod conditions;
 mod errors;
 mod handlers;
 mod routes;

@@ -11,7 +11,7 @@ use crate::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Sc
 use crate::voters;
 
 const KEYS: &str = "/api/v1/kv";
-const KEY: &str = "/api/v1/kv/{key}";
+const KEY: &str = "/api/v1/kv/{*key}";
 const CHANGES: &str = "/api/v1/kv-changes";
 const LEASES: &str = "/api/v1/leases";
 const LEASE: &str = "/api/v1/leases/{lease}";
@@ -33,7 +33,7 @@ const fn parameter(
 const NAME: Parameter = parameter(
     "key",
     Place::Path,
-    "The key, percent-encoded.",
+    "The key, percent-encoded. Slashes may stay as they are.",
     || json!({ "type": "string", "minLength": 1, "maxLength": KEY_MAX }),
 );
 const NUMBER: Parameter = parameter("lease", Place::Path, "Number of the lease.", natural);
@@ -47,11 +47,15 @@ const PREFIX: Parameter = parameter("prefix", Place::Query, "Only keys that begi
 const IF_MATCH: Parameter = parameter(
     "If-Match",
     Place::Header,
-    "Change the key only if it has this version, in double quotes; with `*`, only if it exists.",
+    "Only if the key has one of these versions, in double quotes; with `*`, only if it exists.",
     text,
 );
-const IF_NONE_MATCH: Parameter =
-    parameter("If-None-Match", Place::Header, "With `*`: change the key only if it does not exist.", text);
+const IF_NONE_MATCH: Parameter = parameter(
+    "If-None-Match",
+    Place::Header,
+    "Only if the key has none of these versions; with `*`, only if it does not exist.",
+    text,
+);
 const REQUEST: Parameter = parameter(
     "Idempotency-Key",
     Place::Header,
@@ -106,11 +110,12 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
                 ),
                 (304, "The key has the version that `If-None-Match` names.", Body::Nothing),
                 NO_KEY,
+                CHANGED,
                 NODE_DOWN,
                 NO_REPLY,
             ],
         )
-        .with(&[NAME, STALE])
+        .with(&[NAME, STALE, IF_MATCH, IF_NONE_MATCH])
         .within(Scope::Path("key")),
         handler: || get(handlers::get),
     },
@@ -144,7 +149,7 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
             "Deletes a key.",
             &[(204, "The key is deleted.", Body::Nothing), NO_KEY, CHANGED, NODE_DOWN, NO_REPLY],
         )
-        .with(&[NAME, IF_MATCH, REQUEST])
+        .with(&[NAME, IF_MATCH, IF_NONE_MATCH, REQUEST])
         .within(Scope::Path("key")),
         handler: || delete(handlers::delete),
     },

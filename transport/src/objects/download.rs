@@ -17,12 +17,13 @@ use seedbed_core::objects::{Answer, CHUNK, Command, File, FileError, Part, Query
 use tokio::sync::SemaphorePermit;
 use tokio::task::JoinHandle;
 
+use super::conditions::validators;
 use super::crypto::{Envelope, Key};
 use super::{
     Answered, Api, CHECKSUM, EXTRA_CHUNKS, WINDOW, ask, compute, header, internal, refusal, unix_seconds,
 };
+use crate::http::conditions::{self, Conditions, tag};
 use crate::http::{Problem, rest};
-use crate::kv::conditions::tag;
 
 const LINK_SECONDS: u64 = 60;
 
@@ -87,21 +88,12 @@ pub(super) async fn serve(
     headers: &HeaderMap,
 ) -> Answered {
     let (size, etag) = (file.metadata.size, tag(file.version));
-    let matches = |name| {
-        Some(
-            header(headers, name)?
-                .split(',')
-                .any(|it| it.trim() == "*" || etag == it.trim().trim_start_matches("W/")),
-        )
-    };
-    if matches("if-match") == Some(false) {
-        return Err(FileError::Version(file.version).into());
-    }
-    if matches("if-none-match") == Some(true) {
+    let current = validators(&file);
+    if Conditions::lenient(headers).check_read(&current)? == conditions::Reading::NotModified {
         return Ok((StatusCode::NOT_MODIFIED, [(field::ETAG, etag)]).into_response());
     }
     let asked = header(headers, "range")
-        .filter(|_| matches("if-range") != Some(false))
+        .filter(|_| current.allow_range(headers))
         .and_then(|text| rest::range(text, size));
     if asked.as_ref().is_some_and(Range::is_empty) {
         let problem = Problem::new(
@@ -123,13 +115,7 @@ pub(super) async fn serve(
         .header(field::ACCEPT_RANGES, "bytes")
         .header(CHECKSUM, checksum.to_hex().as_str())
         .header(field::CONTENT_SECURITY_POLICY, "sandbox")
-        .header(
-            field::CONTENT_DISPOSITION,
-            format!(
-                "attachment; filename*=UTF-8''{}",
-                rest::escaped(name.rsplit('/').next().unwrap_or(name))
-            ),
-        );
+        .header(field::CONTENT_DISPOSITION, disposition(name));
     if asked.is_some() {
         head = head
             .status(StatusCode::PARTIAL_CONTENT)
@@ -144,6 +130,14 @@ pub(super) async fn serve(
         Download { api, key, object: file.object, range, parts, reading: VecDeque::new() }.body().await?
     };
     head.body(body).map_err(internal)
+}
+
+/// Names the attachment twice (RFC 6266, appendix D): in harmless ASCII for clients such as curl, and exactly for the others.
+fn disposition(name: &str) -> String {
+    let own = name.rsplit('/').next().unwrap_or(name);
+    let is_harmless = |letter: char| matches!(letter, ' '..='~') && !"\"'\\%;".contains(letter);
+    let plain: String = own.chars().map(|letter| if is_harmless(letter) { letter } else { '_' }).collect();
+    format!("attachment; filename=\"{plain}\"; filename*=UTF-8''{}", rest::escaped(own))
 }
 
 fn cut(bytes: &Bytes, range: &Range<u64>) -> Result<Bytes, Problem> {

@@ -3,6 +3,7 @@
 //! Any node answers. It encrypts and decrypts here, so the protocol, its log and its recordings see no content.
 
 mod admin;
+mod conditions;
 mod crypto;
 mod download;
 mod names;
@@ -12,14 +13,13 @@ mod upload;
 
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use seedbed_core::objects::{Answer, Command, Condition, FileError, Files, Reply};
+use seedbed_core::objects::{Answer, Command, FileError, Files, Reply};
 use seedbed_core::replication::{self, GroupStatus};
 use tokio::sync::Semaphore;
 
 pub(crate) use self::download::read;
 pub use self::shares::{SHARE_HEADER, SHARE_SECRET};
 use crate::http::{ApiState, Problem, Resources};
-use crate::kv::conditions::{self, Expected};
 use crate::voters::{self, Replicated};
 
 /// The header with the BLAKE3 hash of a whole file, in hexadecimal digits.
@@ -67,15 +67,6 @@ async fn compute<T: Send + 'static>(
     }
     let _thread = THREADS.acquire().await;
     tokio::task::spawn_blocking(work).await.map_err(internal)?
-}
-
-fn condition(headers: &HeaderMap) -> Result<Condition, Problem> {
-    Ok(match conditions::expected(headers)? {
-        Expected::Anything => Condition::None,
-        Expected::Existing => Condition::Present,
-        Expected::Version(0) => Condition::Absent,
-        Expected::Version(version) => Condition::Version(version),
-    })
 }
 
 fn header<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {

@@ -10,8 +10,10 @@ use seedbed_core::access::Level;
 use seedbed_core::objects::{Answer, Command, Entry, Metadata, Query};
 use serde_json::{Value, json};
 
+use super::conditions::write_if;
 use super::crypto::Envelope;
-use super::{Answered, Api, ask, condition};
+use super::{Answered, Api, ask};
+use crate::http::conditions::Conditions;
 use crate::http::{Caller, Problem, rest};
 
 /// The end of the year 9999.
@@ -62,7 +64,9 @@ pub(super) async fn delete(
     name: Result<Path<String>, PathRejection>,
     headers: HeaderMap,
 ) -> Answered {
-    change_once(&api, Entry::Delete(name?.0, condition(&headers)?), &headers).await
+    let (name, conditions) = (name?.0, Conditions::strict(&headers)?);
+    let delete = |condition| change_once(&api, Entry::Delete(name.clone(), condition), &headers);
+    write_if(&api, &name, &conditions, delete).await
 }
 
 pub(super) async fn rename(
@@ -75,5 +79,8 @@ pub(super) async fn rename(
     let to = rest::value(query.as_deref(), "to")
         .ok_or_else(|| Problem::bad_request("expected the new name in the parameter `to`"))?;
     caller.require(Level::Write, &to)?;
-    change_once(&api, Entry::Move(name?.0, to.into(), condition(&headers)?), &headers).await
+    let (name, conditions) = (name?.0, Conditions::strict(&headers)?);
+    let rename =
+        |condition| change_once(&api, Entry::Move(name.clone(), to.to_string(), condition), &headers);
+    write_if(&api, &to, &conditions, rename).await
 }

@@ -66,9 +66,15 @@ const HASH: Parameter = Parameter {
     schema: text,
 };
 const RANGE: Parameter = Parameter { name: "Range", about: "One range of bytes.", ..HASH };
-const IF: Parameter = Parameter { name: "If-Match", about: "The expected version, or `*`.", ..HASH };
+const IF: Parameter = Parameter { name: "If-Match", about: "The expected versions, or `*`.", ..HASH };
 const UNLESS: Parameter =
-    Parameter { name: "If-None-Match", about: "`*` for a new name; for reads, a version.", ..HASH };
+    Parameter { name: "If-None-Match", about: "Versions that are not wanted; `*` for a new name.", ..HASH };
+const UNMODIFIED: Parameter =
+    Parameter { name: "If-Unmodified-Since", about: "The latest expected `Last-Modified`.", ..HASH };
+const MODIFIED: Parameter =
+    Parameter { name: "If-Modified-Since", about: "The `Last-Modified` that the client has.", ..HASH };
+const IF_RANGE: Parameter =
+    Parameter { name: "If-Range", about: "The `ETag` or `Last-Modified` that the range is of.", ..HASH };
 
 pub(super) const SHARE: &str = "/api/v1/shares/{id}";
 const ID: Parameter = Parameter { name: "id", about: "The id of the share.", ..NAME };
@@ -91,13 +97,13 @@ pub(super) const ROUTES: &[Route<Api>] = &[
     },
     Route {
         operation: Operation::read(FILE, "Returns a file, or with HEAD its description.", READ)
-            .with(&[NAME, RANGE, IF, UNLESS])
+            .with(&[NAME, RANGE, IF, UNLESS, UNMODIFIED, MODIFIED, IF_RANGE])
             .within(NAMED),
         handler: || get(download::get),
     },
     Route {
         operation: Operation::write("put", FILE, "Writes a file.", WRITTEN)
-            .with(&[NAME, UPLOAD, OFFSET, HASH, IF, UNLESS])
+            .with(&[NAME, UPLOAD, OFFSET, HASH, IF, UNLESS, UNMODIFIED])
             .taking(CONTENT)
             .of_bytes(seedbed_core::objects::FILE_MAX as usize)
             .within(NAMED),
@@ -105,7 +111,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
     },
     Route {
         operation: Operation::write("delete", FILE, "Deletes a file.", CHANGED)
-            .with(&[NAME, IF])
+            .with(&[NAME, IF, UNLESS, UNMODIFIED])
             .within(NAMED),
         handler: || delete(names::delete),
     },
@@ -116,7 +122,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
             "Begins a resumable upload, or finds the one with this name and content.",
             &[(200, "The upload.", Body::Json("FileUpload")), UNMET, FULL, NODE_DOWN, NO_REPLY],
         )
-        .with(&[NAME, SIZE, HASH, IF, UNLESS])
+        .with(&[NAME, SIZE, HASH, IF, UNLESS, UNMODIFIED])
         .within(NAMED),
         handler: || post(upload::begin),
     },
@@ -127,7 +133,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
             "Renames a file. Conditions are about the new name.",
             CHANGED,
         )
-        .with(&[NAME, TO, IF, UNLESS])
+        .with(&[NAME, TO, IF, UNLESS, UNMODIFIED])
         .within(NAMED),
         handler: || post(names::rename),
     },

@@ -1,4 +1,6 @@
 //! Uploads: the body is cut into chunks as it arrives, and the file appears once all of them are stored.
+//!
+//! The client decides how long an upload takes. So its key and grant are checked again before each step that changes the store.
 
 use std::time::Duration;
 
@@ -18,17 +20,14 @@ use seedbed_core::objects::{
 use serde_json::json;
 use tokio::task::JoinSet;
 
+use super::conditions::{self, write_if};
 use super::crypto::{Envelope, Key};
-use super::{
-    Answered, Api, CHECKSUM, EXTRA_CHUNKS, WINDOW, ask, compute, condition, header, internal, unix_seconds,
-};
-use crate::http::{Problem, rest};
-use crate::kv::conditions::tag;
+use super::{Answered, Api, CHECKSUM, EXTRA_CHUNKS, WINDOW, ask, compute, header, internal, unix_seconds};
+use crate::http::conditions::{Conditions, tag};
+use crate::http::{Caller, Problem, rest};
 
 /// The time for each chunk of a body.
 const PATIENCE: Duration = Duration::from_secs(100);
-/// After a refusal, the rest of a body is read for so long. Many clients look for the answer only once they have sent all.
-const LINGER: Duration = Duration::from_secs(5);
 const MEDIA_TYPE_MAX: usize = 255;
 
 /// A body, chunk by chunk.
@@ -72,8 +71,9 @@ impl Chunks {
 /// A file that a request wants to write.
 struct NewFile {
     api: Api,
+    caller: Caller,
     name: String,
-    condition: Condition,
+    conditions: Conditions,
     media_type: String,
     expected: Option<blake3::Hash>,
     key: Key,
@@ -94,30 +94,21 @@ pub(super) async fn put(
     State(api): State<Api>,
     name: Result<Path<String>, PathRejection>,
     RawQuery(query): RawQuery,
+    caller: Caller,
     headers: HeaderMap,
     body: Body,
 ) -> Answered {
     let mut chunks =
         Chunks { length: body.size_hint().exact(), body: body.into_data_stream(), rest: Bytes::new() };
-    let written = async {
-        let file = NewFile::of(api, name?.0, &headers)?;
-        rest::pairs(query.as_deref(), &["upload", "offset"])?;
-        match ["upload", "offset"].map(|name| rest::value(query.as_deref(), name)) {
-            [None, None] => file.write(&mut chunks).await,
-            [Some(id), Some(offset)] => {
-                file.resume(rest::natural("upload", &id)?, rest::natural("offset", &offset)?, &mut chunks)
-                    .await
-            }
-            _ => Err(Problem::bad_request("expected both `upload` and `offset`, or neither")),
+    let file = NewFile::of(api, caller, name?.0, &headers)?;
+    rest::pairs(query.as_deref(), &["upload", "offset"])?;
+    match ["upload", "offset"].map(|name| rest::value(query.as_deref(), name)) {
+        [None, None] => file.write(&mut chunks).await,
+        [Some(id), Some(offset)] => {
+            file.resume(rest::natural("upload", &id)?, rest::natural("offset", &offset)?, &mut chunks).await
         }
-    };
-    let written = written.await;
-    if written.is_err() {
-        tokio::spawn(tokio::time::timeout(LINGER, async move {
-            while let Some(Ok(_)) = chunks.body.next().await {}
-        }));
+        _ => Err(Problem::bad_request("expected both `upload` and `offset`, or neither")),
     }
-    written
 }
 
 /// Begins an upload that can be resumed, or finds the one with the same name and content.
@@ -125,9 +116,10 @@ pub(super) async fn begin(
     State(api): State<Api>,
     name: Result<Path<String>, PathRejection>,
     RawQuery(query): RawQuery,
+    caller: Caller,
     headers: HeaderMap,
 ) -> Answered {
-    let file = NewFile::of(api, name?.0, &headers)?;
+    let file = NewFile::of(api, caller, name?.0, &headers)?;
     let size = rest::natural("size", &rest::value(query.as_deref(), "size").unwrap_or_default())?;
     let checksum = file.expected.filter(|_| size > CHUNK as u64).ok_or_else(|| {
         Problem::bad_request(format!(
@@ -148,7 +140,7 @@ fn offset_of(upload: &Upload) -> u64 {
 }
 
 impl NewFile {
-    fn of(api: Api, name: String, headers: &HeaderMap) -> Result<Self, Problem> {
+    fn of(api: Api, caller: Caller, name: String, headers: &HeaderMap) -> Result<Self, Problem> {
         check_name(&name)?;
         if headers.contains_key("content-range")
             || header(headers, "content-encoding").is_some_and(|coding| coding != "identity")
@@ -167,7 +159,14 @@ impl NewFile {
                 "`Content-Type` may have at most {MEDIA_TYPE_MAX} bytes"
             )));
         }
-        Ok(Self { api, name, condition: condition(headers)?, media_type, expected, key: Key::new()? })
+        let conditions = Conditions::strict(headers)?;
+        Ok(Self { api, caller, name, conditions, media_type, expected, key: Key::new()? })
+    }
+
+    /// Changes the store, if the caller still may.
+    async fn change(&self, command: Command) -> Result<Answer, Problem> {
+        self.caller.confirmed().await?;
+        ask(&self.api, command).await
     }
 
     fn metadata(&self, size: u64, checksum: blake3::Hash) -> Result<Metadata, Problem> {
@@ -182,28 +181,39 @@ impl NewFile {
 
     async fn begin(&self, size: u64, tag: Option<[u8; 16]>) -> Result<(u64, Box<Upload>), Problem> {
         let metadata = self.metadata(size, self.expected.unwrap_or([0; 32].into()))?;
-        match ask(
-            &self.api,
-            Entry::Begin { name: self.name.clone(), condition: self.condition, metadata, tag },
-        )
-        .await?
-        {
+        let begin = |condition| {
+            self.change(
+                Entry::Begin { name: self.name.clone(), condition, metadata: metadata.clone(), tag }.into(),
+            )
+        };
+        match write_if(&self.api, &self.name, &self.conditions, begin).await? {
             Answer::Upload(id, upload) => Ok((id, upload)),
             _ => Err(Problem::unexpected_reply()),
         }
     }
 
     async fn write(self, chunks: &mut Chunks) -> Answered {
-        let (first, is_last) = chunks.next().await?;
+        let (mut first, is_last) = chunks.next().await?;
         if !is_last {
             let (id, _) = self.begin(chunks.length.unwrap_or_default(), None).await?;
             let mut unfinished = Unfinished(Some((self.api.clone(), id)));
             let size = self.append(id, (0, None), (first, false), chunks).await?;
             return self.finish(id, size).await.inspect(|_| unfinished.0 = None);
         }
-        let (size, key) = (first.len(), self.key);
+        // Encryption uses up the content, so it is copied if another attempt may follow.
+        let is_only_attempt = conditions::simple(&self.conditions).is_some();
+        let put = |condition| {
+            let content = if is_only_attempt { std::mem::take(&mut first) } else { first.clone() };
+            self.put(content, condition)
+        };
+        write_if(&self.api, &self.name, &self.conditions, put).await
+    }
+
+    /// Writes a file of at most one chunk.
+    async fn put(&self, content: Vec<u8>, condition: Condition) -> Answered {
+        let (size, key) = (content.len(), self.key);
         let (checksum, blob) = compute(size, move || {
-            Ok((blake3::hash(&first), Blob::from_bytes(key.seal(Purpose::Part(0), first)?)))
+            Ok((blake3::hash(&content), Blob::from_bytes(key.seal(Purpose::Part(0), content)?)))
         })
         .await?;
         let metadata = self.metadata(size as u64, checksum)?;
@@ -211,7 +221,7 @@ impl NewFile {
             blob.bytes().filter(|_| size <= INLINE_MAX).map(Bytes::copy_from_slice).unwrap_or_default();
         let entry = Entry::Put {
             name: self.name.clone(),
-            condition: self.condition,
+            condition,
             metadata: metadata.clone(),
             inline,
             chunk: None,
@@ -272,6 +282,7 @@ impl NewFile {
                 done.map_err(internal)??;
                 extra = extra.or_else(|| EXTRA_CHUNKS.try_acquire().ok());
             }
+            self.caller.confirmed().await?;
             let (api, key, length) = (self.api.clone(), self.key, chunk.len());
             writes.spawn(async move {
                 let _extra = extra;
@@ -307,15 +318,14 @@ impl NewFile {
             Ok(hazmat::merge_subtrees_root(&left, &right, Mode::Hash))
         });
         let metadata = self.metadata(size, checksum.await?)?;
-        self.commit(
-            Entry::Finish { upload, condition: self.condition, metadata: metadata.clone() }.into(),
-            &metadata,
-        )
-        .await
+        let finish = |condition| {
+            self.commit(Entry::Finish { upload, condition, metadata: metadata.clone() }.into(), &metadata)
+        };
+        write_if(&self.api, &self.name, &self.conditions, finish).await
     }
 
     async fn commit(&self, command: Command, metadata: &Metadata) -> Answered {
-        let Answer::Written(version, is_new) = ask(&self.api, command).await? else {
+        let Answer::Written(version, is_new) = self.change(command).await? else {
             return Err(Problem::unexpected_reply());
         };
         let body = rest::json(&super::names::described(&self.api, &self.name, version, metadata));

@@ -44,8 +44,7 @@ pub(super) async fn call(
 ) -> Result<Response, Problem> {
     let call = Call { name: name?.0, parameters: query.unwrap_or_default() };
     let input = Blob::from_bytes(api.body(request, &[], BYTES_MAX).await?.bytes);
-    // The status 503 would tell clients that the function has not run.
-    match api.ask_patiently(Command::Call(call, input)).await.unwrap_or(Reply::Refused(CallError::Lost)) {
+    match api.ask_patiently(Command::Call(call, input)).await? {
         Reply::Output(node, output) => {
             Ok(([("x-node", node.to_string())], output.into_bytes().unwrap_or_default()).into_response())
         }

@@ -97,6 +97,9 @@ pub(super) fn hide(input: Input<'_>) -> Result<Vec<u8>, String> {
         .collect::<Option<Vec<_>>>()
         .filter(|keys| (1..=RECEIVERS_MAX).contains(&keys.len()))
         .ok_or_else(wrong_keys)?;
+    if let Some(wrong) = keys.iter().position(|key| !sealed::is_public_key(key)) {
+        return Err(format!("{}, and that of receiver {} is none", wrong_keys(), wrong + 1));
+    }
     let length = input.parameter("cover").next().map_or(Some(0), |length| length.parse().ok());
     let (cover, content) = length
         .and_then(|length| input.bytes.split_at_checked(length))

@@ -18,6 +18,13 @@ pub(super) const fn overhead(receivers: usize) -> usize {
     1 + receivers * SLOT + TAG
 }
 
+/// Whether these bytes can be the public key of a receiver. With a point of low order, such as 32 zeros, every private key
+/// gives the shared secret zero (RFC 7748, section 6.1).
+pub(crate) fn is_public_key(bytes: &[u8]) -> bool {
+    const ANY_PRIVATE_KEY: [u8; 32] = [1; 32];
+    bytes.try_into().is_ok_and(|public| x25519(ANY_PRIVATE_KEY, public) != [0; 32])
+}
+
 fn slot_key(shared: &[u8], sender: &[u8], receiver: &[u8]) -> [u8; 32] {
     blake3::derive_key("seedbed sealed 1", &[shared, sender, receiver].concat())
 }

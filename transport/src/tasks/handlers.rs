@@ -86,7 +86,7 @@ pub(super) async fn submit(State(api): State<ApiState<Cluster>>, caller: Caller,
             .map_err(|error| NodeError::Failed(error.to_string()))??,
         false => read()?,
     };
-    let user = acting_for(&caller, user)?;
+    let user = acting_for(&caller.confirmed().await?, user)?;
     // The ids come first, even to who waits: the end may be further away than an answer may be.
     let command = match key {
         None => Command::Submit { user, tasks, edges, wait: false },

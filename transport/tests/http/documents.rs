@@ -455,7 +455,7 @@ async fn the_description_is_true_of_documents() {
         let mut routes: Vec<_> = resources()
             .routes
             .iter()
-            .map(|route| format!("{} {}", route.operation.method, route.operation.path))
+            .map(|route| format!("{} {}", route.operation.method, route.operation.path.replace("{*", "{")))
             .collect();
         routes.sort();
         routes
@@ -473,4 +473,10 @@ async fn a_replica_that_is_down_says_so() {
     for (method, body) in [("GET", ""), ("POST", "{}")] {
         assert_eq!(replica.ask(method, DOCUMENTS, "", body).await.status, 503);
     }
+    // Each of its several commands is refused, so nothing is written.
+    let lines = "{}\n".repeat(1000);
+    let bulk = replica
+        .ask("POST", &format!("{PEOPLE}/bulk"), "Content-Type: application/x-ndjson\r\n", &lines)
+        .await;
+    assert_eq!(bulk.status, 503);
 }

@@ -63,7 +63,8 @@ impl HubNode {
         self.modules.storing.retain(|_, storing| {
             let is_late = cx.now.since(storing.since) >= patience;
             for id in storing.clients.iter().filter(|_| is_late) {
-                cx.reply_now(*id, Reply::Refused(replication::Refusal::NoLeader.into()));
+                // Some hubs have the module, so tasks may find it.
+                cx.reply_now(*id, Reply::Refused(replication::Refusal::Unknown.into()));
             }
             !is_late
         });

@@ -50,10 +50,10 @@ use super::route::{Answer, Body};
 pub use query::{flag, limit, natural, pairs, pairs_with_repeats, value};
 
 /// For operations that need the node: it is down, or busy.
-pub const NODE_DOWN: Answer = (503, "The node is down, or its queue is full.", Body::Problem);
-/// For operations that need the node: it did not reply in time.
+pub const NODE_DOWN: Answer = (503, "The node is down or busy. Nothing was changed.", Body::Problem);
+/// For operations that need the node: it stopped, or did not reply in time.
 pub const NO_REPLY: Answer =
-    (504, "The node did not reply in time. It may still carry out the request.", Body::Problem);
+    (504, "The node stopped, or did not reply in time. The request may take effect.", Body::Problem);
 /// For operations that write.
 pub const DISK_FULL: Answer = (507, "The disk or the memory of the node is full.", Body::Problem);
 
@@ -74,6 +74,19 @@ pub(crate) fn range(text: &str, size: u64) -> Option<std::ops::Range<u64>> {
         (first, "") => number(first)?..size,
         (first, last) => number(first)?..number(last)?.saturating_add(1).min(size),
     })
+}
+
+/// Refuses a body whose transfer coding is not just `chunked`, because the server removes no other (RFC 9112, section 6.1).
+pub(crate) fn check_transfer_coding(headers: &HeaderMap) -> Result<(), Problem> {
+    let mut codings = headers.get_all(header::TRANSFER_ENCODING).iter();
+    match (codings.next(), codings.next()) {
+        (None, _) => Ok(()),
+        (Some(coding), None) if coding.as_bytes().eq_ignore_ascii_case(b"chunked") => Ok(()),
+        _ => Err(Problem::new(
+            StatusCode::NOT_IMPLEMENTED,
+            "the only supported `Transfer-Encoding` is `chunked`: send the body without compression",
+        )),
+    }
 }
 
 /// The key by which a client may repeat a request: its header `Idempotency-Key`.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::fs;
-use std::io::BufReader;
+use std::io::{BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use serde_json::Value;
 use ureq::config::ConfigBuilder;
 use ureq::http::{Method, Request, Response, Uri};
 use ureq::typestate::AgentScope;
-use ureq::{Agent, Body, BodyReader};
+use ureq::{Agent, Body, BodyReader, Timeout};
 
 /// Who does not answer within this time is not there.
 const CONNECT: Duration = Duration::from_secs(5);
@@ -20,6 +20,8 @@ const CONNECT: Duration = Duration::from_secs(5);
 const ANSWER: Duration = Duration::from_secs(20);
 /// A stream that is silent for this time is dead: the node says something every ten seconds.
 const SILENCE: Duration = Duration::from_secs(30);
+/// A node that takes no byte of a request for this time has stopped reading: longer than it may take to store a chunk.
+const STALL: Duration = Duration::from_secs(15);
 /// The longest answer that is read, in bytes.
 const ANSWER_MAX: u64 = 16 << 20;
 
@@ -126,6 +128,13 @@ pub(super) struct ClientError {
     /// None if there was no answer at all.
     pub(super) status: Option<u16>,
     message: String,
+    /// Whether the node may have carried out the request, or may still do so.
+    pub(super) may_take_effect: bool,
+}
+
+/// The status of the answer behind an error, if there is one.
+pub(super) fn status_of(error: &anyhow::Error) -> Option<u16> {
+    error.downcast_ref::<ClientError>()?.status
 }
 
 impl fmt::Display for ClientError {
@@ -137,9 +146,21 @@ impl fmt::Display for ClientError {
 impl std::error::Error for ClientError {}
 
 impl ClientError {
+    const fn new(status: Option<u16>, message: String) -> Self {
+        // A node answers 504 if it does not know the outcome.
+        Self { status, message, may_take_effect: matches!(status, Some(504)) }
+    }
+
     /// Something that took too long.
     pub(super) const fn timed_out(message: String) -> Self {
-        Self { status: Some(504), message }
+        Self::new(Some(504), message)
+    }
+
+    /// The same, as the last of several attempts of which an earlier one has an unknown outcome.
+    pub(super) fn after_unknown_attempt(self) -> Self {
+        let message =
+            format!("an earlier attempt may have been carried out; at the last one, {}", self.message);
+        Self { message, may_take_effect: true, ..self }
     }
 
     /// The same, saying what to do.
@@ -150,7 +171,25 @@ impl ClientError {
 
 /// What is asked of a node goes to that node: never to a proxy, and not where it points.
 fn direct() -> ConfigBuilder<AgentScope> {
-    Agent::config_builder().proxy(None).max_redirects(0).http_status_as_error(false)
+    Agent::config_builder()
+        .proxy(None)
+        .max_redirects(0)
+        .http_status_as_error(false)
+        .timeout_connect(Some(CONNECT))
+        .timeout_per_write(Some(STALL))
+}
+
+/// Whether a request has failed before any of it left this machine.
+fn is_unsent(error: &ureq::Error) -> bool {
+    match error {
+        ureq::Error::HostNotFound
+        | ureq::Error::ConnectionFailed
+        | ureq::Error::Timeout(Timeout::Resolve | Timeout::Connect) => true,
+        ureq::Error::Io(error) => {
+            matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::AddrNotAvailable)
+        }
+        _ => false,
+    }
 }
 
 impl Client {
@@ -160,7 +199,6 @@ impl Client {
         let tls = base.starts_with("https:").then(|| super::tls::trusting(credentials.ca_file.as_deref()));
         let agent = direct()
             .tls_config(tls.transpose()?.unwrap_or_default())
-            .timeout_connect(Some(CONNECT))
             .timeout_recv_response(Some(ANSWER))
             .timeout_per_read(Some(SILENCE))
             .build();
@@ -219,6 +257,7 @@ impl Client {
         headers: &[(&str, &str)],
         body: &[u8],
     ) -> Result<Response<Body>, ClientError> {
+        let is_change = !method.is_safe();
         let mut request = Request::builder().method(method).uri(format!("{}{path}", self.base));
         for (name, value) in headers {
             request = request.header(*name, *value);
@@ -231,12 +270,23 @@ impl Client {
             [] => request.body(()).map(|request| self.agent.run(request)),
             body => request.body(body).map(|request| self.agent.run(request)),
         };
-        self.answered(sent.map_err(|error| self.refused(error))?)
+        match sent.map_err(|error| self.refused(error))? {
+            Err(error) if is_change => Err(self.unanswered(&error)),
+            answer => self.answered(answer),
+        }
+    }
+
+    /// A change to which no answer has come.
+    fn unanswered(&self, error: &ureq::Error) -> ClientError {
+        match self.unreachable(error) {
+            lost if lost.may_take_effect => lost.help("the request may have been carried out"),
+            unsent => unsent,
+        }
     }
 
     /// A request that cannot be made.
     fn refused(&self, error: impl fmt::Display) -> ClientError {
-        ClientError { status: Some(400), message: format!("{}: the request is invalid: {error}", self.base) }
+        ClientError::new(Some(400), format!("{}: the request is invalid: {error}", self.base))
     }
 
     /// Reads what is there.
@@ -261,7 +311,7 @@ impl Client {
         if let Some(token) = &self.token {
             request = request.header("Authorization", format!("Bearer {token}"));
         }
-        self.value(request.send(body.to_string()))
+        self.value(Ok(request.send(body.to_string()).map_err(|error| self.unanswered(&error))?))
     }
 
     /// Begins to read a stream.
@@ -294,40 +344,43 @@ impl Client {
             .ok()
             .and_then(|problem| Some(problem.get("detail")?.as_str()?.to_owned()))
         else {
-            return Err(self.stranger());
+            // A proxy before the node answers so if the node stops or is late.
+            return Err(ClientError { may_take_effect: status.is_server_error(), ..self.stranger() });
         };
         let help = match status.as_u16() {
             401 if detail.starts_with("expected") => "; name the file with this token with --token-file",
             _ => "",
         };
         let message = format!("{} answers: {detail}{help}", self.base);
-        Err(ClientError { status: Some(status.as_u16()), message })
+        Err(ClientError::new(Some(status.as_u16()), message))
     }
 
     /// What a stream says at its end, as problem details, when it could not go on.
     pub(super) fn ended(&self, problem: &Value) -> ClientError {
         let status = problem["status"].as_u64().and_then(|status| status.try_into().ok());
         let detail = problem["detail"].as_str().unwrap_or_default();
-        ClientError { status, message: format!("{} ended the stream: {detail}", self.base) }
+        ClientError::new(status, format!("{} ended the stream: {detail}", self.base))
     }
 
     pub(super) fn unreachable(&self, error: &ureq::Error) -> ClientError {
-        let help = match error.to_string() {
+        let tls_help = match error.to_string() {
             text if text.contains("certificate") => {
-                "name the certificate to trust with --ca-file, and use a host name that it has"
+                Some("name the certificate to trust with --ca-file, and use a host name that it has")
             }
             text if text.contains("corrupt message") => {
-                "the port does not speak TLS, so begin the address with http://"
+                Some("the port does not speak TLS, so begin the address with http://")
             }
-            _ => "check that the node runs, and that its file has this address in [api]",
+            _ => None,
         };
+        let help =
+            tls_help.unwrap_or("check that the node runs, and that its file has this address in [api]");
         let message = format!("{} cannot be reached ({error}): {help}", self.base);
-        ClientError { status: None, message }
+        ClientError { status: None, message, may_take_effect: tls_help.is_none() && !is_unsent(error) }
     }
 
     fn stranger(&self) -> ClientError {
         let message = format!("{} answers, but is not the HTTP API of a node: check the port", self.base);
-        ClientError { status: None, message }
+        ClientError::new(None, message)
     }
 }
 
@@ -405,6 +458,14 @@ mod tests {
         for (api, told) in wrong {
             let error = format!("{:#}", base(api).unwrap_err());
             assert!(error.contains(told), "{api}: {error}");
+        }
+    }
+
+    #[test]
+    fn no_client_waits_for_ever_for_a_node_that_stops_reading() {
+        let client = || Client::new("127.0.0.1:7200", &Credentials::default()).unwrap();
+        for client in [client(), client().within(Duration::from_secs(3600))] {
+            assert_eq!(client.agent.config().timeout_per_write(), Some(STALL));
         }
     }
 

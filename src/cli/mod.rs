@@ -79,7 +79,7 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use seedbed_core::contract::Subject;
 use seedbed_scenarios::format::Report;
 use seedbed_scenarios::run::Registry;
@@ -298,7 +298,9 @@ impl Cli {
     /// Runs the subcommand in the arguments of this process, and returns its exit code.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        let done = Arguments::parse().command.execute(&self.registry);
+        let matches = with_negative_numbers(Arguments::command()).get_matches();
+        let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+        let done = arguments.command.execute(&self.registry);
         match done {
             Ok(Verdict::Holds) => ExitCode::SUCCESS,
             Ok(Verdict::Violated) => ExitCode::from(1),
@@ -312,6 +314,15 @@ impl Cli {
             }
         }
     }
+}
+
+/// Lets all subcommands take a word such as `-5` as a value. No option has a digit as its name.
+fn with_negative_numbers(command: clap::Command) -> clap::Command {
+    let allow = |argument: clap::Arg| match argument.get_action().takes_values() {
+        true => argument.allow_negative_numbers(true),
+        false => argument,
+    };
+    command.mut_args(allow).mut_subcommands(with_negative_numbers)
 }
 
 /// What a command came to.

@@ -13,7 +13,7 @@ pub(super) struct Nodes {
     clients: Vec<Client>,
     /// The one that is asked.
     turn: usize,
-    /// Whether the last request got no answer at first, and was repeated.
+    /// Whether the last request was repeated after an attempt with an unknown outcome.
     has_repeated: bool,
 }
 
@@ -42,17 +42,18 @@ impl Nodes {
     }
 
     /// Asks one node after another, until one has an answer. A refusal is an answer, unless another node may know better.
+    /// This also repeats a request whose outcome is unknown, so a second effect must be impossible or harmless.
     pub(super) fn ask<T>(
         &mut self,
         ask: impl Fn(&Client) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
-        let tries = if self.clients.len() == 1 { 1 } else { TRIES * self.clients.len() };
+        let tries = if self.may_repeat() { TRIES * self.clients.len() } else { 1 };
         self.has_repeated = false;
         for _ in 1..tries {
             match ask(&self.clients[self.turn]) {
-                Err(ClientError { status: None | Some(421 | 503 | 504), .. }) => {
+                Err(ClientError { status: None | Some(421 | 503 | 504), may_take_effect, .. }) => {
                     self.turn();
-                    self.has_repeated = true;
+                    self.has_repeated |= may_take_effect;
                 }
                 answer => return answer,
             }
@@ -60,7 +61,13 @@ impl Nodes {
         ask(&self.clients[self.turn])
     }
 
-    /// Asks for a change. It has one effect, even if several nodes are asked.
+    /// Whether [`ask`](Self::ask) may send a request more than once.
+    pub(super) const fn may_repeat(&self) -> bool {
+        self.clients.len() > 1
+    }
+
+    /// Asks for a change. It has one effect, even if several nodes are asked, provided that the route takes an
+    /// `Idempotency-Key` or that the request has a condition which its own success ends.
     pub(super) fn change(
         &mut self,
         method: Method,
@@ -82,7 +89,9 @@ impl Nodes {
     ) -> Result<Answer, ClientError> {
         let mut headers = headers.to_vec();
         headers.push(("Idempotency-Key", key));
-        self.ask(|client| client.send_bytes(method.clone(), path, &headers, body))
+        let answer = self.ask(|client| client.send_bytes(method.clone(), path, &headers, body));
+        // The last node may say that nothing was changed. It cannot know of the earlier attempt.
+        answer.map_err(|error| if self.has_repeated { error.after_unknown_attempt() } else { error })
     }
 
     /// Reads what is there.
@@ -90,7 +99,7 @@ impl Nodes {
         self.ask(|client| client.get(path))
     }
 
-    /// Whether the last request got no answer at first, and was repeated. It may have been carried out twice.
+    /// Whether the last request was repeated after an attempt with an unknown outcome.
     pub(super) const fn has_repeated(&self) -> bool {
         self.has_repeated
     }

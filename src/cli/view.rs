@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Read, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -57,7 +57,7 @@ impl View {
             ensure!(!io::stdout().is_terminal(), "name a file for the content");
             return Self::fetch(&clients, (share, &id), 0, &mut io::stdout());
         };
-        ensure!(fs::symlink_metadata(path).is_err(), "cannot create {}: it exists", path.display());
+        check_new(path)?;
         let view = blake3::hash(format!("{share} {id}").as_bytes()).to_hex();
         let partial = path.with_added_extension(format!("{view:.12}.partial"));
         let opened = File::options().create(true).append(true).open(&partial);
@@ -67,7 +67,11 @@ impl View {
         file.set_len(done)?;
         let fetched = Self::fetch(&clients, (share, &id), done, &mut file);
         match &fetched {
-            Ok(_) => fs::rename(&partial, path)?,
+            Ok(_) => {
+                // The view is used up, so its content stays even if the name was taken meanwhile.
+                check_new(path).with_context(|| format!("the content is in {}", partial.display()))?;
+                fs::rename(&partial, path)?;
+            }
             Err(error) if may_pass(error) && file.metadata()?.len() > 0 => {}
             Err(_) => fs::remove_file(&partial)?,
         }
@@ -89,6 +93,12 @@ impl View {
             std::thread::sleep(Duration::from_secs(1));
         }
     }
+}
+
+/// Refuses a path that exists, even as a symbolic link to nothing.
+fn check_new(path: &Path) -> Result<()> {
+    ensure!(fs::symlink_metadata(path).is_err(), "cannot create {}: it exists", path.display());
+    Ok(())
 }
 
 /// Whether another attempt may succeed.

@@ -4,13 +4,14 @@ mod admin;
 mod download;
 mod remote;
 mod share;
+mod transfer;
 mod upload;
 
 use std::path::PathBuf;
 
 use anyhow::bail;
 use clap::{Args, Subcommand};
-use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
+use indicatif::HumanBytes;
 use seedbed_transport::http::rest::escaped;
 use ureq::http::Method;
 
@@ -36,11 +37,12 @@ const EXAMPLES: &str = "Examples, with the nodes that `seedbed up cloud --detach
   seedbed files sync photos backup/photos
   seedbed files health
 
-To resume an interrupted transfer, repeat the command.
+To resume an interrupted transfer, repeat the command. The transfer of a folder goes on past a file that fails, and
+names it.
 
 Exit codes:
   0  done
-  1  there is no such file, a condition does not hold, or the store is full or degraded
+  1  there is no such file, a condition does not hold, the store is full or degraded, or some files of a folder failed
   2  the request is invalid, or no node can be reached";
 
 #[derive(Debug, Subcommand)]
@@ -127,25 +129,27 @@ impl Files {
     fn run(&self) -> Done {
         match &self.verb {
             Verb::Put { endpoints, path, name, expect } => {
-                let own = path.file_name().unwrap_or_default().to_string_lossy();
-                upload::put(
-                    &mut Remote::new(endpoints)?,
-                    path,
-                    &target(name.as_deref().unwrap_or_default(), &own),
-                    *expect,
-                    &[],
-                )?;
+                let own = path.file_name().unwrap_or_default();
+                let given = name.as_deref().unwrap_or_default();
+                if own.to_str().is_none() && names_folder(given) {
+                    bail!(
+                        "the name of {} is not UTF-8: give it another name in the store",
+                        upload::shown(path)
+                    );
+                }
+                let name = target(given, &own.to_string_lossy());
+                return upload::put(&mut Remote::new(endpoints)?, path, &name, *expect, &[]);
             }
             Verb::Get { endpoints, name, path } => {
-                download::get(&mut Remote::new(endpoints)?, name, path.as_deref())?
+                return download::get(&mut Remote::new(endpoints)?, name, path.as_deref());
             }
             Verb::Sync { endpoints, path, name, down: true } => {
-                download::get(&mut Remote::new(endpoints)?, &folder(name), Some(path))?
+                return download::get(&mut Remote::new(endpoints)?, &folder(name), Some(path));
             }
             Verb::Sync { endpoints, path, name, .. } => {
                 let mut remote = Remote::new(endpoints)?;
                 let stored = remote.list(&folder(name), false)?.files;
-                upload::put(&mut remote, path, name, None, &stored)?;
+                return upload::put(&mut remote, path, name, None, &stored);
             }
             Verb::Ls { endpoints, name, recursive } => {
                 list(&mut Remote::new(endpoints)?, name.as_deref().unwrap_or_default(), *recursive)?
@@ -179,7 +183,11 @@ fn last_part(name: &str) -> &str {
 
 /// The given name, or the own one in the given folder.
 fn target(given: &str, own: &str) -> String {
-    if given.is_empty() || given.ends_with('/') { folder(given) + own } else { given.into() }
+    if names_folder(given) { folder(given) + own } else { given.into() }
+}
+
+fn names_folder(given: &str) -> bool {
+    given.is_empty() || given.ends_with('/')
 }
 
 fn rename(remote: &mut Remote, name: &str, to: &str) -> anyhow::Result<()> {
@@ -216,26 +224,6 @@ fn list(remote: &mut Remote, name: &str, is_recursive: bool) -> anyhow::Result<(
         )
     });
     print(&folders.chain(files).collect::<String>())
-}
-
-/// Transfers files of these sizes, with a bar on a terminal. `transfer` reports its bytes, and returns false if it had
-/// nothing to do.
-fn with_progress(
-    sizes: &[u64],
-    verb: &str,
-    mut transfer: impl FnMut(usize, &dyn Fn(u64)) -> anyhow::Result<bool>,
-) -> anyhow::Result<()> {
-    let bar = ProgressBar::new(sizes.iter().sum())
-        .with_style(ProgressStyle::with_template("{wide_bar} {bytes} of {total_bytes}, {eta} left")?);
-    let (mut before, mut files, mut bytes) = (0, 0, 0);
-    for (nth, size) in sizes.iter().enumerate() {
-        if transfer(nth, &|done| bar.set_position(before + done))? {
-            (files, bytes) = (files + 1, bytes + size);
-        }
-        before += size;
-    }
-    bar.finish_and_clear();
-    print(&format!("{verb}: {files} ({}); unchanged: {}\n", HumanBytes(bytes), sizes.len() - files))
 }
 
 fn checksum(mut file: impl std::io::Read) -> std::io::Result<String> {

@@ -4,7 +4,7 @@ use seedbed_transport::http::rest::escaped;
 use serde::{Deserialize, Serialize};
 use ureq::http::Method;
 
-use crate::cli::client::Endpoints;
+use crate::cli::client::{Endpoints, status_of};
 use crate::cli::nodes::Nodes;
 
 /// The bytes of a file in one request. If a node fails, the next one repeats no more than these.
@@ -60,18 +60,17 @@ impl Remote {
         Ok(all)
     }
 
+    /// The file of this name, if there is one.
+    pub(super) fn stat(&mut self, name: &str) -> anyhow::Result<Option<StoredFile>> {
+        Ok(self.page(name, "limit=1")?.files.into_iter().find(|file| file.name == name))
+    }
+
     /// The file of this name, or else all files of this folder.
     pub(super) fn find(&mut self, name: &str) -> anyhow::Result<Vec<StoredFile>> {
-        match self.page(name, "limit=1") {
-            Ok(page) if page.files.first().is_some_and(|file| file.name == name) => return Ok(page.files),
+        match self.stat(name) {
+            Ok(Some(file)) => return Ok(vec![file]),
             // A grant for `team/` does not cover the name `team`.
-            Err(error)
-                if error
-                    .downcast_ref::<crate::cli::client::ClientError>()
-                    .is_none_or(|it| it.status != Some(403)) =>
-            {
-                return Err(error);
-            }
+            Err(error) if status_of(&error) != Some(403) => return Err(error),
             _ => {}
         }
         let files = self.list(&folder(name), false)?.files;

@@ -1,17 +1,23 @@
 //! Uploads. The store finds an interrupted one by its name and checksum, so the client keeps no state.
 
-use std::fs::{self, File};
+use std::fs::{self, DirEntry, File};
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, Error, Result, bail};
 use seedbed_core::objects::CHUNK;
 use seedbed_transport::objects::CHECKSUM;
 use ureq::http::Method;
 
+use super::checksum;
 use super::remote::{self, PIECE, Remote, StoredFile, folder};
-use super::{checksum, with_progress};
-use crate::cli::client::plain;
+use super::transfer::{Extent, Outcome, Transfer};
+use crate::cli::Done;
+use crate::cli::client::{ClientError, plain, status_of};
+
+/// How often an upload is tried while others keep replacing its file.
+const ATTEMPTS_MAX: usize = 100;
 
 /// Uploads a file or a folder, without the files that are `stored` already.
 pub(super) fn put(
@@ -20,57 +26,122 @@ pub(super) fn put(
     name: &str,
     expect: Option<u64>,
     stored: &[StoredFile],
-) -> anyhow::Result<()> {
-    let mut files = Vec::new();
-    gather(path, name.into(), &mut files).with_context(|| format!("cannot read {}", path.display()))?;
-    files.sort();
-    let condition = expect.map(|version| {
-        if version == 0 { ("If-None-Match", "*".into()) } else { ("If-Match", format!("\"{version}\"")) }
-    });
-    with_progress(&files.iter().map(|(.., size)| *size).collect::<Vec<_>>(), "uploaded", |nth, report| {
-        let (name, path, size) = &files[nth];
-        let failed = || plain(&format!("cannot upload {}", path.display()));
-        let file = File::open(path).with_context(failed)?;
-        let hash = checksum(&file).with_context(failed)?;
-        if stored
-            .binary_search_by(|it| it.name.cmp(name))
-            .is_ok_and(|at| stored[at].blake3.as_ref() == Some(&hash))
-        {
-            return Ok(false);
-        }
-        let mut headers = vec![(CHECKSUM, hash.as_str())];
-        headers.extend(condition.iter().map(|(field, value)| (*field, value.as_str())));
-        let sent = send(remote, (&file, *size), name, &headers, report);
-        // The first attempt may have succeeded without an answer.
-        let is_there = |found: Vec<StoredFile>| {
-            found.iter().any(|it| it.name == *name && it.blake3.as_ref() == Some(&hash))
-        };
-        if sent.is_err() && remote.0.has_repeated() && remote.find(name).is_ok_and(is_there) {
-            return Ok(true);
-        }
-        sent.with_context(failed).map(|()| true)
-    })
+) -> Done {
+    let unreadable = || format!("cannot read {}", shown(path));
+    let metadata = path.metadata().with_context(unreadable)?;
+    let mut found = Found::default();
+    let extent = if metadata.is_file() {
+        found.files.push(LocalFile { name: name.into(), path: path.into(), size: metadata.len() });
+        Extent::File
+    } else {
+        found.add_folder(path, name).with_context(unreadable)?;
+        Extent::Folder
+    };
+    found.files.sort();
+    let mut transfer = Transfer::new(extent, found.files.iter().map(|file| file.size))?;
+    for failure in &found.failures {
+        transfer.fail(failure);
+    }
+    for file in &found.files {
+        let old = stored.binary_search_by(|it| it.name.cmp(&file.name)).ok().map(|at| &stored[at]);
+        transfer.file(remote, &file.name, file.size, |remote, report| {
+            file.upload(remote, expect, old, report).with_context(|| cannot_upload(&file.path))
+        })?;
+    }
+    transfer.finish("uploaded")
 }
 
-/// Lists the name, path and size of all regular files. It follows no symbolic link below `path`.
-fn gather(path: &Path, name: String, files: &mut Vec<(String, PathBuf, u64)>) -> anyhow::Result<()> {
-    let metadata = path.metadata()?;
-    if metadata.is_file() {
-        files.push((name, path.into(), metadata.len()));
-        return Ok(());
-    }
-    for entry in fs::read_dir(path)? {
-        let entry = entry?;
-        let (kind, shown) = (entry.file_type()?, plain(&entry.path().to_string_lossy()));
-        match entry.file_name().to_str() {
-            None => bail!("the name of {shown} is not UTF-8: rename it"),
-            Some(own) if kind.is_file() || kind.is_dir() => {
-                gather(&entry.path(), folder(&name) + own, files)?
+/// A path for a message. Bytes that are not UTF-8 appear as escapes, so that the user can find the file.
+pub(super) fn shown(path: &Path) -> String {
+    path.to_str().map_or_else(|| path.as_os_str().as_bytes().escape_ascii().to_string(), plain)
+}
+
+fn cannot_upload(path: &Path) -> String {
+    format!("cannot upload {}", shown(path))
+}
+
+/// The regular files below a folder, and what could not be read there.
+#[derive(Default)]
+struct Found {
+    files: Vec<LocalFile>,
+    failures: Vec<Error>,
+}
+
+impl Found {
+    /// Adds the content of a folder. It follows no symbolic link below `path`.
+    fn add_folder(&mut self, path: &Path, name: &str) -> Result<()> {
+        for entry in fs::read_dir(path)? {
+            let entry = entry?;
+            if let Err(error) = self.add_entry(&entry, name) {
+                self.failures.push(error.context(cannot_upload(&entry.path())));
             }
-            Some(_) => eprintln!("skipped {shown}: it is no regular file"),
         }
+        Ok(())
     }
-    Ok(())
+
+    fn add_entry(&mut self, entry: &DirEntry, parent: &str) -> Result<()> {
+        let (metadata, path) = (entry.metadata()?, entry.path());
+        if !metadata.is_file() && !metadata.is_dir() {
+            eprintln!("skipped {}: it is no regular file", shown(&path));
+            return Ok(());
+        }
+        let name = folder(parent) + entry.file_name().to_str().context("its name is not UTF-8: rename it")?;
+        if metadata.is_dir() {
+            return self.add_folder(&path, &name);
+        }
+        self.files.push(LocalFile { name, path, size: metadata.len() });
+        Ok(())
+    }
+}
+
+/// A file of this machine. Such files are ordered by their names in the store.
+#[derive(Eq, Ord, PartialEq, PartialOrd)]
+struct LocalFile {
+    name: String,
+    path: PathBuf,
+    size: u64,
+}
+
+impl LocalFile {
+    /// Uploads it, unless `old` has the same content. `expect` is the version that the user wants to replace.
+    fn upload(
+        &self,
+        remote: &mut Remote,
+        expect: Option<u64>,
+        old: Option<&StoredFile>,
+        report: &dyn Fn(u64),
+    ) -> Result<Outcome> {
+        let file = File::open(&self.path)?;
+        let hash = checksum(&file)?;
+        let is_same = |stored: &StoredFile| stored.blake3.as_ref() == Some(&hash);
+        if old.is_some_and(is_same) {
+            return Ok(Outcome::Unchanged);
+        }
+        for _ in 0..ATTEMPTS_MAX {
+            // If a node fails, the next one gets the same request. The first may have written the file, and somebody else
+            // may have replaced it since. A condition on the present version lets at most one of the requests succeed.
+            let version = match expect {
+                None if remote.0.may_repeat() => Some(remote.stat(&self.name)?.map_or(0, |it| it.version)),
+                _ => expect,
+            };
+            let condition = crate::cli::kv::condition(version);
+            let mut headers = vec![(CHECKSUM, hash.as_str())];
+            headers.extend(condition.iter().map(|(field, value)| (*field, value.as_str())));
+            let Err(error) = send(remote, (&file, self.size), &self.name, &headers, report) else {
+                return Ok(Outcome::Transferred);
+            };
+            if error.downcast_ref::<ClientError>().is_some_and(|error| error.may_take_effect) {
+                // The answer is lost, but the store shows whether the file has arrived.
+                let has_arrived = remote.stat(&self.name).ok().flatten().as_ref().is_some_and(is_same);
+                return if has_arrived { Ok(Outcome::Transferred) } else { Err(error) };
+            }
+            let has_lost_race = expect.is_none() && status_of(&error) == Some(412);
+            if !has_lost_race {
+                return Err(error);
+            }
+        }
+        bail!("others replace the file too often: try again")
+    }
 }
 
 pub(super) fn send(
@@ -79,7 +150,7 @@ pub(super) fn send(
     name: &str,
     headers: &[(&str, &str)],
     report: &dyn Fn(u64),
-) -> anyhow::Result<()> {
+) -> Result<()> {
     let (mut upload, mut offset) = (None, 0);
     if size > CHUNK as u64 {
         let found = remote

@@ -65,7 +65,7 @@ struct Put {
     endpoints: Endpoints,
     /// The key.
     key: String,
-    /// The value. Default: standard input.
+    /// The value. Put `--` before one that begins with `-` and is no number. Default: standard input.
     #[arg(conflicts_with = "file")]
     value: Option<String>,
     /// Read the value from this file.
@@ -130,8 +130,8 @@ fn path(key: &str) -> String {
     format!("/api/v1/kv/{}", escaped(key))
 }
 
-/// The header that names the version of a key: 0 stands for none.
-fn condition(version: Option<u64>) -> Option<(&'static str, String)> {
+/// The header that expects a version of a key or a file: 0 stands for none.
+pub(super) fn condition(version: Option<u64>) -> Option<(&'static str, String)> {
     match version? {
         0 => Some(("If-None-Match", "*".into())),
         version => Some(("If-Match", format!("\"{version}\""))),

@@ -63,7 +63,7 @@ struct One {
     #[arg(long, value_parser = ["stand-in", "sha256", "primes", "wasm"])]
     service: Option<String>,
     /// Argument for the service.
-    #[arg(long, value_name = "TEXT", requires = "service")]
+    #[arg(long, value_name = "TEXT", requires = "service", allow_hyphen_values = true)]
     argument: Option<String>,
     /// With the service `wasm`: the ID of the module to run, as printed by `seedbed task module`.
     #[arg(long, value_name = "ID", requires = "service")]

@@ -3,26 +3,36 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::{BodyExt, Limited};
+use hyper::body::Incoming;
 use hyper::header::HeaderValue;
-use hyper::{Method, Request};
+use hyper::{Method, Request, Response};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::{self, connect::HttpConnector};
 use hyper_util::rt::TokioExecutor;
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::Value;
+use tokio::time::timeout;
 
 use crate::Error;
+use crate::outgoing::Outgoing;
 
 /// The time to connect, and to keep an idle connection.
 const SHORT: Duration = Duration::from_secs(5);
-const PATIENCE: Duration = Duration::from_secs(600);
+/// A node that takes no byte of a request for this time has stopped reading: longer than it may take to store a chunk.
+const STALL: Duration = Duration::from_secs(15);
+/// How long a node may be silent once it has the request.
+const SILENCE: Duration = Duration::from_secs(60);
+/// The same while a function runs.
+const CALL: Duration = Duration::from_secs(600);
+/// Nodes of earlier versions say this with the status 503, although they may have carried out the request.
+const STOPPED: &str = "stopped before it replied";
 const ANSWER_MAX: usize = 1 << 30;
 
 /// The nodes of a cloud. Clones share their connections.
 #[derive(Clone, Debug)]
 pub struct Client {
-    http: legacy::Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
+    http: legacy::Client<HttpsConnector<HttpConnector>, Outgoing>,
     nodes: Arc<[String]>,
     /// The node that has answered last.
     turn: Arc<AtomicUsize>,
@@ -56,6 +66,11 @@ impl Client {
         tcp.enforce_http(false);
         if nodes.iter().any(|node| node.starts_with("https:")) {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+            if roots.is_empty() {
+                return Err(invalid(
+                    "HTTPS needs root certificates: install `ca-certificates`, or name a PEM file in SSL_CERT_FILE",
+                ));
+            }
         }
         let tls = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
             .with_safe_default_protocol_versions();
@@ -73,6 +88,7 @@ impl Client {
         path: &str,
         body: Option<(&str, Bytes)>,
     ) -> Result<Bytes, Error> {
+        let patience = if method == Method::POST && path.starts_with("services/") { CALL } else { SILENCE };
         let (first, mut tried) = (self.turn.load(Relaxed), 0);
         loop {
             let node = &self.nodes[(first + tried) % self.nodes.len()];
@@ -81,16 +97,13 @@ impl Client {
                 .uri(format!("{node}/api/v1/{path}"))
                 .header("authorization", &self.authorization);
             let request = match body.clone() {
-                Some((kind, bytes)) => request.header("content-type", kind).body(bytes.into()),
-                None => request.body(Full::default()),
+                Some((kind, bytes)) => request.header("content-type", kind).body(Outgoing::new(bytes)),
+                None => request.body(Outgoing::new(Bytes::new())),
             };
-            let answer = tokio::time::timeout(PATIENCE, self.exchange(request.map_err(invalid)?))
-                .await
-                .map_err(no_answer)
-                .flatten();
-            let may_repeat = match answer {
+            let answer = self.exchange(request.map_err(invalid)?, patience).await;
+            let may_repeat = match &answer {
                 Err(Error::Unreachable(_)) => true,
-                Err(Error::Refused { status: 503, .. }) if path.starts_with("services/") => true,
+                Err(Error::Refused { status: 503, detail }) if !detail.contains(STOPPED) => true,
                 Err(Error::NoAnswer(_) | Error::Refused { status: 503 | 504, .. }) => method == Method::GET,
                 _ => return answer,
             };
@@ -102,18 +115,47 @@ impl Client {
         }
     }
 
-    async fn exchange(&self, request: Request<Full<Bytes>>) -> Result<Bytes, Error> {
-        let response = self.http.request(request).await.map_err(|error| {
+    /// Sends a request, and waits for the head of the answer.
+    async fn head(
+        &self,
+        request: Request<Outgoing>,
+        patience: Duration,
+    ) -> Result<Response<Incoming>, Error> {
+        let progress = request.body().progress();
+        let mut answer = std::pin::pin!(self.http.request(request));
+        let mut unsent = progress.unsent();
+        let answered = loop {
+            if let Ok(answered) = timeout(if unsent > 0 { STALL } else { patience }, &mut answer).await {
+                break answered;
+            }
+            if unsent == 0 {
+                return Err(no_answer("the node does not answer in time"));
+            }
+            if progress.unsent() == unsent && progress.withhold_rest() {
+                return Err(Error::Unreachable("the node has stopped reading the request".into()));
+            }
+            unsent = progress.unsent();
+        };
+        answered.map_err(|error| {
             let causes =
                 std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
             let cause = causes.last().map(ToString::to_string).unwrap_or_default();
-            if error.is_connect() { Error::Unreachable(cause) } else { Error::NoAnswer(cause) }
-        })?;
+            let is_unsent = error.is_connect() || progress.withhold_rest();
+            if is_unsent { Error::Unreachable(cause) } else { Error::NoAnswer(cause) }
+        })
+    }
+
+    async fn exchange(&self, request: Request<Outgoing>, patience: Duration) -> Result<Bytes, Error> {
+        let response = self.head(request, patience).await?;
         let status = response.status();
-        let body =
-            Limited::new(response.into_body(), ANSWER_MAX).collect().await.map_err(no_answer)?.to_bytes();
+        let (mut parts, mut body) = (Limited::new(response.into_body(), ANSWER_MAX), Vec::new());
+        while let Some(part) = timeout(SILENCE, parts.frame()).await.map_err(no_answer)? {
+            if let Some(bytes) = part.map_err(no_answer)?.data_ref() {
+                body.extend_from_slice(bytes);
+            }
+        }
         if status.is_success() {
-            return Ok(body);
+            return Ok(body.into());
         }
         let problem: Value = serde_json::from_slice(&body).unwrap_or_default();
         Err(Error::Refused {

@@ -3,6 +3,7 @@
 pub mod blocking;
 mod connection;
 mod operations;
+mod outgoing;
 
 pub use bytes::Bytes;
 pub use connection::Client;
@@ -15,13 +16,13 @@ pub enum Error {
     /// An address, the token or a document is invalid, or the client cannot start.
     #[error("{0}")]
     Invalid(String),
-    /// No node has got the request.
+    /// No node has got the whole request, so it was not carried out.
     #[error("no node can be reached: {0}")]
     Unreachable(String),
     /// The request may have been carried out.
     #[error("the answer is missing or unreadable: {0}")]
     NoAnswer(String),
-    /// A node has answered with an error.
+    /// A node has answered with an error. After the status 504, the request may have been carried out.
     #[error("{detail} (status {status})")]
     Refused {
         /// The status of HTTP.

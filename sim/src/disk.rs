@@ -2,13 +2,14 @@
 //!
 //! New records are not durable until a sync has ended. One sync runs at a time, and covers everything that
 //! was written before it began (group commit). After a crash, the log has all synced records, and perhaps
-//! some that were written after them.
+//! some that were written after them. Lazy records begin no sync: they go with the next write, or become durable
+//! by themselves after a while.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use seedbed_core::contract::{
-    Blob, BlobId, BlobInput, BlobState, CommandId, Data, NodeId, Protocol, Store, Tag,
+    Blob, BlobId, BlobInput, BlobState, CommandId, Data, LAZY_DELAY, NodeId, Protocol, Restore, Store, Tag,
 };
 use serde::{Deserialize, Serialize};
 
@@ -68,7 +69,11 @@ pub enum Loss {
 pub(crate) struct Disk<R> {
     synced: Vec<(Tag, R)>,
     tail: Vec<Write<R>>,
-    /// Writes made so far.
+    /// The lazy records after the tail.
+    lazy: Vec<(Tag, R)>,
+    /// When they become durable, unless a write takes them along.
+    lazy_due: u64,
+    /// Writes made so far. Lazy records do not count.
     pub(crate) written: u64,
     /// Writes that are durable.
     pub(crate) durable: u64,
@@ -93,6 +98,10 @@ pub(crate) struct Disk<R> {
     pub(crate) is_rotten: bool,
     /// A fault replaced it while the node was down.
     pub(crate) is_replaced: bool,
+    /// That fault put back a copy by hand.
+    pub(crate) is_old_copy: bool,
+    /// The latest restore, of which each start is told.
+    pub(crate) restore: Option<Restore>,
     /// A copy of what was durable, to be put back.
     copy: Option<Box<DiskCopy<R>>>,
 }
@@ -103,6 +112,17 @@ struct DiskCopy<R> {
     synced: Vec<(Tag, R)>,
     blobs: BTreeMap<BlobId, BlobEntry>,
     used: u64,
+    restore: Option<Restore>,
+    way: CopyWay,
+}
+
+/// How a copy of a disk is put back.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum CopyWay {
+    /// As `seedbed restore` does it: the node is told.
+    Restore,
+    /// The node is not told.
+    ByHand,
 }
 
 #[derive(Clone, Debug)]
@@ -128,6 +148,8 @@ pub(crate) enum DiskCompletion {
 enum Write<R> {
     Append(Tag, R),
     Replace(Tag, Vec<R>),
+    /// Durable with the next write of another kind.
+    Lazy(Tag, R),
 }
 
 impl<R> Default for Disk<R> {
@@ -135,6 +157,8 @@ impl<R> Default for Disk<R> {
         Self {
             synced: Vec::new(),
             tail: Vec::new(),
+            lazy: Vec::new(),
+            lazy_due: 0,
             written: 0,
             durable: 0,
             syncing: None,
@@ -148,6 +172,8 @@ impl<R> Default for Disk<R> {
             fails_next: false,
             is_rotten: false,
             is_replaced: false,
+            is_old_copy: false,
+            restore: None,
             copy: None,
         }
     }
@@ -161,21 +187,53 @@ impl<R: Data> Disk<R> {
 
     pub(crate) fn append(&mut self, tag: Tag, record: R, bytes: u64) {
         self.used = self.used.saturating_add(bytes);
-        self.tail.push(Write::Append(tag, record));
-        self.written += 1;
+        self.write(Write::Append(tag, record));
     }
 
     pub(crate) fn replace(&mut self, tag: Tag, records: Vec<R>) {
-        self.tail.push(Write::Replace(tag, records));
+        self.write(Write::Replace(tag, records));
+    }
+
+    fn write(&mut self, write: Write<R>) {
+        self.tail.extend(self.lazy.drain(..).map(|(tag, record)| Write::Lazy(tag, record)));
+        self.tail.push(write);
         self.written += 1;
+    }
+
+    pub(crate) fn append_lazily(&mut self, tag: Tag, record: R, bytes: u64, now: u64) {
+        self.write_back(now);
+        if self.lazy.is_empty() {
+            self.lazy_due = now.saturating_add(LAZY_DELAY.as_nanos());
+        }
+        self.used = self.used.saturating_add(bytes);
+        self.lazy.push((tag, record));
+    }
+
+    /// Makes the lazy records durable that are due by now. That takes no event, so whoever looks at the log calls this first.
+    pub(crate) fn write_back(&mut self, now: u64) {
+        if now >= self.lazy_due && self.tail.is_empty() && !self.is_full && now >= self.stalled_until {
+            self.synced.append(&mut self.lazy);
+        }
+    }
+
+    /// The length of the start of the tail that holds so many writes.
+    fn tail_length(&self, writes: u64) -> usize {
+        let mut counted = 0;
+        let is_within = |write: &&Write<R>| {
+            let is_within = counted < writes;
+            counted += u64::from(!matches!(write, Write::Lazy(..)));
+            is_within
+        };
+        self.tail.iter().take_while(is_within).count()
     }
 
     /// Everything written up to `upto` has reached the disk.
     pub(crate) fn commit(&mut self, upto: u64, measures_size: bool) {
-        let count = upto.saturating_sub(self.durable).min(self.tail.len() as u64);
-        for write in self.tail.drain(..count as usize) {
+        let count = upto.min(self.written).saturating_sub(self.durable);
+        let length = self.tail_length(count);
+        for write in self.tail.drain(..length) {
             match write {
-                Write::Append(tag, record) => self.synced.push((tag, record)),
+                Write::Append(tag, record) | Write::Lazy(tag, record) => self.synced.push((tag, record)),
                 Write::Replace(tag, records) => {
                     if measures_size {
                         let old = self.synced.iter().filter(|(other, _)| *other == tag);
@@ -194,7 +252,7 @@ impl<R: Data> Disk<R> {
     /// The node has crashed: what was on its way is lost, or not. `draw` decides how much survives a torn
     /// write.
     pub(crate) fn crash(&mut self, loss: Loss, draw: u64, measures_size: bool) {
-        let unsynced = self.tail.len() as u64;
+        let unsynced = self.written - self.durable;
         let survive = match loss {
             Loss::Unsynced => 0,
             Loss::Torn => ((u128::from(draw) * u128::from(unsynced + 1)) >> 64) as u64,
@@ -206,8 +264,9 @@ impl<R: Data> Disk<R> {
             }
         };
         self.commit(self.durable + survive, measures_size);
-        for write in self.tail.drain(..) {
-            if let Write::Append(_, record) = write
+        let lazy = self.lazy.drain(..).map(|(tag, record)| Write::Lazy(tag, record));
+        for write in self.tail.drain(..).chain(lazy) {
+            if let Write::Append(_, record) | Write::Lazy(_, record) = write
                 && measures_size
             {
                 self.used = self.used.saturating_sub(record_size(&record));
@@ -226,19 +285,26 @@ impl<R: Data> Disk<R> {
     }
 
     /// Copies what is durable.
-    pub(crate) fn save_copy(&mut self) {
+    pub(crate) fn save_copy(&mut self, way: CopyWay, now: u64) {
+        self.write_back(now);
         let blobs = self.blobs.iter().filter(|(_, stored)| stored.writing.is_none());
         let blobs: BTreeMap<_, _> = blobs.map(|(id, stored)| (*id, stored.clone())).collect();
         let on_their_way = self.blobs.values().filter(|stored| stored.writing.is_some());
         let used = self.used.saturating_sub(on_their_way.map(|stored| stored.blob.length()).sum());
-        self.copy = Some(Box::new(DiskCopy { synced: self.synced.clone(), blobs, used }));
+        self.copy = Some(Box::new(DiskCopy { synced: self.synced.clone(), blobs, used, restore: self.restore, way }));
     }
 
     /// Replaces the content by the copy, if there is one. The node must be down.
-    pub(crate) fn restore_copy(&mut self) {
+    pub(crate) fn restore_copy(&mut self, now: u64) {
         let Some(copy) = self.copy.take() else { return };
         (self.synced, self.blobs, self.used) = (copy.synced, copy.blobs, copy.used);
         (self.is_rotten, self.is_replaced) = (false, true);
+        self.is_old_copy = copy.way == CopyWay::ByHand;
+        self.restore = match copy.way {
+            // As on a real machine, the floor is the time in microseconds.
+            CopyWay::Restore => Some(Restore { id: now, version_floor: (now / 1_000).min(Restore::FLOOR_MAX) }),
+            CopyWay::ByHand => copy.restore,
+        };
     }
 
     /// Damages a record in the middle of the log, if there is one, and one drawn blob.
@@ -269,6 +335,7 @@ impl<R: Data> Disk<R> {
     /// Forgets the writes that are on their way.
     pub(crate) fn refuse_unsynced(&mut self) {
         self.tail.clear();
+        self.lazy.clear();
         self.written = self.durable;
     }
 
@@ -396,6 +463,25 @@ mod tests {
         assert_eq!(lost.log(), [0, 1, 2]);
         disk.commit(disk.written, true);
         assert_eq!(disk.log(), [7, 9]);
+    }
+
+    #[test]
+    fn a_lazy_record_is_durable_with_the_next_write_or_after_its_delay() {
+        let after_crash = |mut disk: Disk<u32>, now: u64| {
+            disk.write_back(now);
+            disk.crash(Loss::Unsynced, 0, true);
+            disk.log()
+        };
+        let mut disk = disk(1, 1);
+        disk.append_lazily(Tag(0), 7, 1, 0);
+        assert!(!disk.has_unsynced());
+        assert_eq!(after_crash(disk.clone(), LAZY_DELAY.as_nanos() - 1), [0]);
+        assert_eq!(after_crash(disk.clone(), LAZY_DELAY.as_nanos()), [0, 7]);
+        disk.append(Tag(0), 8, 1);
+        disk.append_lazily(Tag(0), 9, 1, 1);
+        assert_eq!(after_crash(disk.clone(), u64::MAX), [0]);
+        disk.commit(disk.written, true);
+        assert_eq!(after_crash(disk, 2), [0, 7, 8]);
     }
 
     #[test]

@@ -195,6 +195,22 @@ impl<'a, P: Protocol> Context<'a, P> {
         lifted
     }
 
+    /// The number of effects so far, for [`messages_since`](Self::messages_since).
+    pub(crate) fn effect_count(&self) -> usize {
+        self.effects.len()
+    }
+
+    /// The messages among the effects after the first `count`, each with the place for a blob beside it.
+    pub(crate) fn messages_since(
+        &mut self,
+        count: usize,
+    ) -> impl Iterator<Item = (&P::Message, &mut Option<Blob>)> {
+        self.effects.range_mut(count..).filter_map(|effect| match effect {
+            Effect::Send { message, blob, .. } => Some((&*message, blob)),
+            _ => None,
+        })
+    }
+
     /// The queue of effects with space for one more, so that the effect is written in place. If the queue
     /// could still grow, the compiler would build the effect elsewhere and copy it, and processors are slow
     /// to copy what was just written.

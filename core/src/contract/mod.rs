@@ -29,6 +29,7 @@ mod input;
 mod json;
 mod machine;
 mod observe;
+mod occasion;
 mod protocol;
 mod subject;
 mod time;
@@ -44,7 +45,8 @@ pub(crate) use json::DEPTH_MAX;
 pub use json::{Json, JsonError};
 pub use machine::{Machine, Moment, Opening, Page};
 pub use observe::{Findings, Observation, Probe, StateSpan, View, Violation};
-pub use protocol::{Data, Lane, Never, Protocol, Wire};
+pub use occasion::{Occasion, Restore};
+pub use protocol::{Data, LAZY_DELAY, Lane, Never, Protocol, Wire};
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};
 pub use time::{Duration, Time};
 

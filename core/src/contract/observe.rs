@@ -29,6 +29,13 @@ pub trait View<P: Protocol> {
         false
     }
 
+    /// Returns true if [`lost_data`](Self::lost_data) does, and the disk is a copy that was put back by hand. The node cannot
+    /// tell such a disk from its own, as it can an empty or a restored one.
+    fn has_old_copy(&self, node: NodeId) -> bool {
+        let _ = node;
+        false
+    }
+
     /// What the disk of a node has of a blob, also while the node is down. Only the simulator can tell.
     fn blob(&self, node: NodeId, id: BlobId) -> Option<BlobState> {
         let _ = (node, id);

@@ -7,7 +7,10 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::{Context, InputOf, NodeId};
+use super::{Context, Duration, InputOf, NodeId, Occasion};
+
+/// The time after which a driver writes a [lazy](Protocol::is_lazy) record, if no other record has taken it along.
+pub const LAZY_DELAY: Duration = Duration::from_millis(10);
 
 /// Plain data that can be compared, hashed and stored. Messages, timers, commands, replies, records, notices
 /// and jobs must be such data.
@@ -156,5 +159,21 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
     /// node has no role.
     fn role(&self) -> &'static str {
         ""
+    }
+
+    /// Whether a record is *lazy*: no message or reply waits for it, and it needs no sync of its own. It goes to the disk in
+    /// its order with the next other record, after [`LAZY_DELAY`], or when the node stops in good order. A crash before
+    /// that loses it. A full disk delays it, and causes no [`Input::Full`](super::Input::Full). By default, no record is lazy.
+    fn is_lazy(record: &Self::Record) -> bool {
+        let _ = record;
+        false
+    }
+
+    /// The record that tells a node of the circumstances of its start, such as a restore from a backup. The driver adds it at
+    /// the end of the log of [`Input::Start`](super::Input::Start), and does not store it. It asks only if the circumstances
+    /// are not the default ones. By default, the node does not learn of them.
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        let _ = occasion;
+        None
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn faults(case: &Case, all: &[Timed]) -> Vec<Line> {
             (Action::Disturb { from, to, how, .. }, Action::Disturb { from: back, to: forth, how: same, .. }) if (from, to, how, at) == (forth, back, same, &other.at))
         };
         if all[..index].last().is_some_and(is_mirror)
-            || (lasts.is_none() && matches!(action, Action::DiskCopy { .. }))
+            || (lasts.is_none() && matches!(action, Action::DiskCopy { .. } | Action::DiskCopyByHand { .. }))
         {
             continue;
         }
@@ -59,6 +59,7 @@ fn what(action: &Action, both: bool, nodes: usize) -> Option<What> {
         Action::DiskError { .. } => What::DiskError { target },
         Action::DiskRot { .. } => What::DiskRot { target },
         Action::DiskCopy { .. } => What::Restore { target },
+        Action::DiskCopyByHand { .. } => What::OldCopy { target },
         Action::ClockJump { by, .. } => {
             What::ClockJump { target, by: Duration::from_nanos(by.unsigned_abs()), back: *by < 0 }
         }

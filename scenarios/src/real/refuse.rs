@@ -62,7 +62,7 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
     for (index, fault) in scenario.fault.iter().enumerate() {
         let why = match fault.what {
             What::DiskRot { .. } => "cannot damage data on a disk",
-            What::Restore { .. } => "cannot put back an old copy of a disk",
+            What::Restore { .. } | What::OldCopy { .. } => "cannot put back an old copy of a disk",
             _ => continue,
         };
         let help = "remove the fault, or run the scenario with `--engine sim`";

@@ -90,6 +90,7 @@ impl<P: Protocol> Watch<P> for Watcher<P> {
                     self.promise(*durable, ObservedEvent::Reply(*id, reply.clone()), &mut told);
                 }
                 Effect::Notify { notice } => told.push(ObservedEvent::Notice(notice.clone())),
+                Effect::Persist { record, .. } if P::is_lazy(record) => {}
                 Effect::Persist { .. } | Effect::Checkpoint { .. } => self.written = Some(moment.step),
                 _ => {}
             }

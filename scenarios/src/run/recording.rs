@@ -129,7 +129,10 @@ impl<P: Subject> Watch<P> for Recording<'_> {
         life.recorder.stepped(life.moment, state, effects);
         let writes = effects
             .iter()
-            .filter(|it| matches!(it, Effect::Persist { .. } | Effect::Checkpoint { .. }))
+            .filter(|effect| match effect {
+                Effect::Persist { record, .. } => !P::is_lazy(record),
+                other => matches!(other, Effect::Checkpoint { .. }),
+            })
             .count();
         life.unsynced
             .extend((writes > 0).then_some((life.moment.step, world.writes(node).0 + writes as u64)));

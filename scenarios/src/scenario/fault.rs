@@ -142,8 +142,8 @@ variants! {
             /// The nodes that the fault affects.
             target: Spanned<Selector>;
         }
-        /// An old copy of the disk is put back: it is made when the fault begins. When the fault ends, the node stops,
-        /// and starts again with the copy.
+        /// A backup of the disk is restored: it is made when the fault begins. When the fault ends, the node stops,
+        /// and starts again with the backup. As after `seedbed restore`, a protocol can learn of that.
         Restore {
             /// The nodes that the fault affects.
             target: Spanned<Selector>;
@@ -163,6 +163,11 @@ variants! {
             target: Spanned<Selector>;
             /// The deviation from the true rate in parts per million. Negative values make the clock slower.
             ppm: i64, in -100_000..=100_000;
+        }
+        /// Like `restore`, but the copy is put back by hand, so the node cannot tell it from its own disk.
+        OldCopy {
+            /// The nodes that the fault affects.
+            target: Spanned<Selector>;
         }
     }
 }
@@ -248,7 +253,7 @@ impl Fault {
             (.., What::DiskStall { .. }) if self.lasts.is_none() => {
                 Err(("kind", "needs `lasts`: for a disk that never works again, use a crash".into()))
             }
-            (.., What::Restore { .. }) if self.lasts.is_none() => {
+            (.., What::Restore { .. } | What::OldCopy { .. }) if self.lasts.is_none() => {
                 Err(("kind", "needs `lasts`: the age of the copy that is put back".into()))
             }
             (.., What::DiskError { .. } | What::DiskRot { .. } | What::ClockJump { .. })
@@ -332,6 +337,7 @@ impl Fault {
             | What::DiskError { target }
             | What::DiskRot { target }
             | What::Restore { target }
+            | What::OldCopy { target }
             | What::ClockJump { target, .. }
             | What::ClockDrift { target, .. } => Some(target),
         }
@@ -401,6 +407,7 @@ impl What {
             Self::DiskError { target } => Kind::DiskError(target.value.clone()),
             Self::DiskRot { target } => Kind::DiskRot(target.value.clone()),
             Self::Restore { target } => Kind::Restore(target.value.clone()),
+            Self::OldCopy { target } => Kind::OldCopy(target.value.clone()),
             Self::ClockJump { target, by, back } => {
                 let by = i64::try_from(by.as_nanos()).unwrap_or(i64::MAX);
                 Kind::ClockJump(target.value.clone(), if *back { -by } else { by })

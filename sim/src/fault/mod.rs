@@ -91,7 +91,7 @@ pub enum Action {
         /// The node with the disk.
         node: NodeId,
     },
-    /// Copies the durable data of a disk, for [`DiskRestore`](Action::DiskRestore).
+    /// Copies the durable data of a disk, for [`DiskRestore`](Action::DiskRestore), which tells the node of the restore.
     DiskCopy {
         /// The node with the disk.
         node: NodeId,
@@ -114,6 +114,11 @@ pub enum Action {
         node: NodeId,
         /// The difference from the true rate, in parts per billion. Positive values make the clocks fast.
         ppb: i64,
+    },
+    /// Like [`DiskCopy`](Action::DiskCopy), but the node is not told when the copy is put back.
+    DiskCopyByHand {
+        /// The node with the disk.
+        node: NodeId,
     },
 }
 
@@ -144,6 +149,7 @@ impl Action {
             Self::DiskError { .. } => "disk-error",
             Self::DiskRot { .. } => "disk-rot",
             Self::DiskCopy { .. } => "restore",
+            Self::DiskCopyByHand { .. } => "old-copy",
             Self::DiskRestore { .. } => "restored",
             Self::ClockJump { .. } => "clock-jump",
             Self::ClockDrift { .. } => "clock-drift",
@@ -163,6 +169,7 @@ impl Action {
             | Self::DiskError { node }
             | Self::DiskRot { node }
             | Self::DiskCopy { node }
+            | Self::DiskCopyByHand { node }
             | Self::DiskRestore { node }
             | Self::ClockJump { node, .. }
             | Self::ClockDrift { node, .. } => Some(node),

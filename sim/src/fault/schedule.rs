@@ -49,12 +49,14 @@ pub enum Kind {
     DiskError(Selector),
     /// A record and a blob on each disk are damaged.
     DiskRot(Selector),
-    /// When the fault ends, each disk is as it was when the fault began.
+    /// When the fault ends, each disk is as it was when the fault began, and its node is told of the restore.
     Restore(Selector),
     /// Wall clocks jump by this number of nanoseconds.
     ClockJump(Selector, i64),
     /// Clocks run faster than true by this number of parts per billion.
     ClockDrift(Selector, i64),
+    /// Like [`Restore`](Self::Restore), but the node is not told.
+    OldCopy(Selector),
 }
 
 impl Kind {
@@ -68,6 +70,7 @@ impl Kind {
             Self::DiskError(_) => Self::DiskError(who),
             Self::DiskRot(_) => Self::DiskRot(who),
             Self::Restore(_) => Self::Restore(who),
+            Self::OldCopy(_) => Self::OldCopy(who),
             Self::ClockJump(_, by) => Self::ClockJump(who, *by),
             Self::ClockDrift(_, ppb) => Self::ClockDrift(who, *ppb),
             links @ (Self::Partition(_) | Self::Links(..)) => links.clone(),
@@ -88,6 +91,7 @@ impl Kind {
             Self::ClockJump(..) => 8,
             Self::ClockDrift(..) => 9,
             Self::Restore(_) => 10,
+            Self::OldCopy(_) => 11,
         }
     }
 }
@@ -346,6 +350,7 @@ impl Schedule {
             Kind::DiskError(who) => each(pick(who), &|node| Action::DiskError { node }),
             Kind::DiskRot(who) => each(pick(who), &|node| Action::DiskRot { node }),
             Kind::Restore(who) => each(pick(who), &|node| Action::DiskCopy { node }),
+            Kind::OldCopy(who) => each(pick(who), &|node| Action::DiskCopyByHand { node }),
             Kind::ClockJump(who, by) => each(pick(who), &|node| Action::ClockJump { node, by: *by }),
             Kind::ClockDrift(who, ppb) => each(pick(who), &|node| Action::ClockDrift { node, ppb: *ppb }),
         };
@@ -420,7 +425,7 @@ pub fn end_of(action: &Action) -> Option<Action> {
         Action::Disturb { number, .. } => Some(Action::Calm { number }),
         Action::DiskFull { node, full: true } => Some(Action::DiskFull { node, full: false }),
         Action::ClockDrift { node, .. } => Some(Action::ClockDrift { node, ppb: 0 }),
-        Action::DiskCopy { node } => Some(Action::DiskRestore { node }),
+        Action::DiskCopy { node } | Action::DiskCopyByHand { node } => Some(Action::DiskRestore { node }),
         // These know their duration, or have none.
         Action::DiskStall { .. }
         | Action::DiskError { .. }

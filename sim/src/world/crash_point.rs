@@ -1,6 +1,6 @@
 //! A crash in the middle of a step.
 
-use seedbed_core::contract::{Duration, NodeId, Protocol, Time};
+use seedbed_core::contract::{Duration, Effect, EffectOf, NodeId, Protocol, Time};
 
 use super::World;
 use crate::fault::Action;
@@ -15,7 +15,7 @@ pub struct CrashPoint {
     pub from: Time,
     /// The number of the step, from 1.
     pub step: u64,
-    /// The effects of that step that still happen.
+    /// The effects of that step that still happen. Lazy records do not count.
     pub effects: usize,
     /// What its disk loses.
     pub loss: Loss,
@@ -54,7 +54,12 @@ impl<P: Protocol> World<P> {
             counts && point.step == 0
         });
         let point = due.last();
-        self.effects.truncate(point.map_or(usize::MAX, |point| point.effects));
+        if let Some(point) = point {
+            let counts = |effect: &EffectOf<P>| !matches!(effect, Effect::Persist { record, .. } if P::is_lazy(record));
+            let mut counted = self.effects.iter().enumerate().filter(|(_, effect)| counts(effect));
+            let first_lost = counted.nth(point.effects).map_or(usize::MAX, |(place, _)| place);
+            self.effects.truncate(first_lost);
+        }
         watch.stepped(self, node, &self.effects);
         if point.is_none() && self.setup.step_cost.is_some() {
             return self.compute(node, step);

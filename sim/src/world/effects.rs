@@ -63,10 +63,13 @@ impl<P: Protocol> World<P> {
                     Log::Refused => {}
                 },
                 Effect::Persist { .. } | Effect::Checkpoint { .. } if log == Log::Refused => {}
+                Effect::Persist { tag, record } if P::is_lazy(&record) => self.persist_lazily(node, tag, record),
                 Effect::Persist { tag, record } => {
                     log = if self.persist(node, tag, record) { self.log(node) } else { Log::Refused };
                 }
                 Effect::Checkpoint { tag, records } => {
+                    let now = self.now;
+                    self.disk(node).write_back(now);
                     self.disk(node).replace(tag, records);
                     self.commit_if_instant(node);
                     log = self.log(node);
@@ -241,10 +244,17 @@ impl<P: Protocol> World<P> {
             self.other(now, node, Other::Full { life, record });
             return false;
         }
+        disk.write_back(now);
         disk.append(tag, record, bytes);
         disk.busy_until = disk.free_at(now).saturating_add(setup.disk.transfer(bytes));
         self.commit_if_instant(node);
         true
+    }
+
+    pub(super) fn persist_lazily(&mut self, node: NodeId, tag: Tag, record: P::Record) {
+        let bytes = if self.setup.disk.capacity.is_some() { record_size(&record) } else { 0 };
+        let now = self.now;
+        self.disk(node).append_lazily(tag, record, bytes, now);
     }
 
     fn commit_if_instant(&mut self, node: NodeId) {

@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use seedbed_core::contract::{Duration, Input, Life, NodeId, Protocol, Purpose, Time, View};
+use seedbed_core::contract::{Duration, Input, Life, NodeId, Occasion, Protocol, Purpose, Time, View};
 
 use super::{Body, Event, NOBODY, Other, World, number};
 use crate::clock::{Clock, Origin};
-use crate::disk::{DiskCompletion, Loss};
+use crate::disk::{CopyWay, DiskCompletion, Loss};
 use crate::fault::{self, Action, Heal, Schedule, Timed};
 use crate::network::NodeSet;
 use crate::slot::{HoldReasons, LIVES_MAX};
@@ -35,8 +35,11 @@ impl<P: Protocol> World<P> {
         let slot = self.slot(node);
         (slot.state, slot.life, slot.is_up, slot.origin) = (state, number(life), true, origin);
         (slot.steps, slot.timers) = (0, Timers::default());
-        let log =
-            self.rare_of(node).and_then(|rare| rare.disk.as_ref()).map_or_else(Vec::new, |disk| disk.log());
+        let disk = self.rare_of(node).and_then(|rare| rare.disk.as_ref());
+        let mut log = disk.map_or_else(Vec::new, |disk| disk.log());
+        if let Some(restore) = disk.and_then(|disk| disk.restore) {
+            log.extend(P::start_record(Occasion { restore: Some(restore), is_alone: false }));
+        }
         self.digest.fold(self.now, u64::from(node.0) << 32 | u64::from(life.0));
         watch.up(self, node, life);
         if self.lost_data(node) {
@@ -61,7 +64,7 @@ impl<P: Protocol> World<P> {
         self.digest.fold(self.now, !u64::from(node.0));
         if self.rare_of(node).is_some() {
             let draw = self.keys.roll(Purpose::Disk).at(u64::from(node.0), !self.now);
-            let measures = self.setup.disk.capacity.is_some();
+            let (measures, now) = (self.setup.disk.capacity.is_some(), self.now);
             let rare = self.rare(node);
             rare.gated = VecDeque::new();
             rare.computed = VecDeque::new();
@@ -70,6 +73,7 @@ impl<P: Protocol> World<P> {
             let inbox = std::mem::take(&mut rare.inbox);
             if let Some(disk) = &mut rare.disk {
                 let before = disk.written;
+                disk.write_back(now);
                 disk.crash(loss, draw, measures);
                 let lost = before.saturating_sub(disk.durable);
                 self.tally.records_lost += lost;
@@ -141,6 +145,7 @@ impl<P: Protocol> World<P> {
         }
         self.trace.push(Timed { at: Time(self.now), action: action.clone() });
         self.digest.encode(&action);
+        let now = self.now;
         match &action {
             Action::Crash { node, loss } => self.end_life(*node, *loss, Down::Crash, watch),
             Action::Restart { node } => self.begin_life(*node, watch),
@@ -167,21 +172,26 @@ impl<P: Protocol> World<P> {
             Action::DiskStall { node, lasts } => {
                 let end = self.now.saturating_add(lasts.as_nanos());
                 let disk = self.disk(*node);
+                disk.write_back(now);
                 disk.stalled_until = disk.stalled_until.max(end);
                 self.other(end, *node, Other::Unstalled);
             }
-            Action::DiskFull { node, full } => self.disk(*node).is_full = *full,
+            Action::DiskFull { node, full } => {
+                self.disk(*node).write_back(now);
+                self.disk(*node).is_full = *full;
+            }
             Action::DiskError { node } => self.disk(*node).fails_next = true,
             Action::DiskRot { node } => {
                 let draw = self.keys.roll(Purpose::Disk).at(u64::from(node.0), !self.now);
                 self.disk(*node).rot(draw);
             }
-            Action::DiskCopy { node } => self.disk(*node).save_copy(),
+            Action::DiskCopy { node } => self.disk(*node).save_copy(CopyWay::Restore, now),
+            Action::DiskCopyByHand { node } => self.disk(*node).save_copy(CopyWay::ByHand, now),
             Action::DiskRestore { node } => {
                 // A node that another fault has stopped finds the old disk when that fault ends.
                 let was_up = self.slots[node.0 as usize].is_up;
                 self.end_life(*node, Loss::Unsynced, Down::Crash, watch);
-                self.disk(*node).restore_copy();
+                self.disk(*node).restore_copy(now);
                 if was_up {
                     self.begin_life(*node, watch);
                 }

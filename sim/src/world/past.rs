@@ -257,7 +257,10 @@ impl<P: Protocol> Replaying<P> {
                 Effect::Notify { notice } => watch.notice(&self.world, node, &notice),
                 Effect::Persist { tag, record } => {
                     self.tags.insert(FixedState::default().hash_one(&record), tag);
-                    self.world.disk(node).append(tag, record, 0);
+                    match P::is_lazy(&record) {
+                        true => self.world.persist_lazily(node, tag, record),
+                        false => self.world.disk(node).append(tag, record, 0),
+                    }
                 }
                 Effect::Checkpoint { tag, records } => {
                     self.tags

@@ -44,6 +44,8 @@ pub(super) struct Write {
 pub(super) enum Change {
     Append(Vec<u8>),
     Replace(Vec<Vec<u8>>),
+    /// Appends a lazy record, of whose refusal the node does not hear.
+    AppendLazy(Vec<u8>),
 }
 
 /// Something to do with a blob.
@@ -207,7 +209,7 @@ impl Write {
     fn size(&self) -> usize {
         WRITE_OVERHEAD
             + match &self.change {
-                Change::Append(record) => record.len(),
+                Change::Append(record) | Change::AppendLazy(record) => record.len(),
                 Change::Replace(records) => records.iter().map(|record| WRITE_OVERHEAD + record.len()).sum(),
             }
     }
@@ -321,7 +323,7 @@ impl Shared {
                 break;
             }
             let done = match &write.change {
-                Change::Append(record) => store.append(write.tag, record),
+                Change::Append(record) | Change::AppendLazy(record) => store.append(write.tag, record),
                 Change::Replace(records) => store.checkpoint(write.tag, records),
             };
             match done {

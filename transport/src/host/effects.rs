@@ -6,6 +6,7 @@ use seedbed_core::contract::{Blob, CommandId, Data, Effect, Lane, NodeId, Protoc
 use super::disk::{BlobTask, Change, Write};
 use super::gate::Promise;
 use super::jobs::JobAdmission;
+use super::lazy::LazyRecord;
 use super::node::Node;
 use crate::link::{Link, SendError};
 use crate::store::pack::Caching;
@@ -40,6 +41,9 @@ impl<P: Protocol> Node<P> {
                         self.answer(id, reply);
                     }
                 }
+                Effect::Persist { tag, record } if P::is_lazy(&record) => {
+                    self.lazy.push(LazyRecord { tag, bytes: encoded(&record) }, self.now);
+                }
                 Effect::Persist { tag, record } => self.write(step, tag, Change::Append(encoded(&record))),
                 Effect::Checkpoint { tag, records } => {
                     self.write(step, tag, Change::Replace(records.iter().map(encoded).collect()));
@@ -53,7 +57,19 @@ impl<P: Protocol> Node<P> {
     }
 
     fn write(&mut self, step: u64, tag: Tag, change: Change) {
+        self.write_lazy_records(step);
         self.counters.written += 1;
+        self.stage(step, tag, change);
+    }
+
+    /// Gives the disk the lazy records that wait, as writes of this step.
+    pub(super) fn write_lazy_records(&mut self, step: u64) {
+        for LazyRecord { tag, bytes } in self.lazy.take() {
+            self.stage(step, tag, Change::AppendLazy(bytes));
+        }
+    }
+
+    fn stage(&mut self, step: u64, tag: Tag, change: Change) {
         let number = self.gate.write(step);
         self.disk.write(Write { number, step, tag, change });
     }

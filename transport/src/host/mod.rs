@@ -13,6 +13,7 @@ mod effects;
 mod gate;
 mod handle;
 mod jobs;
+mod lazy;
 mod node;
 mod packing;
 mod setup;

@@ -18,6 +18,7 @@ use super::disk::{Change, Disk, Report, Write};
 use super::gate::Gate;
 use super::handle::{CommandError, CommandRequest, Control, ExitReason};
 use super::jobs::{JobEvent, Jobs};
+use super::lazy::{LazyRecord, LazyRecords};
 use super::stopwatch::Stopwatch;
 use super::timers::Timers;
 use super::{Counters, Moment, Watch};
@@ -50,6 +51,7 @@ pub(super) struct Node<P: Protocol> {
     pub(super) overdue: Time,
     pub(super) alarm: Alarm,
     pub(super) gate: Gate<P>,
+    pub(super) lazy: LazyRecords,
     pub(super) disk: Disk,
     /// What the node has sent to itself.
     pub(super) own: VecDeque<(P::Message, Option<Blob>)>,
@@ -161,13 +163,16 @@ impl<P: Protocol> Node<P> {
     /// What was asked of others in this turn goes to them.
     fn end_turn(&mut self) {
         self.watch.watch.flush();
+        if self.lazy.alarm().is_some() && self.lazy.are_due(self.clock.steady()) {
+            self.write_lazy_records(self.steps - 1);
+        }
         self.disk.submit();
         self.link.flush();
         *self.shared.lock().unwrap_or_else(PoisonError::into_inner) = self.counters;
     }
 
     fn set_alarm(&mut self) {
-        let next = if self.is_paused { None } else { self.timers.next() };
+        let next = self.timers.next().into_iter().chain(self.lazy.alarm()).min().filter(|_| !self.is_paused);
         self.alarm.set(next.map(|at| self.clock.instant(at)));
     }
 
@@ -366,6 +371,7 @@ impl<P: Protocol> Node<P> {
     fn refused(&mut self, mut writes: Vec<Write>) -> Result<(), ExitReason> {
         writes.append(&mut self.disk.accept());
         let unanswered = self.gate.refuse();
+        self.keep_lazy_records(&mut writes);
         self.counters.refused += writes.len() as u64;
         writes.dedup_by(|next, first| {
             if next.step == first.step
@@ -377,7 +383,7 @@ impl<P: Protocol> Node<P> {
         });
         for write in writes {
             let bytes = match write.change {
-                Change::Append(record) => Some(record),
+                Change::Append(record) | Change::AppendLazy(record) => Some(record),
                 Change::Replace(records) => records.into_iter().next(),
             };
             match bytes.and_then(|bytes| postcard::from_bytes(&bytes).ok()) {
@@ -391,6 +397,22 @@ impl<P: Protocol> Node<P> {
             let _ = client.send(Err(CommandError::DiskFull));
         }
         Ok(())
+    }
+
+    /// Takes the lazy records out of refused writes. Those before the first other write wait for room. The others share the
+    /// fate of the write that they follow, because they may speak of it.
+    fn keep_lazy_records(&mut self, refused: &mut Vec<Write>) {
+        let is_lazy = |write: &Write| matches!(write.change, Change::AppendLazy(_));
+        let leading = refused.iter().take_while(|write| is_lazy(write)).count();
+        if leading < refused.len() {
+            self.lazy.take();
+        }
+        let kept = refused.drain(..leading).filter_map(|write| match write.change {
+            Change::AppendLazy(bytes) => Some(LazyRecord { tag: write.tag, bytes }),
+            Change::Append(_) | Change::Replace(_) => None,
+        });
+        self.lazy.put_back(kept.collect(), self.clock.steady());
+        refused.retain(|write| !is_lazy(write));
     }
 
     /// One step of the node, and its effects.
@@ -423,6 +445,7 @@ impl<P: Protocol> Node<P> {
 
     /// Waits for the disk, so that what rests on it can leave; the node hears of nothing any more.
     async fn drain(&mut self) {
+        self.write_lazy_records(self.steps - 1);
         self.disk.submit();
         while !self.gate.is_open() {
             match self.disk.report().await {

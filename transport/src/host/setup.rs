@@ -13,6 +13,7 @@ use super::disk::Disk;
 use super::gate::Gate;
 use super::handle::{ExitReason, Handle, LifeHandle};
 use super::jobs::{JobLimits, Jobs, Services};
+use super::lazy::LazyRecords;
 use super::node::{Inbox, Node, Watcher};
 use super::timers::Timers;
 use super::{Counters, Watch};
@@ -160,6 +161,7 @@ fn equip<P: Protocol>(
         overdue: seedbed_core::contract::Time::ZERO,
         alarm,
         gate: Gate::default(),
+        lazy: LazyRecords::default(),
         disk,
         own: VecDeque::new(),
         asked: HashMap::new(),

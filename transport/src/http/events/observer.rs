@@ -249,6 +249,7 @@ impl<P: Subject> Watch<P> for Observer {
             match effect {
                 Effect::Notify { notice } if P::is_routine(notice) => routine += 1,
                 Effect::Notify { notice } => told.push(self.details(moment, Kind::Notice, encoded(notice))),
+                Effect::Persist { record, .. } if P::is_lazy(record) => {}
                 Effect::Persist { record, .. } => {
                     written += 1;
                     if P::TELLS_RECORDS {

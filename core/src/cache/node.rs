@@ -9,7 +9,7 @@ use super::{
     Answer, Command, Config, Cx, Entry, Flaw, Header, History, Message, News, Notice, Purges, Query, Reply,
     Status, Ticket, Timer,
 };
-use crate::contract::{Blob, CommandId, Duration, Input, InputOf, Never, NodeId, Protocol, Time};
+use crate::contract::{Blob, CommandId, Duration, Input, InputOf, Never, NodeId, Occasion, Protocol, Time};
 use crate::mesh::{Arrival, HEARTBEAT, Mesh};
 use crate::ordered::OrderedMap;
 use crate::replication::{self, Embedded, EmbedsLog, Group, MessageOf, Outcome, Refusal, Stepped};
@@ -156,6 +156,14 @@ impl Protocol for Cache {
 
     fn role(&self) -> &'static str {
         self.log.role()
+    }
+
+    fn is_lazy(record: &Self::Record) -> bool {
+        record.is_note()
+    }
+
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        replication::Record::of_occasion(occasion)
     }
 }
 

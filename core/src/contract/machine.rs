@@ -123,7 +123,7 @@ pub trait Machine: Clone + Serialize + Send + 'static {
 /// What comes with each entry of a log besides its content.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Moment {
-    /// The position of the entry in the log. It rises with each entry.
+    /// The position of the entry in the log. It rises with each entry, and jumps ahead after the restore of a cluster.
     pub index: u64,
     /// The log's clock. It runs as fast as a real one while nodes are up, never goes back, and stands still while all are
     /// down. Its origin means nothing.

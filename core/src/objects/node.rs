@@ -19,7 +19,7 @@ use super::{
     Record, Reply, Timer,
 };
 use crate::contract::{
-    Blob, BlobId, CommandId, Context, Duration, Input, InputOf, NodeId, Protocol, Tag, Time,
+    Blob, BlobId, CommandId, Context, Duration, Input, InputOf, NodeId, Occasion, Protocol, Tag, Time,
 };
 use crate::ordered::{OrderedMap, OrderedSet};
 use crate::replication::{self, Embedded, EmbedsLog, Group, MessageOf, Origin, Refusal, Stepped};
@@ -178,6 +178,14 @@ impl Protocol for Files {
     fn role(&self) -> &'static str {
         self.log.role()
     }
+
+    fn is_lazy(record: &Self::Record) -> bool {
+        matches!(record, Record::Log(record) if record.is_note())
+    }
+
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        replication::Record::of_occasion(occasion).map(Record::Log)
+    }
 }
 
 /// Whether an input is for the node's work with chunks. A node whose log has halted ignores these inputs. So it deletes
@@ -260,9 +268,7 @@ impl Files {
 
     fn receive(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
         match message {
-            Message::Log(message) => {
-                self.step_log(Input::Message { from, message: *message, blob: None }, cx)
-            }
+            Message::Log(message) => self.step_log(Input::Message { from, message: *message, blob }, cx),
             Message::Heartbeat(incarnation) => self.on_heartbeat(from, incarnation, cx),
             Message::Layout(index, ..) if index < self.layout_index => {}
             Message::Layout(index, layout, progress) => {

@@ -61,6 +61,7 @@ impl<M: Machine> Group<M> {
         if index > self.committed {
             self.committed = index;
             self.floor = self.floor.max(self.committed_position());
+            self.note_commit(cx);
             // A checkpoint writes entries, and these must not follow on a vote in the same step: see `on_disk_full`.
             match self.disk.has_voted {
                 true => cx.send_now(cx.me, Message::Apply),
@@ -93,6 +94,7 @@ impl<M: Machine> Group<M> {
             if self.is_applying() {
                 break;
             }
+            self.lineage.extend(self.state.at);
             match entry.payload {
                 Payload::Checkpoint => self.save_state(cx),
                 Payload::Members(_) if self.has(Flaw::LateMembers) => self.adopt_members(cx),
@@ -210,7 +212,7 @@ impl<M: Machine> Group<M> {
     fn tell(&mut self, asker: Asker, query: &M::Query, is_last: bool, cx: &mut Cx<'_, M>) -> bool {
         let answer = if self.is_applying() { None } else { self.state.machine.query(query, is_last) };
         let Some(answer) = answer else { return false };
-        let index = self.state.at.index;
+        let index = self.applied();
         self.answer(asker, Outcome::Done { index, answer }, cx);
         true
     }

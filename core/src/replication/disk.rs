@@ -16,6 +16,7 @@ use super::group::{Cx, Group, VOTES};
 use super::log::Log;
 use super::members::{Membership, Memberships};
 use super::messages::{Message, Notice, Outcome, Record};
+use super::notes::{History, Notes};
 use super::parameters::Flaw;
 use super::refusal::Refusal;
 use super::retired::FORGOTTEN_BYTES;
@@ -121,7 +122,10 @@ impl<M: Machine> Disk<M> {
 
     pub(super) fn has_stored(&mut self) {
         self.waits.pop_front();
-        self.is_full = false;
+    }
+
+    pub(super) const fn generation(&self) -> u32 {
+        self.generation
     }
 
     /// Whether the disk has not answered for so long.
@@ -257,6 +261,7 @@ impl<M: Machine> Group<M> {
     fn end_saving(&mut self, saving: Saving<M>, cx: &mut Cx<'_, M>) {
         let (at, hash) = (saving.state.at, *saving.hash.finalize().as_bytes());
         self.retired.add(Some(saving.state));
+        self.note_all(cx);
         self.disk.drop_earlier(cx);
         self.disk.checkpoint = (at.index, self.disk.bytes);
         self.disk.checked = Some((at.index, hash));
@@ -292,6 +297,13 @@ impl<M: Machine> Group<M> {
         self.refuse_all(refusal, cx);
     }
 
+    /// The disk has stored something.
+    pub(super) fn on_disk_has_room(&mut self, cx: &mut Cx<'_, M>) {
+        if std::mem::take(&mut self.disk.is_full) {
+            self.note_all(cx);
+        }
+    }
+
     /// The disk has refused a record, and everything that the same step wrote after it. No step writes entries after term
     /// and vote, so the record tells which entries are missing.
     pub(super) fn on_disk_full(&mut self, record: Record<M::Entry>, cx: &mut Cx<'_, M>) {
@@ -303,6 +315,9 @@ impl<M: Machine> Group<M> {
                 self.disk.waits.clear();
                 return;
             }
+        } else if record.is_note() {
+            // The protocol around the log does not call notes lazy. Any entries may have followed on this one.
+            self.disk.saved = self.disk.saved.min(self.log.base().index.max(self.disk.checkpoint.0));
         } else if let Some(leading) = &self.leading {
             // The protocol around a leader may have added entries in the same step.
             self.disk.saved = self.disk.saved.min(leading.stored.max(self.disk.checkpoint.0));
@@ -321,14 +336,16 @@ impl<M: Machine> Group<M> {
     }
 
     /// A life begins, with what the disk has.
-    pub(super) fn start(&mut self, log: Vec<Record<M::Entry>>, cx: &mut Cx<'_, M>) {
+    pub(super) fn start(&mut self, mut log: Vec<Record<M::Entry>>, cx: &mut Cx<'_, M>) {
         self.requests.open(cx.dice.below(u64::MAX));
         self.led = cx.now;
         let votes: Vec<raft::Record> = log.iter().filter_map(Record::vote).collect();
         let vote = votes.last().copied();
-        match self.recover(log) {
-            Some(()) => {}
-            None => self.halted = Some(Refusal::Unreadable),
+        let notes = Notes::take(&mut log);
+        let is_empty = log.is_empty();
+        match (self.recover(log), notes) {
+            (Some(()), Some(notes)) => self.recall(notes, is_empty, cx),
+            _ => self.halted = Some(Refusal::Unreadable),
         }
         let latest = self.log.get(self.log.last().index).map_or(self.state.now, |entry| entry.at);
         self.clock.hear(latest.max(self.state.now), cx.now);
@@ -345,6 +362,27 @@ impl<M: Machine> Group<M> {
         }
         self.adopt_members(cx);
         self.ask_what_was(cx);
+    }
+
+    /// Takes over what earlier lives have noted. `is_empty` tells whether the disk holds nothing else.
+    fn recall(&mut self, notes: Notes, is_empty: bool, cx: &mut Cx<'_, M>) {
+        self.disk.oldest = notes.oldest.map_or(self.disk.oldest, |oldest| oldest.min(self.disk.oldest));
+        if !self.is_careful() {
+            return;
+        }
+        self.remembered_commit =
+            notes.committed.into_iter().rfind(|entry| self.log.has(*entry)).unwrap_or_default();
+        self.floor = self.floor.max(self.remembered_commit);
+        self.lineage = notes.lineage;
+        self.occasion = notes.occasion;
+        self.history = History::at_start(notes.history, is_empty, self.log.last(), notes.occasion);
+        if self.history != notes.history.unwrap_or_default() {
+            // Before any other record, or the next life would take this disk for whole.
+            self.note_history(cx);
+        }
+        if self.is_recovering() {
+            cx.notify(Notice::Recovering);
+        }
     }
 
     /// Takes over the last complete checkpoint and the entries after it. Returns `None` if this program cannot read them.
@@ -421,9 +459,10 @@ impl<M: Machine> Group<M> {
         Some(())
     }
 
-    /// Gives all own clients the same refusal.
+    /// Gives all own clients the same refusal, except those whose change may have reached a leader.
     fn refuse_all(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
         for number in self.requests.numbers() {
+            let refusal = if self.requests.may_take_effect(number) { Refusal::Unknown } else { refusal };
             self.finish(number, Outcome::Refused(refusal), cx);
         }
     }

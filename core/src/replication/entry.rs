@@ -53,6 +53,12 @@ pub enum Payload<E> {
         /// The end of the encoded change.
         rest: Bytes,
     },
+    /// Writes may have been lost, as in the restore of a whole cluster. From the next entry on, the machine and the clients see
+    /// only indexes above the floor, so that no version is handed out twice.
+    Raise {
+        /// The floor.
+        floor: u64,
+    },
 }
 
 /// Identifies a request, however often it is repeated. The default stands for a change that nobody repeats, and whose answer

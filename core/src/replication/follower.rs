@@ -1,33 +1,28 @@
-//! A follower: it takes entries or a whole state from its leader. After a start, it first asks what it may have forgotten.
+//! A follower: it takes entries or a whole state from its leader.
 
 use bytes::Bytes;
 use serde::Serialize;
 
 use super::entry::Shared;
 use super::group::{Cx, Group};
+use super::lineage::Lineage;
 use super::log::Log;
 use super::members::{Membership, Memberships};
 use super::messages::{Message, Notice};
 use super::parameters::Flaw;
 use super::refusal::Refusal;
+use super::stamp::{Detail, Stamp};
+use super::standing::Standing;
 use super::state::State;
-use crate::contract::{Duration, Machine, NodeId, Page, Time};
-use crate::election::Voters;
+use crate::contract::{Machine, NodeId, Page};
 use crate::election::raft::{Position, Raft};
-use crate::ordered::OrderedSet;
 
-/// For so long, a node that has started helps only candidates that have everything which it may have had itself. Afterwards,
-/// whoever has it is gone for good, and only what is known to be committed counts.
-const HAD_TIME: Duration = Duration::from_secs(4);
-
-/// Whether a node can rely on its disk. A folder may have been replaced by an older copy, which has forgotten votes and
-/// entries.
-#[derive(Clone, Debug, Serialize)]
-pub(super) enum Standing {
-    /// The node takes part.
-    Sound,
-    /// The node has started at this time, and these voters have told it what it must have had.
-    Returned(Time, OrderedSet<NodeId>),
+/// The content of [`Message::Append`].
+pub(super) struct Append<E> {
+    pub(super) term: u64,
+    pub(super) after: Position,
+    pub(super) entries: Vec<Shared<E>>,
+    pub(super) committed: Position,
 }
 
 /// A state that a follower receives page by page.
@@ -37,6 +32,7 @@ pub(super) struct Installing<M: Machine> {
     leader: NodeId,
     at: Position,
     members: Membership,
+    lineage: Option<Box<Lineage>>,
     state: State<M>,
     /// The place of the next page; none if all have arrived.
     place: Option<Bytes>,
@@ -46,10 +42,8 @@ impl<M: Machine> Group<M> {
     pub(super) fn on_append(
         &mut self,
         from: NodeId,
-        term: u64,
-        after: Position,
-        entries: Vec<Shared<M::Entry>>,
-        committed: Position,
+        Append { term, after, entries, committed }: Append<M::Entry>,
+        stamp: Option<&Stamp>,
         cx: &mut Cx<'_, M>,
     ) {
         let mut follows = false;
@@ -59,6 +53,9 @@ impl<M: Machine> Group<M> {
         }
         if !follows {
             return self.acknowledge(from, 0, cx);
+        }
+        if !self.admits_entries(from, after, &entries, cx) || !self.admits_leader(from, stamp, cx) {
+            return;
         }
         self.floor = self.floor.max(committed);
         let base = self.log.base();
@@ -82,6 +79,7 @@ impl<M: Machine> Group<M> {
         self.verify(last);
         self.acknowledge(from, last, cx);
         self.commit(committed.index.min(self.verified), cx);
+        self.advance_recovery(cx);
     }
 
     /// A deliberate bug: see [`Flaw::Unfenced`].
@@ -98,7 +96,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Tells the leader which entries this node has on disk, in its latest term.
-    fn acknowledge(&mut self, leader: NodeId, matched: u64, cx: &mut Cx<'_, M>) {
+    pub(super) fn acknowledge(&mut self, leader: NodeId, matched: u64, cx: &mut Cx<'_, M>) {
         // A full disk may have refused them before.
         self.store_all(cx);
         self.elect(Raft::save_term, cx);
@@ -149,12 +147,22 @@ impl<M: Machine> Group<M> {
         term: u64,
         at: Position,
         members: Membership,
+        stamp: Option<Stamp>,
         cx: &mut Cx<'_, M>,
     ) {
         let mut follows = false;
         self.elect(|raft, cx| follows = raft.follow(from, term, cx), cx);
         if !follows {
             return self.acknowledge(from, 0, cx);
+        }
+        let lineage = match stamp.as_ref().map(|stamp| &stamp.detail) {
+            Some(Detail::Lineage(lineage)) => Some(lineage.clone()),
+            _ => None,
+        };
+        if !self.admits_state(from, at, lineage.as_deref(), cx)
+            || !self.admits_leader(from, stamp.as_ref(), cx)
+        {
+            return;
         }
         if at.index <= self.committed || self.log.has(at) {
             // The state is committed, so this log is the leader's up to there.
@@ -169,7 +177,8 @@ impl<M: Machine> Group<M> {
         if self.installing.as_deref().is_none_or(is_other) {
             let state = State::new(&self.config.rules);
             self.disk.begin_generation();
-            let installing = Installing { leader: from, at, members, state, place: Some(Bytes::new()) };
+            let installing =
+                Installing { leader: from, at, members, lineage, state, place: Some(Bytes::new()) };
             self.retired.add(self.installing.replace(Box::new(installing)).map(|before| before.state));
         }
         self.fetch(cx);
@@ -212,9 +221,14 @@ impl<M: Machine> Group<M> {
         let is_meant =
             |installing: &mut Box<Installing<M>>| installing.at == at && installing.place.is_none();
         let Some(installing) = self.installing.take_if(is_meant) else { return };
-        let Installing { leader, members, mut state, .. } = *installing;
+        let Installing { leader, members, lineage, mut state, .. } = *installing;
+        let is_superfluous = at.index <= self.committed || self.log.has(at);
+        if let Some(lineage) = lineage.filter(|_| !is_superfluous) {
+            self.lineage.adopt(*lineage);
+        }
+        self.note_all(cx);
         self.disk.drop_earlier(cx);
-        if at.index <= self.committed || self.log.has(at) {
+        if is_superfluous {
             return self.retired.add(Some(state));
         }
         state.at = at;
@@ -230,111 +244,6 @@ impl<M: Machine> Group<M> {
         cx.notify(Notice::Installed { index: at.index });
         self.acknowledge(leader, at.index, cx);
         self.answer_local_reads(false, cx);
-    }
-
-    /// Asks the other voters what this node must have had. Without other voters, nobody else knows. A node without a vote asks
-    /// too, because it may have lost a log that gave it one.
-    pub(super) fn ask_what_was(&mut self, cx: &mut Cx<'_, M>) {
-        let is_sound = self.has(Flaw::TrustsDisk)
-            || self.has(Flaw::VoteBeforeDisk)
-            || self.witnesses().others(self.me).next().is_none();
-        if is_sound {
-            return self.take_part(cx);
-        }
-        self.standing = Standing::Returned(cx.now, OrderedSet::new());
-        self.raft.bar(true);
-        self.repeat_returned(cx);
-        self.set_retry(cx);
-    }
-
-    /// Whether this node knows only the voter with which the log began. The others may have got their votes since this disk was
-    /// copied or lost.
-    fn knows_one_voter(&self) -> bool {
-        self.raft.voters().ids().len() == 1 && self.config.hosts.contains(self.me)
-    }
-
-    /// The nodes that know what this one must have had.
-    fn witnesses(&self) -> &Voters {
-        if self.knows_one_voter() { &self.config.hosts } else { self.raft.voters() }
-    }
-
-    /// The node relies on its disk again. The only voter leads at once.
-    fn take_part(&mut self, cx: &mut Cx<'_, M>) {
-        self.standing = Standing::Sound;
-        self.raft.bar(false);
-        if self.raft.voters().ids() == [self.me] {
-            self.elect(Raft::take_over, cx);
-        }
-    }
-
-    pub(super) fn repeat_returned(&mut self, cx: &mut Cx<'_, M>) {
-        if let Standing::Returned(_, seen) = &self.standing {
-            for voter in self.witnesses().others(self.me).filter(|voter| !seen.contains(voter)) {
-                cx.send_now(voter, Message::Returned);
-            }
-            self.return_if_told(cx);
-        }
-    }
-
-    /// Takes part once all other voters have answered, or after a while a majority. Only the leader may know what this node
-    /// has promised last, so the others alone are not enough as long as the leader may answer. From now on, the node helps
-    /// only a candidate that has everything which it must have had itself.
-    fn return_if_told(&mut self, cx: &mut Cx<'_, M>) {
-        let Standing::Returned(since, seen) = &self.standing else { return };
-        let has_told = |node: NodeId| node == self.me || seen.contains(&node);
-        let is_late = cx.now.since(*since) >= self.config.parameters.timeout_max;
-        let voters = self.witnesses();
-        if voters.ids().iter().all(|voter| has_told(*voter)) || is_late && voters.is_quorum(has_told) {
-            self.take_part(cx);
-            cx.notify(Notice::Back);
-            if let Some(leader) = self.leader().filter(|_| self.verified > 0) {
-                self.acknowledge(leader, self.verified, cx);
-            }
-        }
-    }
-
-    pub(super) fn on_returned(&mut self, from: NodeId, cx: &mut Cx<'_, M>) {
-        let members = Some(self.members.current()).filter(|members| members.is_voter(self.me));
-        // What others remember would hide this bug.
-        let is_hiding = self.has(Flaw::Unsynced);
-        let had = match self.leading {
-            // Without a vote, the node has seen entries that nobody was promised.
-            _ if members.is_none() => None,
-            Some(_) => self.has_promised(from),
-            // Who led before may have counted any of these entries as stored by the receiver.
-            None if self.leader().is_none() && !is_hiding => Some(self.log.last()),
-            // A leader may have counted its own copy of whatever it has sent.
-            None if self.verified_by == from => {
-                self.log.term(self.verified).map(|term| Position { term, index: self.verified })
-            }
-            None => None,
-        };
-        let (term, committed, had) = (self.term(), self.floor, had.unwrap_or_default());
-        let members = members.map(|members| Box::new(members.clone()));
-        cx.send_now(from, Message::Seen { term, committed, had, members });
-        self.has_returned(from, cx);
-    }
-
-    pub(super) fn on_seen(
-        &mut self,
-        from: NodeId,
-        term: u64,
-        (committed, had): (Position, Position),
-        members: Option<Box<Membership>>,
-        cx: &mut Cx<'_, M>,
-    ) {
-        let Standing::Returned(_, seen) = &mut self.standing else { return };
-        seen.insert(from);
-        self.floor = self.floor.max(committed);
-        self.had = (self.had.0.max(had), cx.now + HAD_TIME);
-        let knows_one = self.knows_one_voter();
-        if let Some(members) = members.filter(|members| knows_one && members.voters.len() > 1) {
-            // This node must not decide without the others.
-            self.members = Memberships::of(0, *members);
-            self.adopt_members(cx);
-        }
-        // The node may have voted in that term.
-        self.elect(|raft, cx| raft.spend_vote(term, cx), cx);
-        self.return_if_told(cx);
+        self.advance_recovery(cx);
     }
 }

@@ -6,18 +6,22 @@ use serde::Serialize;
 
 use super::apply::LocalReads;
 use super::disk::Disk;
-use super::follower::{Installing, Standing};
+use super::follower::{Append, Installing};
 use super::leader::Leading;
+use super::lineage::Lineage;
 use super::log::Log;
 use super::members::{Membership, Memberships};
 use super::messages::{Command, Message, Notice, Outcome, Record, Timer, Tip};
+use super::notes::History;
 use super::parameters::{Config, Flaw};
 use super::refusal::Refusal;
 use super::requests::Requests;
 use super::retired::Retired;
+use super::stamp::{Encoded, Stamp};
+use super::standing::{Seen, Standing};
 use super::state::State;
 use crate::contract::{
-    Context, Embeds, Input, InputOf, Lifted, Machine, Members, Never, NodeId, Protocol, Tag, Time,
+    Context, Embeds, Input, InputOf, Lifted, Machine, Members, Never, NodeId, Occasion, Protocol, Tag, Time,
 };
 use crate::election;
 use crate::election::Elector;
@@ -38,6 +42,8 @@ pub struct Group<M: Machine> {
     nodes: OrderedSet<NodeId>,
     /// The last entry that this node knows to be committed, and has.
     pub(super) committed: u64,
+    /// The same as an earlier life has noted it. The node applies these entries only when a leader has confirmed them.
+    pub(super) remembered_commit: Position,
     /// The last entry that the node knows to be committed, whether it has it or not.
     pub(super) floor: Position,
     /// The state after the last entry that this node has applied.
@@ -54,6 +60,14 @@ pub struct Group<M: Machine> {
     /// only candidates that have it.
     pub(super) had: (Position, Time),
     pub(super) standing: Standing,
+    pub(super) history: History,
+    /// The circumstances in which this life began.
+    pub(super) occasion: Occasion,
+    pub(super) lineage: Lineage,
+    /// A node of another log that has written to this one since it last had a leader.
+    pub(super) foreigner: Option<NodeId>,
+    #[serde(skip)]
+    pub(super) last_stamp: Option<Encoded>,
     pub(super) leading: Option<Box<Leading<M>>>,
     pub(super) installing: Option<Box<Installing<M>>>,
     pub(super) requests: Requests<M>,
@@ -130,6 +144,7 @@ impl<M: Machine> Protocol for Group<M> {
             members: Memberships::of(0, Membership::of(config.voters.iter().copied())),
             nodes: OrderedSet::new(),
             committed: 0,
+            remembered_commit: Position::default(),
             floor: Position::default(),
             state: State::new(&config.rules),
             clock: LogClock::default(),
@@ -140,6 +155,11 @@ impl<M: Machine> Protocol for Group<M> {
             verified_by: me,
             had: (Position::default(), Time::ZERO),
             standing: Standing::Sound,
+            history: History::default(),
+            occasion: Occasion::default(),
+            lineage: Lineage::default(),
+            foreigner: None,
+            last_stamp: None,
             leading: None,
             installing: None,
             requests: Requests::default(),
@@ -159,9 +179,11 @@ impl<M: Machine> Protocol for Group<M> {
             Input::Start { log } => self.start(log, cx),
             Input::Command { id, .. } if self.halted.is_some() => self.refuse(id, cx),
             Input::Command { id, command } => self.command(id, command, cx),
-            Input::Members(members) => self.first_members(&members, cx),
             _ if self.halted.is_some() => {}
-            Input::Message { from, message, .. } => self.receive(from, message, cx),
+            Input::Members(members) => self.first_members(&members, cx),
+            Input::Message { from, message, blob } => {
+                self.receive(from, message, blob.as_ref().and_then(Stamp::read), cx);
+            }
             Input::Timer { timer: Timer::Election(timer) } => {
                 self.elect(|raft, cx| raft.step(Input::Timer { timer }, cx), cx);
                 if timer == raft::Timer::Heartbeat {
@@ -186,6 +208,14 @@ impl<M: Machine> Protocol for Group<M> {
             _ if !self.members.current().is_voter(self.me) => "observer",
             role => role,
         }
+    }
+
+    fn is_lazy(record: &Self::Record) -> bool {
+        record.is_note()
+    }
+
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        Record::of_occasion(occasion)
     }
 }
 
@@ -250,16 +280,16 @@ impl<M: Machine> Group<M> {
         self.members.current()
     }
 
-    /// The last committed entry that this node has.
+    /// The last committed entry that this node has, as the machine numbers it: see [`Moment::index`](crate::contract::Moment).
     #[must_use]
     pub const fn committed(&self) -> u64 {
-        self.committed
+        self.state.version_of(self.committed)
     }
 
-    /// The last entry that this node has applied.
+    /// The last entry that this node has applied, as the machine numbers it.
     #[must_use]
     pub const fn applied(&self) -> u64 {
-        self.state.at.index
+        self.state.version_of(self.state.at.index)
     }
 
     /// Names and values for the status of the node.
@@ -269,7 +299,7 @@ impl<M: Machine> Group<M> {
         vec![
             ("leader", self.leader().map_or_else(|| "none".into(), |leader| leader.to_string())),
             ("term", self.term().to_string()),
-            ("committed", self.committed.to_string()),
+            ("committed", self.committed().to_string()),
             ("voters", voters.join(" ")),
         ]
     }
@@ -277,15 +307,24 @@ impl<M: Machine> Group<M> {
     /// Why the node should get no requests.
     #[must_use]
     pub fn unready(&self) -> Option<String> {
-        let standing = |reason: &str| Some(reason.to_owned());
-        match self.halted {
-            Some(refusal) => standing(&refusal.to_string()),
-            None if self.disk.is_full => standing("the disk is full"),
-            None if self.leader().is_none() && self.members().contains(self.me) => {
-                standing("there is no leader: no majority of the voters can be reached")
-            }
-            None => None,
+        if let Some(refusal) = self.halted {
+            return Some(refusal.to_string());
         }
+        if self.disk.is_full {
+            return Some("the disk is full".into());
+        }
+        if let Some(status) = self.recovery_status() {
+            return Some(status);
+        }
+        if self.leader().is_some() || !self.members().contains(self.me) {
+            return None;
+        }
+        Some(match self.foreigner {
+            Some(node) => format!(
+                "there is no leader, and {node} holds a log of another identity: see \"Two histories\" in docs/lost-disks.md"
+            ),
+            None => "there is no leader: no majority of the voters can be reached".into(),
+        })
     }
 
     /// What the machine wants to be done. The protocol around this one takes it after each step.
@@ -326,6 +365,12 @@ impl<M: Machine> Group<M> {
         self.config.parameters.flaw == flaw
     }
 
+    /// Whether the node recovers from lost disks, and defends its committed entries. These precautions would hide planted bugs,
+    /// and a volatile log has no disk to lose.
+    pub(super) fn is_careful(&self) -> bool {
+        self.has(Flaw::None) && !self.config.is_volatile
+    }
+
     /// Runs a step of the election, and reacts to what it reports.
     pub(super) fn elect(&mut self, run: impl FnOnce(&mut Raft, &mut Context<'_, Raft>), cx: &mut Cx<'_, M>) {
         let last = self.log.last();
@@ -336,11 +381,16 @@ impl<M: Machine> Group<M> {
             true => self.floor.max(had),
             false => self.floor,
         };
-        self.raft.set_log(last, floor);
+        let target = match &self.standing {
+            Standing::Recovering(recovery) => recovery.target,
+            Standing::Sound | Standing::Returned(..) => Position::default(),
+        };
+        self.raft.set_log(last, floor.max(target));
         let term = self.log.term(self.committed).unwrap_or_default();
         let tip = Tip { last, committed: Position { term, index: self.committed } };
-        let raft = &mut self.raft;
+        let (raft, effects_before) = (&mut self.raft, cx.effect_count());
         let Lifted { notices, .. } = cx.embed(tip, |cx| run(raft, cx));
+        self.stamp_election(effects_before, cx);
         if let Some(record) = self.disk.news_of(self.raft.saved()) {
             cx.send(cx.me, Message::Kept(record));
         }
@@ -348,10 +398,12 @@ impl<M: Machine> Group<M> {
             cx.notify(Notice::Election(notice));
             match notice {
                 election::Notice::Leading { .. } => self.lead(cx),
-                election::Notice::Following { .. } => {
+                election::Notice::Following { leader, .. } => {
+                    self.foreigner = None;
                     self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
                     self.led = cx.now;
-                    if self.verified_in != self.term() {
+                    // After an old copy was put back, a term may have two leaders.
+                    if self.verified_in != self.term() || self.is_careful() && self.verified_by != leader {
                         self.verified = self.committed;
                     }
                     self.send_again(cx);
@@ -385,18 +437,30 @@ impl<M: Machine> Group<M> {
         self.elect(|raft, cx| raft.set_voters(electorate, cx), cx);
     }
 
-    fn receive(&mut self, from: NodeId, message: <Self as Protocol>::Message, cx: &mut Cx<'_, M>) {
+    fn receive(
+        &mut self,
+        from: NodeId,
+        message: <Self as Protocol>::Message,
+        stamp: Option<Stamp>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        if let Some(stamp) = &stamp {
+            if self.is_foreign(stamp) {
+                return self.on_foreign(from, &message, cx);
+            }
+            self.raise_version_floor(stamp.version_floor, cx);
+        }
         match message {
-            Message::Election { message, tip } => self.on_election(from, message, tip, cx),
+            Message::Election { message, tip } => self.on_election(from, message, tip, stamp.as_ref(), cx),
             Message::Append { term, after, entries, committed } => {
-                self.on_append(from, term, after, entries, committed, cx);
+                self.on_append(from, Append { term, after, entries, committed }, stamp.as_ref(), cx);
             }
             Message::Appended { term, matched, counts } => self.on_appended(from, term, matched, counts, cx),
             Message::Lacking { term, after, common } => self.on_lacking(from, term, after, common, cx),
             Message::Stored { term, last } if from == cx.me => self.on_stored(term, last, cx),
             Message::Kept(record) if from == cx.me => {
                 self.raft.keep(record);
-                self.disk.is_full = false;
+                self.on_disk_has_room(cx);
             }
             Message::Apply if from == cx.me => self.apply(cx),
             Message::Save if from == cx.me => self.save_page(cx),
@@ -405,14 +469,14 @@ impl<M: Machine> Group<M> {
             Message::Request { number, ask } => self.on_request(from, number, ask, cx),
             Message::Answer { number, outcome } => self.finish(number, outcome, cx),
             Message::Elsewhere { number, leader } => self.on_elsewhere(from, number, leader, cx),
-            Message::Offer { term, at, members } => self.on_offer(from, term, at, members, cx),
+            Message::Offer { term, at, members } => self.on_offer(from, term, at, members, stamp, cx),
             Message::Fetch { at, place } => self.on_fetch(from, at, &place, cx),
             Message::Page { at, place, page } => self.on_page(from, at, &place, page, cx),
             Message::Checked { index, hash } => self.on_checked(from, index, hash, cx),
             Message::Diverged { index, hash } => self.on_diverged(index, hash, cx),
-            Message::Returned => self.on_returned(from, cx),
+            Message::Returned => self.on_returned(from, stamp.as_ref(), cx),
             Message::Seen { term, committed, had, members } => {
-                self.on_seen(from, term, (committed, had), members, cx);
+                self.on_seen(from, Seen { term, committed, had, members }, stamp, cx);
             }
             Message::Stored { .. }
             | Message::Kept(_)
@@ -423,11 +487,25 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    fn on_election(&mut self, from: NodeId, message: raft::Message, tip: Tip, cx: &mut Cx<'_, M>) {
+    fn on_election(
+        &mut self,
+        from: NodeId,
+        message: raft::Message,
+        tip: Tip,
+        stamp: Option<&Stamp>,
+        cx: &mut Cx<'_, M>,
+    ) {
         self.floor = self.floor.max(tip.committed);
+        if let Standing::Recovering(recovery) = &mut self.standing {
+            recovery.contact = Some(from);
+        }
         let is_heartbeat = matches!(message, raft::Message::Heartbeat { .. });
         self.elect(|raft, cx| raft.step(Input::Message { from, message, blob: None }, cx), cx);
         if is_heartbeat && self.leader() == Some(from) {
+            let is_current = matches!(message, raft::Message::Heartbeat { term, .. } if term == self.term());
+            if is_current && !self.admits_leader(from, stamp, cx) {
+                return;
+            }
             self.led = cx.now;
             self.commit(tip.committed.index.min(self.verified), cx);
         }

@@ -167,4 +167,8 @@ impl<P: EmbedsLog> View<Group<P::Machine>> for Logs<'_, P> {
     fn lost_data(&self, node: NodeId) -> bool {
         self.view.lost_data(node)
     }
+
+    fn has_old_copy(&self, node: NodeId) -> bool {
+        self.view.has_old_copy(node)
+    }
 }

@@ -272,7 +272,7 @@ pub enum Record<E> {
         /// The entries.
         entries: Vec<Shared<E>>,
     },
-    /// A page of a checkpoint.
+    /// A page of a checkpoint, or in generation 0 a [note](Record::is_note).
     Page {
         /// The generation.
         generation: u32,
@@ -336,5 +336,19 @@ pub enum Notice {
     Diverged {
         /// The checkpoint at which that was found.
         index: u64,
+    },
+    /// The disk was empty or restored, so the node neither votes nor acknowledges until it has caught up.
+    Recovering,
+    /// As the operator has allowed, the node ends its recovery without some voters. Writes that only they hold are lost.
+    WentOnAlone {
+        /// The voters that have not answered.
+        without: Vec<NodeId>,
+    },
+    /// A leader lacks entries that this node knows as committed. The node has stopped, and keeps them.
+    Conflict {
+        /// That leader.
+        leader: NodeId,
+        /// The last entry that the node knows as committed.
+        committed: u64,
     },
 }

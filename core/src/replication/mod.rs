@@ -31,11 +31,14 @@
 //!   entries, and no node votes for one that lacks a committed entry, even if it lacks that entry itself.
 //! - A node that starts first asks the other voters what it must have had: its folder may have been replaced by an older
 //!   copy. Until it knows, it neither votes nor acknowledges. Then it votes only for a candidate that has all of it.
+//! - A node with an empty or restored disk recovers: it waits until it holds what enough other voters tell it of.
+//! - A node halts if a leader lacks entries that it knows as committed, or has a log of another identity.
 //! - The log has a clock of its own, which the leader's steady clock drives. It does not depend on anybody's time of day.
 //! - All replicas save their state at the same entries, and compare its hash. One that differs from the majority stops.
 
 mod apply;
 mod blocks;
+mod defence;
 mod disk;
 mod embedded;
 mod embedding;
@@ -43,16 +46,22 @@ mod entry;
 mod follower;
 mod group;
 mod leader;
+mod lineage;
 mod log;
 mod log_probe;
+mod losses;
 mod members;
 mod messages;
+mod notes;
 mod parameters;
 mod probe;
+mod recovery;
 mod refusal;
 mod requests;
 mod retired;
 mod sessions;
+mod stamp;
+mod standing;
 mod state;
 mod subject;
 #[cfg(test)]

@@ -72,6 +72,8 @@ choice! {
         FeedRewinds,
         /// In `kv`, a replica that is behind a reader sends it changes that it has seen.
         FeedRepeats,
+        /// A voter with an empty or restored disk takes part as soon as a majority has answered, of which it is one itself.
+        HastyRecovery,
     }
 }
 

@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
+use super::embedding::MessageOf;
 use super::entry::Shared;
-use super::follower::Standing;
 use super::group::Group;
+use super::lineage::Mark;
 use super::log::Log;
+use super::losses::Losses;
+use super::members::Membership;
 use super::messages::{Command, Message, Notice, Outcome};
 use super::subject::MachineSubject;
 use crate::contract::{
@@ -13,7 +16,7 @@ use crate::contract::{
 };
 use crate::election;
 use crate::election::raft::{self, Position};
-use crate::ordered::{OrderedMap, OrderedSet};
+use crate::ordered::OrderedMap;
 
 /// The entries that the probe remembers, to compare them.
 const ENTRIES_MAX: usize = 100_000;
@@ -45,7 +48,10 @@ pub const PROMISES: &[Check] = &[
     ),
     check("leader-completeness", "each leader has all committed entries in its log"),
     check("state-machine-safety", "no two nodes apply different entries at the same index"),
-    check("nothing-lost", "what a client was told is committed, and stays so"),
+    check(
+        "nothing-lost",
+        "what a client was told is committed, and no node drops what it knows as committed",
+    ),
     check("successor-caught-up", "a leader hands the lead only to a node that has all its entries"),
 ];
 
@@ -68,12 +74,13 @@ pub struct GroupProbe<M: Machine> {
     committed: OrderedMap<u64, (u64, u64)>,
     /// The last entry that a client knows of.
     told: u64,
-    /// Nodes that have lost data and are not brought up to date yet.
-    behind: OrderedSet<NodeId>,
-    /// More disks have lost data than a group can tolerate, so nothing is promised any more.
-    is_void: bool,
-    /// Nodes that have ever lost data: a leader may count on entries that they had before.
-    forgetful: OrderedSet<NodeId>,
+    /// The last entry that was ever committed. It may have been lost with all its disks.
+    ever_committed: u64,
+    /// What answers add to the index of an entry, at most.
+    offset: u64,
+    losses: Losses,
+    /// For each node, the last entry that it knows as committed in this life.
+    kept: Vec<Option<Kept<M::Entry>>>,
     /// The questions that have no answer yet, if the machine makes promises about its answers.
     queries: OrderedMap<CommandId, M::Query>,
     leader: Option<NodeId>,
@@ -83,6 +90,15 @@ pub struct GroupProbe<M: Machine> {
 
 /// An entry, and the term of the one before it.
 type Known<E> = (Shared<E>, u64);
+
+/// An entry that a node must keep.
+#[derive(Clone, Debug)]
+struct Kept<E> {
+    position: Position,
+    /// None if a checkpoint has replaced it.
+    entry: Option<Shared<E>>,
+    mark: Option<Mark>,
+}
 
 /// What the probe last saw of a node.
 #[derive(Clone, Copy, Debug, Default)]
@@ -129,7 +145,7 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
 
 /// What holds for any machine. [`LogProbe`](super::LogProbe) calls these methods for a log inside another protocol.
 impl<M: Machine> GroupProbe<M> {
-    pub(super) fn of(_: &super::Config<M::Rules>, nodes: u32) -> Self {
+    pub(super) fn of(config: &super::Config<M::Rules>, nodes: u32) -> Self {
         Self {
             nodes: vec![Seen::default(); nodes as usize],
             leaders: OrderedMap::new(),
@@ -137,9 +153,10 @@ impl<M: Machine> GroupProbe<M> {
             entries: OrderedMap::new(),
             committed: OrderedMap::new(),
             told: 0,
-            behind: OrderedSet::new(),
-            is_void: false,
-            forgetful: OrderedSet::new(),
+            ever_committed: 0,
+            offset: 0,
+            losses: Losses::new(nodes, Membership::of(config.voters.iter().copied())),
+            kept: vec![None; nodes as usize],
             queries: OrderedMap::new(),
             leader: None,
             lost_leader: None,
@@ -159,6 +176,7 @@ impl<M: Machine> GroupProbe<M> {
                 if from != to {
                     findings.add("messages", 1.0);
                 }
+                self.note_durable(from, message, view);
                 match message {
                     Message::Election { message: raft::Message::Vote { term, granted: true }, .. } => {
                         self.vote(*term, from, to, view.now(), findings);
@@ -174,12 +192,9 @@ impl<M: Machine> GroupProbe<M> {
             }
             Observation::Up { node, .. } => self.up(node, view),
             Observation::Down { node } => self.down(node, view.now()),
-            Observation::Links if !self.behind.is_empty() => self.is_void = true,
+            Observation::Links => self.losses.disturb(None),
             Observation::End => self.finish(view, findings),
-            Observation::Command { .. }
-            | Observation::Reply { .. }
-            | Observation::Links
-            | Observation::Healed => {}
+            Observation::Command { .. } | Observation::Reply { .. } | Observation::Healed => {}
         }
     }
 
@@ -218,7 +233,8 @@ impl<M: Machine> GroupProbe<M> {
             Notice::Checkpoint { .. } => findings.add("checkpoints", 1.0),
             Notice::Installed { .. } => findings.add("installed", 1.0),
             Notice::Back => {
-                self.behind.remove(&node);
+                let has_seen_log = view.state(node).is_some_and(Group::has_seen_log);
+                self.losses.back(node, has_seen_log, view.now());
             }
             _ => {}
         }
@@ -227,7 +243,7 @@ impl<M: Machine> GroupProbe<M> {
     fn lead(&mut self, node: NodeId, term: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let now = view.now();
         if let Some(other) = self.leaders.insert(term, node)
-            && !self.is_void
+            && !self.losses.excuses(now)
         {
             findings.violation("election-safety", now, || {
                 format!("{node} becomes leader in term {term}, as {other} did")
@@ -243,13 +259,14 @@ impl<M: Machine> GroupProbe<M> {
             findings.sample("election_ms", now.since(since).as_millis_f64());
         }
         self.leader = Some(node);
-        let Some(state) = view.state(node).filter(|_| !self.is_void) else { return };
+        let Some(state) = view.state(node) else { return };
         // A leader of an earlier term, whose votes arrive late, need not have them.
         let is_earlier = |(_, (_, in_term)): &(&u64, &(u64, u64))| *in_term < term;
         let earlier = self.committed.iter().rfind(is_earlier).map(|(index, (of_term, _))| (*index, *of_term));
         if let Some((index, committed)) = earlier
             && index > state.log.base().index
             && state.log.term(index) != Some(committed)
+            && !self.losses.excuses(now)
         {
             findings.violation("leader-completeness", now, || {
                 format!("{node} leads in term {term} without the committed entry {index} of term {committed}")
@@ -259,7 +276,7 @@ impl<M: Machine> GroupProbe<M> {
 
     fn vote(&mut self, term: u64, node: NodeId, to: NodeId, now: Time, findings: &mut Findings) {
         let first = *self.votes.entry((term, node)).or_insert(to);
-        if first != to && !self.is_void {
+        if first != to && !self.losses.excuses(now) {
             findings
                 .violation("one-vote", now, || format!("{node} votes for {first} and {to} in term {term}"));
         }
@@ -270,7 +287,7 @@ impl<M: Machine> GroupProbe<M> {
 
     /// A successor that lacks entries loses its election, and the group is without a leader for a timeout.
     fn hand_over(
-        &self,
+        &mut self,
         from: NodeId,
         to: NodeId,
         term: u64,
@@ -281,7 +298,8 @@ impl<M: Machine> GroupProbe<M> {
             && let (last, has) = (leader.log.last(), successor.log.last())
             && successor.term() == term
             && has < last
-            && !(self.is_void || self.forgetful.contains(&to))
+            && !self.losses.lags(to)
+            && !self.losses.excuses(view.now())
         {
             findings.violation("successor-caught-up", view.now(), || {
                 format!(
@@ -303,22 +321,47 @@ impl<M: Machine> GroupProbe<M> {
         if let Some(seen) = self.nodes.get_mut(node.0 as usize) {
             *seen = Seen::default();
         }
+        if let Some(kept) = self.kept.get_mut(node.0 as usize) {
+            *kept = None;
+        }
         if view.lost_data(node) {
-            // One old copy is repaired by the others, if they are all there.
-            let is_well = |other: NodeId| {
-                other == node
-                    || view.state(other).is_some_and(|state| matches!(state.standing, Standing::Sound))
-                        && view.linked(node, other)
-                        && view.linked(other, node)
-            };
-            self.is_void |= !(0..view.nodes()).map(NodeId).all(is_well);
-            self.behind.insert(node);
-            self.forgetful.insert(node);
+            self.losses.lose(node, view);
+            self.forget_what_no_disk_holds();
         }
     }
 
+    /// No protocol can keep an entry or a vote whose disks are all lost. Everything else is promised as before.
+    fn forget_what_no_disk_holds(&mut self) {
+        while let Some((&index, &(term, _))) = self.committed.last_key_value()
+            && !self.losses.keeps(Position { term, index })
+        {
+            self.committed.remove(&index);
+            self.told = self.told.min(index - 1);
+        }
+        let latest = self.losses.latest_term();
+        self.leaders.retain(|term, _| *term <= latest);
+        self.votes.retain(|(term, _), _| *term <= latest);
+        self.entries.retain(|(_, term), _| *term <= latest);
+    }
+
+    /// Some messages leave a node only after its disk has what they speak of.
+    fn note_durable(&mut self, node: NodeId, message: &MessageOf<M>, view: &dyn View<Group<M>>) {
+        let (term, index) = match *message {
+            Message::Appended { term, matched: index, .. } | Message::Stored { term, last: index } => {
+                (term, index)
+            }
+            Message::Kept(record) => (record.term, 0),
+            _ => return,
+        };
+        let Some(state) = view.state(node) else { return };
+        // In a later term, the node may have other entries at that index.
+        let of_entry = state.log.term(index).filter(|_| state.term() == term);
+        let last = of_entry.map_or_else(Position::default, |term| Position { term, index });
+        self.losses.stored(node, term, last);
+    }
+
     fn down(&mut self, node: NodeId, now: Time) {
-        self.is_void |= self.behind.iter().any(|behind| *behind != node);
+        self.losses.disturb(Some(node));
         if self.leader == Some(node) {
             self.bereft = Some(now);
         }
@@ -329,6 +372,8 @@ impl<M: Machine> GroupProbe<M> {
     fn look(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let Some(state) = view.state(node) else { return };
         let Some(&seen) = self.nodes.get(node.0 as usize) else { return };
+        self.offset = self.offset.max(state.state.version_of(0));
+        self.check_kept(node, state, view.now(), findings);
         let now = Seen {
             last: state.log.last(),
             committed: state.committed,
@@ -336,6 +381,9 @@ impl<M: Machine> GroupProbe<M> {
         };
         if seen.last == now.last && seen.committed == now.committed && seen.leads == now.leads {
             return;
+        }
+        if now.leads.is_some() && now.leads == self.leaders.last_key_value().map(|(term, _)| *term) {
+            self.losses.set_members(state.members.at(state.committed));
         }
         let keeps = state.log.has(seen.last) || seen.last.index <= state.log.base().index;
         if now.leads.is_some() && seen.leads == now.leads && !keeps {
@@ -349,6 +397,28 @@ impl<M: Machine> GroupProbe<M> {
         self.match_entries(node, if keeps { seen.last.index } else { 0 }, state, view, findings);
         self.match_committed(node, seen.committed, state, view, findings);
         self.nodes[node.0 as usize] = now;
+    }
+
+    /// A node keeps what it knows as committed, also across a fork: it halts instead of following the other history.
+    fn check_kept(&mut self, node: NodeId, state: &Group<M>, now: Time, findings: &mut Findings) {
+        let kept = &mut self.kept[node.0 as usize];
+        if let Some(Kept { position, entry, mark }) = kept {
+            let is_kept = match state.log.get(position.index) {
+                Some(held) => entry.as_ref().is_none_or(|entry| Arc::ptr_eq(entry, held) || entry == held),
+                None => position.index <= state.log.base().index && !state.lineage.lacks(*position, *mark),
+            };
+            if !is_kept {
+                let Position { term, index } = *position;
+                findings.violation("nothing-lost", now, || {
+                    format!("{node} has dropped the entry {index} of term {term}, which it knew as committed")
+                });
+            } else if *position == state.known_commit() {
+                return;
+            }
+        }
+        let position = state.known_commit();
+        let (entry, mark) = (state.log.get(position.index).cloned(), state.lineage.mark(position.term));
+        *kept = Some(Kept { position, entry, mark });
     }
 
     /// Compares the entries after `from` with those of the same index and term in other logs.
@@ -365,7 +435,7 @@ impl<M: Machine> GroupProbe<M> {
             let (Some(entry), Some(before)) = (log.get(index), log.term(index - 1)) else { continue };
             let known = self.entries.entry((index, entry.term)).or_insert_with(|| (entry.clone(), before));
             let is_same = Arc::ptr_eq(&known.0, entry) || known.0 == *entry;
-            if !(is_same && known.1 == before || self.is_void) {
+            if !(is_same && known.1 == before || self.losses.excuses(view.now())) {
                 findings.violation("log-matching", view.now(), || {
                     format!("the entry {index} of term {} at {node} differs from that of another node, or the one before it", entry.term)
                 });
@@ -387,7 +457,8 @@ impl<M: Machine> GroupProbe<M> {
         for index in from.max(state.log.base().index) + 1..=state.committed {
             let Some(term) = state.log.term(index) else { continue };
             let (known, _) = *self.committed.entry(index).or_insert((term, state.term()));
-            if known != term && !self.is_void {
+            self.ever_committed = self.ever_committed.max(index);
+            if known != term && !self.losses.excuses(view.now()) {
                 findings.violation("state-machine-safety", view.now(), || {
                     format!(
                         "{node} commits an entry of term {term} at index {index}, others one of term {known}"
@@ -401,10 +472,12 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// A client was told of an entry: it must be committed.
-    fn reply(&mut self, index: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
-        self.told = self.told.max(index);
-        let committed = self.committed.last_key_value().map_or(0, |(index, _)| *index);
-        if index > committed && !self.is_void {
+    fn reply(&mut self, version: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        let index = version.saturating_sub(self.offset);
+        // An answer may still be on its way when the last disk with its entry is lost.
+        self.told = self.told.max(index.min(self.committed.last_key_value().map_or(0, |(index, _)| *index)));
+        let committed = self.ever_committed;
+        if index > committed && !self.losses.excuses(view.now()) {
             findings.violation("nothing-lost", view.now(), || {
                 format!("a client was told of entry {index}, but only {committed} are committed")
             });
@@ -419,9 +492,9 @@ impl<M: Machine> GroupProbe<M> {
         }
         // A leader of an earlier term, whose votes have arrived late, need not have them.
         let latest = self.leaders.last_key_value().and_then(|(term, node)| Some((*term, view.state(*node)?)));
-        if let Some((_, leader)) =
-            latest.filter(|(term, it)| it.leads() && it.term() == *term && !self.is_void)
+        if let Some((_, leader)) = latest.filter(|(term, it)| it.leads() && it.term() == *term)
             && leader.log.last().index < self.told
+            && !self.losses.excuses(view.now())
         {
             let (last, told) = (leader.log.last().index, self.told);
             findings.violation("nothing-lost", view.now(), || {

@@ -5,6 +5,11 @@ use serde::{Deserialize, Serialize};
 use super::entry::ENTRY_MAX;
 use super::members::MemberError;
 
+/// What the operator of a node with another history than its leader can do.
+const WAY_BACK: &str = "To keep the writes of this node, stop all nodes, move the data of this service away on the other \
+                        voters, and start all again. To keep those of the others, move it away on this node. See \"Two \
+                        histories\" in docs/lost-disks.md";
+
 /// Why a request got no answer.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize, thiserror::Error)]
 pub enum Refusal {
@@ -37,6 +42,16 @@ pub enum Refusal {
     /// Some members could not read the request.
     #[error("some members run an earlier version, which lacks this request: upgrade them first")]
     TooNew,
+    /// The leader lacks entries that this node knows as committed.
+    #[error(
+        "the leader lacks writes that this node knows as committed, so this service has stopped and keeps its data. {WAY_BACK}"
+    )]
+    Contradicted,
+    /// The other nodes have founded another log.
+    #[error(
+        "the other voters have founded a log of another identity, so this service has stopped and keeps its data. {WAY_BACK}"
+    )]
+    OtherLog,
 }
 
 impl Refusal {

@@ -10,6 +10,7 @@ use super::entry::{Asker, Entry, Payload, Request};
 use super::group::{Cx, Group};
 use super::messages::{Ask, Command, Message, Outcome, Timer};
 use super::refusal::Refusal;
+use super::standing::Standing;
 use crate::contract::{CommandId, Duration, Machine, NodeId, Time};
 use crate::election::Elector;
 use crate::ordered::OrderedMap;
@@ -65,6 +66,19 @@ impl<M: Machine> Requests<M> {
         self.client = client.max(1);
         // An answer to an earlier life must not pass for one to this life.
         self.last = client % FIRST_MAX;
+    }
+
+    /// A random number, which differs from life to life.
+    pub(super) const fn life_number(&self) -> u64 {
+        self.client
+    }
+
+    /// Whether a request changes something, and may have reached a leader.
+    pub(super) fn may_take_effect(&self, number: u64) -> bool {
+        self.waiting.get(&number).is_some_and(|waiting| {
+            waiting.tries > 0
+                && matches!(waiting.ask, Ask::Change { .. } | Ask::Members(_) | Ask::Transfer(_))
+        })
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -133,9 +147,14 @@ impl<M: Machine> Group<M> {
         }
     }
 
+    /// Whether the node answers from its own state if that may be old. One that recovers may lack what it has shown before.
+    fn is_replica(&self) -> bool {
+        self.members.current().contains(self.me) && !self.is_recovering()
+    }
+
     /// Gives a request to whoever can answer it.
     fn send_on(&mut self, number: u64, cx: &mut Cx<'_, M>) {
-        let is_replica = self.members.current().contains(self.me);
+        let is_replica = self.is_replica();
         let me = cx.me;
         let own = self.leader();
         let Some(waiting) = self.requests.waiting.get_mut(&number) else { return };
@@ -147,7 +166,7 @@ impl<M: Machine> Group<M> {
             && is_replica
         {
             let query = query.clone();
-            if waiting.sent.replace((me, cx.now)).is_none() {
+            if waiting.sent.replace((me, cx.now)).is_none_or(|(to, _)| to != me) {
                 self.read_local(asker, query, cx);
             }
             return;
@@ -201,22 +220,22 @@ impl<M: Machine> Group<M> {
                 leader.is_none_or(|leader| leader == to) && cx.now.since(at) < REPEAT
             };
             if cx.now.since(waiting.since) >= patience {
-                let is_change = matches!(waiting.ask, Ask::Change { .. } | Ask::Members(_));
-                late.push((*number, waiting.tries > 0 && is_change));
+                late.push(*number);
             } else if !waiting.sent.is_some_and(is_current) {
                 // The node that was named as the leader may be down.
                 self.requests.hint.take_if(|hint| waiting.sent.is_some_and(|(to, _)| to == *hint));
                 again.push(*number);
             }
         }
-        for (number, is_unknown) in late {
-            let refusal = if is_unknown { Refusal::Unknown } else { Refusal::NoLeader };
+        for number in late {
+            let refusal =
+                if self.requests.may_take_effect(number) { Refusal::Unknown } else { Refusal::NoLeader };
             self.finish(number, Outcome::Refused(refusal), cx);
         }
         for number in again {
             self.send_on(number, cx);
         }
-        let is_returning = matches!(self.standing, super::follower::Standing::Returned(..));
+        let is_returning = !matches!(self.standing, Standing::Sound);
         if !self.requests.is_empty() || !self.local_reads.is_empty() || is_returning {
             self.set_retry(cx);
         }
@@ -255,9 +274,7 @@ impl<M: Machine> Group<M> {
     ) {
         let asker = Asker { node: from, number };
         match ask {
-            Ask::ReadLocal(query) if self.members.current().contains(self.me) => {
-                self.read_local(asker, query, cx)
-            }
+            Ask::ReadLocal(query) if self.is_replica() => self.read_local(asker, query, cx),
             ask if self.leading.is_some() => self.admit(asker, ask, cx),
             _ => cx.send_now(from, Message::Elsewhere { number, leader: self.leader() }),
         }
@@ -309,7 +326,7 @@ impl<M: Machine> Group<M> {
             return;
         }
         if let Some(answer) = self.state.machine.refuse(&entry) {
-            let index = self.state.at.index;
+            let index = self.applied();
             return self.answer(asker, Outcome::Done { index, answer }, cx);
         }
         let is_busy = self.log.bytes_after(self.committed) > UNCOMMITTED_MAX;

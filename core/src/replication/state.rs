@@ -20,6 +20,8 @@ pub(super) struct State<M: Machine> {
     pub(super) at: Position,
     /// The log's clock at that entry.
     pub(super) now: Time,
+    /// What the machine adds to the index of an entry: see [`Payload::Raise`].
+    offset: u64,
     pub(super) machine: M,
     sessions: Sessions<M::Answer>,
     /// The next entry with its index, if the machine has applied a part of it.
@@ -33,12 +35,21 @@ pub(super) struct State<M: Machine> {
 /// The clients on one page.
 const CLIENTS_ON_A_PAGE: usize = 256;
 
-/// What a page holds. The first page is a `Head`.
+/// What a page holds. The first page is a head.
 #[derive(Deserialize, Serialize)]
 enum Part<A> {
-    Head { now: Time, full_until: Time },
+    Head {
+        now: Time,
+        full_until: Time,
+    },
     Sessions(Vec<(u64, Session<A>)>),
     Machine(Bytes),
+    /// The head of a state whose versions were raised.
+    RaisedHead {
+        now: Time,
+        full_until: Time,
+        offset: u64,
+    },
 }
 
 /// The place of a page.
@@ -55,7 +66,20 @@ impl<M: Machine> State<M> {
 
     /// The state of a machine that has a past, after a first entry that stands for it.
     pub(super) fn begun(machine: M, at: Position, now: Time) -> Self {
-        Self { at, now, machine, sessions: Sessions::default(), unfinished: None, is_advanced: false }
+        Self {
+            at,
+            now,
+            offset: 0,
+            machine,
+            sessions: Sessions::default(),
+            unfinished: None,
+            is_advanced: false,
+        }
+    }
+
+    /// The number by which the machine and the clients know the entry at this index.
+    pub(super) const fn version_of(&self, index: u64) -> u64 {
+        index.saturating_add(self.offset)
     }
 
     /// The answer to a request that was carried out before.
@@ -78,7 +102,11 @@ impl<M: Machine> State<M> {
     ) -> Option<Outcome<M::Answer>> {
         let before = std::mem::replace(&mut self.at, Position { term: entry.term, index });
         self.now = self.now.max(entry.at);
-        let moment = Moment { index, now: self.now, draw: 0 };
+        if let Payload::Raise { floor } = entry.payload {
+            self.offset = self.offset.max(floor.saturating_sub(index));
+        }
+        let version = self.version_of(index);
+        let moment = Moment { index: version, now: self.now, draw: 0 };
         self.is_advanced = self.unfinished.take().is_some() && self.is_advanced
             || self.machine.advance_part(moment, outputs);
         if !self.is_advanced {
@@ -97,8 +125,8 @@ impl<M: Machine> State<M> {
             (self.at, self.unfinished) = (before, Some((index, Arc::clone(entry))));
             return None;
         };
-        self.sessions.remember(request?, self.now, index, answer.clone());
-        Some(Outcome::Done { index, answer })
+        self.sessions.remember(request?, self.now, version, answer.clone());
+        Some(Outcome::Done { index: version, answer })
     }
 
     /// A deliberate bug: see [`Flaw::Repeats`](super::Flaw::Repeats).
@@ -111,7 +139,11 @@ impl<M: Machine> State<M> {
         let encode = |part: &Part<M::Answer>| postcard::to_allocvec(part).ok().map(Bytes::from);
         let next = |place: &Place| postcard::to_allocvec(place).ok().map(Bytes::from);
         if place.is_empty() {
-            let head = Part::Head { now: self.now, full_until: self.sessions.full_until };
+            let (now, full_until) = (self.now, self.sessions.full_until);
+            let head = match self.offset {
+                0 => Part::Head { now, full_until },
+                offset => Part::RaisedHead { now, full_until, offset },
+            };
             return Some(Page { bytes: encode(&head)?, next: next(&Place::Sessions(0)) });
         }
         match postcard::from_bytes(place).ok()? {
@@ -145,6 +177,9 @@ impl<M: Machine> State<M> {
         match postcard::from_bytes::<Part<M::Answer>>(page) {
             Ok(Part::Head { now, full_until }) => {
                 (self.now, self.sessions.full_until) = (now, full_until);
+            }
+            Ok(Part::RaisedHead { now, full_until, offset }) => {
+                (self.now, self.sessions.full_until, self.offset) = (now, full_until, offset);
             }
             Ok(Part::Sessions(clients)) => {
                 clients.into_iter().for_each(|(client, session)| self.sessions.restore(client, session));

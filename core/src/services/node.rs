@@ -10,7 +10,7 @@ use super::{
     Answer, CallError, Command, Config, Cx, Directory, Entry, Function, Header, Job, JobOutcome, Message,
     Notice, Query, Reply, Status, TIME_MAX, Timer,
 };
-use crate::contract::{Blob, CommandId, Input, InputOf, NodeId, Protocol};
+use crate::contract::{Blob, CommandId, Input, InputOf, NodeId, Occasion, Protocol};
 use crate::mesh::{Arrival, HEARTBEAT, Mesh};
 use crate::ordered::OrderedMap;
 use crate::replication::{self, Embedded, EmbedsLog, Group, MessageOf, Outcome, Stepped};
@@ -132,6 +132,14 @@ impl Protocol for Services {
 
     fn role(&self) -> &'static str {
         self.log.role()
+    }
+
+    fn is_lazy(record: &Self::Record) -> bool {
+        record.is_note()
+    }
+
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        replication::Record::of_occasion(occasion)
     }
 }
 

@@ -87,7 +87,9 @@ impl From<Refusal> for Problem {
             Refusal::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
             Refusal::Repeated | Refusal::Members(_) | Refusal::TooNew => StatusCode::CONFLICT,
             Refusal::NoLeader | Refusal::Busy => StatusCode::SERVICE_UNAVAILABLE,
-            Refusal::Diverged | Refusal::Unreadable => StatusCode::INTERNAL_SERVER_ERROR,
+            Refusal::Diverged | Refusal::Unreadable | Refusal::Contradicted | Refusal::OtherLog => {
+                StatusCode::INTERNAL_SERVER_ERROR
+            }
         };
         Self::new(status, refusal.to_string())
     }

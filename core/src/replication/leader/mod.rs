@@ -13,6 +13,7 @@ use super::group::{Cx, Group};
 use super::members::{MemberChange, Membership};
 use super::messages::{Message, Timer, Tip};
 use super::parameters::Flaw;
+use super::stamp::Detail;
 use super::state::State;
 use crate::contract::{Duration, Machine, NodeId, Opening, Time};
 use crate::election::raft::{Position, Raft};
@@ -112,6 +113,8 @@ impl<M: Machine> Group<M> {
     /// The node has won an election.
     pub(super) fn lead(&mut self, cx: &mut Cx<'_, M>) {
         self.installing = None;
+        self.foreigner = None;
+        self.mark_term(cx);
         self.disk.await_nothing();
         let began = self.log.last().index + 1;
         self.clock.skip(self.led, cx.now);
@@ -138,6 +141,9 @@ impl<M: Machine> Group<M> {
         };
         let opening = Opening { now: self.clock(cx.now), wall: cx.wall, is_first: began == 1 };
         self.write(first, cx);
+        if self.applied() < self.history.version_floor {
+            self.write(Payload::Raise { floor: self.history.version_floor }, cx);
+        }
         if let Some(entry) = M::opening(&self.config.rules, opening) {
             self.change(entry, cx);
         }
@@ -221,7 +227,19 @@ impl<M: Machine> Group<M> {
         progress.on_their_way += 1;
         progress.sent = cx.now;
         let after = Position { term: before, index: after };
-        cx.send_now(node, Message::Append { term, after, entries, committed });
+        let mut terms = SmallVec::<[u64; 4]>::from_slice(&[before]);
+        for entry in &entries {
+            if terms.last() != Some(&entry.term) {
+                terms.push(entry.term);
+            }
+        }
+        self.send_stamped(
+            node,
+            Message::Append { term, after, entries, committed },
+            &terms,
+            Detail::None,
+            cx,
+        );
     }
 
     /// The last entry that a follower has promised to keep, as far as this leader knows.
@@ -250,7 +268,9 @@ impl<M: Machine> Group<M> {
             && let Some((state, members)) = &leading.offer
         {
             (progress.is_installing, progress.sent) = (true, cx.now);
-            cx.send_now(node, Message::Offer { term, at: state.at, members: members.clone() });
+            let (at, members) = (state.at, members.clone());
+            let lineage = Detail::Lineage(Box::new(self.lineage.clone()));
+            self.send_stamped(node, Message::Offer { term, at, members }, &[at.term], lineage, cx);
         }
     }
 
@@ -371,6 +391,7 @@ impl<M: Machine> Group<M> {
     /// The leader's own disk has its entries up to this one.
     pub(super) fn on_stored(&mut self, term: u64, last: u64, cx: &mut Cx<'_, M>) {
         self.disk.has_stored();
+        self.on_disk_has_room(cx);
         let is_current = term == self.term();
         if let Some(leading) = self.leading.as_mut().filter(|_| is_current) {
             leading.stored = leading.stored.max(last);

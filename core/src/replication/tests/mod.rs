@@ -1,5 +1,6 @@
 //! Tests of the replicated log.
 
+mod lost_disks;
 mod membership;
 mod network;
 mod paper;

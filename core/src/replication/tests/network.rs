@@ -8,8 +8,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::contract::{
-    CommandId, Context, Dice, Duration, Effect, EffectOf, Input, Keys, Life, Machine, Moment, NodeId, Page,
-    Protocol, Tag, Time,
+    Blob, CommandId, Context, Dice, Duration, Effect, EffectOf, Input, Keys, Life, Machine, Moment, NodeId,
+    Occasion, Page, Protocol, Tag, Time,
 };
 use crate::election::raft;
 use crate::replication::{Command, Config, Group, Message, Outcome, Parameters, Record, Timer};
@@ -53,11 +53,12 @@ impl Machine for List {
 
 pub(super) type Node = Group<List>;
 pub(super) type Sent = Message<u64, (), u64>;
+pub(super) type DiskContent = Vec<(Tag, Record<u64>)>;
 
 /// A node with its disk.
 pub(super) struct Place {
     pub(super) node: Option<Node>,
-    pub(super) disk: Vec<(Tag, Record<u64>)>,
+    pub(super) disk: DiskContent,
     /// While it is full, it refuses records and what should follow on them.
     pub(super) is_full: bool,
     life: u32,
@@ -66,7 +67,7 @@ pub(super) struct Place {
 
 pub(super) struct Network {
     pub(super) nodes: Vec<Place>,
-    pub(super) queue: VecDeque<(NodeId, NodeId, Sent)>,
+    pub(super) queue: VecDeque<(NodeId, NodeId, Sent, Option<Blob>)>,
     /// Messages from or to these nodes are lost.
     pub(super) cut: Vec<NodeId>,
     pub(super) replies: Vec<(u64, Outcome<u64>)>,
@@ -113,10 +114,15 @@ impl Network {
     }
 
     pub(super) fn start(&mut self, node: u32) {
+        self.start_on(node, Occasion::default());
+    }
+
+    pub(super) fn start_on(&mut self, node: u32, occasion: Occasion) {
         let place = &mut self.nodes[node as usize];
         place.node = Some(Group::boot(&self.config, NodeId(node)));
         place.life += 1;
-        let log = place.disk.iter().map(|(_, record)| record.clone()).collect();
+        let log = place.disk.iter().map(|(_, record)| record.clone());
+        let log = log.chain(Node::start_record(occasion)).collect();
         self.step(node, Input::Start { log });
     }
 
@@ -155,6 +161,9 @@ impl Network {
         let place = &mut self.nodes[node as usize];
         for effect in effects {
             match effect {
+                Effect::Persist { tag, record } if record.is_note() && refused.is_none() => {
+                    place.disk.push((tag, record));
+                }
                 Effect::Persist { record, .. } if place.is_full => refused = refused.or(Some(record)),
                 Effect::Checkpoint { records, .. } if place.is_full => {
                     refused = refused.or(records.into_iter().next());
@@ -165,7 +174,9 @@ impl Network {
                     place.disk.extend(records.into_iter().map(|record| (tag, record)));
                 }
                 Effect::Send { durable: true, .. } if refused.is_some() => {}
-                Effect::Send { to, message, .. } => self.queue.push_back((NodeId(node), to, message)),
+                Effect::Send { to, message, blob, .. } => {
+                    self.queue.push_back((NodeId(node), to, message, blob))
+                }
                 Effect::Reply { id, reply, .. } => self.replies.push((id.0, reply)),
                 _ => {}
             }
@@ -178,10 +189,10 @@ impl Network {
     /// Delivers all messages, and those that follow from them.
     pub(super) fn run(&mut self) {
         for _ in 0..100_000 {
-            let Some((from, to, message)) = self.queue.pop_front() else { return };
+            let Some((from, to, message, blob)) = self.queue.pop_front() else { return };
             let is_lost = from != to && (self.cut.contains(&from) || self.cut.contains(&to));
             if !is_lost && (to.0 as usize) < self.nodes.len() {
-                self.step(to.0, Input::Message { from, message, blob: None });
+                self.step(to.0, Input::Message { from, message, blob });
             }
         }
         panic!("the nodes do not come to rest");

@@ -33,7 +33,7 @@ fn follower(terms: &[u64]) -> Network {
 /// Gives node 0 a message of node 1, and returns its answers.
 fn hear(network: &mut Network, message: Sent) -> Vec<Sent> {
     network.step(0, Input::Message { from: NodeId(1), message, blob: None });
-    network.queue.drain(..).filter(|(_, to, _)| *to == NodeId(1)).map(|(.., message)| message).collect()
+    network.queue.drain(..).filter(|(_, to, ..)| *to == NodeId(1)).map(|(_, _, message, _)| message).collect()
 }
 
 /// 5.3: the leader appends the command, and sends it to all others at the same time.
@@ -45,8 +45,8 @@ fn a_leader_sends_a_new_entry_to_all_followers() {
     let to: Vec<NodeId> = network
         .queue
         .iter()
-        .filter(|(_, _, message)| matches!(message, Message::Append { entries, .. } if entries.len() == 1))
-        .map(|(_, to, _)| *to)
+        .filter(|(_, _, message, _)| matches!(message, Message::Append { entries, .. } if entries.len() == 1))
+        .map(|(_, to, ..)| *to)
         .collect();
     assert_eq!(to, [NodeId(1), NodeId(2)]);
     assert_eq!(network.node(0).committed(), 1);
@@ -177,11 +177,11 @@ fn only_entries_of_the_present_term_are_committed_by_counting() {
     network.step(0, Input::Timer { timer: crate::replication::Timer::Election(raft::Timer::Election) });
     // Both followers have the old entry by now, but not yet the first entry of the new term.
     let before = network.node(0).committed();
-    while let Some((from, to, message)) = network.queue.pop_front() {
+    while let Some((from, to, message, blob)) = network.queue.pop_front() {
         if matches!(message, Message::Appended { matched, .. } if matched > 2) {
             continue;
         }
-        network.step(to.0, Input::Message { from, message, blob: None });
+        network.step(to.0, Input::Message { from, message, blob });
     }
     assert_eq!(network.node(0).committed(), before);
     network.beat(0, 8);

@@ -98,8 +98,8 @@ fn a_new_leader_changes_members_only_after_its_first_entry_is_committed() {
     network.pass(Duration::from_secs(1));
     network.step(0, Input::Timer { timer: Timer::Election(raft::Timer::Election) });
     while !network.node(0).leads() || network.node(0).committed() > 2 {
-        let Some((from, to, message)) = network.queue.pop_front() else { panic!("it does not lead") };
-        network.step(to.0, Input::Message { from, message, blob: None });
+        let Some((from, to, message, blob)) = network.queue.pop_front() else { panic!("it does not lead") };
+        network.step(to.0, Input::Message { from, message, blob });
     }
     let change = network.ask(0, Command::Members(MemberChange::Remove(NodeId(2))));
     assert!(network.reply(change).is_none() && !network.node(0).members().is_joint());
@@ -153,8 +153,8 @@ fn a_follower_that_lacks_forgotten_entries_gets_the_state() {
     network.nodes[0].node.as_mut().unwrap().log.forget(upto, 0, usize::MAX);
     network.start(2);
     for _ in 0..40 {
-        let Some((from, to, message)) = network.queue.pop_front() else { break };
-        network.step(to.0, Input::Message { from, message, blob: None });
+        let Some((from, to, message, blob)) = network.queue.pop_front() else { break };
+        network.step(to.0, Input::Message { from, message, blob });
     }
     network.stop(2);
     network.start(2);
@@ -246,7 +246,7 @@ fn a_leader_whose_disk_hangs_steps_down() {
     let mut network = Network::new(3);
     network.campaign(0);
     network.write(0, 7);
-    network.queue.retain(|(_, _, message)| !matches!(message, Message::Stored { .. }));
+    network.queue.retain(|(_, _, message, _)| !matches!(message, Message::Stored { .. }));
     network.run();
     assert!(network.node(0).leads());
     network.beat(0, 61);

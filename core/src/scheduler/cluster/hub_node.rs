@@ -154,8 +154,8 @@ impl HubNode {
             Input::Command { id, command } => self.command(id, command, cx),
             Input::Timer { timer: Timer::Convert } => self.convert_again(cx),
             _ if self.stopped.is_some() => {}
-            Input::Message { from, message: Message::Log(message), .. } if self.config.is_hub(from) => {
-                self.step_log(Input::Message { from, message: *message, blob: None }, cx);
+            Input::Message { from, message: Message::Log(message), blob } if self.config.is_hub(from) => {
+                self.step_log(Input::Message { from, message: *message, blob }, cx);
             }
             // A hub whose log has halted neither hears workers nor hands out modules.
             Input::Message { .. } | Input::Blob(_) if self.log.halted().is_some() => {}

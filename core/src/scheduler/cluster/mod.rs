@@ -39,7 +39,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::contract::{Context, InputOf, NodeId, Protocol};
+use crate::contract::{Context, InputOf, NodeId, Occasion, Protocol};
 use crate::replication::{self, Embedded, EmbedsLog, MessageOf};
 
 pub use byzantine::Byzantine;
@@ -130,6 +130,14 @@ impl Protocol for Cluster {
             Self::Worker(_) => "worker",
             Self::Byzantine(_) => "saboteur",
         }
+    }
+
+    fn is_lazy(record: &Self::Record) -> bool {
+        matches!(record, Record::Log(record) if record.is_note())
+    }
+
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        replication::Record::of_occasion(occasion).map(Record::Log)
     }
 }
 

@@ -291,7 +291,8 @@ impl<R: Data> Disk<R> {
         let blobs: BTreeMap<_, _> = blobs.map(|(id, stored)| (*id, stored.clone())).collect();
         let on_their_way = self.blobs.values().filter(|stored| stored.writing.is_some());
         let used = self.used.saturating_sub(on_their_way.map(|stored| stored.blob.length()).sum());
-        self.copy = Some(Box::new(DiskCopy { synced: self.synced.clone(), blobs, used, restore: self.restore, way }));
+        self.copy =
+            Some(Box::new(DiskCopy { synced: self.synced.clone(), blobs, used, restore: self.restore, way }));
     }
 
     /// Replaces the content by the copy, if there is one. The node must be down.
@@ -302,7 +303,9 @@ impl<R: Data> Disk<R> {
         self.is_old_copy = copy.way == CopyWay::ByHand;
         self.restore = match copy.way {
             // As on a real machine, the floor is the time in microseconds.
-            CopyWay::Restore => Some(Restore { id: now, version_floor: (now / 1_000).min(Restore::FLOOR_MAX) }),
+            CopyWay::Restore => {
+                Some(Restore { id: now, version_floor: (now / 1_000).min(Restore::FLOOR_MAX) })
+            }
             CopyWay::ByHand => copy.restore,
         };
     }

@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use seedbed_scenarios::deploy::{BackupError, backup, restore};
+use seedbed_core::contract;
+use seedbed_scenarios::deploy::{BackupError, backup, restore_above};
 use seedbed_scenarios::run::Registry;
 
 use super::{Done, Verdict, print};
@@ -27,7 +28,9 @@ pub(super) struct Backup {
 
 /// Restore a cluster, or one node, from a backup.
 ///
-/// If the original cluster runs on this machine, the nodes of the copy get new keys and addresses.
+/// If the original cluster runs on this machine, the nodes of the copy get new keys and addresses. A restored voter
+/// takes part only after the other voters have told it what it lacks. After the restore of all voters, versions and the
+/// numbers of locks go on above the time in microseconds since 1970, so that none is handed out twice.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed restore documents.tar .seedbed/documents
@@ -40,6 +43,9 @@ pub(super) struct Restore {
     /// Give the nodes new keys and addresses, so that the copy can run beside the original cluster.
     #[arg(long)]
     new_keys: bool,
+    /// Let versions go on above this number, too. Use it if the clock is behind that of an earlier restore.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=contract::Restore::FLOOR_MAX))]
+    version_floor: Option<u64>,
 }
 
 impl Backup {
@@ -48,13 +54,21 @@ impl Backup {
         let (nodes, out) = (info.nodes.len(), self.out.display());
         let secrets = info.secrets.join(", ");
         print(&format!("{out}: {nodes} nodes of {}\nIt holds secrets: {secrets}.\n", info.cluster))?;
+        if info.nodes == ["."] && ["cloud", seedbed_core::objects::NAME].contains(&info.protocol.as_str()) {
+            eprintln!(
+                "warning: backups of single running nodes do not restore a cloud, because the latest catalogue names chunks \
+                 that the earlier backups lack. Stop all nodes before you back them up. This backup can replace one lost node."
+            );
+        }
         Ok(Verdict::Holds)
     }
 }
 
 impl Restore {
     pub(super) fn execute(&self) -> Done {
-        let restored = restore(&self.file, &self.dir, self.new_keys).map_err(told)?;
+        let restored =
+            restore_above(&self.file, &self.dir, self.new_keys, self.version_floor.unwrap_or_default())
+                .map_err(told)?;
         let (info, dir) = (restored.info, self.dir.display());
         let mut text = format!("{dir}: {} of {}, as of {}\n", info.cluster, info.protocol, info.made);
         text += &match (info.nodes == ["."], restored.has_new_keys) {

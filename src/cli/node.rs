@@ -32,8 +32,8 @@ pub(super) struct RunNode {
     /// `record` of the file.
     #[arg(long, value_name = "DIR")]
     record: Option<PathBuf>,
-    /// Serve requests even if the node has lost its data and has not synced with another one yet. Use it if the
-    /// other members are gone for good.
+    /// After a lost or restored disk, go on without the members that do not answer. Writes that only they hold are lost,
+    /// so use it only if they are gone for good. A replicated log still needs a majority of its voters.
     #[arg(long)]
     alone: bool,
 }

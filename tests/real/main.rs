@@ -14,6 +14,7 @@ mod keys;
 mod kv;
 mod kv_mishaps;
 mod log_upgrades;
+mod lost_disks;
 mod mishaps;
 mod node;
 mod requests;

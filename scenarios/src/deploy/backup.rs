@@ -14,6 +14,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
+use seedbed_core::contract::Restore;
 use seedbed_core::settings;
 use seedbed_core::settings::Value;
 use seedbed_transport::store::StoreError;
@@ -22,14 +23,17 @@ use seedbed_transport::store::pack::{self, Pinned};
 
 use super::home::{CLUSTER_KEY, NODE_FILE};
 use super::keyring::KeyFiles;
-use super::{Home, HomeError, NodePlan, service};
+use super::{Home, HomeError, NodePlan, restored, service};
 use crate::format::{Document, Report};
 use crate::run::Registry;
 
 const ABOUT: &str = "backup.toml";
 const FORMAT: u64 = 1;
 /// Files of a node's data beside its store.
-const DATA: [&str; 3] = ["epoch", "format", "roster.json"];
+const DATA: [&str; 4] = ["epoch", "format", "roster.json", restored::NAME];
+/// In the folder where a backup is put together: the copied files, and the archive until it is whole.
+const FILES: &str = "files";
+const UNFINISHED: &str = "unfinished";
 /// The longest description of a backup, in bytes.
 const ABOUT_MAX: u64 = 64 << 10;
 
@@ -108,36 +112,74 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> BackupError {
 /// # Errors
 /// If there is no node, or something cannot be read or written.
 pub fn backup(folder: &Path, out: &Path, registry: &Registry) -> Result<BackupInfo, BackupError> {
-    let archive = OpenOptions::new().write(true).create_new(true).mode(0o600).open(out);
-    let archive = archive.map_err(|error| match error.kind() {
-        io::ErrorKind::AlreadyExists => BackupError::There(out.to_owned()),
-        _ => failed(out)(error),
-    })?;
+    if out.symlink_metadata().is_ok() {
+        return Err(BackupError::There(out.to_owned()));
+    }
     let mut name = out.file_name().unwrap_or_default().to_os_string();
     name.push(".partial");
     let stage = out.with_file_name(name);
-    if stage.exists() {
-        let _ = fs::remove_file(out);
-        return Err(BackupError::There(stage));
-    }
+    let _lock = claim_stage(&stage)?;
     let done = gather(folder, &stage, registry).and_then(|info| {
-        let mut tar = tar::Builder::new(archive);
-        // With the modes of the files, so that `tar` restores them for their owner alone, too.
-        tar.mode(tar::HeaderMode::Complete);
-        tar.append_path_with_name(stage.join(ABOUT), ABOUT)
-            .and_then(|()| tar.append_dir_all("", stage.join("files")))
-            .and_then(|()| tar.into_inner()?.sync_all())
-            .map_err(failed(out))?;
+        pack_stage(&stage).map_err(failed(out))?;
+        publish(&stage.join(UNFINISHED), out)?;
         Ok(info)
     });
-    // What is left of it is in the way of the next backup only.
+    // The next backup removes whatever is left of it.
     let _ = fs::remove_dir_all(&stage);
-    done.inspect_err(|_| drop(fs::remove_file(out)))
+    done
+}
+
+/// Makes the folder where a backup is put together, or empties one that an interrupted backup has left. Returns its lock.
+fn claim_stage(stage: &Path) -> Result<File, BackupError> {
+    match fs::DirBuilder::new().mode(0o700).create(stage) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(failed(stage)(error)),
+        _ => {}
+    }
+    let is_folder = stage.symlink_metadata().is_ok_and(|found| found.is_dir());
+    let lock = File::open(stage).map_err(failed(stage))?;
+    if !is_folder || matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+        return Err(BackupError::There(stage.to_owned()));
+    }
+    let left: Vec<_> =
+        fs::read_dir(stage).and_then(Iterator::collect::<io::Result<_>>).map_err(failed(stage))?;
+    if !left.iter().all(|entry| [ABOUT, FILES, UNFINISHED].iter().any(|own| entry.file_name() == *own)) {
+        return Err(BackupError::There(stage.to_owned()));
+    }
+    for path in left.iter().map(fs::DirEntry::path) {
+        let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
+        removed.map_err(failed(&path))?;
+    }
+    Ok(lock)
+}
+
+/// Writes the archive, beside what it holds.
+fn pack_stage(stage: &Path) -> io::Result<()> {
+    let archive = OpenOptions::new().write(true).create_new(true).mode(0o600).open(stage.join(UNFINISHED))?;
+    let mut tar = tar::Builder::new(archive);
+    // With the modes of the files, so that `tar` restores them for their owner alone, too.
+    tar.mode(tar::HeaderMode::Complete);
+    tar.append_path_with_name(stage.join(ABOUT), ABOUT)?;
+    tar.append_dir_all("", stage.join(FILES))?;
+    tar.into_inner()?.sync_all()
+}
+
+/// Gives the whole archive its name, unless a file has got that name in the meantime.
+fn publish(archive: &Path, out: &Path) -> Result<(), BackupError> {
+    if fs::hard_link(archive, out).is_err() {
+        if out.symlink_metadata().is_ok() {
+            return Err(BackupError::There(out.to_owned()));
+        }
+        // Some file systems have no links.
+        fs::rename(archive, out).map_err(failed(out))?;
+    }
+    let whole = std::path::absolute(out).map_err(failed(out))?;
+    let folder = whole.parent().unwrap_or(&whole);
+    File::open(folder).and_then(|folder| folder.sync_all()).map_err(failed(folder))
 }
 
 /// Copies all that belongs into the backup to a folder.
 fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo, BackupError> {
-    let files = stage.join("files");
+    let files = stage.join(FILES);
     make(&files)?;
     let mut secrets = Vec::new();
     let nodes = match folder.join(NODE_FILE) {
@@ -159,6 +201,14 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
     let Some((_, first)) = nodes.first() else { return Err(BackupError::Nothing(folder.to_owned())) };
     let (cluster, protocol) = (first.file.cluster.value.clone(), first.file.protocol.value.clone());
     let epoch = first.file.epoch;
+    // The file of a single node holds what a cluster keeps in files of their own.
+    let is_node = nodes.iter().any(|(name, _)| name == ".");
+    if is_node && first.file.has_files() {
+        secrets.push("the cluster key".into());
+    }
+    if is_node && first.file.has_users() {
+        secrets.push("the secret of the members".into());
+    }
     if first.file.has_users() {
         secrets.push("the keys of all users".into());
     }
@@ -295,6 +345,20 @@ pub struct Restored {
 /// # Errors
 /// If the file is no backup, the folder is in use, or something cannot be written.
 pub fn restore(archive: &Path, folder: &Path, new_keys: bool) -> Result<Restored, BackupError> {
+    restore_above(archive, folder, new_keys, 0)
+}
+
+/// Like [`restore`]. If all voters are restored, their versions go on above the time in microseconds since 1970, and above
+/// `version_floor`, which counts up to [`Restore::FLOOR_MAX`].
+///
+/// # Errors
+/// The same as for [`restore`].
+pub fn restore_above(
+    archive: &Path,
+    folder: &Path,
+    new_keys: bool,
+    version_floor: u64,
+) -> Result<Restored, BackupError> {
     let invalid = |what: &str| BackupError::Invalid { path: archive.to_owned(), what: what.into() };
     let file = File::open(archive).map_err(failed(archive))?;
     let mut tar = tar::Archive::new(file);
@@ -340,6 +404,7 @@ pub fn restore(archive: &Path, folder: &Path, new_keys: bool) -> Result<Restored
     }
     let unpacked = unpack(entries, &stage, archive)
         .and_then(|()| if has_new_keys { forget_keys(&stage, &info) } else { Ok(()) })
+        .and_then(|()| mark_restored(&stage, &info, version_floor))
         .and_then(|()| fs::rename(&stage, &folder).map_err(failed(&folder)));
     unpacked.inspect_err(|_| drop(fs::remove_dir_all(&stage)))?;
     Ok(Restored { info, has_new_keys })
@@ -366,6 +431,34 @@ fn unpack(entries: tar::Entries<'_, File>, folder: &Path, archive: &Path) -> Res
             }
             _ => return Err(invalid("it holds something else than files and folders")),
         }
+    }
+    Ok(())
+}
+
+/// Marks each store, so that its node knows that it lacks whatever came after the backup.
+fn mark_restored(folder: &Path, info: &BackupInfo, version_floor: u64) -> Result<(), BackupError> {
+    let mut folders = Vec::new();
+    for node in &info.nodes {
+        let data = folder.join(node).join("data");
+        match fs::read_dir(service::folder(&data, "")) {
+            Ok(services) => {
+                for service in services {
+                    folders.push(service.map_err(failed(&data))?.path());
+                }
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(failed(&data)(error)),
+        }
+        folders.push(data);
+    }
+    folders.retain(|data| data.join("store").is_dir());
+    let mut earlier: Vec<Restore> = Vec::new();
+    for data in &folders {
+        earlier.extend(restored::read(data).map_err(failed(&data.join(restored::NAME)))?);
+    }
+    let text = restored::text(restored::now(&earlier, version_floor));
+    for data in &folders {
+        super::home::replace(&data.join(restored::NAME), text.as_bytes())?;
     }
     Ok(())
 }

@@ -18,6 +18,7 @@ mod node;
 mod ports;
 mod process;
 mod reconfigure;
+mod restored;
 mod runner;
 mod serve;
 mod service;
@@ -26,7 +27,7 @@ mod written;
 
 pub use address::{Address, AddressError};
 pub use admission::{AdmissionError, JoinedNode, Joiner};
-pub use backup::{BackupError, BackupInfo, Restored, backup, restore};
+pub use backup::{BackupError, BackupInfo, Restored, backup, restore, restore_above};
 pub use cluster::{ClusterFile, ClusterPlan};
 pub use epoch::EpochError;
 pub use format::FormatError;

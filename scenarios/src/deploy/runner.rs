@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use seedbed_core::contract::{Life, Members, NodeId, Subject};
+use seedbed_core::contract::{Life, Members, NodeId, Occasion, Restore, Subject, Tag};
 use seedbed_transport::Limits;
 use seedbed_transport::host::{self, ExitReason, LifeHandle, Services, Setup};
 use seedbed_transport::http::events::{EventLog, Observer};
@@ -30,6 +30,8 @@ pub(super) struct Runner {
     pub(super) versions: (u16, u16),
     pub(super) has_short_steps: bool,
     packs_blobs: bool,
+    /// Encodes [`Protocol::start_record`](seedbed_core::contract::Protocol::start_record).
+    start_record: fn(Occasion) -> Option<Vec<u8>>,
     about: About,
 }
 
@@ -55,6 +57,8 @@ pub(super) struct Opened {
     path: PathBuf,
     format: DataFormat,
     store: OpenedStore<StoreLog>,
+    /// The latest restore of that store.
+    restore: Option<Restore>,
     /// Segments of chunks that the disk could not read.
     unreadable: Vec<PathBuf>,
 }
@@ -91,6 +95,7 @@ impl Runner {
             versions: (P::OLDEST, P::VERSION),
             has_short_steps: P::HAS_SHORT_STEPS,
             packs_blobs: P::PACKS_BLOBS,
+            start_record: host::encoded_start_record::<P>,
             about,
         }
     }
@@ -122,7 +127,9 @@ impl Runner {
         if let Some(path) = marker {
             std::fs::write(&path, "").map_err(|error| ServeError::Failed { path, error })?;
         }
-        Ok(Opened { runner: self, path, format, store, unreadable })
+        let restore = super::restored::read(&path)
+            .map_err(|error| ServeError::Failed { path: path.join(super::restored::NAME), error })?;
+        Ok(Opened { runner: self, path, format, store, restore, unreadable })
     }
 }
 
@@ -146,13 +153,22 @@ impl Opened {
         }
     }
 
+    /// Lets the protocol know of a restore, and of the option `--alone`.
+    fn tell_occasion(&mut self, is_alone: bool) {
+        let occasion = Occasion { restore: self.restore, is_alone };
+        if occasion != Occasion::default() {
+            self.store.log.extend((self.runner.start_record)(occasion).map(|record| (Tag(0), record)));
+        }
+    }
+
     /// Starts its host, and the tasks beside it, which end with the runtime.
     pub(super) fn start(
-        self,
+        mut self,
         link: Box<dyn Link>,
         is_first: bool,
         shared: &Shared<'_>,
     ) -> Result<HostedNode, ServeError> {
+        self.tell_occasion(shared.plan.alone);
         let versions = self.versions();
         self.warn_of_unreadable(shared.log);
         let Self { runner: Runner { name, begin, has_short_steps, about, .. }, path, format, store, .. } =

@@ -358,6 +358,12 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
     let versions = if plan.is_cloud() { (CLOUD_VERSION, CLOUD_VERSION) } else { services[0].versions };
     let data = Data::open(plan, versions, services)?;
     note_this_process(&plan.path(""));
+    if plan.alone {
+        log.warn(
+            "--alone: if this node has lost its data, it goes on without the members that do not answer. Acknowledged \
+             writes that only they hold are then lost. Leave the option out at the next start",
+        );
+    }
     let settings = api::settings(plan, log).await?;
     let listener = listen(&file.listen).await?;
     let Connections { link, lanes, acceptor, bulk_runtime } =

@@ -303,7 +303,10 @@ impl<P: Subject> Cluster<P> {
                 }
             }
             // Refused before the run.
-            Action::DiskRot { .. } | Action::DiskCopy { .. } | Action::DiskCopyByHand { .. } | Action::DiskRestore { .. } => {}
+            Action::DiskRot { .. }
+            | Action::DiskCopy { .. }
+            | Action::DiskCopyByHand { .. }
+            | Action::DiskRestore { .. } => {}
         }
     }
 

@@ -63,7 +63,9 @@ impl<P: Protocol> World<P> {
                     Log::Refused => {}
                 },
                 Effect::Persist { .. } | Effect::Checkpoint { .. } if log == Log::Refused => {}
-                Effect::Persist { tag, record } if P::is_lazy(&record) => self.persist_lazily(node, tag, record),
+                Effect::Persist { tag, record } if P::is_lazy(&record) => {
+                    self.persist_lazily(node, tag, record)
+                }
                 Effect::Persist { tag, record } => {
                     log = if self.persist(node, tag, record) { self.log(node) } else { Log::Refused };
                 }

@@ -25,7 +25,7 @@ pub(crate) use effects::SENDS_BITS;
 pub(crate) use handle::Unanswered;
 pub use handle::{CommandError, ExitReason, Handle, LifeHandle};
 pub use jobs::{Service, Services};
-pub use setup::{Setup, start};
+pub use setup::{Setup, encoded_start_record, start};
 
 use std::collections::VecDeque;
 

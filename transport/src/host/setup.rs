@@ -115,6 +115,12 @@ fn run(
     abort
 }
 
+/// The record of [`Protocol::start_record`] as a store holds it, for the end of [`OpenedStore::log`].
+#[must_use]
+pub fn encoded_start_record<P: Protocol>(occasion: seedbed_core::contract::Occasion) -> Option<Vec<u8>> {
+    postcard::to_allocvec(&P::start_record(occasion)?).ok()
+}
+
 type PreparedNode<P> = (Node<P>, Vec<<P as Protocol>::Record>, oneshot::Receiver<()>);
 
 /// Puts together what a node needs.

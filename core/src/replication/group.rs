@@ -46,6 +46,8 @@ pub struct Group<M: Machine> {
     pub(super) remembered_commit: Position,
     /// The last entry that the node knows to be committed, whether it has it or not.
     pub(super) floor: Position,
+    /// A committed entry that no voter holds any more. Up to here, `floor` keeps nobody from leading.
+    pub(super) lost_commit: Position,
     /// The state after the last entry that this node has applied.
     pub(super) state: State<M>,
     pub(super) clock: LogClock,
@@ -146,6 +148,7 @@ impl<M: Machine> Protocol for Group<M> {
             committed: 0,
             remembered_commit: Position::default(),
             floor: Position::default(),
+            lost_commit: Position::default(),
             state: State::new(&config.rules),
             clock: LogClock::default(),
             led: Time::ZERO,
@@ -381,6 +384,7 @@ impl<M: Machine> Group<M> {
             true => self.floor.max(had),
             false => self.floor,
         };
+        let floor = if floor <= self.lost_commit { Position::default() } else { floor };
         let target = match &self.standing {
             Standing::Recovering(recovery) => recovery.target,
             Standing::Sound | Standing::Returned(..) => Position::default(),
@@ -449,6 +453,7 @@ impl<M: Machine> Group<M> {
                 return self.on_foreign(from, &message, cx);
             }
             self.raise_version_floor(stamp.version_floor, cx);
+            self.lost_commit = self.lost_commit.max(stamp.lost_commit);
         }
         match message {
             Message::Election { message, tip } => self.on_election(from, message, tip, stamp.as_ref(), cx),

@@ -344,6 +344,11 @@ pub enum Notice {
         /// The voters that have not answered.
         without: Vec<NodeId>,
     },
+    /// Every disk that held a committed entry is lost. The group goes on with what the voters still have.
+    CommitLost {
+        /// That entry.
+        committed: u64,
+    },
     /// A leader lacks entries that this node knows as committed. The node has stopped, and keeps them.
     Conflict {
         /// That leader.

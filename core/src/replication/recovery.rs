@@ -156,7 +156,13 @@ impl<M: Machine> Group<M> {
         let must_vote = is_told && !tally.has_whole_majority;
         let skips_voters = goes_alone && !tally.covers_majorities;
         if is_told && !tally.covers_majorities {
-            self.expect_lost_versions(skips_voters, cx);
+            // Somebody has heard that an entry is committed, and nobody has it. To wait for it would stop the group for ever.
+            let misses_commit = self.leader().is_none() && self.floor > target.max(self.log.last());
+            if misses_commit && self.floor > self.lost_commit {
+                self.lost_commit = self.floor;
+                cx.notify(Notice::CommitLost { committed: self.floor.index });
+            }
+            self.expect_lost_versions(skips_voters || misses_commit, cx);
         }
         self.await_target(target, must_vote);
         if is_told && holds_target && leader_has_answered.unwrap_or(tally.is_complete || must_vote) {
@@ -238,14 +244,15 @@ impl<M: Machine> Group<M> {
         self.raft.bar(!votes);
     }
 
-    /// Too few whole voters have answered to rule out lost writes. Their versions must not be handed out again.
-    fn expect_lost_versions(&mut self, skips_voters: bool, cx: &mut Cx<'_, M>) {
+    /// Too few whole voters have answered to rule out lost writes. Their versions must not be handed out again. Without
+    /// a restore, the versions jump only if a loss `is_likely`.
+    fn expect_lost_versions(&mut self, is_likely: bool, cx: &mut Cx<'_, M>) {
         let Standing::Recovering(recovery) = &self.standing else { return };
         let floors = recovery.answers.values().map(|report| report.restore_floor);
         let floors: Option<Vec<u64>> = floors.chain([self.report().restore_floor]).collect();
         let Some(floors) = floors else { return };
         let mut floor = floors.into_iter().max().unwrap_or_default();
-        if skips_voters {
+        if is_likely {
             // As a restore does, the node takes the time in microseconds.
             floor = floor.max(recovery.wall.0 / 1_000);
         }

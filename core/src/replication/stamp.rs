@@ -11,7 +11,7 @@ use super::lineage::{Lineage, Mark};
 use super::messages::Message;
 use super::recovery::Report;
 use crate::contract::{Blob, Machine, NodeId, Protocol};
-use crate::election::raft;
+use crate::election::raft::{self, Position};
 
 /// What the sender of a message says about its history.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -22,6 +22,8 @@ pub(super) struct Stamp {
     pub(super) is_established: bool,
     /// The next leader must raise the versions above this number.
     pub(super) version_floor: u64,
+    /// A committed entry that no voter holds any more.
+    pub(super) lost_commit: Position,
     /// From a leader: the marks of its own term, and of the entries that the message names.
     pub(super) marks: Vec<Mark>,
     pub(super) detail: Detail,
@@ -96,6 +98,7 @@ impl<M: Machine> Group<M> {
             identity: self.lineage.identity,
             is_established: self.known_commit().index > 0,
             version_floor: self.history.version_floor,
+            lost_commit: self.lost_commit,
             marks: terms.into_iter().filter_map(|term| self.lineage.mark(term)).collect(),
             detail,
         };

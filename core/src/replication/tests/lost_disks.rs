@@ -244,3 +244,23 @@ fn a_node_that_has_once_heard_of_a_log_founds_no_other() {
     network.start_all([1, 2]);
     assert_eq!(network.leader(), None);
 }
+
+/// Found by a storm of wipes: node 2 had heard that 7 is committed, and refused every candidate for ever.
+#[test]
+fn a_group_goes_on_when_every_disk_with_a_committed_entry_is_lost() {
+    let mut network = Network::new(3);
+    network.campaign(0);
+    network.commit(1);
+    network.cut = vec![NodeId(2)];
+    network.commit(7);
+    network.cut.clear();
+    network.step(0, Input::Timer { timer: Timer::Election(crate::election::raft::Timer::Heartbeat) });
+    for node in [0, 1] {
+        network.stop(node);
+        network.nodes[node as usize].disk.clear();
+    }
+    network.run();
+    assert!(network.node(2).floor > network.node(2).log.last());
+    network.start_all([0, 1]);
+    assert!((0..3).all(|node| network.list(node) == [1]));
+}

@@ -38,6 +38,7 @@ const NOTICES = {
   Judged: ({ worker, task, judgement }) => `The answer of worker ${worker} to task ${task} is ${words(judgement).toLowerCase()}`,
   Joined: ({ worker }) => `Worker ${worker} joins`,
   Lost: ({ worker }) => `Worker ${worker} is gone`,
+  CommitLost: ({ committed }) => `Goes on without the committed entry ${committed}, which no voter holds any more`,
   Blacklisted: ({ worker }) => `Blacklists worker ${worker} for wrong answers`,
   Storage: ({ node, state }) => `Storage node n${node} is ${state}`,
   Damaged: () => "Finds a damaged copy of a chunk",

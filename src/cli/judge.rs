@@ -5,9 +5,9 @@ use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use clap::{Args, ValueEnum};
-use seedbed_core::history::{Model, Reader, Recorded, Verdict as Judgement, Violation};
+use seedbed_core::history::{Hints, Judged, Model, Pairs, Reader, Reading, Verdict as Judgement, Violation};
 use seedbed_scenarios::input::{self, Bytes};
 use serde_json::json;
 
@@ -26,7 +26,7 @@ use super::{Done, Verdict, print};
 Exit codes:
   0  the history is linearizable
   1  it is not: the output shows the operations that contradict each other
-  2  the history cannot be read
+  2  the history cannot be read, or its verdict depends on how it is read
   3  undecided: there are too many possible orders")]
 pub(super) struct Judge {
     /// The history, also packed by gzip, xz or zstd; `-` for standard input.
@@ -34,6 +34,15 @@ pub(super) struct Judge {
     /// What the operations are about. By default, the history tells.
     #[arg(long, value_enum)]
     model: Option<Kind>,
+    /// What a list of two is, in operations without a `key`. By default, the history tells.
+    #[arg(long, value_enum)]
+    pairs: Option<PairsAre>,
+    /// What a key holds that nobody has written, in EDN or JSON. By default nil, an empty text or 0.
+    #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
+    initial: Option<String>,
+    /// Leave these fields aside.
+    #[arg(long, value_name = "FIELD", value_delimiter = ',')]
+    ignore: Vec<String>,
     /// Print JSON.
     #[arg(long)]
     json: bool,
@@ -49,35 +58,29 @@ enum Kind {
     ListAppend,
 }
 
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum PairsAre {
+    /// A key and its value
+    Keys,
+    /// One value
+    Values,
+}
+
 /// What is read at once, in bytes.
 const PIECE: usize = 1 << 20;
 
 impl Judge {
     pub(super) fn execute(&self) -> Done {
         let began = Instant::now();
-        let model = self.model.map(|model| match model {
-            Kind::Register => Model::Register,
-            Kind::Kv => Model::Kv,
-            Kind::ListAppend => Model::ListAppend,
-        });
         let name = if self.history == Path::new("-") {
             "standard input".into()
         } else {
             self.history.display().to_string()
         };
         let file = open(&self.history).with_context(|| format!("cannot read {name}"))?;
-        let recorded = read(file, Reader::new(model)).with_context(|| name)?;
-        let (judgement, operations, keys) = match &recorded {
-            Recorded::Cells(cells) => (cells.judge(), cells.len(), cells.keys()),
-            Recorded::Lists(lists) => (lists.judge(), lists.len(), lists.keys()),
-        };
-        let told = Told {
-            judgement,
-            operations,
-            keys,
-            time: began.elapsed(),
-            has_lists: matches!(recorded, Recorded::Lists(_)),
-        };
+        let Judged { verdict, reading, .. } =
+            judge(file, Reader::with(self.hints())).with_context(|| name)?;
+        let told = Told { judgement: verdict, reading, time: began.elapsed() };
         print(&if self.json { told.json() } else { told.text() })?;
         Ok(match told.judgement {
             Judgement::Linearizable => Verdict::Holds,
@@ -85,14 +88,30 @@ impl Judge {
             Judgement::Undecided { .. } => Verdict::Undecided,
         })
     }
+
+    fn hints(&self) -> Hints {
+        let mut hints = Hints::default();
+        hints.model = self.model.map(|model| match model {
+            Kind::Register => Model::Register,
+            Kind::Kv => Model::Kv,
+            Kind::ListAppend => Model::ListAppend,
+        });
+        hints.pairs = self.pairs.map(|pairs| match pairs {
+            PairsAre::Keys => Pairs::Keys,
+            PairsAre::Values => Pairs::Values,
+        });
+        hints.initial.clone_from(&self.initial);
+        hints.ignored = self.ignore.iter().map(|name| name.trim_start_matches(':').into()).collect();
+        hints
+    }
 }
 
 fn open(path: &Path) -> std::io::Result<Bytes> {
     if path == Path::new("-") { input::open(std::io::stdin()) } else { input::open(File::open(path)?) }
 }
 
-/// Reads a history piece by piece, so that its text is never in memory as a whole.
-fn read(mut file: Bytes, mut reader: Reader) -> anyhow::Result<Recorded> {
+/// Reads a history piece by piece, so that its text need not be in memory as a whole, and judges it.
+fn judge(mut file: Bytes, mut reader: Reader) -> anyhow::Result<Judged> {
     let (mut piece, mut filled) = (vec![0; PIECE], 0);
     loop {
         if filled == piece.len() {
@@ -110,7 +129,7 @@ fn read(mut file: Bytes, mut reader: Reader) -> anyhow::Result<Recorded> {
             filled -= used;
         }
         if more == 0 {
-            return reader.finish().map_err(|problem| anyhow!(problem));
+            return Ok(reader.judge()?);
         }
     }
 }
@@ -118,16 +137,27 @@ fn read(mut file: Bytes, mut reader: Reader) -> anyhow::Result<Recorded> {
 /// What is told of a history.
 struct Told {
     judgement: Judgement,
-    operations: usize,
-    keys: usize,
+    reading: Reading,
     time: Duration,
-    has_lists: bool,
 }
 
 impl Told {
+    fn has_lists(&self) -> bool {
+        self.reading.model == Model::ListAppend
+    }
+
     /// What the history is or is not.
-    const fn property(&self) -> &'static str {
-        if self.has_lists { "strictly serializable" } else { "linearizable" }
+    fn property(&self) -> &'static str {
+        if self.has_lists() { "strictly serializable" } else { "linearizable" }
+    }
+
+    /// The model, as `--model` names it.
+    const fn model(&self) -> &'static str {
+        match self.reading.model {
+            Model::Register => "register",
+            Model::Kv => "kv",
+            Model::ListAppend => "list-append",
+        }
     }
 
     fn text(&self) -> String {
@@ -139,13 +169,32 @@ impl Told {
             Judgement::Undecided { why } => format!("undecided: {why}\n"),
         };
         let count = |number: usize, what| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
-        let (what, of) = if self.has_lists { ("transaction", "list") } else { ("operation", "key") };
-        let (what, of) = (count(self.operations, what), count(self.keys, of));
+        let (what, of) = if self.has_lists() { ("transaction", "list") } else { ("operation", "key") };
+        let (what, of) = (count(self.reading.operations, what), count(self.reading.keys, of));
         let time = match self.time.as_secs_f64() {
             seconds if seconds < 1.0 => format!("{:.1} ms", seconds * 1e3),
             seconds => format!("{seconds:.2} s"),
         };
-        format!("{verdict}{what} on {of}, {time}\n")
+        format!("{verdict}{what} on {of}, {time}\n{}", self.how_it_was_read())
+    }
+
+    fn how_it_was_read(&self) -> String {
+        let Reading { operations, unanswered, failed, keys, unused_fields, .. } = &self.reading;
+        let answered = operations - unanswered - failed;
+        let place = self.reading.keys_from.map(|place| format!(", {place}")).unwrap_or_default();
+        let mut rows = vec![
+            ("format", self.reading.format.clone()),
+            ("model", self.model().into()),
+            ("clients", self.reading.clients.to_string()),
+            ("keys", format!("{keys}{place}")),
+            ("initial value", self.reading.initial.clone()),
+            ("outcomes", format!("{answered} answered, {failed} failed, {unanswered} unknown")),
+        ];
+        if !unused_fields.is_empty() {
+            rows.push(("unused fields", unused_fields.join(", ")));
+        }
+        rows.extend(self.reading.left_aside.iter().map(|what| ("left aside", what.clone())));
+        rows.iter().map(|(title, text)| format!("  {title:<15}{text}\n")).collect()
     }
 
     fn json(&self) -> String {
@@ -168,8 +217,17 @@ impl Told {
         let told = json!({
             "verdict": verdict,
             "why": why,
-            "operations": self.operations,
-            "keys": self.keys,
+            "format": self.reading.format,
+            "model": self.model(),
+            "operations": self.reading.operations,
+            "failed": self.reading.failed,
+            "unanswered": self.reading.unanswered,
+            "clients": self.reading.clients,
+            "keys": self.reading.keys,
+            "keys_from": self.reading.keys_from,
+            "initial": self.reading.initial,
+            "unused_fields": self.reading.unused_fields,
+            "left_aside": self.reading.left_aside,
             "seconds": self.time.as_secs_f64(),
             "contradiction": contradiction,
             "reasons": reasons,

@@ -66,3 +66,65 @@ fn what_cannot_be_read_is_told_with_its_line() {
         assert!(told.code == 2 && told.err.starts_with(message) && told.out.is_empty(), "{told:?}");
     }
 }
+
+/// One whole operation after the other.
+fn operations(all: &[(&str, &str)]) -> String {
+    let line = |(at, (function, rest)): (usize, &(&str, &str))| {
+        format!("{{\"client\": {at}, \"f\": \"{function}\", {rest}, \"call\": {at}.1, \"return\": {at}.9}}\n")
+    };
+    all.iter().enumerate().map(line).collect()
+}
+
+#[test]
+fn the_output_tells_how_the_file_was_read() {
+    let fixture = Fixture::new("judge-reading");
+    let history = operations(&[("cas", r#""value": [0, 3], "node": "n1""#), ("read", r#""value": 3.0"#)]);
+    fixture.write("cas.jsonl", history + r#"{"client": "nemesis", "f": "kill", "type": "info"}"#);
+    let told = fixture.seedbed(["judge", "cas.jsonl"]);
+    let reading = "
+  format         whole operations in JSON
+  model          register
+  clients        2
+  keys           1
+  initial value  0
+  outcomes       2 answered, 0 failed, 0 unknown
+  unused fields  node
+  left aside     1 event of nemesis
+";
+    assert!(told.code == 0 && told.out.ends_with(reading), "{told:?}");
+    let told: Value =
+        serde_json::from_str(&fixture.seedbed(["judge", "cas.jsonl", "--json"]).out).expect("JSON");
+    let expected = serde_json::json!({
+        "format": "whole operations in JSON",
+        "model": "register",
+        "clients": 2,
+        "keys": 1,
+        "initial": "0",
+        "unused_fields": ["node"],
+        "left_aside": ["1 event of nemesis"],
+    });
+    for (name, value) in expected.as_object().expect("an object") {
+        assert_eq!(&told[name], value, "{name}");
+    }
+    assert_eq!(fixture.seedbed(["judge", "cas.jsonl", "--initial", "-1"]).code, 1);
+}
+
+#[test]
+fn options_say_what_the_file_does_not() {
+    let fixture = Fixture::new("judge-options");
+    let [first, second] = [r#""value": [1, 2]"#, r#""value": [3, 4], "status": 200"#];
+    fixture.write("pairs.jsonl", operations(&[("write", first), ("write", second), ("read", first)]));
+    let unknown = fixture.seedbed(["judge", "pairs.jsonl"]);
+    assert!(
+        unknown.code == 2 && unknown.err.contains("line 2: the field `status` is unknown"),
+        "{unknown:?}"
+    );
+    let doubtful = fixture.seedbed(["judge", "pairs.jsonl", "--ignore", "status"]);
+    assert!(doubtful.code == 2 && doubtful.err.contains("line 1: this list of two"), "{doubtful:?}");
+    for (pairs, code) in [("keys", 0), ("values", 1)] {
+        assert_eq!(
+            fixture.seedbed(["judge", "pairs.jsonl", "--ignore", "status", "--pairs", pairs]).code,
+            code
+        );
+    }
+}

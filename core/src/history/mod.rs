@@ -18,7 +18,7 @@ mod record;
 mod value;
 mod verdict;
 
-pub use format::{Model, Problem, Reader, Recorded};
+pub use format::{Hints, Judged, Model, Pairs, Problem, Reader, Reading, Recorded};
 pub use lists::Transactions;
 pub use operation::{Action, Operation, Outcome};
 pub use record::History;

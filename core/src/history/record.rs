@@ -15,7 +15,7 @@ pub struct History {
     places: HashTable<u32>,
     pub(super) texts: Texts,
     pub(super) clock: Clock,
-    /// What a key holds that nobody has written. If `None`, it follows from the reads.
+    /// What a key holds that nobody has written. If `None`, it follows from the operations.
     pub(super) initial: Option<Id>,
 }
 
@@ -29,8 +29,8 @@ pub(super) enum Clock {
     Events,
     /// Numbers of events, with the nanoseconds of each.
     Timed(Vec<u64>),
-    /// Numbers without a known unit, above the least one: whole ones, or billionths.
-    Plain { least: i128, is_whole: bool },
+    /// Places in this rising list of times, whose unit is not known. Each is multiplied by [`ONE`].
+    Plain(Vec<i128>),
 }
 
 /// One operation.
@@ -51,6 +51,34 @@ pub(super) struct Row {
     pub(super) key: u32,
     pub(super) kind: Kind,
     pub(super) fate: Fate,
+    /// Whether it removes the key. Its value is then what a missing key reads as.
+    pub(super) is_delete: bool,
+}
+
+impl Row {
+    /// Whether it has certainly changed its key.
+    pub(super) fn has_written(&self) -> bool {
+        self.kind != Kind::Read && self.fate == Fate::Done
+    }
+
+    /// Whether it has changed its key, or may have.
+    pub(super) fn may_have_written(&self) -> bool {
+        self.kind != Kind::Read && matches!(self.fate, Fate::Done | Fate::Open)
+    }
+
+    /// Whether it is a read with an answer.
+    pub(super) fn has_read(&self) -> bool {
+        self.kind == Kind::Read && self.fate == Fate::Done
+    }
+
+    /// The value that it has found in its key, or may have found.
+    pub(super) fn found(&self) -> Option<Id> {
+        match self.kind {
+            Kind::Read if self.has_read() => Some(self.value),
+            Kind::Swap if self.may_have_written() => Some(Id(self.expected)),
+            _ => None,
+        }
+    }
 }
 
 /// No time, no version, no position.
@@ -105,6 +133,7 @@ impl History {
             Action::Delete => (Kind::Write, Id::ABSENT, 0),
             Action::DeleteIf { version } => (Kind::WriteIf, Id::ABSENT, *version),
         };
+        let key = self.key(key);
         self.begin(client, at.0, key, Question { kind, value, expected })
     }
 
@@ -121,12 +150,25 @@ impl History {
         self.end(number, at.0, Told { fate, value, version, position });
     }
 
-    pub(super) fn begin(&mut self, client: Id, call: u64, key: Id, asked: Question) -> u32 {
-        let key = self.key(key);
+    /// Adds an operation on the key with this number.
+    pub(super) fn begin(&mut self, client: Id, call: u64, key: u32, asked: Question) -> u32 {
         let Question { kind, value, expected } = asked;
         let (end, version, position) = (NONE, NONE, NONE);
         let fate = Fate::Open;
-        self.rows.push(Row { client, call, end, value, expected, version, position, key, kind, fate });
+        let is_delete = matches!(kind, Kind::Write | Kind::WriteIf) && value == Id::ABSENT;
+        self.rows.push(Row {
+            client,
+            call,
+            end,
+            value,
+            expected,
+            version,
+            position,
+            key,
+            kind,
+            fate,
+            is_delete,
+        });
         (self.rows.len() - 1) as u32
     }
 
@@ -139,7 +181,8 @@ impl History {
         }
     }
 
-    fn key(&mut self, key: Id) -> u32 {
+    /// The number of a key.
+    pub(super) fn key(&mut self, key: Id) -> u32 {
         let Self { keys, places, .. } = self;
         let hash = hash::mix(key.0);
         if let Some(place) = places.find(hash, |&place| keys[place as usize] == key) {
@@ -174,24 +217,16 @@ impl History {
         self.rows.capacity() * size_of::<Row>() + self.texts.memory()
     }
 
-    /// What a key holds that nobody has written: what a file says, or else the emptiest value that somebody read.
-    pub(super) fn unwritten(&self) -> Id {
-        let empty = [Some(Id::ABSENT), self.texts.known(""), Id::number(0)];
-        let reads = || self.rows.iter().filter(|row| row.kind == Kind::Read && row.fate == Fate::Done);
-        let read = |value: &Id| reads().any(|row| row.value == *value);
-        self.initial.unwrap_or_else(|| empty.into_iter().flatten().find(read).unwrap_or(Id::ABSENT))
-    }
-
     /// An operation as people read it.
     pub(super) fn show(&self, row: &Row) -> Shown {
         let value = |id| self.texts.show(id);
         let asked = match row.kind {
             Kind::Read => "read".into(),
-            Kind::Write if row.value == Id::ABSENT => "delete".into(),
+            Kind::Write if row.is_delete => "delete".into(),
             Kind::Write => format!("write {}", value(row.value)),
             Kind::Append => format!("append {}", value(row.value)),
             Kind::Swap => format!("write {} if it is {}", value(row.value), value(Id(row.expected))),
-            Kind::WriteIf if row.value == Id::ABSENT => format!("delete version {}", row.expected),
+            Kind::WriteIf if row.is_delete => format!("delete version {}", row.expected),
             Kind::WriteIf => format!("write {} over version {}", value(row.value), row.expected),
         };
         let told = match (row.fate, row.kind) {
@@ -201,20 +236,27 @@ impl History {
             (Fate::Done, Kind::Read) => format!(" \u{2192} {}", value(row.value)),
             (Fate::Done, _) => String::new(),
         };
-        let version = if row.version == NONE { String::new() } else { format!(" (version {})", row.version) };
+        let marks = match (row.version, row.position) {
+            (NONE, NONE) => String::new(),
+            (version, NONE) => format!(" (version {version})"),
+            (NONE, position) => format!(" (position {position})"),
+            (version, position) => format!(" (version {version}, position {position})"),
+        };
         let key = self.keys[row.key as usize];
         let of = if key == Id::ABSENT { String::new() } else { format!("{}: ", value(key)) };
         Shown {
             client: self.texts.content(row.client).into_owned(),
             call: self.clock.show(row.call),
             end: if row.end == NONE { String::new() } else { self.clock.show(row.end) },
-            text: format!("{of}{asked}{told}{version}"),
+            text: format!("{of}{asked}{told}{marks}"),
         }
     }
 }
 
-/// Billionths, in which fractions are kept.
-pub(super) const BILLION: i128 = 1_000_000_000;
+/// The digits behind the point that a time keeps.
+pub(super) const DECIMALS: usize = 18;
+/// The time 1, with these digits.
+pub(super) const ONE: i128 = 10_i128.pow(DECIMALS as u32);
 
 impl Clock {
     pub(super) fn show(&self, at: u64) -> String {
@@ -222,11 +264,11 @@ impl Clock {
             Self::Nanos => format!("{}s", Time(at)),
             Self::Events => format!("#{at}"),
             Self::Timed(times) => format!("{}s", Time(times.get(at as usize).copied().unwrap_or(0))),
-            Self::Plain { least, is_whole: true } => (i128::from(at) + least).to_string(),
-            Self::Plain { least, is_whole: false } => {
-                let at = i128::from(at) + least;
-                let (whole, rest) = (at.div_euclid(BILLION), at.rem_euclid(BILLION));
-                let digits = format!("{whole}.{rest:09}");
+            Self::Plain(times) => {
+                let time = times.get(at as usize).copied().unwrap_or(0);
+                let sign = if time < 0 { "-" } else { "" };
+                let (whole, fraction) = (time.abs() / ONE, time.abs() % ONE);
+                let digits = format!("{sign}{whole}.{fraction:0DECIMALS$}");
                 digits.trim_end_matches('0').trim_end_matches('.').to_owned()
             }
         }

@@ -82,6 +82,10 @@ impl Id {
         }
     }
 
+    pub(super) const fn is_text(self) -> bool {
+        self.0 & 3 == TEXT
+    }
+
     const fn place(self) -> Option<usize> {
         match self.0 & 3 {
             TEXT | VERBATIM => Some((self.0 >> 2) as usize),
@@ -153,10 +157,15 @@ impl Texts {
         }
     }
 
+    /// Whether a value is a list, a set or a map.
+    pub(super) fn is_collection(&self, id: Id) -> bool {
+        id.0 & 3 == VERBATIM && self.content(id).ends_with([']', '}'])
+    }
+
     /// A value as people read it.
     pub(super) fn show(&self, id: Id) -> String {
         let content = self.content(id);
-        let quote = if id.0 & 3 == TEXT { "\"" } else { "" };
+        let quote = if id.is_text() { "\"" } else { "" };
         match content.char_indices().nth(SHOWN_MAX) {
             _ if id == Id::ABSENT => "nil".into(),
             None => format!("{quote}{content}{quote}"),

@@ -40,12 +40,15 @@ pub(super) fn split(key: &mut Key<'_>) {
     let mut parts = Parts((0..count + key.starts.len() as u32).collect());
     let first = key.starts.iter().zip(count..).map(|(state, node)| (state >> 32, 0, 0, node));
     let (mut writes, mut reads): (Vec<Touch>, Vec<Touch>) = (first.collect(), Vec::new());
+    let mut unanswered: Vec<Touch> = Vec::new();
     for (item, node) in all() {
         reads.extend(item.need.value().map(|value| (value, item.call, item.end, node)));
         if let Effect::Set(state) = item.effect {
-            writes.push((state >> 32, item.call, item.end, node + 1));
+            let list = if item.end == u32::MAX { &mut unanswered } else { &mut writes };
+            list.push((state >> 32, item.call, item.end, node + 1));
         }
     }
+    let mut has_source = join_unanswered(&mut parts, unanswered, &reads);
     writes.sort_unstable();
     // The latest answer among the writes of the same value up to each.
     let mut latest: Vec<u32> = writes.iter().map(|(_, _, end, _)| *end).collect();
@@ -54,7 +57,7 @@ pub(super) fn split(key: &mut Key<'_>) {
             latest[at] = latest[at].max(latest[at - 1]);
         }
     }
-    for &(value, call, end, node) in &reads {
+    for (&(value, call, end, node), has_source) in reads.iter().zip(&mut has_source) {
         let since = overwritten[call as usize];
         let after = writes.partition_point(|write| (write.0, write.1) < (value, end));
         for at in (0..after).rev() {
@@ -63,10 +66,58 @@ pub(super) fn split(key: &mut Key<'_>) {
             }
             if writes[at].2 >= since {
                 parts.join(node, writes[at].3);
+                *has_source = true;
             }
         }
     }
+    let without_source = reads.iter().zip(has_source).filter(|(_, has_source)| !has_source);
+    let items = without_source.filter_map(|((.., node), _)| key.items.get(*node as usize / 2));
+    key.unexplained = items.filter(|item| !item.is_loose).map(|item| item.end).min();
     number(key, &mut parts, &reads, count);
+    leave_out_unseen(key);
+}
+
+/// Joins each read with the writes of its value that have no answer, and were called before it ended. Nothing overwrites
+/// them for certain. Tells for each read whether there is such a write.
+fn join_unanswered(parts: &mut Parts, mut writes: Vec<Touch>, reads: &[Touch]) -> Vec<bool> {
+    writes.sort_unstable();
+    // For the first write of each value: the writes before this place are joined with it.
+    let mut joined: Vec<usize> = (0..writes.len()).collect();
+    let join = |&(value, _, end, node): &Touch| {
+        let first = writes.partition_point(|write| write.0 < value);
+        let after = writes.partition_point(|write| (write.0, write.1) < (value, end));
+        if first == after {
+            return false;
+        }
+        parts.join(node, writes[first].3);
+        for write in writes.get(joined[first]..after).unwrap_or_default() {
+            parts.join(write.3, node);
+        }
+        joined[first] = joined[first].max(after);
+        true
+    };
+    reads.iter().map(join).collect()
+}
+
+/// Leaves out the operations without an answer that nobody can have seen: they need not have happened. An operation is
+/// seen if an answered one needs its value, or another that is seen.
+fn leave_out_unseen(key: &mut Key<'_>) {
+    let written = |item: &Item| if let Effect::Set(state) = item.effect { state >> 32 } else { 0 };
+    // The value that each cas writes, and the one that it needs.
+    let mut swaps: Vec<(u64, u64)> =
+        key.open.iter().filter_map(|item| Some((written(item), item.need.value()?))).collect();
+    swaps.sort_unstable();
+    let mut is_needed = vec![false; key.values as usize + 1];
+    let mut left: Vec<u64> = key.items.iter().filter_map(|item| item.need.value()).collect();
+    while let Some(value) = left.pop() {
+        if !std::mem::replace(&mut is_needed[value as usize], true) {
+            let first = swaps.partition_point(|(written, _)| *written < value);
+            left.extend(
+                swaps[first..].iter().take_while(|(written, _)| *written == value).map(|(_, need)| need),
+            );
+        }
+    }
+    key.open.retain(|item| is_needed[written(item) as usize]);
 }
 
 /// For each event, the latest call of a write that had certainly ended before: what ended earlier than this call is
@@ -106,7 +157,5 @@ fn number(key: &mut Key<'_>, parts: &mut Parts, reads: &[Touch], first: u32) {
             *state = of(node + 1);
         }
     }
-    // What nobody can have seen need not have happened.
-    key.open.retain(|item| item.effect != Effect::Set(0));
     key.values = last as u32;
 }

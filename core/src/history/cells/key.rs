@@ -3,6 +3,8 @@
 //! A state is the value of the key in its upper half, and its version in the lower half. Only values and versions that
 //! some operation has seen have numbers; all others are 0, so that states which nobody can tell apart are one.
 
+use std::collections::BTreeMap;
+
 use super::epochs;
 use super::text::{ReadTexts, UNREAD};
 use crate::history::History;
@@ -37,7 +39,7 @@ pub(super) struct Need {
 
 const VALUE: u64 = !0 << 32;
 const VERSION: u64 = !VALUE;
-/// The version of a write without an answer: any that nobody else has made.
+/// The version of a write that has told none: any that nobody else has made.
 const ANY_VERSION: u64 = VERSION;
 
 impl Need {
@@ -74,7 +76,7 @@ impl Need {
 }
 
 /// What an operation does to the state.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum Effect {
     Keep,
     Set(u64),
@@ -91,6 +93,15 @@ pub(super) struct Part {
     pub(super) is_loose: bool,
 }
 
+/// The place of an operation without an answer among those that have the same need and the same effect. The search spends
+/// them in the order of their calls.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Equals {
+    pub(super) first: u32,
+    /// The next one, or [`u32::MAX`].
+    pub(super) next: u32,
+}
+
 /// All operations on one key.
 #[derive(Debug)]
 pub(super) struct Key<'a> {
@@ -98,11 +109,11 @@ pub(super) struct Key<'a> {
     pub(super) items: Vec<Item>,
     /// Those of which nobody knows, in the same order.
     pub(super) open: Vec<Item>,
-    /// Which of them write each value, and which have a need or append.
+    pub(super) equals: Vec<Equals>,
+    /// Which of them write each value, and which append. The first of equal ones stands for all.
     writers: Vec<(u64, u32)>,
     /// Those that have made a known version all the same: their answers do not count.
     versioned: Vec<(u64, u32)>,
-    pub(super) conditions: Vec<u32>,
     pub(super) appends: Vec<u32>,
     /// The versions that nobody is known to have made, each with its value if somebody has read it.
     orphans: Vec<(u64, Option<u64>)>,
@@ -118,6 +129,8 @@ pub(super) struct Key<'a> {
     pub(super) is_refused: bool,
     /// The number of values, if each read can have seen every write of its value.
     pub(super) values: u32,
+    /// The first answer that has seen a value which no write can have put there.
+    pub(super) unexplained: Option<u32>,
 }
 
 impl<'a> Key<'a> {
@@ -136,6 +149,7 @@ impl<'a> Key<'a> {
         let (mut items, mut open) = (Vec::with_capacity(parts.len()), Vec::new());
         let orphans = states.orphans();
         let is_refused = rows().any(|row| row.fate == Fate::Refused);
+        let may_be_seen = orphans.iter().any(|(_, value)| value.is_none());
         for part in &parts {
             let row = row(part);
             let (need, effect) = (states.need(row), states.effect(row));
@@ -151,9 +165,8 @@ impl<'a> Key<'a> {
             // What nobody sees need not have happened, unless somebody has seen that something else is gone.
             let is_unseen = matches!(effect, Effect::Set(0 | ANY_VERSION)) && !is_refused;
             if row.fate == Fate::Open || part.is_open {
-                let may_be_seen = orphans.iter().any(|(_, value)| value.is_none());
                 open.extend((may_be_seen || !is_unseen).then_some(Item { is_loose: true, ..item }));
-            } else if !(part.is_loose && is_unseen) {
+            } else if !(part.is_loose && is_unseen) || (may_be_seen && row.version == NONE) {
                 items.push(item);
             }
         }
@@ -161,10 +174,10 @@ impl<'a> Key<'a> {
         let order = turns(history, &mut items, states.is_versioned);
         let starts = match first {
             Some(first) => vec![states.state(first, 0)],
-            None => (0..=states.values.len() as u64).map(|value| value << 32).collect(),
+            None => states.all(),
         };
         let is_plain = !states.is_versioned && states.texts.is_none() && !is_refused;
-        let (writers, versioned, conditions, appends) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let (writers, versioned, appends) = (Vec::new(), Vec::new(), Vec::new());
         let texts = states.texts;
         let mut key = Self {
             items,
@@ -172,7 +185,6 @@ impl<'a> Key<'a> {
             order,
             writers,
             versioned,
-            conditions,
             appends,
             orphans,
             events,
@@ -180,6 +192,8 @@ impl<'a> Key<'a> {
             texts,
             is_refused,
             values: 0,
+            equals: Vec::new(),
+            unexplained: None,
         };
         if is_plain {
             epochs::split(&mut key);
@@ -189,7 +203,15 @@ impl<'a> Key<'a> {
     }
 
     fn sort_open(&mut self) {
+        let mut latest: BTreeMap<(Need, Effect), u32> = BTreeMap::new();
         for (item, index) in self.open.iter().zip(0..) {
+            let before = latest.insert((item.need, item.effect), index);
+            let first = before.map_or(index, |before| self.equals[before as usize].first);
+            self.equals.push(Equals { first, next: u32::MAX });
+            if let Some(before) = before {
+                self.equals[before as usize].next = index;
+                continue;
+            }
             match item.effect {
                 Effect::Set(state) => {
                     self.writers.push((state >> 32, index));
@@ -199,9 +221,6 @@ impl<'a> Key<'a> {
                 }
                 Effect::Append(_) => self.appends.push(index),
                 Effect::Keep => {}
-            }
-            if !item.need.is_nothing() {
-                self.conditions.push(index);
             }
         }
         self.writers.sort_unstable();
@@ -305,6 +324,15 @@ fn turns(history: &History, items: &mut [Item], is_versioned: bool) -> Vec<u32> 
     known
 }
 
+/// Whether versions are a part of the state: if some operation has one, and every write tells its own. Conditions cannot be
+/// judged without them. So where there are conditions, a delete may lack its version, as in stores that tell none for a
+/// missing key.
+pub(super) fn is_versioned<'r>(mut rows: impl Iterator<Item = &'r Row> + Clone) -> bool {
+    let has_conditions = rows.clone().any(|row| row.kind == Kind::WriteIf);
+    (has_conditions || rows.clone().any(|row| row.version != NONE))
+        && rows.all(|row| !row.has_written() || row.version != NONE || (has_conditions && row.is_delete))
+}
+
 /// The numbers of the values and versions that some operation has seen.
 struct States<'a> {
     values: Vec<Id>,
@@ -328,11 +356,17 @@ impl<'a> States<'a> {
             let texts = Some(ReadTexts::new(&history.texts, values, appends));
             return Self { values: vec![], versions: vec![], is_versioned: false, orphans: vec![], texts };
         }
+        let made = |row: &&Row| row.has_written() && row.version != NONE;
+        let is_versioned = is_versioned(rows.clone());
+        // If no delete tells a version, a deleted key may have version 0 again.
+        let deletes = || rows.clone().filter(|row| row.is_delete && row.may_have_written());
+        let may_restart = is_versioned
+            && rows.clone().any(|row| row.kind == Kind::WriteIf && row.expected == 0)
+            && deletes().all(|row| row.version == NONE);
+        let deleted = deletes().next().filter(|_| may_restart).map(|row| row.value);
+        values.extend(deleted);
         values.sort_unstable();
         values.dedup();
-        let made = |row: &&Row| row.kind != Kind::Read && row.fate == Fate::Done;
-        let is_versioned = rows.clone().any(|row| row.version != NONE)
-            && rows.clone().filter(made).all(|row| row.version != NONE);
         let (mut versions, mut orphans) = (Vec::new(), Vec::new());
         if is_versioned {
             for row in rows.clone() {
@@ -349,11 +383,20 @@ impl<'a> States<'a> {
             known.push(0);
             known.sort_unstable();
             orphans.retain(|(version, _)| known.binary_search(version).is_err());
+            orphans.extend(deleted.map(|value| (0, Some(value))));
             // Of each version, the value that was read counts.
             orphans.sort_unstable_by_key(|(version, value)| (*version, value.is_none(), *value));
             orphans.dedup_by_key(|(version, _)| *version);
         }
         Self { values, versions, is_versioned, orphans, texts: None }
+    }
+
+    /// All states that earlier operations can have left: any value, with the version of an unknown write or with version 0.
+    fn all(&self) -> Vec<u64> {
+        let mut versions = vec![self.version(NONE), self.version(0)];
+        versions.dedup();
+        let values = 0..=self.values.len() as u64;
+        values.flat_map(|value| versions.iter().map(move |version| value << 32 | version)).collect()
     }
 
     /// The state with this value and this version.

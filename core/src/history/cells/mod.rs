@@ -1,7 +1,9 @@
 //! Registers and stores: every key by itself.
 
 mod epochs;
+mod initial;
 mod key;
+mod marks;
 mod search;
 mod shrink;
 #[cfg(test)]
@@ -10,9 +12,10 @@ mod text;
 mod zones;
 
 use self::key::{ANY_TURN, Key, Part};
-use self::search::{Found, search};
+use self::marks::Disorder;
+use self::search::{Budget, Found, TEXT_STEPS, search};
 use super::History;
-use super::record::{Kind, NONE};
+use super::record::{Fate, Kind, NONE};
 use super::value::Id;
 use super::verdict::{Verdict, Violation};
 use crate::contract::Time;
@@ -25,6 +28,8 @@ const STEPS_ALL: u64 = 6_000_000;
 /// key that takes long.
 const STEPS_FIRST: u64 = 20;
 const STEPS_LEAST: u64 = 10_000;
+/// What the first search of a key may try without getting further. Then a contradiction is likely to be close.
+const PATIENCE: u64 = 50_000;
 /// The most operations that a violation shows.
 const SHOWN_MAX: usize = 20;
 
@@ -32,16 +37,48 @@ impl History {
     /// Whether the history is linearizable.
     #[must_use]
     pub fn judge(&self) -> Verdict {
-        let unwritten = self.unwritten();
+        self.judge_and_tell_initial().0
+    }
+
+    /// The verdict, and the initial value that it assumes. One initial value that explains all answers is enough.
+    pub(super) fn judge_and_tell_initial(&self) -> (Verdict, Id) {
+        let mut best = None;
+        for initial in self.initial_values() {
+            let verdict = self.with_deletes_to(initial).as_ref().unwrap_or(self).judge_from(initial);
+            match verdict {
+                Verdict::Linearizable => return (verdict, initial),
+                Verdict::Violation(_) if best.is_some() => {}
+                _ => best = Some((verdict, initial)),
+            }
+        }
+        best.unwrap_or((Verdict::Linearizable, Id::ABSENT))
+    }
+
+    fn judge_from(&self, initial: Id) -> Verdict {
+        let verdict = self.judge_keys(initial);
+        if matches!(verdict, Verdict::Violation(_)) {
+            return verdict;
+        }
+        match self.check_positions(initial).and_then(|()| self.check_versions()) {
+            Ok(()) => verdict,
+            Err(Disorder { why, rows }) => Verdict::Violation(self.shown(why.into(), rows)),
+        }
+    }
+
+    /// Judges every key by itself.
+    fn judge_keys(&self, initial: Id) -> Verdict {
         let (rows, starts) = self.by_key();
         let of_key = |key: usize| &rows[starts[key]..starts[key + 1]];
+        let has_appends = self.rows.iter().any(|row| row.kind == Kind::Append);
+        let steps_each = if has_appends { STEPS_FIRST * TEXT_STEPS } else { STEPS_FIRST };
+        let usual_steps = |key: usize| STEPS_LEAST + steps_each * of_key(key).len() as u64;
         let mut hard = Vec::new();
         for key in 0..self.keys() {
-            let mut steps = STEPS_LEAST + STEPS_FIRST * of_key(key).len() as u64;
-            match self.judge_key(unwritten, of_key(key), &mut steps) {
+            let mut budget = Budget { steps: usual_steps(key), patience: PATIENCE };
+            match self.contradiction(initial, of_key(key), &mut budget) {
                 None => hard.push(key),
                 Some(Ok(())) => {}
-                Some(Err(violation)) => return Verdict::Violation(violation),
+                Some(Err(shown)) => return Verdict::Violation(self.violation(of_key(key), shown)),
             }
         }
         let mut left = STEPS_ALL;
@@ -50,14 +87,14 @@ impl History {
             if let Some(shown) = shrink::nearby(self, &whole(of_key(key))) {
                 return Verdict::Violation(self.violation(of_key(key), shown));
             }
-            let given = left.min(STEPS_KEY);
-            let mut steps = given;
-            match self.judge_key(unwritten, of_key(key), &mut steps) {
+            let given = left.min(STEPS_KEY).max(usual_steps(key));
+            let mut budget = Budget::of(given);
+            match self.contradiction(initial, of_key(key), &mut budget) {
                 None => undecided.push(key),
                 Some(Ok(())) => {}
-                Some(Err(violation)) => return Verdict::Violation(violation),
+                Some(Err(shown)) => return Verdict::Violation(self.violation(of_key(key), shown)),
             }
-            left -= given - steps;
+            left = left.saturating_sub(given - budget.steps);
         }
         match undecided.first() {
             None => Verdict::Linearizable,
@@ -71,25 +108,32 @@ impl History {
         }
     }
 
-    /// Judges the operations on one key; `None` if the steps did not suffice.
-    fn judge_key(&self, unwritten: Id, rows: &[u32], steps: &mut u64) -> Option<Result<(), Violation>> {
-        let found = self.contradiction(unwritten, rows, steps)?;
-        Some(found.map_err(|shown| self.violation(rows, shown)))
-    }
-
-    /// The operations on one key that contradict each other, if there are any.
-    fn contradiction(&self, unwritten: Id, rows: &[u32], steps: &mut u64) -> Option<Result<(), Vec<u32>>> {
-        let key = Key::new(self, Some(unwritten), &whole(rows));
+    /// The operations on one key that contradict each other, if there are any. `None` if the budget did not suffice.
+    fn contradiction(&self, initial: Id, rows: &[u32], budget: &mut Budget) -> Option<Result<(), Vec<u32>>> {
+        // Refusals change nothing, and without them the search is much shorter. Most violations do not depend on them.
+        let is_refused = |row: &u32| self.rows[*row as usize].fate == Fate::Refused;
+        if rows.iter().any(is_refused) {
+            let others: Vec<u32> = rows.iter().copied().filter(|row| !is_refused(row)).collect();
+            let mut own = Budget { steps: budget.steps / 2, ..*budget };
+            if let found @ Some(Err(_)) = self.contradiction(initial, &others, &mut own) {
+                return found;
+            }
+        }
+        let key = Key::new(self, Some(initial), &whole(rows));
         let event = match zones::check(&key) {
             Some(Ok(())) => return Some(Ok(())),
             Some(Err(event)) => event,
-            None => match search(&key, steps) {
+            None => match search(&key, budget) {
                 Found::Order => return Some(Ok(())),
-                Found::Undecided => return None,
                 Found::Nothing(event) => event,
+                Found::Undecided(event) => {
+                    return shrink::around(self, &whole(rows), last_called(&key, event)).map(Err);
+                }
             },
         };
-        Some(Err(shrink::shrink(self, unwritten, &before(&key, event))))
+        let (parts, focus) = (before(&key, event), last_called(&key, event));
+        drop(key);
+        Some(Err(shrink::shrink(self, initial, &parts, focus)))
     }
 
     fn violation(&self, rows: &[u32], mut shown: Vec<u32>) -> Violation {
@@ -106,6 +150,12 @@ impl History {
         };
         shown.drain(..shown.len().saturating_sub(SHOWN_MAX));
         shown.extend(sources);
+        self.shown(why, shown)
+    }
+
+    /// A violation that shows these operations.
+    fn shown(&self, why: String, mut shown: Vec<u32>) -> Violation {
+        let row = |index: &u32| &self.rows[*index as usize];
         shown.sort_unstable_by_key(|index| (row(index).call, *index));
         shown.dedup();
         let operations = shown.iter().map(|index| self.show(row(index))).collect();
@@ -134,6 +184,11 @@ impl History {
 /// Operations of which everything counts.
 fn whole(rows: &[u32]) -> Vec<Part> {
     rows.iter().map(|row| Part { row: *row, is_open: false, is_loose: false }).collect()
+}
+
+/// The row of the last answered operation that was called before an event.
+fn last_called(key: &Key<'_>, event: u32) -> u32 {
+    key.items.iter().filter(|item| item.call < event).map(|item| item.row).max().unwrap_or(0)
 }
 
 /// The operations up to an event. What was answered later is open. Where the order of operations is known, later ones can

@@ -7,12 +7,15 @@
 //! - What fits and changes nothing is taken at once: it can never fit better later.
 //! - Of equal operations, the one that ended first is taken.
 //! - What may not have happened is tried last, and only where it makes a difference.
+//!
+//! If some operations have no answer, a first search lets each of them happen any number of times. It need not remember
+//! which it has spent, so it has few points. If even this search finds no order, there is none.
 
 mod lookahead;
 mod unanswered;
+mod visited;
 
-use hashbrown::HashTable;
-
+use self::visited::Visited;
 use super::key::{ANY_TURN, Effect, Key, Need};
 use crate::history::hash;
 
@@ -23,8 +26,31 @@ pub(super) enum Found {
     Order,
     /// There is none: the event that no order reaches.
     Nothing(u32),
-    /// The search took too long.
-    Undecided,
+    /// The search took too long: the latest event that it has reached.
+    Undecided(u32),
+}
+
+/// How long searches may take, in points.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Budget {
+    /// What is left for all of them.
+    pub(super) steps: u64,
+    /// What one of them may try without reaching a later event.
+    pub(super) patience: u64,
+}
+
+impl Budget {
+    /// So many points, wherever the search spends them.
+    pub(super) const fn of(steps: u64) -> Self {
+        Self { steps, patience: u64::MAX }
+    }
+}
+
+/// How often an operation without an answer may happen.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Unanswered {
+    Once,
+    Repeatedly,
 }
 
 /// The state of a search.
@@ -40,9 +66,13 @@ struct Search<'a> {
     choices: Vec<Choice>,
     /// What the operations that have been called want to read, and when they end.
     waiting: Vec<(u64, u32)>,
-    is_used: Vec<bool>,
+    unanswered: Unanswered,
+    /// For the first of equal operations without an answer: the first of them that is not spent.
+    unspent: Vec<u32>,
     values: Vec<Value>,
-    seen: HashTable<u128>,
+    visited: Visited,
+    /// The latest answer that has been the next event.
+    reached: u32,
     /// The event that no order has reached so far.
     furthest: u32,
     /// How many operations without an answer have been looked at since the last point.
@@ -67,7 +97,7 @@ struct Value {
 #[derive(Clone, Copy)]
 struct Point {
     state: u64,
-    /// The exclusive-or of the hashes of everything taken.
+    /// The exclusive-or of the hashes of the answered operations that were taken.
     set: u128,
     turn: u32,
     taken: u32,
@@ -102,52 +132,41 @@ struct Choice {
 }
 
 /// A point among texts takes as long as so many others.
-const TEXT_STEPS: u64 = 8;
+pub(super) const TEXT_STEPS: u64 = 8;
 /// Looking at so many operations without an answer takes as long as a point.
 const WORK: u64 = 100;
 
-/// Looks for an order. `steps` is the number of points that it may still try, over several searches.
-pub(super) fn search(key: &Key<'_>, steps: &mut u64) -> Found {
-    let mut furthest = 0;
-    for start in &key.starts {
-        match search_from(key, *start, steps) {
-            Found::Nothing(event) => furthest = furthest.max(event),
+/// Looks for an order, and takes the points that it has tried from the budget.
+pub(super) fn search(key: &Key<'_>, budget: &mut Budget) -> Found {
+    if let Some(event) = key.unexplained {
+        return Found::Nothing(event);
+    }
+    if !key.open.is_empty() {
+        // The first search has a budget of its own, so that it never keeps the second from finding an order.
+        let mut own = Budget { steps: budget.steps / 2, ..*budget };
+        if let Found::Nothing(event) = search_all(key, Unanswered::Repeatedly, &mut own) {
+            budget.steps -= budget.steps / 2 - own.steps;
+            return Found::Nothing(event);
+        }
+    }
+    search_all(key, Unanswered::Once, budget)
+}
+
+/// Searches from each state that the key can have at first.
+fn search_all(key: &Key<'_>, unanswered: Unanswered, budget: &mut Budget) -> Found {
+    let mut search = Search::new(key, unanswered);
+    for &state in &key.starts {
+        search.back_to(Point { state, set: 0, turn: 0, taken: 0 });
+        match search.run(budget) {
+            Found::Nothing(_) => {}
             found => return found,
         }
     }
-    Found::Nothing(furthest)
-}
-
-fn search_from(key: &Key<'_>, start: u64, steps: &mut u64) -> Found {
-    let mut search = Search::new(key, start);
-    search.take_what_fits();
-    search.open_frame();
-    while search.next[0] != 0 {
-        let Some(frame) = search.frames.last() else { return Found::Nothing(search.furthest) };
-        let (point, first) = (frame.point, frame.first as usize);
-        search.back_to(point);
-        if search.choices.len() > first {
-            let Some(choice) = search.choices.pop() else { return Found::Undecided };
-            search.take(choice.what, choice.effect);
-            search.take_what_fits();
-            if search.is_new() {
-                if *steps == 0 {
-                    return Found::Undecided;
-                }
-                let cost = if key.texts.is_some() { TEXT_STEPS } else { 1 }
-                    + std::mem::take(&mut search.work) / WORK;
-                *steps = steps.saturating_sub(cost);
-                search.open_frame();
-            }
-        } else if !search.try_open() {
-            search.frames.pop();
-        }
-    }
-    Found::Order
+    Found::Nothing(search.furthest)
 }
 
 impl<'a> Search<'a> {
-    fn new(key: &'a Key<'a>, start: u64) -> Self {
+    fn new(key: &'a Key<'a>, unanswered: Unanswered) -> Self {
         let count = key.events.len() + 1;
         let (mut next, mut previous) = (vec![0; count], vec![0; count]);
         let mut last = 0;
@@ -158,21 +177,20 @@ impl<'a> Search<'a> {
             }
         }
         previous[0] = last;
-        let now = Point { state: start, set: 0, turn: 0, taken: 0 };
-        let is_used = vec![false; key.open.len()];
-        let (taken, frames, choices, seen) = (Vec::new(), Vec::new(), Vec::new(), HashTable::new());
         let values = vec![Value::default(); if key.values == 0 { 0 } else { key.values as usize + 1 }];
         let mut search = Self {
             key,
             next,
             previous,
-            now,
-            taken,
-            frames,
-            choices,
-            is_used,
+            now: Point { state: 0, set: 0, turn: 0, taken: 0 },
+            taken: Vec::new(),
+            frames: Vec::new(),
+            choices: Vec::new(),
+            unanswered,
+            unspent: (0..key.open.len() as u32).collect(),
             values,
-            seen,
+            visited: Visited::new(key.open.len()),
+            reached: 0,
             waiting: Vec::new(),
             furthest: 0,
             work: 0,
@@ -188,15 +206,40 @@ impl<'a> Search<'a> {
         search
     }
 
-    /// Whether nobody has been here before.
-    fn is_new(&mut self) -> bool {
-        let point = self.now.set ^ hash::wide(self.now.state ^ 1 << 63);
-        let hash = |point: &u128| *point as u64;
-        if self.seen.find(hash(&point), |known| *known == point).is_some() {
-            return false;
+    /// Searches from the present point.
+    fn run(&mut self, budget: &mut Budget) -> Found {
+        self.take_what_fits();
+        self.open_frame();
+        let mut steps_at_progress = budget.steps;
+        while self.next[0] != 0 {
+            let Some(frame) = self.frames.last() else { return Found::Nothing(self.furthest) };
+            let (point, first) = (frame.point, frame.first as usize);
+            self.back_to(point);
+            let choice = if self.choices.len() > first { self.choices.pop() } else { None };
+            let Some(choice) = choice else {
+                if !self.try_open() {
+                    self.frames.pop();
+                }
+                continue;
+            };
+            self.take(choice.what, choice.effect);
+            self.take_what_fits();
+            let hash = self.now.set ^ hash::wide(self.now.state ^ 1 << 63);
+            if !self.visited.visit(hash, &mut self.work) {
+                continue;
+            }
+            if budget.steps == 0 || steps_at_progress - budget.steps > budget.patience {
+                return Found::Undecided(self.reached);
+            }
+            let cost = if self.key.texts.is_some() { TEXT_STEPS } else { 1 };
+            budget.steps = budget.steps.saturating_sub(cost + std::mem::take(&mut self.work) / WORK);
+            let reached = self.reached;
+            self.open_frame();
+            if self.reached > reached {
+                steps_at_progress = budget.steps;
+            }
         }
-        self.seen.insert_unique(hash(&point), point, hash);
-        true
+        Found::Order
     }
 
     /// Takes all operations that fit and change nothing.
@@ -258,6 +301,7 @@ impl<'a> Search<'a> {
             at = self.next[at as usize];
         }
         self.furthest = self.furthest.max(at);
+        self.reached = self.reached.max(at);
         let is_safe = |choice: &&Choice| match choice.what {
             Taken::Known(index) => self.is_safe(&self.key.items[index as usize], at),
             Taken::Open(_) => false,
@@ -313,11 +357,12 @@ impl<'a> Search<'a> {
                 self.remove(item.end);
                 self.remove(item.call);
             }
+            Taken::Open(_) if self.unanswered == Unanswered::Repeatedly => {}
             Taken::Open(index) => {
-                let item = &self.key.open[index as usize];
-                self.now.set ^= hash::wide(u64::from(index) | 1 << 32);
-                self.count(item, -1);
-                self.is_used[index as usize] = true;
+                let equals = self.key.equals[index as usize];
+                self.unspent[equals.first as usize] = equals.next;
+                self.count(&self.key.open[index as usize], -1);
+                self.visited.spend(index);
             }
         }
     }
@@ -331,12 +376,12 @@ impl<'a> Search<'a> {
                     self.put_back(item.end);
                     self.count(item, 1);
                 }
-                Some(Taken::Open(index)) => {
-                    let item = &self.key.open[index as usize];
-                    self.is_used[index as usize] = false;
-                    self.count(item, 1);
+                Some(Taken::Open(index)) if self.unanswered == Unanswered::Once => {
+                    self.unspent[self.key.equals[index as usize].first as usize] = index;
+                    self.count(&self.key.open[index as usize], 1);
+                    self.visited.take_back();
                 }
-                None => {}
+                Some(Taken::Open(_)) | None => {}
             }
         }
         self.now = point;

@@ -2,7 +2,10 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 
+use super::search::Budget;
+use super::{shrink, whole};
 use crate::contract::Time;
+use crate::history::value::Id;
 use crate::history::{Action, History, Operation, Outcome, Value, Verdict};
 
 /// An operation on one register of small numbers.
@@ -144,7 +147,7 @@ fn has_order(steps: &[Step], starts: &[&str], counts: &dyn Fn(usize) -> bool) ->
 fn compare(steps: &[Step]) -> Result<(), TestCaseError> {
     let history = history(steps);
     let rows: Vec<u32> = (0..=steps.len() as u32).collect();
-    let found = history.contradiction(history.unwritten(), &rows, &mut 1_000_000);
+    let found = history.contradiction(Id::ABSENT, &rows, &mut Budget::of(1_000_000));
     prop_assert_eq!(found.as_ref().map(Result::is_ok), Some(is_linearizable(steps)));
     if let Some(Err(shown)) = found {
         let without = |left_out: Option<&u32>| {
@@ -181,10 +184,25 @@ proptest! {
     }
 
     #[test]
+    fn many_time_outs_are_judged_as_by_following_every_case(mut all in steps(24, 4, [4, 4, 0])) {
+        for step in all.iter_mut().filter(|step| step.action != Action::Read && step.end % 2 == 0) {
+            step.outcome = Outcome::Unknown;
+        }
+        compare(&all)?;
+    }
+
+    #[test]
     fn a_store_with_versions_is_linearizable(
         spans in prop::collection::vec((0..150_u64, 0..8_u64, 0..8_u64, 0..10_u8, 0..40_u8), 1..80),
+        deletes_have_versions: bool,
     ) {
-        prop_assert_eq!(versioned(&spans).judge(), Verdict::Linearizable);
+        let history = versioned(&spans, deletes_have_versions);
+        prop_assert_eq!(history.judge(), Verdict::Linearizable);
+        // No part of it contradicts itself either.
+        let rows: Vec<u32> = (0..spans.len() as u32).collect();
+        for focus in rows.iter().step_by(7) {
+            prop_assert_eq!(shrink::around(&history, &whole(&rows), *focus), None);
+        }
     }
 
     #[test]
@@ -192,11 +210,21 @@ proptest! {
         let is_good = history(&all).judge() == Verdict::Linearizable;
         prop_assert_eq!(is_good, is_linearizable(&all));
     }
+
+    #[test]
+    fn windows_of_a_good_history_have_an_order(all in steps(50, 4, [4, 1, 2])) {
+        let (history, rows) = (history(&all), Vec::from_iter(0..=all.len() as u32));
+        if history.judge() == Verdict::Linearizable {
+            for focus in rows.iter().step_by(7) {
+                prop_assert_eq!(shrink::around(&history, &whole(&rows), *focus), None);
+            }
+        }
+    }
 }
 
 /// What a store with versions answers at the moments when the operations happen; every other operation without an answer
 /// has happened.
-fn versioned(spans: &[(u64, u64, u64, u8, u8)]) -> History {
+fn versioned(spans: &[(u64, u64, u64, u8, u8)], deletes_have_versions: bool) -> History {
     let mut moments: Vec<(u64, usize)> =
         spans.iter().enumerate().map(|(index, (call, before, ..))| (call + before, index)).collect();
     moments.sort_unstable();
@@ -225,6 +253,7 @@ fn versioned(spans: &[(u64, u64, u64, u8, u8)]) -> History {
             _ if is_lost => Outcome::Unknown,
             (Action::Read, _) => Outcome::Value { value: value.clone(), version: told },
             (_, None) => Outcome::Refused,
+            (Action::Delete, _) if !deletes_have_versions => Outcome::DONE,
             _ => Outcome::Done { version: Some(version) },
         };
         all[index] = Some((call, call + before + after, Operation::new("x", action).with(outcome)));
@@ -326,4 +355,35 @@ fn a_violation_shows_the_few_operations_that_matter() {
     assert_eq!(shown(told(&all)), expected);
     all[701].4 = Outcome::value(9);
     assert_eq!(shown(told(&all)), ["\"x\": read \u{2192} 9"]);
+}
+
+/// Rounds of a cas and a write that time out, and of a write and a read with answers. Then the given operations.
+fn after_time_outs(last: &[(Action, Outcome)]) -> Verdict {
+    let mut all = Vec::new();
+    for round in 0..40_i64 {
+        let value = |factor: i64| Value::Number((round * factor + round / 5) % 5);
+        all.push((Action::Swap { expected: value(2), value: value(3) }, Outcome::Unknown));
+        all.push((
+            Action::Write(if round % 2 == 0 { value(4) } else { (100 + round).into() }),
+            Outcome::Unknown,
+        ));
+        all.push((Action::Write(value(1)), Outcome::DONE));
+        all.push((Action::Read, Outcome::value(value(if round % 4 == 2 { 4 } else { 1 }))));
+    }
+    all.extend_from_slice(last);
+    let timed =
+        (0..).zip(all).map(|(at, (action, outcome))| (at as u32, 2 * at, 2 * at + 1, action, outcome));
+    told(&timed.collect::<Vec<_>>())
+}
+
+#[test]
+fn time_outs_do_not_hide_a_violation() {
+    let write = |value: i64| (Action::Write(value.into()), Outcome::DONE);
+    let read = |value: i64| (Action::Read, Outcome::value(value));
+    let lost = (Action::Write(8.into()), Outcome::Unknown);
+    assert_eq!(after_time_outs(&[write(8), write(9), read(9)]), Verdict::Linearizable);
+    assert_eq!(shown(after_time_outs(&[write(8), write(9), read(8)])).len(), 3);
+    // A write that has timed out happens at most once.
+    assert_eq!(after_time_outs(&[lost.clone(), write(9), read(8)]), Verdict::Linearizable);
+    assert!(shown(after_time_outs(&[lost, read(8), write(9), read(8)])).len() <= 6);
 }

@@ -11,7 +11,11 @@ struct Node {
     end: u32,
     /// The number of nodes that belong to it, itself included.
     size: u32,
+    /// Where its tag begins, such as `#inst`; or [`NO_TAG`].
+    tag: u32,
 }
+
+const NO_TAG: u32 = u32::MAX;
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Kind {
@@ -22,7 +26,9 @@ pub(super) enum Kind {
     Text,
     /// A text with backslashes.
     Escaped,
+    /// A list or a vector.
     List,
+    Set,
     Map,
 }
 
@@ -36,7 +42,7 @@ pub(super) enum Fault {
 }
 
 /// Reads one value after the other, without new memory for each.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Form {
     nodes: Vec<Node>,
     /// Whether a colon follows each key of a map. The first map tells.
@@ -53,8 +59,13 @@ impl Form {
         self.value(bytes, at, 0)
     }
 
-    pub(super) fn item<'a>(&'a self, bytes: &'a [u8]) -> Item<'a> {
-        Item { bytes, nodes: &self.nodes }
+    /// The value that was read last. There is none if `#_` stood before it.
+    pub(super) fn item<'a>(&'a self, bytes: &'a [u8]) -> Option<Item<'a>> {
+        (!self.nodes.is_empty()).then_some(Item { bytes, nodes: &self.nodes })
+    }
+
+    pub(super) fn is_json(&self) -> bool {
+        self.is_json == Some(true)
     }
 
     fn value(&mut self, bytes: &[u8], at: usize, depth: usize) -> Result<usize, Fault> {
@@ -75,7 +86,7 @@ impl Form {
 
     fn nested(&mut self, bytes: &[u8], start: usize, kind: Kind, depth: usize) -> Result<usize, Fault> {
         let node = self.nodes.len();
-        self.nodes.push(Node { kind, start: start as u32, end: 0, size: 0 });
+        self.nodes.push(Node { kind, start: start as u32, end: 0, size: 0, tag: NO_TAG });
         let (mut at, mut is_key) = (start + 1, kind == Kind::Map);
         loop {
             at = skip_blanks(bytes, at);
@@ -95,6 +106,9 @@ impl Form {
                     is_key ^= kind == Kind::Map;
                 }
             }
+        }
+        if !matches!([bytes[start], bytes[at]], [b'{', b'}'] | [b'[', b']'] | [b'(', b')']) {
+            return Err(Fault::Wrong(at, "a bracket closes that did not open"));
         }
         if kind == Kind::Map && !is_key {
             return Err(Fault::Wrong(at, "a key has no value"));
@@ -126,7 +140,7 @@ impl Form {
                 Some(_) => at += 1,
             }
         }
-        self.nodes.push(Node { kind, start: start as u32 + 1, end: at as u32, size: 1 });
+        self.nodes.push(Node { kind, start: start as u32 + 1, end: at as u32, size: 1, tag: NO_TAG });
         Ok(at + 1)
     }
 
@@ -134,7 +148,7 @@ impl Form {
     fn tagged(&mut self, bytes: &[u8], start: usize, depth: usize) -> Result<usize, Fault> {
         match bytes.get(start + 1) {
             None => Err(Fault::Short),
-            Some(b'{') => self.nested(bytes, start + 1, Kind::List, depth),
+            Some(b'{') => self.nested(bytes, start + 1, Kind::Set, depth),
             // `##Inf`
             Some(b'#') => self.atom(bytes, start),
             Some(b'_') => {
@@ -144,22 +158,29 @@ impl Form {
                 Ok(end)
             }
             Some(_) => {
-                let end = word_end(bytes, start)?;
-                self.value(bytes, end.max(start + 1), depth + 1)
+                let node = self.nodes.len();
+                let end = self.value(bytes, word_end(bytes, start)?, depth + 1)?;
+                let tagged = self.nodes.get_mut(node).ok_or(Fault::Wrong(start, "a tag has no value"))?;
+                tagged.tag = start as u32;
+                Ok(end)
             }
         }
     }
 
     fn atom(&mut self, bytes: &[u8], start: usize) -> Result<usize, Fault> {
-        let end = word_end(bytes, start)?;
+        // A character of EDN can be one that ends other words: `\(`.
+        let is_character = bytes[start] == b'\\';
+        let end = word_end(bytes, if is_character { bytes.len().min(start + 2) } else { start })?;
         let kind = match &bytes[start..end] {
             [] => return Err(Fault::Wrong(start, "this is neither EDN nor JSON")),
             [b':', ..] => Kind::Word,
             [b'0'..=b'9', ..] | [b'-' | b'+', b'0'..=b'9', ..] => Kind::Number,
             b"nil" | b"null" => Kind::Nil,
+            b"true" | b"false" | b"NaN" | b"Infinity" | b"-Infinity" => Kind::Word,
+            _ if self.is_json() => return Err(Fault::Wrong(start, "this word is no value of JSON")),
             _ => Kind::Word,
         };
-        self.nodes.push(Node { kind, start: start as u32, end: end as u32, size: 1 });
+        self.nodes.push(Node { kind, start: start as u32, end: end as u32, size: 1, tag: NO_TAG });
         Ok(end)
     }
 }
@@ -185,7 +206,7 @@ pub(super) fn skip_blanks(bytes: &[u8], mut at: usize) -> usize {
     while let Some(byte) = bytes.get(at) {
         match byte {
             0..=b' ' | b',' => at += 1,
-            b';' => at += bytes[at..].iter().position(|byte| *byte == b'\n').unwrap_or(bytes.len() - at),
+            b';' => at += bytes[at..].iter().take_while(|byte| !matches!(byte, b'\n' | b'\r')).count(),
             _ => break,
         }
     }
@@ -209,13 +230,18 @@ impl<'a> Item<'a> {
         self.nodes[0].start as usize
     }
 
+    /// Where it ends.
+    pub(super) fn end(&self) -> usize {
+        self.nodes[0].end as usize
+    }
+
     pub(super) fn is_text(&self) -> bool {
         matches!(self.kind(), Kind::Text | Kind::Escaped)
     }
 
     /// Its bytes; of a text those between its quotes.
     pub(super) fn bytes(&self) -> &'a [u8] {
-        &self.bytes[self.nodes[0].start as usize..self.nodes[0].end as usize]
+        &self.bytes[self.start()..self.end()]
     }
 
     /// Its bytes without the colon of a keyword.
@@ -243,63 +269,37 @@ impl<'a> Item<'a> {
         }
     }
 
-    /// Its text: of a text what it stands for, of others how they are written, with single blanks.
-    pub(super) fn text(&self) -> Cow<'a, str> {
-        match self.kind() {
-            Kind::Escaped => Cow::Owned(unescape(&String::from_utf8_lossy(self.bytes()))),
-            Kind::List | Kind::Map => {
-                let inner: Vec<_> = self.inner().map(|item| item.text().into_owned()).collect();
-                let brackets = if self.kind() == Kind::List { ["[", "]"] } else { ["{", "}"] };
-                Cow::Owned(brackets[0].to_owned() + &inner.join(" ") + brackets[1])
-            }
-            _ => String::from_utf8_lossy(self.bytes()),
-        }
+    /// Its tag, such as `#inst`.
+    pub(super) fn tag(&self) -> Option<&'a [u8]> {
+        let start = Some(self.nodes[0].tag).filter(|tag| *tag != NO_TAG)? as usize;
+        Some(&self.bytes[start..word_end(self.bytes, start).ok()?])
     }
-}
 
-/// What the backslashes of a text stand for.
-fn unescape(text: &str) -> String {
-    let mut plain = String::with_capacity(text.len());
-    let mut units: Vec<u16> = Vec::new();
-    let mut letters = text.chars();
-    while let Some(letter) = letters.next() {
-        let escaped = if letter == '\\' { letters.next() } else { None };
-        if escaped == Some('u') {
-            let digits: String = letters.by_ref().take(4).collect();
-            units.push(u16::from_str_radix(&digits, 16).unwrap_or(0xFFFD));
-            continue;
-        }
-        plain.extend(char::decode_utf16(units.drain(..)).map(|letter| letter.unwrap_or('\u{FFFD}')));
-        plain.push(match escaped {
-            None => letter,
-            Some('n') => '\n',
-            Some('t') => '\t',
-            Some('r') => '\r',
-            Some('b') => '\u{8}',
-            Some('f') => '\u{c}',
-            Some(other) => other,
-        });
+    /// The keys of a map, each with its value.
+    pub(super) fn fields(&self) -> impl Iterator<Item = (Self, Self)> + use<'a> {
+        let mut inner = self.inner();
+        std::iter::from_fn(move || Some((inner.next()?, inner.next()?)))
     }
-    plain.extend(char::decode_utf16(units).map(|letter| letter.unwrap_or('\u{FFFD}')));
-    plain
+
+    /// The value, unless it is `nil`.
+    pub(super) fn some(self) -> Option<Self> {
+        Some(self).filter(|item| item.kind() != Kind::Nil)
+    }
+
+    /// Its beginning as it is written, for a message.
+    pub(super) fn written(&self) -> Cow<'a, str> {
+        const SHOWN_MAX: usize = 60;
+        let bytes = self.bytes();
+        String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN_MAX)])
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<String, Fault> {
-        let mut form = Form::default();
-        form.read(text.as_bytes(), 0).map(|_| form.item(text.as_bytes()).text().into_owned())
-    }
-
-    #[test]
-    fn edn_and_json_give_the_same_values() {
-        let edn = "{:a [1 nil], ; a comment\n :b \"x\\ty\" #_ {:c 1} :d #{:e} :t #inst \"2024\" :f #my/Tag{:g -2} :h ##Inf} ";
-        let json = r#"{"a": [1, null], "b": "x\ty", "d": ["e"], "t" : "2024", "f":{"g":-2}} "#;
-        assert_eq!(read(edn).unwrap(), "{:a [1 nil] :b x\ty :d [:e] :t 2024 :f {:g -2} :h ##Inf}");
-        assert_eq!(read(json).unwrap(), "{a [1 null] b x\ty d [e] t 2024 f {g -2}}");
-        assert_eq!(read(r#""\ud83c\udf0dx\\\"""#).unwrap(), "\u{1F30D}x\\\"");
+    fn read(text: &str) -> Result<usize, Fault> {
+        Form::default().read(text.as_bytes(), 0)
     }
 
     #[test]
@@ -308,7 +308,7 @@ mod tests {
         for end in 0..whole.len() {
             assert_eq!(read(&whole[..end]), Err(Fault::Short), "{}", &whole[..end]);
         }
-        for (wrong, at) in [("]", 0), ("{:a}", 3), (r#"{"a" 1}"#, 5)] {
+        for (wrong, at) in [("]", 0), ("{:a}", 3), (r#"{"a" 1}"#, 5), ("[1}", 2), (r#"{"a": None}"#, 6)] {
             assert!(matches!(read(wrong), Err(Fault::Wrong(place, _)) if place == at), "{wrong}");
         }
         assert!(matches!(read(&"[".repeat(1000)), Err(Fault::Wrong(..))));

@@ -1,90 +1,118 @@
 //! Events of transactions that read lists and append to them.
 
 use super::data::{Item, Kind};
-use super::event::{Event, Stage};
-use super::{Open, id};
-use crate::history::Transactions;
+use super::event::{Event, Stage, Step, Verb};
+use super::meaning::id;
+use super::shape::Keys;
 use crate::history::lists::Told;
 use crate::history::record::Fate;
 use crate::history::value::Id;
+use crate::history::{Transactions, hash};
 
-/// Adds an event. `number` is its place in the file; `is_whole` says that it tells call and answer at once.
-pub(super) fn add(
+/// What a call has asked for. The answer must agree with it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Call {
+    pub(super) row: u32,
+    verb: Verb,
+    /// The key of an operation that is no transaction.
+    key: Id,
+    has_reads: bool,
+    /// A hash of the steps, without what they read.
+    steps: u64,
+}
+
+/// Adds the transaction that a call or a whole operation asks for. `at` is the place of the event in the file.
+pub(super) fn call(
     lists: &mut Transactions,
-    open: &mut Open,
     event: &Event<'_>,
-    stage: Stage,
-    number: u64,
-    is_whole: bool,
+    keys: Keys,
+    client: Id,
+    at: u64,
+) -> Result<Call, String> {
+    refuse_marks(event)?;
+    let verb = event.asked()?;
+    let steps = steps(event, verb, keys)?;
+    steps.iter().try_for_each(|step| keys.require(step))?;
+    let row = lists.begin(client, at);
+    let key = id(&mut lists.texts, steps.first().and_then(|step| step.key))?;
+    let has_reads = steps.iter().any(|step| step.verb == Verb::Read);
+    Ok(Call { row, verb, key, has_reads, steps: tell(lists, row, &steps, key, false)? })
+}
+
+/// Ends a transaction with its answer. A whole operation is its own answer.
+pub(super) fn answer(
+    lists: &mut Transactions,
+    call: &Call,
+    event: &Event<'_>,
+    keys: Keys,
+    at: u64,
 ) -> Result<(), String> {
-    let client = id(&mut lists.texts, event.process);
-    let begun = if stage == Stage::Call || is_whole { None } else { open.end(client) };
-    let row = match begun {
-        Some((row, _)) => row,
-        // An answer without a call: the transaction began before the history did.
-        None => lists.begin(client, if stage == Stage::Call { number } else { 0 }),
-    };
-    if stage == Stage::Call {
-        open.begin(client, row, false);
-    }
-    let is_done = stage == Stage::Done;
-    if begun.is_none() || is_done {
-        lists.retell(row);
-        steps(lists, row, event, is_done)?;
-    }
-    match stage {
+    refuse_marks(event)?;
+    match event.stage()? {
         Stage::Call | Stage::Unknown => {}
-        Stage::Done => lists.end(row, number, Fate::Done),
-        Stage::Failed | Stage::Refused => lists.end(row, number, Fate::Failed),
+        Stage::Failed | Stage::Refused => lists.end(call.row, at, Fate::Failed),
+        Stage::Done => {
+            // The answer need not repeat what was appended.
+            if call.has_reads || event.value.and_then(Item::some).is_some() {
+                let steps = steps(event, event.verb()?.unwrap_or(call.verb), keys)?;
+                if keys == Keys::Pairs {
+                    steps.iter().try_for_each(|step| keys.require(step))?;
+                }
+                lists.retell(call.row);
+                if tell(lists, call.row, &steps, call.key, true)? != call.steps {
+                    return Err("this answer has other steps than the last call of its client".into());
+                }
+            }
+            lists.end(call.row, at, Fate::Done);
+        }
     }
     Ok(())
 }
 
-/// The steps of a transaction. What it read counts if it is done.
-fn steps(lists: &mut Transactions, row: u32, event: &Event<'_>, is_done: bool) -> Result<(), String> {
-    if event.function.is_some() && event.name() != b"txn" {
-        let pair = event.value.filter(|_| event.key.is_none()).and_then(|value| value.pair());
-        let (key, value) = pair.map_or((event.key, event.value), |(key, value)| (Some(key), Some(value)));
-        return step(lists, row, event.name(), key, value, is_done);
+fn refuse_marks(event: &Event<'_>) -> Result<(), String> {
+    let marks = [("if", event.condition), ("version", event.version), ("position", event.position)];
+    match marks.iter().find(|(_, value)| value.is_some()) {
+        Some((name, _)) => {
+            Err(format!("`{name}` cannot be judged on lists: `--ignore {name}` leaves it aside"))
+        }
+        None => Ok(()),
     }
-    const FORM: &str = "the value of a transaction is a list of steps, such as [[:append 1 2] [:r 1 nil]]";
-    let all = event.value.filter(|value| value.kind() == Kind::List).ok_or(FORM)?;
-    for one in all.inner() {
-        let mut parts = one.inner();
-        let name = parts.next().ok_or(FORM)?;
-        step(lists, row, name.name(), parts.next(), parts.next(), is_done)?;
-    }
-    Ok(())
 }
 
-fn step(
+/// The steps of a transaction. Any other operation is one step.
+fn steps<'a>(event: &Event<'a>, verb: Verb, keys: Keys) -> Result<Vec<Step<'a>>, String> {
+    if verb == Verb::Transaction { keys.steps(event) } else { Ok(vec![keys.step(event, verb)?]) }
+}
+
+/// Adds the steps to a transaction, and returns their hash. A step without a key is one on `usual_key`. What the steps
+/// read counts if the transaction is done.
+fn tell(
     lists: &mut Transactions,
     row: u32,
-    name: &[u8],
-    key: Option<Item<'_>>,
-    value: Option<Item<'_>>,
+    steps: &[Step<'_>],
+    usual_key: Id,
     is_done: bool,
-) -> Result<(), String> {
-    let key = id(&mut lists.texts, key);
-    match name {
-        b"append" => {
-            let value = id(&mut lists.texts, value);
-            lists.step(row, key, Told::Append(value));
-        }
-        b"r" | b"read" | b"get" if !is_done => lists.step(row, key, Told::Read(None)),
-        b"r" | b"read" | b"get" => {
-            let value = value.filter(|value| value.kind() != Kind::Nil);
-            if value.is_some_and(|value| value.kind() != Kind::List) {
-                return Err("a read returns a list, such as [1 2]".into());
+) -> Result<u64, String> {
+    let mut all = 0;
+    for step in steps {
+        let key = if step.key.is_some() { id(&mut lists.texts, step.key)? } else { usual_key };
+        all = hash::mix(all ^ key.0);
+        match step.verb {
+            Verb::Append => {
+                let value = id(&mut lists.texts, Some(step.value.ok_or("an append needs a value")?))?;
+                all = hash::mix(all ^ !value.0);
+                lists.step(row, key, Told::Append(value));
             }
-            let values: Vec<Id> =
-                value.iter().flat_map(Item::inner).map(|value| id(&mut lists.texts, Some(value))).collect();
-            lists.step(row, key, Told::Read(Some(&values)));
-        }
-        other => {
-            let other = String::from_utf8_lossy(other);
-            return Err(format!("the step `{other}` is unknown: expected append or r"));
+            Verb::Read if !is_done => lists.step(row, key, Told::Read(None)),
+            Verb::Read => {
+                let list = step.value.filter(|value| matches!(value.kind(), Kind::List | Kind::Nil));
+                let list = list.ok_or("a read returns a list, such as [1 2]")?;
+                let values: Result<Vec<Id>, _> =
+                    list.inner().map(|value| id(&mut lists.texts, Some(value))).collect();
+                lists.step(row, key, Told::Read(Some(&values?)));
+            }
+            _ => return Err("only appends and reads can be judged on lists".into()),
         }
     }
-    Ok(())
+    Ok(all)
 }

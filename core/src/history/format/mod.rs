@@ -1,27 +1,43 @@
 //! Histories as Jepsen, Porcupine and others write them.
 //!
 //! A history is a row of events or of whole operations: EDN or JSON, one behind the other or in a list, or the lines of a
-//! log. The caller reads the file, and passes on its bytes piece by piece.
+//! log. The caller reads the file, and passes on its bytes piece by piece. The reader never guesses: it refuses what it
+//! does not understand, and its [`Reading`] names all that it has left aside.
+//!
+//! | step | module |
+//! | :-- | :-- |
+//! | find the events in the bytes | `scan`, with `data` and `log` |
+//! | tell the model, and where the keys stand | `shape` |
+//! | make operations from the events | `build`, with `cells`, `lists`, `fields`, `meaning`, `time` and `complete` |
+//! | compare the verdicts if a file can be read in two ways | `doubt` |
 
+mod build;
 mod cells;
+mod complete;
 mod data;
+mod doubt;
 mod event;
-mod guess;
+mod fields;
 mod lists;
+mod log;
+mod meaning;
+mod reading;
+mod scan;
+mod shape;
 #[cfg(test)]
 mod tests;
 mod time;
 
 use std::fmt;
 
-use hashbrown::HashTable;
-
-use self::data::{Fault, Form, Item, Kind, skip_blanks};
+use self::build::{Builder, Built};
+use self::data::{Form, Item};
+use self::doubt::Doubt;
 use self::event::Event;
-use self::time::Times;
-use super::record::Clock;
-use super::value::{Id, Texts};
-use super::{History, Transactions, hash};
+pub use self::reading::{Judged, Reading};
+use self::scan::Scanner;
+use self::shape::{Keys, Shape, Survey};
+use super::{History, Transactions, Verdict};
 
 /// What the operations of a history are about.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -63,48 +79,77 @@ impl fmt::Display for Problem {
 
 impl std::error::Error for Problem {}
 
+impl Problem {
+    fn at(line: u64, message: impl Into<String>) -> Self {
+        Self { line: Some(line), message: message.into() }
+    }
+
+    fn whole(message: impl Into<String>) -> Self {
+        Self { line: None, message: message.into() }
+    }
+}
+
+/// What the caller knows about a history. The file tells whatever is not set.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Hints {
+    /// What the operations are about.
+    pub model: Option<Model>,
+    /// What lists of two are, in operations without a `key`.
+    pub pairs: Option<Pairs>,
+    /// What a key holds that nobody has written, in EDN or JSON.
+    pub initial: Option<String>,
+    /// The names of fields that do not matter.
+    pub ignored: Vec<String>,
+}
+
+/// What a list of two is, as the value of an operation without a `key`.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Pairs {
+    /// A key and its value.
+    Keys,
+    /// A value.
+    Values,
+}
+
 /// Reads a history, piece by piece.
 #[derive(Debug)]
 pub struct Reader {
-    model: Option<Model>,
-    layout: Option<Layout>,
-    form: Form,
-    /// The lines before the bytes that come next.
-    lines: u64,
-    into: Recorded,
-    open: Open,
-    times: Times,
+    scanner: Scanner,
+    events: Events,
 }
 
-/// How the events of a file stand there.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Layout {
-    /// As maps in EDN or JSON.
-    Maps,
-    /// As lines of a log, which name Jepsen or not.
-    Lines { is_marked: Option<bool> },
+/// Takes the events of a file. It holds them back until their shape is known.
+#[derive(Debug)]
+struct Events {
+    hints: Hints,
+    survey: Survey,
+    /// The maps that are held back, one behind the other; and the line of each.
+    held: Vec<u8>,
+    held_lines: Vec<u64>,
+    /// It exists as soon as the shape is known.
+    builder: Option<Builder>,
 }
 
-/// The operations that have not ended, by client.
-#[derive(Debug, Default)]
-struct Open(HashTable<(Id, u32, bool)>);
-
-/// The longest event, in bytes.
-const EVENT_MAX: usize = 64 << 20;
+/// A verdict, with the initial value for which it holds.
+struct Ruling {
+    verdict: Verdict,
+    initial: String,
+}
 
 impl Reader {
-    /// `model` says what the operations are about. If it is `None`, the first operations tell.
+    /// `model` says what the operations are about. If it is `None`, the operations tell.
     #[must_use]
     pub fn new(model: Option<Model>) -> Self {
-        Self {
-            model,
-            layout: None,
-            form: Form::default(),
-            lines: 0,
-            into: Recorded::Cells(History::default()),
-            open: Open::default(),
-            times: Times::default(),
-        }
+        Self::with(Hints { model, ..Hints::default() })
+    }
+
+    /// A reader that knows more about the history than the file tells.
+    #[must_use]
+    pub fn with(hints: Hints) -> Self {
+        let (scanner, survey) = (Scanner::new(&hints.ignored), Survey::new(&hints));
+        let events = Events { hints, survey, held: Vec::new(), held_lines: Vec::new(), builder: None };
+        Self { scanner, events }
     }
 
     /// Reads the events that stand whole in these bytes, and returns how many bytes they take. The rest is to come again
@@ -113,209 +158,125 @@ impl Reader {
     /// # Errors
     /// If an event cannot be read.
     pub fn read(&mut self, bytes: &[u8], is_last: bool) -> Result<usize, Problem> {
-        if self.layout.is_none() {
-            let start = skip_blanks(bytes, 0);
-            let Some(first) = bytes.get(start) else { return Ok(if is_last { bytes.len() } else { 0 }) };
-            let is_map = matches!(first, b'{' | b'[' | b'(' | b'#');
-            self.layout = Some(if is_map { Layout::Maps } else { Layout::Lines { is_marked: None } });
-        }
-        let read = match self.layout {
-            Some(Layout::Lines { is_marked }) => self.read_lines(bytes, is_last, is_marked),
-            _ => self.read_maps(bytes, is_last),
-        };
-        let read = read.map_err(|(at, message)| Problem {
-            line: Some(self.lines + count_lines(&bytes[..at]) + 1),
-            message,
-        })?;
-        if bytes.len() - read > EVENT_MAX {
-            let message = format!("an event is longer than {} MiB", EVENT_MAX >> 20);
-            return Err(Problem { line: Some(self.lines + count_lines(&bytes[..read]) + 1), message });
-        }
-        self.lines += count_lines(&bytes[..read]);
-        Ok(read)
+        self.scanner.scan(bytes, is_last, &mut |map, event, line| self.events.add(map, event, line))
     }
 
-    /// The maps of a file, whatever brackets stand around them.
-    fn read_maps(&mut self, bytes: &[u8], is_last: bool) -> Result<usize, (usize, String)> {
-        let mut form = std::mem::take(&mut self.form);
-        let mut at = 0;
-        let read = loop {
-            let start = skip_blanks(bytes, at);
-            match bytes.get(start) {
-                // A comment may go on.
-                None => break Ok(if is_last { start } else { at }),
-                Some(b'[' | b'(' | b']' | b')') => at = start + 1,
-                Some(_) => match form.read(bytes, start) {
-                    Ok(end) => {
-                        if let Err(message) = self.event(form.item(bytes), (bytes, start)) {
-                            break Err((start, message));
-                        }
-                        at = end;
-                    }
-                    Err(Fault::Short) if is_last => {
-                        break Err((start, "the file ends within an event".into()));
-                    }
-                    Err(Fault::Short) => break Ok(start),
-                    Err(Fault::Wrong(at, why)) => break Err((at, why.into())),
-                },
-            }
-        };
-        self.form = form;
-        read
-    }
-
-    fn read_lines(
-        &mut self,
-        bytes: &[u8],
-        is_last: bool,
-        mut is_marked: Option<bool>,
-    ) -> Result<usize, (usize, String)> {
-        let end = if is_last {
-            Some(bytes.len())
-        } else {
-            bytes.iter().rposition(|byte| *byte == b'\n').map(|at| at + 1)
-        };
-        let mut form = Form::default();
-        let mut at = 0;
-        for line in bytes[..end.unwrap_or(0)].split_inclusive(|byte| *byte == b'\n') {
-            // A log has other lines, too, and some of them repeat events.
-            if let Some((event, mark)) =
-                event::of_line(line).filter(|(_, mark)| is_marked.is_none_or(|known| known == *mark))
-            {
-                is_marked = Some(mark);
-                let read = form.read(&event, 0).map_err(|_| "this event cannot be read".to_owned());
-                read.and_then(|_| self.event(form.item(&event), (&event, 0)))
-                    .map_err(|message| (at, message))?;
-            }
-            at += line.len();
-        }
-        self.layout = Some(Layout::Lines { is_marked });
-        Ok(at)
-    }
-
-    fn event(&mut self, item: Item<'_>, rest: (&[u8], usize)) -> Result<(), String> {
-        if item.kind() != Kind::Map {
-            return Err("expected an event, such as {:process 0, :type :invoke, :f :read, :value nil}".into());
-        }
-        let event = Event::of(item);
-        if let Some(events) = around(&event, item) {
-            return events.inner().try_for_each(|event| self.event(event, (rest.0, event.start())));
-        }
-        let number = self.times.event(event.time)?;
-        if event.is_of_no_client() {
-            return Ok(());
-        }
-        if self.model.is_none() {
-            let model = guess::model(&event, rest);
-            self.model = Some(model);
-        }
-        if self.model == Some(Model::ListAppend)
-            && matches!(&self.into, Recorded::Cells(cells) if cells.is_empty())
-        {
-            self.into = Recorded::Lists(Transactions::default());
-        }
-        let stage = event.stage()?;
-        let before = match &self.into {
-            Recorded::Cells(cells) => cells.len(),
-            Recorded::Lists(lists) => lists.len(),
-        };
-        let span = self.times.span(&event, before)?;
-        match &mut self.into {
-            Recorded::Cells(cells) => cells::add(cells, &mut self.open, &event, stage, number, span),
-            Recorded::Lists(lists) => lists::add(lists, &mut self.open, &event, stage, number, span),
-        }
-    }
-
-    /// The model: what the caller said, or what the operations tell.
+    /// The model: what the caller said, or what the operations so far tell.
     #[must_use]
     pub fn model(&self) -> Model {
-        self.model.unwrap_or(Model::Register)
+        let Events { hints, survey, builder, .. } = &self.events;
+        let told = || match builder {
+            Some(builder) => builder.model(),
+            None => self.events.replay(survey.best()).map_or(Model::Register, |builder| builder.model()),
+        };
+        hints.model.unwrap_or_else(told)
     }
 
     /// What was read.
     ///
     /// # Errors
-    /// If there was no operation, or if the times do not fit together.
+    /// If there was no operation, if the operations do not fit together, or if the file can be read in two ways that have
+    /// different verdicts.
     pub fn finish(self) -> Result<Recorded, Problem> {
-        let problem = |message: &str| Problem { line: None, message: message.into() };
-        let mut into = self.into;
-        let (clock, spans) = self.times.finish().map_err(problem)?;
-        match &mut into {
-            Recorded::Cells(cells) => {
-                cells.clock = clock;
-                cells.rows.iter_mut().zip(&spans).for_each(|(row, span)| (row.call, row.end) = *span);
-                cells.rows.sort_by_key(|row| row.call);
-            }
-            Recorded::Lists(lists) => {
-                lists.clock = clock;
-                lists.rows.iter_mut().zip(&spans).for_each(|(row, span)| (row.call, row.end) = *span);
-            }
+        let (built, doubts) = self.build()?;
+        if !doubts.is_empty() {
+            built.recorded.judge_despite(doubts)?;
         }
-        let is_empty = match &into {
-            Recorded::Cells(cells) => cells.is_empty(),
-            Recorded::Lists(lists) => lists.is_empty(),
+        Ok(built.recorded)
+    }
+
+    /// The verdict on what was read, and how it was read.
+    ///
+    /// # Errors
+    /// As [`finish`](Self::finish).
+    pub fn judge(self) -> Result<Judged, Problem> {
+        let (built, doubts) = self.build()?;
+        let Ruling { verdict, initial } = built.recorded.judge_despite(doubts)?;
+        Ok(Judged { verdict, reading: Reading { initial, ..built.reading } })
+    }
+
+    /// The history, and the other ways to read the file.
+    fn build(self) -> Result<(Built, Vec<Doubt>), Problem> {
+        let Self { scanner, mut events } = self;
+        if events.builder.is_none() && events.held.is_empty() && scanner.has_other_lines() {
+            let message = "there are no operations: the file begins neither with EDN nor with JSON, and no line has \
+                           an event such as `0 :invoke :read nil`";
+            return Err(Problem::at(1, message));
+        }
+        let builder = events.builder.take();
+        let read_as = |shape| events.replay(shape)?.finish(&events.hints);
+        let first = match builder {
+            Some(builder) => builder.finish(&events.hints),
+            None => read_as(events.survey.best()),
         };
-        if is_empty { Err(problem("there are no operations")) } else { Ok(into) }
-    }
-}
-
-/// The events, if this is not one itself, but an object that holds them all.
-fn around<'a>(event: &Event<'_>, item: Item<'a>) -> Option<Item<'a>> {
-    let is_event = event.stage.is_some() || event.function.is_some() || event.value.is_some();
-    let has_events = |list: &Item<'_>| {
-        list.kind() == Kind::List && list.inner().next().is_some_and(|first| first.kind() == Kind::Map)
-    };
-    item.inner().find(has_events).filter(|_| !is_event)
-}
-
-fn count_lines(bytes: &[u8]) -> u64 {
-    bytes.iter().map(|byte| u64::from(*byte == b'\n')).sum()
-}
-
-impl Open {
-    /// A client begins an operation. If it has not ended an earlier one, nobody will know what came of that.
-    fn begin(&mut self, client: Id, number: u32, has_pair: bool) {
-        self.end(client);
-        self.0.insert_unique(hash::mix(client.0), (client, number, has_pair), |(client, ..)| {
-            hash::mix(client.0)
+        let keyed = events.survey.unexplained_pair().and_then(|line| {
+            let keyed = read_as(events.survey.with(Keys::Pairs)).ok()?;
+            Some((keyed, line))
         });
-    }
-
-    /// A client ends its operation: which, and whether its value named the key, too.
-    fn end(&mut self, client: Id) -> Option<(u32, bool)> {
-        let entry = self.0.find_entry(hash::mix(client.0), |(other, ..)| *other == client).ok()?;
-        let ((_, number, has_pair), _) = entry.remove();
-        Some((number, has_pair))
+        let (mut built, keyed) = match (first, keyed) {
+            (Ok(built), keyed) => (built, keyed.map(|(keyed, line)| (keyed.recorded, line))),
+            (Err(_), Some((keyed, _))) => (keyed, None),
+            (Err(problem), None) => return Err(problem),
+        };
+        scanner.describe(&mut built.reading);
+        let doubts = Doubt::all(&built, keyed);
+        Ok((built, doubts))
     }
 }
 
-/// A value in eight bytes.
-fn id(texts: &mut Texts, item: Option<Item<'_>>) -> Id {
-    let Some(item) = item else { return Id::ABSENT };
-    match item.kind() {
-        Kind::Nil => Id::ABSENT,
-        Kind::Text | Kind::Escaped => texts.text(&item.text()),
-        Kind::Number => {
-            number(item.bytes()).and_then(Id::number).unwrap_or_else(|| texts.verbatim(&item.text()))
+impl Events {
+    fn add(&mut self, map: Item<'_>, event: &Event<'_>, line: u64) -> Result<(), Problem> {
+        let problem = |message| Problem::at(line, message);
+        if let Some(builder) = &mut self.builder {
+            return builder.add(event, line).map_err(problem);
         }
-        Kind::Word | Kind::List | Kind::Map => texts.verbatim(&item.text()),
+        self.held.extend(map.bytes());
+        self.held_lines.push(line);
+        if !event.is_of_nemesis() {
+            if self.hints.pairs == Some(Pairs::Values) {
+                self.survey.take_pairs_for_values(event);
+            }
+            self.survey.add(event, line).map_err(problem)?;
+        }
+        if let Some(shape) = self.survey.certain() {
+            self.builder = Some(self.replay(shape)?);
+            (self.held, self.held_lines) = (Vec::new(), Vec::new());
+        }
+        Ok(())
+    }
+
+    /// Reads the events that were held back as events of this shape.
+    fn replay(&self, shape: Shape) -> Result<Builder, Problem> {
+        let mut builder = Builder::new(shape, &self.hints);
+        let (mut form, mut rest) = (Form::default(), self.held.as_slice());
+        for &line in &self.held_lines {
+            let unreadable = || Problem::at(line, "this event cannot be read");
+            let end = form.read(rest, 0).map_err(|_| unreadable())?;
+            let event = Event::of(form.item(rest).ok_or_else(unreadable)?, &self.hints.ignored);
+            event
+                .and_then(|event| builder.add(&event, line))
+                .map_err(|message| Problem::at(line, message))?;
+            rest = &rest[end..];
+        }
+        Ok(builder)
     }
 }
 
-/// A whole number.
-fn number(text: &[u8]) -> Option<i64> {
-    let digits = text.strip_prefix(b"-").or_else(|| text.strip_prefix(b"+")).unwrap_or(text);
-    let mut number = 0_i64;
-    for digit in digits {
-        let digit = digit.wrapping_sub(b'0');
-        number = number.checked_mul(10)?.checked_add(i64::from(digit)).filter(|_| digit < 10)?;
+impl Recorded {
+    fn judge(&self) -> Ruling {
+        match self {
+            Self::Cells(history) => {
+                let (verdict, initial) = history.judge_and_tell_initial();
+                Ruling { verdict, initial: history.texts.show(initial) }
+            }
+            Self::Lists(lists) => Ruling { verdict: lists.judge(), initial: "[]".into() },
+        }
     }
-    Some(if text.starts_with(b"-") { -number } else { number }).filter(|_| !digits.is_empty())
-}
 
-/// A field that holds a whole number, if it is there.
-fn count(field: &str, item: Option<Item<'_>>) -> Result<Option<u64>, String> {
-    let Some(item) = item else { return Ok(None) };
-    let number = number(item.bytes()).and_then(|number| u64::try_from(number).ok());
-    number.map(Some).ok_or_else(|| format!("`{field}` is not a whole number: {}", item.text()))
+    /// The verdict, if the other ways to read the file come to it, too.
+    fn judge_despite(&self, doubts: Vec<Doubt>) -> Result<Ruling, Problem> {
+        let Ruling { verdict, initial } = self.judge();
+        let verdict = doubts.into_iter().try_fold(verdict, |verdict, doubt| doubt.confirm(verdict))?;
+        Ok(Ruling { verdict, initial })
+    }
 }

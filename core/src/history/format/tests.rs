@@ -1,3 +1,6 @@
+mod orders;
+mod shapes;
+
 use proptest::prelude::*;
 
 use crate::history::{History, Model, Problem, Reader, Recorded, Verdict};
@@ -16,7 +19,7 @@ fn read_by(text: &str, size: usize, model: Option<Model>) -> Result<(Model, Reco
 
 fn read(text: &str) -> (Model, Recorded) {
     let whole = read_by(text, usize::MAX - text.len(), None).unwrap();
-    let pieces = read_by(text, 7, Some(whole.0)).unwrap();
+    let pieces = read_by(text, 7, None).unwrap();
     assert_eq!(format!("{:?}", pieces.1), format!("{:?}", whole.1));
     whole
 }
@@ -186,7 +189,7 @@ fn the_operations_tell_what_they_are_about() {
         ("3", "write", Model::Register),
     ] {
         let reads = "{:process 1, :type :invoke, :f :read, :value nil}\n".repeat(3);
-        let reads = if function == "txn" { "" } else { &reads };
+        let reads = if value.starts_with('[') && function != "cas" { "" } else { &reads };
         let text = format!("{reads}{{:process 0, :type :invoke, :f :{function}, :value {value}}}");
         assert_eq!(read(&text).0, model, "{text}");
     }
@@ -214,7 +217,7 @@ fn problems_name_their_line() {
         let problem = read_by(&text, 1000, Some(Model::Register)).unwrap_err().to_string();
         assert!(problem.starts_with(message), "{wrong}: {problem}");
     }
-    for empty in ["", "[]", "no history\n", "{:process :nemesis, :type :info, :f :start}"] {
+    for empty in ["", "[]", "{:process :nemesis, :type :info, :f :start}"] {
         assert_eq!(read_by(empty, 1000, None).unwrap_err().to_string(), "there are no operations", "{empty}");
     }
 }

@@ -56,7 +56,12 @@ fn packed_files_of_several_parts_are_read_to_their_end() {
     }
     // A frame to skip: its mark, its length, its bytes.
     let skipped = [b"\x50\x2a\x4d\x18\x02\0\0\0xy".to_vec(), zstd(b"1\n")].concat();
+    assert_eq!(read(skipped.clone()).as_deref(), Ok("1\n"));
+    assert!(read(&skipped[..9]).is_err());
     assert_eq!(read([zstd(b"0\n"), skipped].concat()).as_deref(), Ok("0\n1\n"));
+    let padded = [gzip(b"0\n"), vec![0; 20_000], gzip(b"1\n"), vec![0; 3]].concat();
+    assert_eq!(read(padded.clone()).as_deref(), Ok("0\n1\n"));
+    assert!(read([padded, b"rest".to_vec()].concat()).is_err());
     // `printf '1\n2\n' | xz -9`
     let xz = unhex(
         "fd377a585a000004e6d6b446020021011c00000010cf58cc010003310a320a0066967033c5bab0e300011c046f2c9cc11fb6f37d01000000\

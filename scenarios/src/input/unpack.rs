@@ -1,8 +1,8 @@
 //! Packed files: gzip, xz and Zstandard are unpacked as they are read; others are named.
 
-use std::io::{self, Read};
+use std::io::{self, BufRead, BufReader, Read};
 
-use flate2::read::MultiGzDecoder;
+use flate2::bufread::GzDecoder;
 use lzma_rust2::XzReader;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
@@ -25,11 +25,14 @@ pub(super) enum Content {
 /// Unpacks a file that begins so, if it is packed.
 pub(super) fn unpacked(start: &[u8], file: Bytes) -> io::Result<Content> {
     let (format, file): (_, Bytes) = match start {
-        [0x1F, 0x8B, ..] => ("gzip", Box::new(MultiGzDecoder::new(file))),
+        [0x1F, 0x8B, ..] => ("gzip", Box::new(Gzip(Some(GzDecoder::new(BufReader::new(file)))))),
         [0xFD, b'7', b'z', b'X', b'Z', 0, ..] => {
             ("xz", Box::new(XzReader::new_mem_limit(file, true, MEMORY_MAX)))
         }
-        [0x28, 0xB5, 0x2F, 0xFD, ..] => ("zstd", Box::new(Zstandard::new(file))),
+        // A file of `pzstd` begins with a skippable frame (RFC 8878, section 3.1.2).
+        [0x28, 0xB5, 0x2F, 0xFD, ..] | [0x50..=0x5F, 0x2A, 0x4D, 0x18, ..] => {
+            ("zstd", Box::new(Zstandard::new(file)))
+        }
         _ => return Ok(Content::Plain(file)),
     };
     Ok(Content::Packed(Box::new(Unpacking { format, file })))
@@ -68,6 +71,35 @@ impl Read for Unpacking {
     }
 }
 
+/// The members of a gzip file, one behind the other. Zeros may follow a member, as tapes and `dd` add them to fill a block.
+struct Gzip(Option<GzDecoder<BufReader<Bytes>>>);
+
+impl Read for Gzip {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        while let Some(member) = &mut self.0 {
+            let read = member.read(into)?;
+            if read > 0 || into.is_empty() {
+                return Ok(read);
+            }
+            let has_more = skip_zeros(member.get_mut())?;
+            self.0 = self.0.take().filter(|_| has_more).map(|ended| GzDecoder::new(ended.into_inner()));
+        }
+        Ok(0)
+    }
+}
+
+/// Passes zeros, and tells whether anything else follows.
+fn skip_zeros(file: &mut impl BufRead) -> io::Result<bool> {
+    loop {
+        let bytes = file.fill_buf()?;
+        let zeros = bytes.iter().take_while(|byte| **byte == 0).count();
+        if zeros == 0 {
+            return Ok(!bytes.is_empty());
+        }
+        file.consume(zeros);
+    }
+}
+
 /// The frames of a Zstandard file, one behind the other.
 struct Zstandard {
     file: Bytes,
@@ -95,7 +127,13 @@ impl Zstandard {
                     length,
                     ..
                 })) => {
-                    io::copy(&mut self.file.by_ref().take(length.into()), &mut io::sink())?;
+                    let skipped = io::copy(&mut self.file.by_ref().take(length.into()), &mut io::sink())?;
+                    if skipped < u64::from(length) {
+                        return Err(io::Error::new(
+                            io::ErrorKind::UnexpectedEof,
+                            "the file ends within a frame",
+                        ));
+                    }
                 }
                 Err(error) => return Err(io::Error::new(io::ErrorKind::InvalidData, error.to_string())),
             }

@@ -185,7 +185,7 @@ proptest! {
 
     #[test]
     fn many_time_outs_are_judged_as_by_following_every_case(mut all in steps(24, 4, [4, 4, 0])) {
-        for step in all.iter_mut().filter(|step| step.action != Action::Read && step.end % 2 == 0) {
+        for step in all.iter_mut().filter(|step| step.action != Action::Read && step.end.is_multiple_of(2)) {
             step.outcome = Outcome::Unknown;
         }
         compare(&all)?;

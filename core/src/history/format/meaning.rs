@@ -172,7 +172,7 @@ fn ratio(above: i128, below: u128) -> Option<String> {
     }
     let (above, below) = (above.unsigned_abs() / divisor, below / divisor);
     let mut powers = (0..).map_while(|zeros| Some((zeros, 10_u128.checked_pow(zeros)?)));
-    match powers.find(|(_, power)| power % below == 0) {
+    match powers.find(|(_, power)| power.is_multiple_of(below)) {
         Some((zeros, power)) => number(&format!("{sign}{}e-{zeros}", above.checked_mul(power / below)?)),
         None => Some(format!("{sign}{above}/{below}")),
     }

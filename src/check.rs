@@ -114,6 +114,7 @@ impl Check {
         self.request.seeds = Some(seeds);
         let (experiment, _) = self.load().map_err(|report| report.render(false))?;
         let Results { tables, tally } = run_all(&experiment, &|_| ());
+        tables.warnings().for_each(|warning| eprintln!("warning: {warning}"));
         if tally.broken_runs == 0 && tally.broken_checks == 0 {
             return Ok(());
         }
@@ -143,7 +144,7 @@ impl Check {
 /// The checks that did not come out as they should, each with the first run that shows it.
 fn told(tables: &Tables, broken_runs: usize) -> String {
     let mut text = format!("{broken_runs} of {} runs violate a check", tables.runs.len());
-    for check in tables.checks.iter().filter(|check| check.violated > 0).take(TOLD_MAX) {
+    for check in tables.checks.iter().filter(|check| check.is_unexpected()).take(TOLD_MAX) {
         let seen = tables.violations.iter().find(|violation| violation.check == check.name);
         // Writing to a string cannot fail.
         let _ = match seen {

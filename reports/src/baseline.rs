@@ -41,7 +41,9 @@ pub(crate) fn subtract(
             p => format!(" (p = {p})"),
         });
         let difference = measured(found.difference.value, found.difference.interval).replace('-', "\u{2212}");
-        grid.rows[*row][column + 1] = Cell::from(difference + &p);
+        let first = if in_columns { &cells[*row][base] } else { &cells[base][*column] };
+        let (_, censored) = data.censored(&metric.name, &[first.as_slice(), &cells[*row][*column]].concat());
+        grid.rows[*row][column + 1] = Cell::from(censored.marked(difference) + &p);
     }
     if found.is_empty() {
         return;

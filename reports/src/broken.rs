@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 /// So many values of one key are listed.
 const VALUES_MAX: usize = 3;
 
-const SUFFIX: &str = ": broken, as expected";
+/// How the name of a known flaw ends if some run showed it, and if none did.
+const SEEN: &str = ": broken, as expected";
+const UNSEEN: &str = ": expected to break";
 const PREFIX: &str = "a known flaw that must be seen: ";
 
 /// A known flaw, which must be seen in some run.
@@ -21,14 +23,14 @@ pub struct Flaw<'a> {
 }
 
 impl Flaw<'_> {
-    /// Its row in `checks.csv`, where `broken` of `runs` runs have shown it: a flaw that is never seen violates the check.
+    /// Its row in `checks.csv`, where `broken` of `runs` runs have shown it.
     pub fn check(&self, broken: u64, runs: u64) -> Check {
         let command = self.command.map_or_else(String::new, |command| format!(" `{command}`"));
         Check {
-            name: format!("{}{SUFFIX}", self.name),
+            name: format!("{}{}", self.name, if broken > 0 { SEEN } else { UNSEEN }),
             about: format!("{PREFIX}{}{command}", self.seen),
-            holds: broken,
-            violated: if broken > 0 { 0 } else { runs },
+            holds: runs.saturating_sub(broken),
+            violated: broken,
         }
     }
 }
@@ -36,13 +38,71 @@ impl Flaw<'_> {
 impl Check {
     /// The known flaw that must break it, if it is there for that.
     pub fn flaw(&self) -> Option<Flaw<'_>> {
-        let (name, seen) = (self.name.strip_suffix(SUFFIX)?, self.about.strip_prefix(PREFIX)?);
+        let name = self.name.strip_suffix(SEEN).or(self.name.strip_suffix(UNSEEN))?;
+        let seen = self.about.strip_prefix(PREFIX)?;
         let (seen, command) = match seen.split_once(" `") {
             Some((seen, command)) => (seen, command.strip_suffix('`')),
             None => (seen, None),
         };
         Some(Flaw { name, seen, command })
     }
+
+    /// Whether it fails its experiment: it was violated, or it is a known flaw that no run showed.
+    pub fn is_unexpected(&self) -> bool {
+        matches!(self.result(), CheckResult::Violated | CheckResult::NotBroken)
+    }
+
+    pub(crate) fn result(&self) -> CheckResult {
+        match (self.flaw().is_some(), self.holds > 0, self.violated > 0) {
+            (_, false, false) => CheckResult::NeverChecked,
+            (false, _, true) => CheckResult::Violated,
+            (false, true, false) => CheckResult::Held,
+            (true, _, true) => CheckResult::BrokenAsExpected,
+            (true, true, false) => CheckResult::NotBroken,
+        }
+    }
+
+    /// Gives a known flaw its true counts. The formats 1 and 2 count the runs that showed it under `holds`, and all runs
+    /// under `violated` if none did. Its description has the true counts in all formats.
+    pub(crate) fn upgrade(&mut self) {
+        let Some(flaw) = self.flaw().filter(|_| self.name.ends_with(SEEN)) else { return };
+        let words: Vec<&str> = flaw.seen.split(' ').collect();
+        let (broken, runs) = match words[..] {
+            ["broken", "in", broken, "of", runs, ..] => (broken, runs),
+            ["held", "in", "all", runs, ..] => ("0", runs),
+            _ => return,
+        };
+        if let (Ok(broken), Ok(runs)) = (broken.parse(), runs.parse()) {
+            *self = flaw.check(broken, runs);
+        }
+    }
+}
+
+/// What a check came to, over all runs.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum CheckResult {
+    Held,
+    BrokenAsExpected,
+    Violated,
+    /// A known flaw that no run showed.
+    NotBroken,
+    NeverChecked,
+}
+
+/// How many checks came to each result: `7 held, 2 broken as expected`.
+pub(crate) fn results(checks: &[Check]) -> String {
+    let names = [
+        (CheckResult::Held, "held"),
+        (CheckResult::BrokenAsExpected, "broken as expected"),
+        (CheckResult::Violated, "violated"),
+        (CheckResult::NotBroken, "expected to break but unbroken"),
+        (CheckResult::NeverChecked, "never checked"),
+    ];
+    let counted = names.into_iter().filter_map(|(result, name)| {
+        let count = checks.iter().filter(|check| check.result() == result).count();
+        (count > 0).then(|| format!("{count} {name}"))
+    });
+    counted.collect::<Vec<_>>().join(", ")
 }
 
 /// Which keys had only some of their values in the runs that broke a check: `, only at flaw = own-value`. Each run is given with
@@ -77,11 +137,11 @@ mod tests {
         let seen = "broken in 4 of 40 runs, as expected; see seed 2:";
         let flaw = Flaw { name: "one-value", seen, command: Some("seedbed replay 'a `b`.toml' --seed 2") };
         let check = flaw.check(4, 40);
-        assert_eq!((check.holds, check.violated, check.flaw()), (4, 0, Some(flaw)));
+        assert_eq!((check.holds, check.violated, check.flaw()), (36, 4, Some(flaw)));
         let earlier = Check { about: format!("{PREFIX}broken in 4 of 40 runs"), ..check.clone() };
         assert_eq!(earlier.flaw().and_then(|flaw| flaw.command), None);
         assert_eq!(Check { about: "what must hold".into(), ..check }.flaw(), None);
-        assert_eq!(Flaw { command: None, ..flaw }.check(0, 40).violated, 40);
+        assert!(Flaw { command: None, ..flaw }.check(0, 40).is_unexpected());
     }
 
     #[test]

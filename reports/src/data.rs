@@ -1,5 +1,6 @@
 //! An experiment with an index over it: the questions that summaries, charts and tables ask.
 
+use crate::censored::Censored;
 use crate::quantity::sort_naturally;
 use crate::rows::{Column, Role, Run, Value};
 use crate::stats::{self, Pool};
@@ -87,6 +88,26 @@ impl<'e> Data<'e> {
         let numbers: Vec<Option<f64>> = runs.iter().map(|run| self.number(run, metric)).collect();
         let all = runs.iter().zip(&numbers);
         Pool::seeded(all.map(|(run, number)| (run.seed, number.as_slice(), sampled(run).1)))
+    }
+
+    /// The metric whose values a column rests on, and how many of these are censored in some runs. `latency_ms.mean` rests
+    /// on the values of `latency_ms`; their number, `latency_ms.n`, counts the censored ones like all others.
+    pub(crate) fn censored<'n>(&self, column: &'n str, runs: &[&Run]) -> (&'n str, Censored) {
+        let metric = match column.rsplit_once('.') {
+            Some((stem, figure)) if figure != "n" && self.is_sampled(stem) => stem,
+            _ => column,
+        };
+        let mut censored = Censored::default();
+        let Some(samples) = self.samples.get(metric) else { return (metric, censored) };
+        let own = self.values.get(metric);
+        for run in runs {
+            if let Some([finished, unfinished]) = samples.get(&(run.point, run.seed)) {
+                censored.count += unfinished.len();
+                censored.all += finished.len() + unfinished.len();
+            }
+            censored.all += usize::from(own.is_some_and(|at| matches!(run.values[*at], Value::Number(_))));
+        }
+        (metric, censored)
     }
 
     fn is_sampled(&self, metric: &str) -> bool {

@@ -22,8 +22,11 @@ const META: [(&str, &str); 5] = [
     ("point", "index of the point in the sweep"),
     ("seed", "seed of the run; point and seed determine the run"),
     ("digest", "digest of every event, notice and final state of the run"),
-    ("verdict", "`holds` if every check held, else `violated`"),
-    ("violated", "names of the checks that did not hold, separated by `;`"),
+    (
+        "verdict",
+        "`violated` if a check broke that must hold, else `holds`; flaws.csv has the checks that broke as expected",
+    ),
+    ("violated", "names of the checks that must hold and did not, separated by `;`"),
 ];
 
 /// Everything that came out of an experiment: what a run folder holds.
@@ -87,6 +90,11 @@ impl Experiment {
     /// The columns of the given roles, in order.
     pub fn columns_of(&self, roles: &[Role]) -> impl Iterator<Item = &Column> {
         self.columns.iter().filter(move |column| roles.contains(&column.role))
+    }
+
+    /// What the reader must know before trusting the figures, such as a fault that found no target.
+    pub fn warnings(&self) -> impl Iterator<Item = &str> {
+        self.about.iter().filter(|row| row.is_warning()).map(|row| row.value.as_str())
     }
 
     /// Writes every table into `dir`, which is created if it does not exist.
@@ -162,6 +170,7 @@ impl Experiment {
             runs: Vec::new(),
         };
         experiment.columns.retain(|column| column.role != Role::Meta);
+        experiment.checks.iter_mut().for_each(Check::upgrade);
         experiment.check_columns()?;
         experiment.runs = experiment.runs_in(dir)?;
         experiment.check()?;

@@ -7,6 +7,7 @@
 
 mod baseline;
 mod broken;
+mod censored;
 mod chart;
 mod compare;
 mod data;

@@ -1,13 +1,17 @@
 //! `report.html`: what broke, the results, then how they came about and how to repeat them.
 
 use crate::Experiment;
+use crate::broken::{self, CheckResult};
+use crate::censored::{self, MARK};
 use crate::chart::{Figure, grouped};
 use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
 use crate::html::{Part, charts, command, document, folded, mark, prose, table};
 use crate::markup::{Markup, put};
-use crate::rows::{About, Check, PARAMETERS_OF, Parameter, PointSetting, Role, Section, Verdict, Violation};
+use crate::rows::{
+    About, Check, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Verdict, Violation,
+};
 use crate::summary::Summary;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +26,7 @@ pub(crate) fn page(data: &Data<'_>, summary: &[Summary], grids: &[Grid], figures
     let titled = about(experiment, Section::Head).find(|row| row.key == "title" && !row.value.is_empty());
     let parts = [
         Part { id: "violations", name: "Violations", body: violations(experiment) },
-        Part { id: "results", name: "Results", body: results(experiment, summary, grids) },
+        Part { id: "results", name: "Results", body: results(data, summary, grids) },
         Part { id: "charts", name: "Charts", body: charts(figures) },
         Part { id: "checks", name: "Checks", body: checks(&experiment.checks) },
         Part { id: "setup", name: "Set-up", body: setup(experiment) },
@@ -45,6 +49,9 @@ fn head(experiment: &Experiment, points: usize) -> Markup {
     let is_violated = violated_runs(experiment) + violated_checks(experiment) > 0;
     let class = if is_violated { "verdict bad" } else { "verdict" };
     put!(head, "<p class=\"{}\">{}</p>\n", class, verdict(experiment, points));
+    for warning in experiment.warnings() {
+        put!(head, "<p class=\"warning\"><strong>Warning:</strong> {}.</p>\n", prose(warning));
+    }
     head
 }
 
@@ -53,12 +60,15 @@ fn verdict(experiment: &Experiment, points: usize) -> String {
         format!("{} {what}{}", grouped(&number.to_string()), if number == 1 { "" } else { "s" })
     };
     let size = format!("{} at {}", count(experiment.runs.len(), "run"), count(points, "point"));
-    let broken = || count(violated_checks(experiment), "check");
-    match (experiment.checks.len(), violated_checks(experiment), violated_runs(experiment)) {
-        (0, _, 0) => format!("{size}; the scenario has no checks."),
-        (_, 0, 0) => format!("{size}; every check held."),
-        (_, _, 0) => format!("{size}; {} did not come out as expected.", broken()),
-        (_, _, runs) => format!("{size}; {} did not hold, in {}.", broken(), count(runs, "run")),
+    let results = broken::results(&experiment.checks);
+    let has_all_held = experiment.checks.iter().all(|check| check.result() == CheckResult::Held);
+    match (experiment.checks.len(), violated_runs(experiment)) {
+        (0, 0) => format!("{size}; the scenario has no checks."),
+        (_, 0) if has_all_held => format!("{size}; every check held."),
+        (_, 0) => format!("{size}; checks: {results}."),
+        (_, runs) => {
+            format!("{size}; checks: {results}. {} violated a check that must hold.", count(runs, "run"))
+        }
     }
 }
 
@@ -68,10 +78,10 @@ fn violated_runs(experiment: &Experiment) -> usize {
 
 /// Checks of runs, and what concerns all runs: tables and flaws that must be seen.
 fn violated_checks(experiment: &Experiment) -> usize {
-    experiment.checks.iter().filter(|check| check.violated > 0).count()
+    experiment.checks.iter().filter(|check| check.is_unexpected()).count()
 }
 
-fn results(experiment: &Experiment, summary: &[Summary], grids: &[Grid]) -> Markup {
+fn results(data: &Data<'_>, summary: &[Summary], grids: &[Grid]) -> Markup {
     let mut results = Markup::default();
     for (at, grid) in grids.iter().enumerate() {
         if at > 0 {
@@ -79,12 +89,13 @@ fn results(experiment: &Experiment, summary: &[Summary], grids: &[Grid]) -> Mark
         }
         put!(results, "{}", table(grid));
     }
-    put!(results, "{}", folded(&details(experiment, summary)));
+    put!(results, "{}", folded(&details(data, summary)));
     results
 }
 
 /// Every metric at every point, as far as a page can hold them.
-fn details(experiment: &Experiment, summary: &[Summary]) -> Grid {
+fn details(data: &Data<'_>, summary: &[Summary]) -> Grid {
+    let (experiment, points) = (data.experiment, data.points());
     let mut header: Vec<String> = experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect();
     let keys = header.len() + 1;
     header.extend(["metric", "unit", "n", "mean", "sd", "median", "p95", "min", "max"].map(str::to_owned));
@@ -98,19 +109,30 @@ fn details(experiment: &Experiment, summary: &[Summary]) -> Grid {
         let within =
             |value: Option<f64>, at| value.map_or_else(|| "–".into(), |value| ranged(value, interval(at)));
         let mean = row.mean.map_or_else(|| "–".into(), |mean| measured(mean, row.mean_interval));
-        let rest = [row.metric.clone(), row.unit.clone(), count, mean, number(row.sd)];
+        let (_, censored) = data.censored(&row.metric, &points[&row.point]);
+        let rest = [row.metric.clone(), row.unit.clone(), count, censored.marked(mean), number(row.sd)];
         cells.extend(rest.map(Cell::from));
         cells.extend([within(quantile(1), 0), within(quantile(2), 1)].map(Cell::from));
         cells.extend([number(quantile(0)), number(quantile(4))].map(Cell::from));
         cells
     };
-    let note = format!("{} of {} rows are shown; the rest is in summary.csv.", DETAILS_MAX, summary.len());
+    let all: Vec<&Run> = experiment.runs.iter().collect();
+    let metrics = experiment.columns.iter().map(|column| data.censored(&column.name, &all));
+    let mut notes: Vec<String> =
+        censored::note(metrics).iter().map(|note| format!("{MARK} {note}")).collect();
+    if summary.len() > DETAILS_MAX {
+        notes.push(format!(
+            "{} of {} rows are shown; the rest is in summary.csv.",
+            DETAILS_MAX,
+            summary.len()
+        ));
+    }
     Grid {
         keys,
         title: "All metrics at all points".into(),
         header,
         rows: summary.iter().take(DETAILS_MAX).map(row).collect(),
-        note: if summary.len() > DETAILS_MAX { note } else { String::new() },
+        note: notes.join(" "),
     }
 }
 
@@ -125,8 +147,9 @@ fn checks(checks: &[Check]) -> Markup {
         "<th class=\"n\" scope=\"col\">held</th><th class=\"n\" scope=\"col\">violated</th></tr></thead>\n"
     );
     put!(list, "<tbody>\n");
-    for Check { name, about, holds, violated } in checks {
-        let is_right = (holds + violated > 0).then_some(*violated == 0);
+    for check in checks {
+        let Check { name, about, holds, violated } = check;
+        let is_right = (check.result() != CheckResult::NeverChecked).then_some(!check.is_unexpected());
         put!(list, "<tr><td>{}</td><th scope=\"row\"><code>{}</code>", mark(is_right), name);
         put!(
             list,
@@ -264,7 +287,7 @@ fn assignments(parameters: &[&Parameter]) -> Markup {
 fn notes(experiment: &Experiment) -> Markup {
     let mut notes = Markup::default();
     let mut last = "";
-    for About { key, value, .. } in about(experiment, Section::Note) {
+    for About { key, value, .. } in about(experiment, Section::Note).filter(|row| !row.is_warning()) {
         if key != last {
             put!(notes, "<h3>{}</h3>\n", key);
         }
@@ -303,6 +326,6 @@ const FIGURES: &str = "<h3>How the figures are computed</h3>
 <p class=\"small\">All intervals are 95 % confidence intervals. Intervals of means use Student's t over runs, with the \
 same weight for each run. Intervals of quantiles use ranks; ∞ means that there are too few runs to bound the quantile. \
 Quantiles interpolate between the nearest ranks (type 7 of Hyndman and Fan). If a metric has many values per run, its \
-median, percentiles, minimum and maximum are those of the values of all runs together. A value is censored if the run \
-ended before what it measures did. Quantiles take censored values into account (Kaplan-Meier); means leave them out.</p>
+median, percentiles, minimum and maximum are those of the values of all runs together. A value is censored if what it \
+measures timed out, or had not ended when the run did. Quantiles take censored values into account (Kaplan-Meier); means leave them out.</p>
 ";

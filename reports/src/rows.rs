@@ -52,6 +52,20 @@ pub struct About {
 }
 row!(About, "about.csv", "section", "key", "value");
 
+/// The key of a note that is a warning.
+const WARNING: &str = "warning";
+
+impl About {
+    /// A note that the terminal and the top of the page show as a warning.
+    pub fn warning(text: String) -> About {
+        About { section: Section::Note, key: WARNING.into(), value: text }
+    }
+
+    pub(crate) fn is_warning(&self) -> bool {
+        self.section == Section::Note && self.key == WARNING
+    }
+}
+
 /// A parameter of a protocol (`parameters.csv`).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Parameter {
@@ -115,7 +129,7 @@ pub struct Column {
 }
 row!(Column, "columns.csv", "name", "role", "unit", "about");
 
-/// Whether every check held in a run.
+/// Whether every check that must hold did so in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
@@ -181,7 +195,7 @@ pub struct Sample {
     pub metric: String,
     #[serde(with = "finite")]
     pub value: f64,
-    /// The run ended before what the value measures did, so it is at least this large.
+    /// What the value measures timed out, or had not ended when the run did. So it is at least this large.
     #[serde(default)]
     pub censored: bool,
 }
@@ -279,7 +293,8 @@ pub struct Series {
 }
 row!(Series, "series.csv", "point", "seed", "name", "t_s", "value");
 
-/// A check and the number of runs in which it held and did not (`checks.csv`).
+/// A check and the number of runs in which it held and did not (`checks.csv`). A known flaw is meant to be violated:
+/// see [`Check::is_unexpected`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[allow(missing_docs)]
 pub struct Check {

@@ -35,7 +35,7 @@ pub struct Summary {
     pub mean_interval: Option<Interval>,
     /// The 95 % intervals of the median and of the 95th percentile.
     pub quantile_intervals: Option<[Interval; 2]>,
-    /// How many of the values are censored: the run ended before what they measure did.
+    /// How many of the values are censored: what they measure timed out, or had not ended when the run did.
     pub censored: usize,
 }
 

@@ -1,6 +1,7 @@
 //! The tables of a report: results by point, and matrices of outcomes beside what was expected.
 
 use crate::baseline;
+use crate::censored::{self, Censored, MARK};
 use crate::chart::with_unit;
 use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
@@ -72,7 +73,8 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
                 continue;
             }
             let found = summary.iter().find(|row| row.metric == column.name);
-            row.push(found.map_or_else(|| "–".into(), |found| center(found, runs.len())).into());
+            let (_, censored) = data.censored(&column.name, &runs);
+            row.push(found.map_or_else(|| "–".into(), |found| center(found, runs.len(), censored)).into());
             if column.role == Role::Sample {
                 let p95 = found
                     .and_then(|row| Some(ranged(row.quantiles[2]?, row.quantile_intervals.map(|i| i[1]))));
@@ -84,27 +86,32 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
     let is_sampled = headlines.iter().any(|column| column.role == Role::Sample);
     let mut note = intervals(data.points().values().map(Vec::len).max().unwrap_or(0), is_sampled);
     let is_shown = |row: &Summary| headlines.iter().any(|column| column.name == row.metric);
+    let all: Vec<&Run> = data.experiment.runs.iter().collect();
+    if let Some(censored) = censored::note(headlines.iter().map(|column| data.censored(&column.name, &all))) {
+        note += &format!(" {MARK} {censored}");
+    }
     if summary.iter().any(|row| is_censored(row) && is_shown(row)) {
-        note += " never: not over when the run ended; such cells show the median, which allows for that (Kaplan-Meier).";
+        note +=
+            " Where 1 % or more are censored, a cell shows the median, which allows for them (Kaplan-Meier).";
     }
     let keys = data.experiment.columns_of(&[Role::Key]).count();
     Grid { title: "Results".into(), header, rows, note, keys }
 }
 
-/// Where a metric lies at a point with so many runs: the mean, or the median if something never ended.
-fn center(row: &Summary, runs: usize) -> String {
+/// Where a metric lies at a point with so many runs: the mean, or the median if many values are censored.
+fn center(row: &Summary, runs: usize, censored: Censored) -> String {
     if is_censored(row) {
-        let never = format!("{} of {} never", row.censored, row.samples);
+        let share = format!("{} censored{MARK}", censored.share());
         let interval = row.quantile_intervals.map(|intervals| intervals[0]);
         return match row.quantiles[1] {
-            Some(median) => format!("{} median, {never}", ranged(median, interval)),
-            None => never,
+            Some(median) => format!("{} median, {share}", ranged(median, interval)),
+            None => share,
         };
     }
-    let Some(mean) = row.mean else { return "–".into() };
+    let Some(mean) = row.mean else { return censored.marked("–".into()) };
     // A metric that is undefined in some runs describes the others.
     let of_some = if row.n < runs { format!(" ({} runs)", row.n) } else { String::new() };
-    measured(mean, row.mean_interval) + &of_some
+    censored.marked(measured(mean, row.mean_interval) + &of_some)
 }
 
 fn is_censored(row: &Summary) -> bool {
@@ -161,6 +168,9 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
     if cell.role == Role::Text {
         note += "Each cell shows the most common outcome, and how many of all runs had it. ";
     }
+    if let Some(censored) = censored::note([data.censored(&cell.name, &all)]) {
+        note += &format!("{MARK} {censored} ");
+    }
     if columns.len() > MATRIX_SIDE_MAX {
         note += &format!("{MATRIX_SIDE_MAX} of {} columns are shown. ", columns.len());
     }
@@ -193,7 +203,8 @@ fn outcome(data: &Data<'_>, table: &Table, metric: &Column, at: (&str, &str), ru
                 (mean, _) => mean == Some(expected),
             };
             let is_right = expected.map(|text| text.parse().is_ok_and(is_near));
-            (mean.map_or("–".into(), |mean| measured(mean, interval)), is_right)
+            let (_, censored) = data.censored(&metric.name, runs);
+            (censored.marked(mean.map_or("–".into(), |mean| measured(mean, interval))), is_right)
         }
     };
     match (is_right, expected) {

@@ -1,6 +1,6 @@
 //! What a terminal shows when a run is over.
 
-use crate::broken::only_at;
+use crate::broken::{self, only_at};
 use crate::grid::{Grid, terminal_line};
 use crate::{Check, Experiment, Role, Violation};
 
@@ -25,6 +25,14 @@ pub(crate) fn print(experiment: &Experiment, results: &Grid, matrices: &[Grid], 
         }
         text += &violations(experiment, check);
     }
+    if !experiment.checks.is_empty() {
+        text += &format!("\n{}\n", broken::results(&experiment.checks));
+    }
+    let warnings: String =
+        experiment.warnings().map(|it| format!("warning: {}\n", terminal_line(it))).collect();
+    if !warnings.is_empty() {
+        text += &format!("\n{warnings}");
+    }
     text
 }
 
@@ -33,7 +41,7 @@ fn judged(experiment: &Experiment, check: &Check) -> (char, String) {
     let count = check.holds + check.violated;
     let runs = if count == 1 { "run" } else { "runs" };
     match (check.flaw(), check.violated, count) {
-        (Some(flaw), violated, _) => (if violated == 0 { '✓' } else { '✗' }, flaw.seen.into()),
+        (Some(flaw), ..) => (if check.is_unexpected() { '✗' } else { '✓' }, flaw.seen.into()),
         (None, 0, 0) => ('–', "never checked".into()),
         (None, 0, _) => ('✓', format!("held in {count} {runs}")),
         (None, violated, _) => {
@@ -113,7 +121,7 @@ mod tests {
             checks,
             "✗  one-value  violated in 2 of 4 runs, only at flaw = own-value\n   \
              seed 0 at 1.5 s: 1 chose another (and 2 more)\n     seedbed replay --seed 0\n   \
-             seed 1 at 1.5 s: 1 chose another\n     seedbed replay --seed 1\n"
+             seed 1 at 1.5 s: 1 chose another\n     seedbed replay --seed 1\n\n1 violated\n"
         );
     }
 }

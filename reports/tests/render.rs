@@ -389,9 +389,9 @@ fn what_never_ended_is_told_and_drawn() {
         rendered.summary.iter().find(|row| row.point == point && row.metric == "leaderless_ms").unwrap();
     assert!(row.censored > 200 && row.quantiles[2].is_none(), "{row:?}");
     let results = std::fs::read_to_string(dir.join("tables.md")).unwrap();
-    assert!(results.contains(&format!("{} of {} never", row.censored, row.samples)), "{results}");
+    assert!(results.contains(&format!("{} of {} censored", row.censored, row.samples)), "{results}");
     let is_cdf = |chart: &&Chart| chart.kind == ChartKind::Cdf && chart.y == "leaderless_ms";
     let chart = &experiment.charts.iter().find(is_cdf).expect("a distribution").name;
     let svg = std::fs::read_to_string(dir.join(format!("charts/{chart}.svg"))).unwrap();
-    assert!(svg.contains("had not ended when their run did"), "{svg}");
+    assert!(svg.contains("values of leaderless_ms"), "{svg}");
 }

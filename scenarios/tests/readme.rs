@@ -185,12 +185,29 @@ fn the_readme_shows_what_the_quick_start_prints() {
     let experiment = Experiment::load(Path::new(file), &Registry::ours(), Request::default());
     let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
     run_all(&experiment, &|_| ()).tables.write(&folder).expect("the tables can be written");
-    let printed = seedbed_reports::render(&folder).expect("the report can be drawn").terminal(110);
+    let rendered = seedbed_reports::render(&folder).expect("the report can be drawn");
+    the_conclusion_holds(&rendered.summary);
+    let printed = rendered.terminal(110);
     let printed = printed.replace(file, "scenarios/quickstart.toml");
     let printed: String = printed.lines().skip(2).map(|line| format!("{}\n", line.trim_end())).collect();
     let text = page(README);
     let shown = blocks(&text, "text").next().expect("the README shows a table");
     settle(README, &text, &text.replacen(shown, &printed, 1));
+}
+
+/// What the README and the notes of the quick start say about the time without a leader.
+fn the_conclusion_holds(summary: &[seedbed_reports::Summary]) {
+    let failovers: Vec<_> = summary.iter().filter(|row| row.metric == "failover_ms").collect();
+    let [bully, ring, raft] = failovers[..] else { panic!("expected three protocols") };
+    let means = [bully, ring, raft].map(|row| row.mean.expect("a mean"));
+    let medians = [bully, ring, raft].map(|row| row.quantiles[1].expect("a median"));
+    for [bully, ring, raft] in [means, medians] {
+        assert!(
+            ring > 1.4 * bully.max(raft) && bully.max(raft) < 1.15 * bully.min(raft),
+            "{means:?} {medians:?}"
+        );
+    }
+    assert!(raft.quantiles[1] < bully.quantiles[1] && bully.mean < raft.mean, "{means:?} {medians:?}");
 }
 
 /// What stands in the blocks of one language.

@@ -32,4 +32,6 @@ pub use digest::Digest;
 pub use disk::{DiskModel, Loss};
 pub use seedbed_core::{distribution, table};
 pub use watch::{Down, Drop, Watch};
-pub use world::{CrashPoint, MODEL_VERSION, Perform, RecordedLife, Replaying, Services, Setup, Tally, World};
+pub use world::{
+    CrashPoint, MODEL_VERSION, Perform, RecordedLife, Replaying, Services, Setup, Tally, Usage, World,
+};

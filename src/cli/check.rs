@@ -1,5 +1,6 @@
 //! `seedbed check`: is a scenario file right?
 
+use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -48,8 +49,18 @@ impl Check {
         let request = |is_quick| Request { sets: self.set.clone(), is_quick, ..Request::default() };
         Experiment::read(&source, registry, request(!self.quick))?;
         let experiment = Experiment::read(&source, registry, request(self.quick))?;
+        warn(&experiment);
         let seeds = experiment.seeds.end - experiment.seeds.start;
         let count = |number: u64, what| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
         Ok(format!("{} x {}", count(experiment.points.len() as u64, "point"), count(seeds, "seed")))
+    }
+}
+
+/// Tells of the keys that a scenario ignores, for commands that write no report.
+pub(super) fn warn(experiment: &Experiment) {
+    for warning in experiment.warnings() {
+        let warning = format!("{}: {warning}", experiment.path.display());
+        // Nobody may be listening.
+        let _ = writeln!(stderr(), "warning: {}", warning.replace(char::is_control, " "));
     }
 }

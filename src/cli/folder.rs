@@ -17,7 +17,7 @@ pub(super) const NOTE: &str = "run.json";
 pub(super) const RESULTS: &str = "results";
 
 /// The version of the tables in a result folder, in `run.json`. A change of their columns raises it.
-const RESULTS_VERSION: u64 = 2;
+const RESULTS_VERSION: u64 = 3;
 
 /// What `run.json` of a folder says.
 fn note_of(dir: &Path) -> serde_json::Value {

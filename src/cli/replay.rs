@@ -115,6 +115,7 @@ impl Replay {
         let engine = self.engine.map_or(engine, Engine::from);
         let request = Request { sets, is_quick, seeds, engine, program: program(), file: None };
         let experiment = Experiment::load(&self.file, registry, request)?;
+        super::check::warn(&experiment);
         let [point] = experiment.points.as_slice() else {
             bail!("{}", choose(&experiment));
         };

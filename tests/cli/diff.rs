@@ -12,7 +12,11 @@ fn two_runs_of_a_scenario_are_compared_point_by_point() {
     }
     let told = fixture.seedbed(["diff", "a", "b", "--out", "d"]);
     assert_eq!(told.code, 0, "{}", told.err);
-    assert!(told.out.starts_with("A  a: 12 runs\nB  b: 15 runs\n"), "{}", told.out);
+    assert!(
+        told.out.starts_with("A  a: 12 runs; checks: 5 held\nB  b: 15 runs; checks: 5 held\n"),
+        "{}",
+        told.out
+    );
     assert!(told.out.ends_with("d/diff.html\n"), "{}", told.out);
     for file in ["diff.csv", "diff.html", "tables.md", "run.json", "charts/unavailable_ms-2.png"] {
         assert!(fixture.has(&format!("d/{file}")), "{file}");

@@ -60,11 +60,15 @@ impl Protocol for PingPong {
 impl Subject for PingPong {
     type Settings = Rally;
     type Load = ();
-    type Probe = ();
+    type Probe = Umpire;
     const ABOUT: &'static str = "ping-pong";
 
     fn config(rally: &Rally, _: u32) -> Result<Rally, String> {
         Ok(rally.clone())
+    }
+
+    fn checks() -> Vec<Check> {
+        vec![Check { name: "ends", about: "the rally is over when the run ends" }]
     }
 }
 
@@ -82,6 +86,7 @@ fn ping_pong_has_the_states_that_stateright_counts() {
         let experiment = Experiment::load(&fixture.path("a.toml"), &registry, Request::default()).unwrap();
         let found = Target::new(&experiment, &experiment.points[0], &registry).unwrap().explore().unwrap();
         assert_eq!((found.states, found.is_complete), (states, true));
+        assert!(found.checks.is_empty(), "a promise about the end of a run is not judged");
     }
 }
 
@@ -111,5 +116,43 @@ fn a_vote_before_the_disk_needs_a_crash_and_has_a_short_counterexample() {
             done.code == code && (done.out.contains(said) || done.err.contains(said)),
             "{sets:?}: {done:?}"
         );
+    }
+}
+
+#[test]
+fn checks_that_are_not_judged_are_named_and_none_judged_is_a_failure() {
+    let fixture = Fixture::new("unjudged");
+    let others =
+        "{ eventually = 'one-leader' }, { metric = 'sent < 9' }, { always = 'settles', from = '1s' }";
+    for (first, code) in [("{ check = 'one-vote-per-term' }, ", 0), ("", 2)] {
+        let start = "protocol = 'raft'\ncluster.nodes = 2\nrun.heal = '1s'\nexplore.timers = 1";
+        fixture.write("a.toml", format!("{start}\ncheck = [{first}{others}]"));
+        let told = fixture.seedbed(["explore", "a.toml"]);
+        assert_eq!((told.code, told.err.contains("judged none")), (code, code == 2), "{told:?}");
+        for check in ["eventually one-leader", "sent < 9", "always settles"] {
+            assert!(told.out.contains(&format!("{check}: not judged")), "{told:?}");
+        }
+    }
+}
+
+/// Reports, when the run ends, a rally that is not over.
+#[derive(Clone)]
+struct Umpire;
+
+impl Probe<PingPong> for Umpire {
+    fn new(_: &Rally, _: u32) -> Self {
+        Self
+    }
+
+    fn observe(
+        &mut self,
+        what: Observation<'_, PingPong>,
+        view: &dyn View<PingPong>,
+        findings: &mut Findings,
+    ) {
+        let is_over = view.state(NodeId(0)).is_some_and(|node| node.taken == node.most);
+        if matches!(what, Observation::End) && !is_over {
+            findings.violation("ends", view.now(), || "the rally is not over".into());
+        }
     }
 }

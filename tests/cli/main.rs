@@ -7,6 +7,7 @@ mod docs;
 mod embedded;
 mod experiment;
 mod explore;
+mod figures;
 mod fixture;
 mod golden;
 #[cfg(feature = "real")]
@@ -16,6 +17,7 @@ mod judge;
 #[cfg(feature = "real")]
 mod keys;
 mod library;
+mod no_effect;
 #[cfg(feature = "real")]
 mod recorded;
 mod results;

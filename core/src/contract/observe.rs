@@ -248,9 +248,10 @@ impl Findings {
             .push(value);
     }
 
-    /// Adds a duration that had not ended when the run did, such as the time without a leader if none follows: the true
-    /// value is at least as large (right-censored). The metric is declared with `Metric::samples`, or with
-    /// `Metric::number` if the run has no other value for it. Call it at [`Observation::End`].
+    /// Adds a duration whose end the probe did not see, such as the time without a leader if none follows, or that of
+    /// a request that timed out: the true value is at least as large (right-censored). The metric is declared with
+    /// `Metric::samples`, or with `Metric::number` if the run has no other value for it. Call it when the wait ends,
+    /// at the latest at [`Observation::End`].
     #[track_caller]
     pub fn unfinished(&mut self, metric: &'static str, value: f64) {
         let declared = self.declared.as_ref().and_then(|declared| declared.kind(metric));

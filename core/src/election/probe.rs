@@ -2,9 +2,10 @@
 //! promises.
 //!
 //! A leader *reaches* a node that follows it in the same term, if the links between them are open both ways.
-//! The *effective leader* is a live leader that reaches a majority of all nodes, itself included. After the
-//! first effective leader, any time without one counts as unavailable. Time in which two nodes believe that
-//! they lead counts as split-brain, whatever their terms.
+//! The *effective leader* is a live leader that reaches a majority of all nodes, itself included. Any time
+//! without one counts as unavailable, from the start of the run on. Such an interval is a *failover* if a crash
+//! or a link failure begins it. Time in which two nodes believe that they lead counts as split-brain, whatever
+//! their terms.
 
 use crate::ordered::OrderedMap;
 use std::hash::{Hash, Hasher};
@@ -25,18 +26,19 @@ pub const METRICS: &[Metric] = &[
     Metric::samples(
         "unavailable_ms",
         "ms",
-        "each interval without a leader that reaches a majority, after the first leader",
+        "each interval without a leader that reaches a majority, the one before the first leader included",
     ),
     Metric::total(
         "unavailable_total_ms",
         "ms",
-        "total time without a leader that reaches a majority, after the first leader",
+        "total time without a leader that reaches a majority, the time before the first leader included",
     ),
     Metric::samples(
-        "election_ms",
+        "failover_ms",
         "ms",
-        "from the crash of a leader until the next node becomes leader, if one does",
+        "each interval without a leader that reaches a majority, if a crash or a link failure began it",
     ),
+    Metric::samples("election_ms", "ms", "from the crash of a leader until the next node becomes leader"),
     Metric::number("first_leader_ms", "ms", "time until the first leader reaches a majority"),
     Metric::samples(
         "split_brain_ms",
@@ -120,6 +122,7 @@ pub struct ElectionProbe<P> {
     effective: Option<Leader>,
     first_leader: Option<Time>,
     unavailable: Stretches,
+    failover: Stretches,
     split_brain: Stretches,
     leaders: u32,
     trial: Option<Trial>,
@@ -169,7 +172,8 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             nodes: vec![unseen; nodes as usize],
             effective: None,
             first_leader: None,
-            unavailable: Stretches::default(),
+            unavailable: Stretches { since: Some(Time::ZERO), total_ms: 0.0 },
+            failover: Stretches::default(),
             split_brain: Stretches::default(),
             leaders: 0,
             trial: None,
@@ -181,6 +185,8 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
         if matches!(what, Observation::Up { .. } | Observation::Down { .. } | Observation::Links) {
             self.successors = 0;
         }
+        let may_depose =
+            self.effective.is_some() && matches!(what, Observation::Down { .. } | Observation::Links);
         match what {
             Observation::Sent { from, to, message } if from != to => {
                 self.count(from, to, message, view, findings);
@@ -209,6 +215,9 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             Observation::Healed => self.judge(view.now(), findings),
             Observation::End => self.finish(view, findings),
             Observation::Sent { .. } | Observation::Command { .. } | Observation::Reply { .. } => {}
+        }
+        if may_depose && self.effective.is_none() {
+            self.failover.mark(true, "failover_ms", view.now(), findings);
         }
     }
 
@@ -382,9 +391,9 @@ impl<P: Elector> ElectionProbe<P> {
         let effective = effective.map(|(term, node)| (node, term));
         if effective.is_some() {
             self.first_leader.get_or_insert(now);
+            self.failover.mark(false, "failover_ms", now, findings);
         }
-        let is_unavailable = self.first_leader.is_some() && effective.is_none();
-        self.unavailable.mark(is_unavailable, "unavailable_ms", now, findings);
+        self.unavailable.mark(effective.is_none(), "unavailable_ms", now, findings);
         if effective != self.effective {
             self.effective = effective;
             if let Some(trial) = self.trial.as_mut().filter(|trial| !trial.is_over) {
@@ -410,6 +419,11 @@ impl<P: Elector> ElectionProbe<P> {
             findings.span(node, watched.state, watched.since, now);
         }
         self.unavailable.cut_off("unavailable_ms", now, findings);
+        self.failover.cut_off("failover_ms", now, findings);
+        // After a split brain, the other leader goes on, and nobody waits for an election.
+        if let Some(crash) = self.bereft.filter(|_| self.effective.is_none()) {
+            findings.unfinished("election_ms", now.since(crash).as_millis_f64());
+        }
         self.split_brain.cut_off("split_brain_ms", now, findings);
         findings.number("unavailable_total_ms", self.unavailable.total_ms);
         findings.number("split_brain_total_ms", self.split_brain.total_ms);

@@ -24,7 +24,11 @@ const ENTRIES_MAX: usize = 100_000;
 /// The metrics of every group.
 pub const METRICS: &[Metric] = &[
     Metric::samples("election_ms", "ms", "from the crash of a leader until the next node becomes leader"),
-    Metric::samples("unavailable_ms", "ms", "each interval without a leader, after the first one"),
+    Metric::samples(
+        "unavailable_ms",
+        "ms",
+        "each interval without a leader, the one before the first leader included",
+    ),
     Metric::total("elections", "", "campaigns that nodes started"),
     Metric::total("leader_changes", "", "how often a node became leader, not counting the first time"),
     Metric::total("messages", "", "messages sent between nodes"),
@@ -159,7 +163,7 @@ impl<M: Machine> GroupProbe<M> {
             kept: vec![None; nodes as usize],
             queries: OrderedMap::new(),
             leader: None,
-            lost_leader: None,
+            lost_leader: Some(Time::ZERO),
             bereft: None,
         }
     }
@@ -487,6 +491,9 @@ impl<M: Machine> GroupProbe<M> {
     fn finish(&mut self, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let committed = self.committed.last_key_value().map_or(0, |(index, _)| *index);
         findings.number("committed", committed as f64);
+        if let Some(since) = self.bereft {
+            findings.unfinished("election_ms", view.now().since(since).as_millis_f64());
+        }
         if let Some(since) = self.lost_leader {
             findings.unfinished("unavailable_ms", view.now().since(since).as_millis_f64());
         }

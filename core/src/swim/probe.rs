@@ -116,7 +116,9 @@ impl Probe<Swim> for SwimProbe {
                 }
             }
             Observation::Up { node, .. } => {
-                self.crashes.remove(&node);
+                if let Some(crash) = self.crashes.remove(&node) {
+                    crash.cut_off(view.now(), findings);
+                }
                 if let Some(watched) = self.nodes.get_mut(node.0 as usize) {
                     (watched.asked, watched.was_late) = (None, false);
                 }
@@ -287,6 +289,7 @@ impl SwimProbe {
         for (node, watched) in (0..).map(NodeId).zip(&self.nodes) {
             findings.span(node, watched.state, watched.since, now);
         }
+        self.crashes.values().for_each(|crash| crash.cut_off(now, findings));
         ["false_positives", "slow_positives", "refutations"]
             .into_iter()
             .for_each(|name| findings.add(name, 0.0));
@@ -299,6 +302,18 @@ impl SwimProbe {
 }
 
 impl Crash {
+    /// The node is back, or the run is over: what has not happened yet would have taken longer.
+    fn cut_off(&self, now: Time, findings: &mut Findings) {
+        let waits = [
+            ("suspicion_ms", !self.is_suspected),
+            ("detection_ms", !self.is_found),
+            ("dissemination_ms", !self.unaware.is_empty()),
+        ];
+        for (metric, _) in waits.into_iter().filter(|(_, is_open)| *is_open) {
+            findings.unfinished(metric, now.since(self.at).as_millis_f64());
+        }
+    }
+
     /// A node knows of the crash, or is down itself.
     fn learned(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
         if self.unaware.remove(&node).is_some() && self.unaware.is_empty() && self.is_found {

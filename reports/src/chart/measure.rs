@@ -55,6 +55,15 @@ impl<'e> Measure<'e> {
         }
     }
 
+    /// The names that it is computed from.
+    pub(super) fn metrics(&self) -> Vec<&str> {
+        match &self.source {
+            Source::Named(_) => Vec::new(),
+            Source::Column(column) => vec![&column.name],
+            Source::Formula(formula) => formula.names(),
+        }
+    }
+
     /// How people call it, without its unit.
     pub(super) fn name(&self) -> String {
         let name = match &self.source {

@@ -28,7 +28,7 @@ use crate::markup::Markup;
 use crate::quantity::Quantity;
 use crate::rows::{Chart, ChartKind, Run};
 use crate::stats::{Pool, quantile};
-use crate::{Error, Result};
+use crate::{Error, Result, censored};
 use axis::Axis;
 use frame::Notes;
 use measure::{Bounds, Measure};
@@ -237,8 +237,11 @@ impl<'d, 'e> Plot<'d, 'e> {
     /// are drawn, what was thrown together and what was left out.
     fn notes(&self, unit: &str, pools: &[&Pool], how: Vec<String>) -> Notes<'d> {
         let filled: Vec<_> = pools.iter().filter(|pool| pool.runs() > 0).collect();
+        let metrics = self.measure.metrics().into_iter();
+        let censored = censored::note(metrics.map(|metric| self.data.censored(metric, &self.runs)));
         if filled.is_empty() {
-            return self.captioned(vec!["No run has a value to show.".into()]);
+            return self
+                .captioned(["No run has a value to show.".into()].into_iter().chain(censored).collect());
         }
         let runs = span(filled.iter().map(|pool| pool.runs()), "run");
         let mut notes = vec![match filled.iter().any(|pool| !pool.is_one_per_run()) {
@@ -248,11 +251,10 @@ impl<'d, 'e> Plot<'d, 'e> {
                 format!("n = {values} from {runs} per {unit}.")
             }
         }];
-        let censored: usize = filled.iter().map(|pool| pool.unfinished().len()).sum();
-        if censored > 0 {
-            let all: usize = filled.iter().map(|pool| pool.len()).sum();
-            notes.push(format!("{censored} of {all} values had not ended when their run did."));
+        if censored.is_some() && self.chart.kind == ChartKind::Histogram {
+            notes.push("The bins leave out censored values.".into());
         }
+        notes.extend(censored);
         notes.extend(how);
         let shown: BTreeSet<&str> = [self.chart.x.as_str(), &self.chart.group].into();
         let keys = self.data.experiment.columns_of(&[crate::Role::Key]).map(|column| column.name.as_str());

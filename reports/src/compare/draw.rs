@@ -1,6 +1,7 @@
 //! A comparison as people see it: a terminal's table, `diff.csv`, charts, `tables.md`, and a page.
 
 use super::{Center, Comparison, Difference, Row, Side};
+use crate::censored::MARK;
 use crate::chart::{self, with_unit};
 use crate::data::Data;
 use crate::figures::{measured, plain, probability, ranged};
@@ -154,9 +155,10 @@ impl Comparison {
         let count = rows().flat_map(|row| &row.differences).filter(|found| found.corrected.is_some()).count();
         let corrected =
             if count > 1 { format!(", corrected for {count} comparisons (Holm)") } else { String::new() };
+        let censored = self.censored.as_ref().map_or_else(String::new, |note| format!(" {MARK} {note}"));
         format!(
             "Means over runs with 95 % intervals. p: {test}{corrected}. Distance: the largest gap between the \
-             distribution functions (Kolmogorov-Smirnov)."
+             distribution functions (Kolmogorov-Smirnov).{censored}"
         )
     }
 
@@ -200,7 +202,9 @@ impl Side {
             0 => String::new(),
             count => format!(", {count} of them violated a check"),
         };
-        format!("{} run{plural}{violated}", self.runs)
+        let checks =
+            if self.checks.is_empty() { String::new() } else { format!("; checks: {}", self.checks) };
+        format!("{} run{plural}{violated}{checks}", self.runs)
     }
 }
 
@@ -218,7 +222,7 @@ fn cells(row: &Row, is_whole: bool) -> Vec<Cell> {
         ]
     };
     let mut figures = vec![with_unit(&row.metric, &row.unit)];
-    figures.extend(row.sides.iter().map(mean));
+    figures.extend(row.sides.iter().zip(&row.censored).map(|(side, censored)| censored.marked(mean(side))));
     figures.extend(row.differences.iter().flat_map(difference));
     if is_whole {
         let median =

@@ -4,6 +4,8 @@ mod draw;
 mod joined;
 mod page;
 
+use crate::broken;
+use crate::censored::{self, Censored};
 use crate::data::Data;
 use crate::rows::{About, Column, Parameter, Role, Run, Verdict};
 use crate::stats::{Contrast, Interval, KolmogorovSmirnov, Pool, contrast, holm, kolmogorov_smirnov};
@@ -24,6 +26,8 @@ pub struct Comparison {
     sides: Vec<Side>,
     /// What was left out, or taken together.
     notes: Vec<String>,
+    /// Which metrics have censored values, if any has.
+    censored: Option<String>,
     /// All as one experiment, for the charts.
     joined: Experiment,
 }
@@ -45,6 +49,8 @@ pub struct Row {
     place: usize,
     /// It is a figure of a sampled metric's values, which have rows of their own.
     is_derived: bool,
+    /// The censored values of each side.
+    censored: Vec<Censored>,
 }
 
 /// Where one side lies.
@@ -86,6 +92,8 @@ struct Side {
     parameters: Vec<Parameter>,
     runs: usize,
     violated: usize,
+    /// What its checks came to; empty without checks.
+    checks: String,
 }
 
 /// The runs of each side that are compared with each other.
@@ -137,7 +145,15 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     let joined = joined::join(&data, &keys, &matches, &metrics, &rows, &labels);
     let sides = dirs.iter().zip(labels).zip(&experiments);
     let sides = sides.map(|((dir, label), experiment)| Side::new(dir, label, experiment)).collect();
-    Ok(Comparison { keys, rows, sides, notes, joined })
+    let mut counts = Vec::new();
+    for (letter, data) in ('A'..).zip(&data) {
+        notes.extend(data.experiment.warnings().map(|warning| format!("warning: in {letter}, {warning}")));
+        let runs: Vec<&Run> = data.experiment.runs.iter().collect();
+        for (metric, count) in metrics.iter().map(|metric| data.censored(&metric.name, &runs)) {
+            counts.push((format!("{metric} in {letter}"), count));
+        }
+    }
+    Ok(Comparison { keys, rows, sides, notes, censored: censored::note(counts), joined })
 }
 
 /// Corrects the p-values of the metrics for their number, and apart from these those of derived figures.
@@ -159,7 +175,7 @@ impl Side {
         let violated = experiment.runs.iter().filter(|run| run.verdict == Verdict::Violated).count();
         let (about, parameters) = (experiment.about.clone(), experiment.parameters.clone());
         let (path, runs) = (path.display().to_string(), experiment.runs.len());
-        Side { path, label, about, parameters, runs, violated }
+        Side { path, label, about, parameters, runs, violated, checks: broken::results(&experiment.checks) }
     }
 
     fn letter(&self) -> &str {
@@ -290,6 +306,7 @@ fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[
         differences: differences?,
         place,
         is_derived: is_derived(data[0].experiment, metric),
+        censored: data.iter().zip(&at.runs).map(|(data, runs)| data.censored(&metric.name, runs).1).collect(),
     })
 }
 

@@ -13,7 +13,7 @@ use seedbed_sim::clock::WALL_START;
 
 use super::node::{Local, fingerprint};
 use super::search::{CRASH, Model, Outcome, START, SYNC, Stop};
-use crate::run::{Plan, command};
+use crate::run::{Plan, caught, command};
 use crate::scenario::{ExploreSpec, Rule};
 
 /// What the steady clocks of all nodes show in every step.
@@ -39,6 +39,8 @@ pub(crate) struct TypedModel<'a, P: Subject> {
     copy: Option<P::Probe>,
     kept: Vec<P::Probe>,
     promises: Vec<&'a str>,
+    /// The promises that the probe would report as broken if the run ended in some state.
+    decided_at_end: Vec<&'a str>,
 }
 
 /// A state as the probe sees it.
@@ -92,6 +94,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             copy: None,
             kept: Vec::new(),
             promises: P::checks().iter().map(|check| check.name).filter(is_asked).collect(),
+            decided_at_end: Vec::new(),
         }
     }
 
@@ -174,6 +177,22 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             self.seen.len() - 1
         });
         Outcome { local: self.local(local), sent, seen }
+    }
+
+    /// Finds the promises that the probe decides when a run ends. A state of the search is no such end, because messages
+    /// are still under way. So a violation there proves nothing, but the search must not say that the promise holds.
+    fn try_end(&self, probe: &P::Probe, scene: &Scene<'_, P>) -> Vec<&'a str> {
+        let open = self.promises.iter().copied().filter(|name| !self.decided_at_end.contains(name));
+        if open.clone().next().is_none() {
+            return Vec::new();
+        }
+        let (mut probe, mut findings) = (probe.clone(), Findings::default());
+        let ended = caught(|| {
+            probe.observe(Observation::Healed, scene, &mut findings);
+            probe.observe(Observation::End, scene, &mut findings);
+        });
+        // If the probe cannot end in this state, nobody knows which promises it would have decided.
+        open.filter(|name| ended.is_err() || findings.violated.contains_key(name)).collect()
     }
 
     fn show(&self, probe: &mut P::Probe, seen: usize, scene: &Scene<'_, P>) -> Result<(), Stop> {
@@ -284,6 +303,10 @@ impl<P: Subject> Model for TypedModel<'_, P> {
         if let Some(name) = self.conditions().find(|name| has_started && !probe.holds(name, &scene)) {
             return Err(Stop::Violated(format!("always {name}"), format!("{name} is not true")));
         }
+        if has_started {
+            let found = self.try_end(&probe, &scene);
+            self.decided_at_end.extend(found);
+        }
         self.kept.push(probe);
         Ok(())
     }
@@ -303,7 +326,8 @@ impl<P: Subject> Model for TypedModel<'_, P> {
 
     fn checks(&self) -> Vec<String> {
         let conditions = self.conditions().map(|name| format!("always {name}"));
-        self.promises.iter().map(ToString::to_string).chain(conditions).collect()
+        let judged = self.promises.iter().filter(|name| !self.decided_at_end.contains(name));
+        judged.map(ToString::to_string).chain(conditions).collect()
     }
 
     fn hides_memory(&self) -> bool {

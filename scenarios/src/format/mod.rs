@@ -24,6 +24,7 @@ pub use diagnostic::Report;
 pub use overlay::Assignments;
 pub use range::Range;
 pub use schema::{json_schema, listing};
+pub(crate) use sweep::expand_beside;
 pub use sweep::{Axis, Case, POINTS_MAX, Point, expand};
 pub use tree::DEPTH_MAX;
 

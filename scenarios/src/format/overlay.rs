@@ -36,9 +36,24 @@ impl Document {
     /// If the key leads nowhere; the report points into the argument.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), Report> {
         let node = self.argument(key, value)?;
+        self.set_argument(key, node)
+    }
+
+    /// The same for a value that [`argument`](Self::argument) has read.
+    pub(crate) fn set_argument(&mut self, key: &str, node: Node) -> Result<(), Report> {
         let span = Span { start: 0, end: key.len() as u32, ..node.span };
         let set = parts(key, span).and_then(|parts| place(&mut self.root, &parts, node, &self.aliases));
         set.map_err(|problem| self.report(problem.into()))
+    }
+
+    /// The value that a dotted key leads to.
+    pub(crate) fn find(&self, key: &str) -> Option<&Node> {
+        let parts = parts(key, Span::default()).ok()?;
+        parts.into_iter().try_fold(&self.root, |node, (name, _)| match &node.value {
+            Value::Table(table) => table.find(self.aliases.written(table, name)),
+            Value::List(nodes) => nodes.get(position(nodes, name)?),
+            _ => None,
+        })
     }
 
     /// Reads the value of an argument, `key=value`, and sets nothing.
@@ -195,11 +210,11 @@ fn place(node: &mut Node, parts: &[(&str, Span)], value: Node, aliases: &Aliases
 
 /// An element by its index, or by its `name`.
 fn element<'a>(nodes: &'a mut [Node], name: &str) -> Option<&'a mut Node> {
-    let at = match name.parse::<usize>() {
-        Ok(index) => index,
-        Err(_) => nodes.iter().position(|node| name_of(node) == Some(name))?,
-    };
-    nodes.get_mut(at)
+    nodes.get_mut(position(nodes, name)?)
+}
+
+fn position(nodes: &[Node], name: &str) -> Option<usize> {
+    name.parse().ok().or_else(|| nodes.iter().position(|node| name_of(node) == Some(name)))
 }
 
 fn no_element(nodes: &[Node], name: &str, span: Span) -> Problem {

@@ -69,6 +69,11 @@ struct AxisValue {
 /// If an axis repeats itself or another's key, if there are more than [`POINTS_MAX`] points, or if an expression
 /// cannot be computed.
 pub fn expand(axes: &[Axis]) -> Result<Vec<Point>, Problems> {
+    expand_beside(axes, &[])
+}
+
+/// The same if arguments set some keys at every point: expressions then follow the arguments.
+pub(crate) fn expand_beside(axes: &[Axis], arguments: &[(String, Node)]) -> Result<Vec<Point>, Problems> {
     let (mut problems, mut names, mut keys) = (Problems::default(), BTreeSet::new(), BTreeSet::new());
     let mut points = vec![Point::default()];
     for axis in axes {
@@ -97,7 +102,7 @@ pub fn expand(axes: &[Axis]) -> Result<Vec<Point>, Problems> {
     if problems.is_empty() {
         for (index, point) in points.iter_mut().enumerate() {
             point.index = index;
-            point.compute(axes)?;
+            point.compute(axes, arguments)?;
         }
         return Ok(points);
     }
@@ -114,13 +119,17 @@ impl Point {
     }
 
     /// Puts results in place of expressions such as `{N - 2}`.
-    fn compute(&mut self, axes: &[Axis]) -> Result<(), Problem> {
+    fn compute(&mut self, axes: &[Axis], arguments: &[(String, Node)]) -> Result<(), Problem> {
         if !self.overlay.iter().any(|(_, node)| is_computed(&node.value)) {
             return Ok(());
         }
         let mut names = Names::default();
-        let sets: Vec<_> =
-            self.overlay.iter().map(|(key, node)| (key, names.add(key, &node.value))).collect();
+        let mut sets = Vec::new();
+        for (key, node) in &self.overlay {
+            let argument = arguments.iter().rfind(|(set, _)| *set == key.value);
+            let in_force = argument.map_or(node, |(_, node)| node);
+            sets.push((key, names.add(key, &in_force.value)));
+        }
         // The name of an axis stands for the value of its key. Its cases have no value but their label.
         let labels: Vec<Value> = self.labels.iter().map(|(_, label)| Value::Text(label.clone())).collect();
         for (axis, label) in axes.iter().zip(&labels) {

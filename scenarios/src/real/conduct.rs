@@ -24,7 +24,9 @@ use super::life::{BeginError, Disk, Lives, is_damage, table};
 use super::links::Links;
 use super::refuse::CORES_MAX;
 use super::watcher::{ObservedEvent, Step};
-use crate::run::{Clients, Conditions, Observer, PreparedRun, RunFailure, RunGuarantee, RunOutcome, caught};
+use crate::run::{
+    Clients, Conditions, Evidence, Observer, PreparedRun, RunFailure, RunGuarantee, RunOutcome, caught,
+};
 
 /// What is told about a life of a node.
 pub(super) struct NodeEvent {
@@ -387,11 +389,20 @@ impl<'a, P: Subject> RealRun<'a, P> {
         self.cluster.kill_all();
         let end = self.cluster.elapsed();
         let (traffic, tally) = (self.cluster.traffic(), self.cluster.tally);
+        let messages = self.cluster.lives.network.with(|network| network.applied_rules().to_vec());
+        let evidence = Evidence {
+            generators: self.faults.impacts(),
+            messages: &messages,
+            sent: traffic.sent,
+            usage: None,
+        };
+        let unused = self.prepared.plan.unused(&evidence, &self.observer);
         let Cluster { lives: Lives { runtime, folder, .. }, trace, .. } = self.cluster;
         runtime.shutdown_timeout(SHUTDOWN);
         // Whoever cannot remove it will find it among the temporary files.
         let _ = std::fs::remove_dir_all(folder);
-        let (mut findings, undecided) = self.observer.finish(traffic, tally);
+        let (mut findings, undecided) = self.observer.finish(end, traffic, tally);
+        unused.into_iter().for_each(|unused| unused.note(&mut findings));
         // Nobody has counted them.
         findings.numbers.remove("records_lost");
         RunOutcome {

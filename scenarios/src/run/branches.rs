@@ -28,7 +28,8 @@ impl<P: Subject> Run<'_, P> {
         if caught(|| branch.play(&mut None)).is_err() || branch.is_cut_short || branch.failure.is_some() {
             return true;
         }
-        let (findings, _) = branch.observer.finish(branch.world.traffic(), branch.world.tally());
+        let (findings, _) =
+            branch.observer.finish(branch.world.now(), branch.world.traffic(), branch.world.tally());
         self.prepared.plan.is_violated(&findings) || !branch.conditions.finish(true).is_empty()
     }
 }

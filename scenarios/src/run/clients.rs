@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_core::contract::{
     Answer, CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Purpose, Subject, Time, Turn,
 };
+use seedbed_sim::fault::Impact;
 
 use super::prepare::{ArrivalPlan, ClientPlan};
 use super::recorder::Recorder;
@@ -54,15 +55,19 @@ struct Group {
     /// How often each client that waits for its answers has asked; of the others, each asks once.
     asked: Vec<u64>,
     sent: u64,
+    /// Whether its commands have found nodes to go to.
+    impact: Impact,
     measured: Measured,
 }
 
-/// What clients have measured since the warm-up.
+/// What became of the commands that were sent since the warm-up.
 #[derive(Clone, Debug, Default)]
 struct Measured {
     sent: u64,
     answered: u64,
     failed: u64,
+    /// Of the failed commands, those whose clients gave up.
+    timed_out: u64,
     latencies: Vec<f64>,
 }
 
@@ -70,6 +75,8 @@ struct Measured {
 struct PendingCommand {
     client: u64,
     since: Time,
+    /// False if it was sent in the warm-up, whenever it ends.
+    is_measured: bool,
 }
 
 /// In which draws of a command's address: arrivals, delays and losses are apart.
@@ -144,20 +151,36 @@ impl Clients {
 
     /// How many values have been measured.
     pub(crate) fn measured(&self) -> usize {
-        self.groups.iter().map(|group| group.measured.latencies.len()).sum()
+        self.groups
+            .iter()
+            .map(|group| group.measured.latencies.len() + group.measured.timed_out as usize)
+            .sum()
     }
 
-    /// Forgets what was measured so far: the warm-up is over.
+    /// For each workload, whether it has sent a command to a node.
+    pub(super) fn impacts(&self) -> impl Iterator<Item = Impact> {
+        self.groups.iter().map(|group| group.impact)
+    }
+
+    /// Leaves out the commands that were sent so far, also those that still wait: the warm-up is over.
     pub(crate) fn warm_up(&mut self) {
-        self.groups.iter_mut().for_each(|group| group.measured = Measured::default());
+        for group in &mut self.groups {
+            group.measured = Measured::default();
+            group.waiting.values_mut().for_each(|command| command.is_measured = false);
+        }
     }
 
-    /// Puts what was measured among the findings. What still waits has failed.
-    pub(crate) fn finish(self, findings: &mut Findings) {
+    /// Puts what was measured among the findings, for a run that is over at `end`. `open` names the metric that counts
+    /// the commands that still wait.
+    pub(crate) fn finish(self, end: Time, open: &'static str, findings: &mut Findings) {
         let count = |of: &dyn Fn(&Group) -> u64| self.groups.iter().map(of).sum::<u64>() as f64;
         findings.number("commands", count(&|group| group.measured.sent));
         findings.number("answered", count(&|group| group.measured.answered));
-        findings.number("failed", count(&|group| group.measured.failed + group.waiting.len() as u64));
+        findings.number("failed", count(&|group| group.measured.failed));
+        findings.number(open, count(&|group| group.open().count() as u64));
+        for waited in self.groups.iter().flat_map(|group| group.censored(end)) {
+            findings.unfinished("latency_ms", waited);
+        }
         let latencies = self.groups.into_iter().flat_map(|group| group.measured.latencies);
         findings.samples.insert("latency_ms", latencies.collect());
     }
@@ -173,6 +196,7 @@ impl Group {
             deadlines: BTreeSet::new(),
             asked: Vec::new(),
             sent: 0,
+            impact: Impact::NotDue,
             measured: Measured::default(),
         };
         let start = Time::ZERO + plan.start;
@@ -201,6 +225,19 @@ impl Group {
         };
     }
 
+    /// The measured commands whose clients still wait.
+    fn open(&self) -> impl Iterator<Item = &PendingCommand> {
+        self.waiting.values().filter(|command| command.is_measured)
+    }
+
+    /// How long clients have waited for the replies that they never got, in milliseconds.
+    fn censored(&self, end: Time) -> impl Iterator<Item = f64> {
+        let timeout = self.plan.timeout;
+        let timed_out = std::iter::repeat_n(timeout, self.measured.timed_out as usize);
+        let open = self.open().map(move |command| end.since(command.since).min(timeout));
+        timed_out.chain(open).map(|waited| waited.as_millis_f64())
+    }
+
     fn next(&self) -> Time {
         let first = |all: &BTreeSet<(Time, u64)>| all.first().map_or(Time::MAX, |(at, _)| *at);
         first(&self.arrivals).min(first(&self.deadlines))
@@ -220,7 +257,8 @@ impl Group {
             self.deadlines.pop_first();
             if let Some(waiting) = self.waiting.remove(&id) {
                 recorder.iter_mut().for_each(|recorder| recorder.gave_up(CommandId(id)));
-                self.measured.failed += 1;
+                self.measured.failed += u64::from(waiting.is_measured);
+                self.measured.timed_out += u64::from(waiting.is_measured);
                 self.think(system.keys(), waiting.client, id, now, PAUSE_FAILED);
             }
         }
@@ -258,7 +296,8 @@ impl Group {
         }
         self.next_arrival(&keys, now, id);
         let targets = self.plan.to.resolve(system, keys.roll(Purpose::Workload), TARGET | id << 8);
-        self.waiting.insert(id, PendingCommand { client, since: now });
+        self.waiting.insert(id, PendingCommand { client, since: now, is_measured: true });
+        self.impact = self.impact.max(if targets.is_empty() { Impact::NoTarget } else { Impact::Struck });
         let Some(&target) = targets.first() else { return self.fail(&keys, id, now) };
         if let Some(recorder) = recorder {
             let client = match self.base >> GROUP {
@@ -293,8 +332,10 @@ impl Group {
         match answer {
             Answer::Failed => self.fail(keys, id.0, at),
             Answer::Done => {
-                self.measured.answered += 1;
-                self.measured.latencies.push(at.since(waiting.since).as_millis_f64());
+                if waiting.is_measured {
+                    self.measured.answered += 1;
+                    self.measured.latencies.push(at.since(waiting.since).as_millis_f64());
+                }
                 self.settle(keys, id.0, at, PAUSE);
             }
         }
@@ -303,15 +344,16 @@ impl Group {
 
     /// A command has failed, unless its client has given up before.
     fn fail(&mut self, keys: &Keys, id: u64, at: Time) {
-        self.measured.failed += u64::from(self.settle(keys, id, at, PAUSE_FAILED));
+        let settled = self.settle(keys, id, at, PAUSE_FAILED);
+        self.measured.failed += u64::from(settled.is_some_and(|command| command.is_measured));
     }
 
-    /// Its client waits no longer for a command; false if it did not wait.
-    fn settle(&mut self, keys: &Keys, id: u64, at: Time, least: Duration) -> bool {
-        let Some(waiting) = self.waiting.remove(&id) else { return false };
+    /// Its client waits no longer for a command. Returns the command, if the client did wait.
+    fn settle(&mut self, keys: &Keys, id: u64, at: Time, least: Duration) -> Option<PendingCommand> {
+        let waiting = self.waiting.remove(&id)?;
         self.deadlines.remove(&(waiting.since + self.plan.timeout, id));
         self.think(keys, waiting.client, id, at, least);
-        true
+        Some(waiting)
     }
 
     /// A client that waited for its answer thinks, and asks again.

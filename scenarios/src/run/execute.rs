@@ -12,6 +12,7 @@ use super::conditions::Conditions;
 use super::failure::{RunFailure, RunGuarantee, caught};
 use super::log::{EventLog, Logger};
 use super::monitor::Monitor;
+use super::no_effect::Evidence;
 use super::observer::Observer;
 use super::past::{Past, Prefix};
 use super::prepare::Plan;
@@ -447,7 +448,20 @@ impl<P: Subject> Run<'_, P> {
     }
 
     fn outcome(self) -> RunOutcome {
-        let (findings, undecided) = self.observer.finish(self.world.traffic(), self.world.tally());
+        let evidence = Evidence {
+            generators: self.world.faults().impacts(),
+            messages: self.world.network().applied_rules(),
+            sent: self.world.traffic().sent,
+            usage: Some(self.world.usage()),
+        };
+        // A trial has a script and faults of its own.
+        let unused = match self.trial {
+            None => self.prepared.plan.unused(&evidence, &self.observer),
+            Some(_) => Vec::new(),
+        };
+        let (mut findings, undecided) =
+            self.observer.finish(self.world.now(), self.world.traffic(), self.world.tally());
+        unused.into_iter().for_each(|unused| unused.note(&mut findings));
         // After a panic the states of nodes may be anything.
         let is_sound = self.failure.as_ref().is_none_or(|failure| failure.owed != RunGuarantee::NoPanic);
         RunOutcome {

@@ -11,6 +11,7 @@ use super::execute::{RuleViolation, RunOutcome};
 use super::failure::{RunFailure, RunGuarantee};
 use super::metrics::{Column, figure};
 use super::monitor::FirstPart;
+use super::no_effect::{Part, Reason, Unused};
 use super::plan::{Engine, Experiment, Point};
 use super::runs::{FinishedRun, Runs, Shard};
 use super::timeline::Timeline;
@@ -150,9 +151,22 @@ fn run_each(
 
 fn run_one(experiment: &Experiment, job: Job, run: &dyn Fn(&Point, u64) -> RunOutcome) -> FinishedRun {
     let point = &experiment.points[job.point];
-    let outcome = run(point, job.seed);
+    let mut outcome = run(point, job.seed);
+    note_undefined_bounds(experiment, point, &mut outcome);
     let (broken, held) = judge(experiment, point, &outcome);
     row(experiment, job, outcome, broken, held)
+}
+
+/// Lists the bounds whose figures have no value in this run: they hold without saying anything.
+fn note_undefined_bounds(experiment: &Experiment, point: &Point, outcome: &mut RunOutcome) {
+    for (rule, check) in point.ready.rules().iter().zip(&point.checks) {
+        if let Rule::Metric(threshold) = rule
+            && check.applies
+            && figure(&experiment.columns, outcome, &threshold.metric).is_none()
+        {
+            Unused { part: Part::Check(check.index), reason: Reason::Undefined }.note(&mut outcome.findings);
+        }
+    }
 }
 
 /// What one run came to, judged by the checks of its point.
@@ -243,7 +257,11 @@ impl fmt::Display for Judgement {
             writeln!(f, "{name:<width$}  {value}")?;
         }
         for (label, seen, holds) in &self.checks {
-            writeln!(f, "{} {label}", if *holds { '\u{2713}' } else { '\u{2717}' })?;
+            match (holds, seen.is_empty()) {
+                (true, true) => writeln!(f, "\u{2713} {label}")?,
+                (true, false) => writeln!(f, "\u{2713} {label}: broken, as expected")?,
+                (false, _) => writeln!(f, "\u{2717} {label}")?,
+            }
             for broken in seen {
                 let at = broken.at.map_or_else(String::new, |at| format!("{at}: "));
                 writeln!(f, "    {at}{}", broken.message)?;
@@ -339,9 +357,9 @@ fn row(
     let finished = findings.samples.iter().map(|(metric, values)| (*metric, values, false));
     let unfinished = findings.unfinished.iter().map(|(metric, values)| (*metric, values, true));
     let samples = finished.chain(unfinished).flat_map(|(metric, values, censored)| {
-        let values: Vec<f64> = values.iter().copied().filter(|value| value.is_finite()).collect();
-        let step = thinned(values.len(), kept);
-        values.into_iter().step_by(step).map(move |value| reports::Sample {
+        let counts = [&findings.samples, &findings.unfinished]
+            .map(|all| all.get(metric).map_or(0, |it| finite(it).count()));
+        finite(values).step_by(thinned_alike(counts, kept)).map(move |value| reports::Sample {
             point: index,
             seed,
             metric: metric.into(),
@@ -392,6 +410,20 @@ fn bars_max(experiment: &Experiment, point: usize) -> usize {
 /// kept of those that were, and the same ones remain.
 pub(super) fn thinned(count: usize, most: usize) -> usize {
     count.div_ceil(most).max(1).next_power_of_two()
+}
+
+/// The same for the finished and the censored values of a metric. Both need the same step, or the share of the censored
+/// ones would change. The first of each kind is always kept.
+pub(super) fn thinned_alike(counts: [usize; 2], most: usize) -> usize {
+    let mut step = 1;
+    while counts.iter().map(|count| count.div_ceil(step)).sum::<usize>() > most.max(counts.len()) {
+        step *= 2;
+    }
+    step
+}
+
+fn finite(values: &[f64]) -> impl Iterator<Item = f64> {
+    values.iter().copied().filter(|value| value.is_finite())
 }
 
 /// How many values of one metric are kept of each run.

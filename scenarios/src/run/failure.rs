@@ -83,9 +83,9 @@ pub(crate) fn caught<T>(act: impl FnOnce() -> T) -> Result<T, String> {
         let usual = take_hook();
         set_hook(Box::new(move |info| if IS_CATCHING.get() { note(info) } else { usual(info) }));
     });
-    IS_CATCHING.set(true);
+    let was_catching = IS_CATCHING.replace(true);
     let done = catch_unwind(AssertUnwindSafe(act));
-    IS_CATCHING.set(false);
+    IS_CATCHING.set(was_catching);
     done.map_err(|_| LAST_WORDS.take())
 }
 

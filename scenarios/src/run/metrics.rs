@@ -32,21 +32,40 @@ pub(super) const EVERY_RUN: [Metric; 6] = [
     Metric::total("records_lost", "", "records lost in crashes before they were synced"),
 ];
 
-/// What a run with clients yields.
-const WITH_CLIENTS: [Metric; 4] = [
-    Metric::number("commands", "", "commands that clients sent"),
-    Metric::number("answered", "", "commands that a node answered as asked"),
-    Metric::number("failed", "", "commands that were refused, had no reply in time, or had no node to go to"),
-    Metric::samples("latency_ms", "ms", "time from command to reply, for the commands in `answered`"),
-];
+/// The parts of the scenario that had no effect in a run. See [`super::no_effect`].
+pub(super) const NO_EFFECT: Metric = Metric::word(
+    "no_effect",
+    "the parts of the scenario that had no effect in this run, each with the reason, separated by `;`",
+);
+
+/// What a run with clients yields, if its protocol has these metrics.
+fn with_clients(own: &[Metric]) -> [Metric; 5] {
+    [
+        Metric::number("commands", "", "commands that clients sent"),
+        Metric::number("answered", "", "commands that a node answered as asked"),
+        Metric::number("failed", "", "commands that were refused, timed out, or had no node to go to"),
+        Metric::number(open_commands(own), "", "commands whose clients still waited when the run ended"),
+        Metric::samples(
+            "latency_ms",
+            "ms",
+            "time from command to reply, for the commands in `answered`; censored for those that timed out or were open",
+        ),
+    ]
+}
+
+/// The name of the metric that counts open commands. A protocol's own `open`, such as its open tasks, keeps its meaning.
+pub(super) fn open_commands(own: &[Metric]) -> &'static str {
+    if own.iter().any(|metric| metric.name == "open") { "open_commands" } else { "open" }
+}
 
 /// The columns of a protocol's runs, in order.
 pub(super) fn columns(entry: &dyn Entry, has_clients: bool) -> Vec<Column> {
-    let clients: &[Metric] = if has_clients { &WITH_CLIENTS } else { &[] };
     let own = entry.metrics();
+    let clients: &[Metric] = if has_clients { &with_clients(&own) } else { &[] };
     own.iter()
         .chain(clients)
         .chain(&EVERY_RUN)
+        .chain([&NO_EFFECT])
         .map(|metric| match metric.yields {
             MetricKind::Number => Column::Number(*metric),
             MetricKind::Samples => Column::Samples(*metric),
@@ -121,7 +140,7 @@ pub(super) fn figure(columns: &[Column], outcome: &RunOutcome, name: &str) -> Op
         let place = names.map(|row| row.name).position(|own| own == name)?;
         let findings = &outcome.findings;
         let unfinished = findings.unfinished.get(column.metric().name);
-        let value = match (column, unfinished) {
+        let so_far = match (column, unfinished) {
             (Column::Samples(metric), Some(unfinished)) => {
                 let finished = findings.samples.get(metric.name).into_iter().flatten();
                 let all: Vec<f64> = finished.chain(unfinished).copied().collect();
@@ -130,11 +149,13 @@ pub(super) fn figure(columns: &[Column], outcome: &RunOutcome, name: &str) -> Op
             (Column::Number(_), Some(unfinished)) => {
                 unfinished.first().copied().map_or(reports::Value::Empty, reports::Value::number)
             }
-            _ => column.values(outcome).swap_remove(place),
+            _ => reports::Value::Empty,
         };
-        match value {
+        let number = |value| match value {
             reports::Value::Number(number) => Some(number),
             _ => None,
-        }
+        };
+        // What began just before the end is short only so far, and must not lower the figure of the tables.
+        [so_far, column.values(outcome).swap_remove(place)].into_iter().filter_map(number).reduce(f64::max)
     })
 }

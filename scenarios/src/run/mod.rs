@@ -10,11 +10,13 @@ mod execute;
 mod experiment;
 mod failure;
 mod faults;
+mod ignored;
 mod journal;
 mod leaves;
 mod log;
 mod metrics;
 mod monitor;
+mod no_effect;
 mod observer;
 mod past;
 mod plan;
@@ -27,6 +29,7 @@ mod recording;
 mod references;
 mod registry;
 mod runs;
+mod sets;
 mod setup;
 mod source;
 mod supervise;
@@ -35,10 +38,12 @@ mod target;
 mod timeline;
 pub mod trial;
 mod until;
+mod warnings;
 
 #[cfg(feature = "real")]
 pub(crate) use {
-    clients::Clients, conditions::Conditions, execute::PreparedRun, observer::Observer, target::ClientTarget,
+    clients::Clients, conditions::Conditions, execute::PreparedRun, no_effect::Evidence, observer::Observer,
+    target::ClientTarget,
 };
 
 pub(crate) use {agenda::command, failure::caught, prepare::Plan};

@@ -15,7 +15,7 @@ use super::agenda::FIRST_ID;
 use super::clients::Clients;
 use super::execute::PreparedRun;
 use super::failure::RunFailure;
-use super::metrics::EVERY_RUN;
+use super::metrics::{EVERY_RUN, open_commands};
 use super::monitor::Monitor;
 use super::recorder::Recorder;
 
@@ -35,6 +35,8 @@ pub(crate) struct Observer<P: Subject> {
     pub(super) recorded: BTreeSet<(NodeId, CommandId)>,
     /// Whether all commands come from recordings.
     pub(super) is_in_past: bool,
+    /// The commands of `[[command]]` that have reached their nodes.
+    pub(super) delivered: BTreeSet<CommandId>,
 }
 
 /// What was known when the warm-up ended.
@@ -46,6 +48,8 @@ struct WarmUp {
     ratios: BTreeMap<&'static str, (f64, f64)>,
     /// How many values each metric had.
     samples: BTreeMap<&'static str, usize>,
+    /// How many censored values each metric had.
+    unfinished: BTreeMap<&'static str, usize>,
 }
 
 impl<P: Subject> Observer<P> {
@@ -62,24 +66,29 @@ impl<P: Subject> Observer<P> {
             monitor: Arc::default(),
             recorded: BTreeSet::new(),
             is_in_past: false,
+            delivered: BTreeSet::new(),
         }
     }
 
     /// The warm-up is over: what was measured so far is left out.
     pub(crate) fn warm_up(&mut self, view: &dyn View<P>, traffic: Traffic, tally: Tally) {
-        let samples = self.findings.samples.iter().map(|(name, values)| (*name, values.len())).collect();
+        let counts = |all: &BTreeMap<&'static str, Vec<f64>>| -> BTreeMap<&'static str, usize> {
+            all.iter().map(|(name, values)| (*name, values.len())).collect()
+        };
+        let (samples, unfinished) = (counts(&self.findings.samples), counts(&self.findings.unfinished));
         let mut findings = self.findings.clone();
         self.probe.clone().observe(Observation::End, view, &mut findings);
         findings.declared = None;
         count(&mut findings, traffic, tally);
-        self.warm_up = Some(WarmUp { numbers: findings.numbers, ratios: findings.ratios, samples });
+        self.warm_up =
+            Some(WarmUp { numbers: findings.numbers, ratios: findings.ratios, samples, unfinished });
         if let Some(clients) = &mut self.clients {
             clients.warm_up();
         }
     }
 
     /// What was found, with what every run counts; and what could not be found out.
-    pub(crate) fn finish(self, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
+    pub(crate) fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
         let Self { mut findings, clients, recorder, warm_up, .. } = self;
         // What every run counts is declared by no protocol.
         findings.declared = None;
@@ -90,7 +99,7 @@ impl<P: Subject> Observer<P> {
                 .leave_out(&mut findings, metrics.iter().chain(&EVERY_RUN).filter(|metric| metric.is_total));
         }
         if let Some(clients) = clients {
-            clients.finish(&mut findings);
+            clients.finish(end, open_commands(&P::metrics()), &mut findings);
         }
         let failure = recorder.and_then(|recorder| recorder.finish(&mut findings));
         (findings, failure)
@@ -154,8 +163,12 @@ impl WarmUp {
                 false => drop(findings.numbers.remove(metric)),
             }
         }
-        for (metric, values) in &mut findings.samples {
-            values.drain(..self.samples.get(metric).copied().unwrap_or(0).min(values.len()));
+        for (all, counts) in
+            [(&mut findings.samples, &self.samples), (&mut findings.unfinished, &self.unfinished)]
+        {
+            for (metric, values) in all {
+                values.drain(..counts.get(metric).copied().unwrap_or(0).min(values.len()));
+            }
         }
     }
 }
@@ -172,6 +185,8 @@ impl<P: Subject> Watch<P> for Observer<P> {
             self.recorded.insert((node, id));
             id = unique(node, id);
             self.recorder.iter_mut().for_each(|it| it.sent(format!("r{:x}", id.0), id, world.now(), command));
+        } else if id.0 >= FIRST_ID {
+            self.delivered.insert(id);
         }
         self.observe(Observation::Command { node, id, command }, world);
     }

@@ -93,9 +93,7 @@ impl<P: Subject> Prefix<P> {
         (*world, *observer) = (built.world, built.observer);
         observer.clients = clients;
         agenda.skip(at);
-        while faults.next() < at {
-            faults.pop(&*world, &keys);
-        }
+        faults.skip(at, &*world, &keys);
         built.restarts.into_iter().for_each(|(node, at)| faults.act(at, Action::Restart { node }));
         world.set_keys(keys);
     }

@@ -11,12 +11,14 @@ use seedbed_sim::distribution::Files;
 
 use super::copy::{self, Asked, Remembered};
 use super::execute::Ready;
+use super::ignored::Ignored;
 use super::metrics::{self, Column};
 use super::recorder::LINEARIZABLE;
 use super::references::{self, Labels};
 use super::registry::{Entry, Registry};
+use super::sets::{Assigned, Set};
 use super::source::{STANDARD_INPUT, Source};
-use crate::format::{self, Assignments, Axis, Document, NOWHERE, Report, expand};
+use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
 use crate::scenario::{Expect, RunSpec, SEEDS_MAX, Scenario};
 
 /// Which seeds: `N` for 0 to N-1, or `A..B`.
@@ -64,9 +66,6 @@ impl Engine {
     }
 }
 
-/// A key and its value, as `--set` takes them.
-type Set = (String, String);
-
 /// What a user asks beside the file.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
@@ -106,6 +105,7 @@ pub struct Experiment {
     pub(crate) files: BTreeMap<String, String>,
     /// The file of which the scenario is a copy, as the command named it then.
     pub copy_of: Option<PathBuf>,
+    warnings: Vec<String>,
 }
 
 /// One point of the sweep.
@@ -129,6 +129,8 @@ pub struct Point {
 /// A rule as reports name it.
 #[derive(Clone, Debug)]
 pub(super) struct NamedCheck {
+    /// Its index in `[[check]]`, or among the protocol's checks if the scenario has none.
+    pub(super) index: usize,
     pub(super) label: String,
     pub(super) about: String,
     pub(super) expect: Expect,
@@ -179,27 +181,28 @@ impl Experiment {
         let written = part::<Vec<Axis>>(&document, "sweep")?.unwrap_or_default();
         note_labels(&mut labels, &written);
         note_columns(&mut measured, &document, &written, registry);
-        if request.is_quick {
-            let quick = part::<Assignments>(&document, "quick")?.unwrap_or_default();
-            document = document.with(&quick.0)?;
-        }
-        let (axes, plain_sets) = assign(&mut document, &request.sets)?;
-        note_labels(&mut labels, &axes);
-        let expanded = expand(&axes).map_err(|problems| document.report(problems))?;
+        let assigned = Assigned::new(&mut document, &request.sets, request.is_quick)?;
+        let mut ignored = Ignored::new(&assigned, request.sets.len(), request.is_quick);
+        note_labels(&mut labels, &assigned.axes);
+        let expanded = expand_beside(&assigned.axes, &assigned.arguments)
+            .map_err(|problems| document.report(problems))?;
         refuse_common(&expanded).map_err(|problems| document.report(problems))?;
         // They have been read: no point needs a copy.
         ["sweep", "quick"].iter().for_each(|key| document.remove(key));
         let (mut points, mut columns) = (Vec::new(), Vec::new());
         let mut at = |point: &format::Point| {
-            let document = document.with(&point.overlay)?;
+            let document = assigned.at(&document, point)?;
             let scenario = document.read::<Scenario>()?;
             #[cfg(feature = "real")]
             if request.engine == Engine::Real {
                 crate::real::refuse(&scenario, document.root(), registry)
                     .map_err(|problems| document.report(problems))?;
             }
-            make(scenario, point, registry, &files, &mut columns)
-                .map_err(|problems| document.report(problems))
+            let made = make(scenario, point, &document, registry, &files, &mut columns)
+                .map_err(|problems| document.report(problems))?;
+            ignored.look_at_assignments(&assigned, point, &document);
+            ignored.look(&made, &document, registry);
+            Ok::<Point, Report>(made)
         };
         for point in &expanded {
             let made = at(point).map_err(|report| {
@@ -212,15 +215,22 @@ impl Experiment {
         }
         let first: &Scenario = &points[0].scenario;
         add_columns(&mut measured, columns.iter().copied());
-        references::check(first, &axes, &labels, &points, &measured, registry)
+        references::check(first, &assigned.axes, &labels, &points, &measured, registry)
             .map_err(|problems| document.report(problems))?;
         let seeds = seeds(&document, &request, &first.run, points.len())
             .map_err(|problem| document.report(problem.into()))?;
-        let axes = axes.iter().map(|axis| axis.name().to_owned()).collect();
+        let axes = assigned.axes.iter().map(|axis| axis.name().to_owned()).collect();
         let text = copy::original(&source.document.text()).into();
         let path = request.file.clone().unwrap_or_else(|| source.path.clone());
         let files = files.into_read();
-        Ok(Self { path, text, request, plain_sets, axes, points, seeds, columns, files, copy_of })
+        let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
+        Ok(Self { path, text, request, plain_sets, axes, points, seeds, columns, files, copy_of, warnings })
+    }
+
+    /// One sentence for each key that every point ignores. The tables of its runs have these warnings, and further ones.
+    #[must_use]
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
     }
 
     /// Reads the copy of a scenario in a folder of results. `is_whole` leaves out what the command set at that time: the
@@ -309,30 +319,11 @@ fn add_columns(columns: &mut Vec<Column>, more: impl IntoIterator<Item = Column>
 }
 
 /// One top-level part of a document, read on its own.
-fn part<T: Setting>(document: &Document, key: &str) -> Result<Option<T>, Report> {
+pub(super) fn part<T: Setting>(document: &Document, key: &str) -> Result<Option<T>, Report> {
     let node = document.root().table().and_then(|table| table.find(key));
     node.map(|node| seedbed_core::settings::read(node))
         .transpose()
         .map_err(|problems| document.report(problems))
-}
-
-/// `--set`: keys of the document, and axes of the sweep, which are then narrowed to one value; gives back the
-/// axes and what was set beside them.
-fn assign(document: &mut Document, sets: &[(String, String)]) -> Result<(Vec<Axis>, Vec<Set>), Report> {
-    let written: Vec<Axis> = part(document, "sweep")?.unwrap_or_default();
-    let is_axis = |set: &&Set| written.iter().any(|axis| axis.is_meant(&set.0));
-    let (chosen, plain): (Vec<&Set>, Vec<&Set>) = sets.iter().partition(is_axis);
-    for (key, value) in &plain {
-        document.set(key, value)?;
-    }
-    let mut axes: Vec<Axis> = part(document, "sweep")?.unwrap_or_default();
-    for axis in &mut axes {
-        if let Some((key, value)) = chosen.iter().rfind(|(key, _)| axis.is_meant(key)) {
-            let node = document.argument(key, value)?;
-            axis.narrow(value, node).map_err(|problem| document.report(problem.into()))?;
-        }
-    }
-    Ok((axes, plain.into_iter().cloned().collect()))
 }
 
 /// The top-level keys that say something about the whole experiment.
@@ -374,6 +365,7 @@ pub const RUNS_MAX: u64 = 1_000_000;
 fn make(
     scenario: Scenario,
     point: &format::Point,
+    document: &Document,
     registry: &Registry,
     files: &dyn Files,
     columns: &mut Vec<Column>,
@@ -386,7 +378,11 @@ fn make(
     let ready = entry.prepare(&scenario, &params, files)?.into();
     add_columns(columns, metrics::columns(entry, !scenario.workload.is_empty()));
     let (labels, arguments) = (point.labels.clone(), point.arguments.clone());
-    let overlay = point.overlay.iter().map(|(key, node)| (key.value.clone(), node.value.to_string()));
+    // `--set` may have replaced what the sweep sets.
+    let overlay = point
+        .overlay
+        .iter()
+        .filter_map(|(key, _)| Some((key.value.clone(), document.find(key)?.value.to_string())));
     let overlay = overlay.collect();
     let checks = named(&scenario, entry, &labels);
     Ok(Point { labels, arguments, overlay, ready, checks, caveats: entry.caveats(), scenario })
@@ -395,13 +391,14 @@ fn make(
 /// The names of a point's rules, in their order.
 fn named(scenario: &Scenario, entry: &dyn Entry, labels: &[(String, String)]) -> Vec<NamedCheck> {
     if scenario.check.is_empty() {
-        let promise = |check: &seedbed_core::contract::Check| NamedCheck {
+        let promise = |(index, check): (usize, &seedbed_core::contract::Check)| NamedCheck {
+            index,
             label: check.name.into(),
             about: check.about.into(),
             expect: Expect::Holds,
             applies: true,
         };
-        return entry.checks().iter().map(promise).collect();
+        return entry.checks().iter().enumerate().map(promise).collect();
     }
     let mut known = entry.checks();
     known.extend(entry.conditions());
@@ -410,9 +407,10 @@ fn named(scenario: &Scenario, entry: &dyn Entry, labels: &[(String, String)]) ->
         let found = name.and_then(|name| known.iter().find(|check| check.name == name.value));
         found.map_or_else(String::new, |check| check.about.into())
     };
-    let checks = scenario.check.iter().filter(|check| check.is_for(&scenario.protocol));
+    let checks = scenario.check.iter().enumerate().filter(|(_, check)| check.is_for(&scenario.protocol));
     checks
-        .map(|check| NamedCheck {
+        .map(|(index, check)| NamedCheck {
+            index,
             label: check.label(),
             about: match &check.metric {
                 Some(threshold) => format!("{} in every run", threshold.value),

@@ -16,6 +16,7 @@ use seedbed_sim::topology::{Map, TopologyError};
 use seedbed_sim::{DiskModel, Setup};
 
 use super::metrics::{self, Column};
+use super::no_effect::Parts;
 use super::recorder::LINEARIZABLE;
 use super::registry::Entry;
 use crate::scenario::{
@@ -38,6 +39,7 @@ pub(crate) struct Plan {
     pub(crate) clients: Vec<ClientPlan>,
     pub(crate) script: Script,
     pub(crate) dice: NodeDice,
+    pub(crate) parts: Parts,
 }
 
 /// The workload, ready.
@@ -69,13 +71,17 @@ struct Builder<'a> {
 pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files) -> Result<Plan, Problems> {
     let mut builder = Builder { files, problems: Problems::default() };
     let (network, regions) = builder.network(scenario);
-    let generators = builder.faults(scenario, entry, network.as_ref(), &regions);
+    let mut fault_of = Vec::new();
+    let generators = builder.faults(scenario, entry, network.as_ref(), &regions, &mut fault_of);
     scenario.script.check(scenario.cluster.nodes, &mut builder.problems);
     let rules = builder.rules(scenario, entry);
     let clients = scenario.workload.iter();
     let clients =
         clients.filter_map(|workload| builder.clients(workload, scenario, entry, &regions)).collect();
-    let plan = builder.setup(scenario, network).map(|setup| Plan {
+    // A scenario with problems may select more links than are allowed.
+    let setup = builder.setup(scenario, network).filter(|_| builder.problems.is_empty());
+    let plan = setup.map(|setup| Plan {
+        parts: Parts::new(scenario, fault_of, &setup.network),
         #[cfg(feature = "real")]
         protocol: scenario.protocol.value.clone(),
         setup,
@@ -89,10 +95,7 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
         script: scenario.script.clone(),
         dice: scenario.run.dice,
     });
-    match plan {
-        Some(plan) if builder.problems.is_empty() => Ok(plan),
-        _ => Err(builder.problems),
-    }
+    plan.ok_or(builder.problems)
 }
 
 impl Builder<'_> {
@@ -305,15 +308,17 @@ impl Builder<'_> {
         }
     }
 
+    /// Adds to `fault_of`, for each generator, the index of its fault.
     fn faults(
         &mut self,
         scenario: &Scenario,
         entry: &dyn Entry,
         network: Option<&Network>,
         regions: &[String],
+        fault_of: &mut Vec<usize>,
     ) -> Vec<Generator> {
         let mut generators = Vec::new();
-        for fault in &scenario.fault {
+        for (index, fault) in scenario.fault.iter().enumerate() {
             for selector in fault.selectors() {
                 self.target(selector, scenario, entry, regions);
             }
@@ -332,6 +337,7 @@ impl Builder<'_> {
             } else {
                 generators.push(generator);
             }
+            fault_of.resize(generators.len(), index);
         }
         generators
     }

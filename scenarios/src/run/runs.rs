@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_reports as reports;
 use serde::{Deserialize, Serialize};
 
-use super::experiment::{Job, Results, samples_max, thinned};
+use super::experiment::{Job, Results, samples_max, thinned, thinned_alike};
 use super::failure::RunGuarantee;
 use super::plan::{Experiment, Point};
 use super::tables;
@@ -231,11 +231,7 @@ impl FinishedRun {
 
     /// The same with as many values as there is room for in an experiment of this size.
     fn fitted(mut self, experiment: &Experiment, kept: usize) -> Self {
-        thin(
-            &mut self.samples,
-            |one, other| (&one.metric, one.censored) == (&other.metric, other.censored),
-            kept,
-        );
+        thin_samples(&mut self.samples, kept);
         thin(&mut self.series, |one, other| one.name == other.name, kept);
         if self.run.seed != experiment.seeds.start {
             // A timeline shows the first run of each point.
@@ -259,8 +255,27 @@ fn thin<R>(rows: &mut Vec<R>, is_same: impl Fn(&R, &R) -> bool, most: usize) {
     rows.retain(|_| kept.next().unwrap_or(true));
 }
 
+/// Keeps at most so many samples of each metric, finished and censored ones in the same proportion.
+fn thin_samples(samples: &mut Vec<reports::Sample>, most: usize) {
+    if samples.len() <= most {
+        return;
+    }
+    let mut counts: BTreeMap<&str, [usize; 2]> = BTreeMap::new();
+    let mut ranks = Vec::with_capacity(samples.len());
+    for sample in samples.iter() {
+        let count = &mut counts.entry(&sample.metric).or_default()[usize::from(sample.censored)];
+        ranks.push(*count);
+        *count += 1;
+    }
+    let is_kept = |(sample, rank): (&reports::Sample, usize)| {
+        rank.is_multiple_of(thinned_alike(counts[sample.metric.as_str()], most))
+    };
+    let mut kept = samples.iter().zip(ranks).map(is_kept).collect::<Vec<bool>>().into_iter();
+    samples.retain(|_| kept.next().unwrap_or(true));
+}
+
 /// The names of what a run has in `runs.csv`, in order.
-fn value_columns(experiment: &Experiment) -> Vec<String> {
+pub(super) fn value_columns(experiment: &Experiment) -> Vec<String> {
     let columns = experiment.columns.iter().flat_map(|column| column.rows());
     let own = columns.filter(|row| [reports::Role::Metric, reports::Role::Text].contains(&row.role));
     own.map(|row| row.name).collect()

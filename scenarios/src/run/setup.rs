@@ -152,10 +152,10 @@ fn faults(points: &[Point]) -> Vec<(String, String)> {
         return vec![("faults".into(), "none".into())];
     }
     if all().any(|fault| fault.name.is_none()) {
-        let written = |fault: &Fault| format!("{{ {} }}", joined(&keys(fault)));
+        let braced = |fault: &Fault| format!("{{ {} }}", written(fault));
         let list = |scenario: &Scenario| match scenario.fault.as_slice() {
             [] => "none".to_owned(),
-            faults => faults.iter().map(written).collect::<Vec<_>>().join(", "),
+            faults => faults.iter().map(braced).collect::<Vec<_>>().join(", "),
         };
         return vec![("faults".into(), distinct(points, list))];
     }
@@ -185,8 +185,9 @@ fn keys<T: Setting>(section: &T) -> Vec<(String, String)> {
     table.entries().iter().map(text).collect()
 }
 
-fn joined(keys: &[(String, String)]) -> String {
-    keys.iter().map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join(", ")
+/// These keys with their values, in one line.
+pub(super) fn written<T: Setting>(section: &T) -> String {
+    keys(section).iter().map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join(", ")
 }
 
 fn shortened(value: &Value) -> String {

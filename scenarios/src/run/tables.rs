@@ -12,6 +12,7 @@ use super::metrics::{self, Column};
 use super::plan::{Engine, Experiment, NamedCheck, Point};
 use super::runs::FinishedRun;
 use super::setup::{parameters, protocols, setup};
+use super::warnings::warnings;
 use crate::scenario::{ChartSpec, Expect};
 
 /// The most violations that are listed; all are counted.
@@ -29,6 +30,7 @@ pub(super) fn assemble(experiment: &Experiment, rows: Vec<FinishedRun>) -> Resul
         references: charts::drawn(experiment).flat_map(ChartSpec::references).collect(),
         ..reports::Experiment::default()
     };
+    tables.about.extend(warnings(experiment, &rows).into_iter().map(reports::About::warning));
     let mut tally = Tally { runs: rows.len(), ..Tally::default() };
     for row in rows {
         tally.broken_runs += usize::from(!row.run.violated.is_empty());
@@ -44,7 +46,7 @@ pub(super) fn assemble(experiment: &Experiment, rows: Vec<FinishedRun>) -> Resul
     tables.violations.truncate(VIOLATIONS_MAX);
     expected(experiment, &mut tables);
     idle(experiment, &mut tables);
-    tally.broken_checks = tables.checks.iter().filter(|check| check.violated > 0).count();
+    tally.broken_checks = tables.checks.iter().filter(|check| check.is_unexpected()).count();
     Results { tables, tally }
 }
 
@@ -120,7 +122,7 @@ fn checks(experiment: &Experiment, rows: &[FinishedRun]) -> Vec<reports::Check> 
     checks.chain(failures).collect()
 }
 
-/// A flaw that must be seen, with the first run that shows it; it is violated if none does.
+/// A flaw that must be seen, with the first run that shows it.
 fn flaw(experiment: &Experiment, rows: &[FinishedRun], check: &reports::Check) -> reports::Check {
     let looked_at = rows.iter().filter_map(|row| {
         let point = &experiment.points[row.run.point as usize];

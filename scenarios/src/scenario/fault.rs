@@ -195,6 +195,12 @@ choice! {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Times(Vec<Duration>);
 
+impl Times {
+    pub(crate) fn as_slice(&self) -> &[Duration] {
+        &self.0
+    }
+}
+
 impl Setting for Times {
     fn shape() -> Shape {
         Shape::Either(vec![Duration::shape(), Vec::<Duration>::shape()])

@@ -71,7 +71,7 @@ fn a_warm_up_is_left_out_and_changes_nothing_else() {
         assert!((total - 3.0 * mean).abs() < 1e-6, "{total} ms in all, {mean} ms on average");
     }
     for tables in [whole, warm] {
-        let latencies = tables.samples.iter().filter(|sample| sample.metric == "latency_ms").count();
+        let latencies = tables.samples.iter().filter(|it| it.metric == "latency_ms" && !it.censored).count();
         assert_eq!(latencies as f64, numbers(&tables, "answered").iter().sum::<f64>());
     }
 }

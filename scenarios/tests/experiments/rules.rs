@@ -150,7 +150,7 @@ fn the_longest_run_goes_on_to_its_end() {
 }
 
 #[test]
-fn every_command_is_answered_or_has_failed() {
+fn every_command_is_answered_or_has_failed_or_is_open() {
     let clients = |more: &str| {
         let text = format!(
             "protocol = \"lamp\"\nrun.duration = \"60s\"\ncluster.nodes = 3\n[[fault]]\nkind = \"crash\"\n\
@@ -159,7 +159,7 @@ fn every_command_is_answered_or_has_failed() {
         );
         let numbers = outcome("clients", &text).findings.numbers;
         let [commands, answered, failed] = ["commands", "answered", "failed"].map(|name| numbers[name]);
-        assert_eq!(commands, answered + failed, "{more}");
+        assert_eq!(commands, answered + failed + numbers["open"], "{more}");
         (commands, failed)
     };
     let distribution =

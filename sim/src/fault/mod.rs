@@ -20,7 +20,7 @@ use crate::network::Disturbance;
 
 pub use heal::{Heal, heal};
 pub use profile::{Fit, Profile};
-pub use schedule::{Generator, Kind, Schedule, When, end_of};
+pub use schedule::{Generator, Impact, Kind, Schedule, When, end_of};
 pub use selector::{Groups, Scene, Selector, SelectorError};
 pub use trace::{OUTAGES_MAX, Outage, Trace, TraceError};
 
@@ -153,6 +153,14 @@ impl Action {
             Self::DiskRestore { .. } => "restored",
             Self::ClockJump { .. } => "clock-jump",
             Self::ClockDrift { .. } => "clock-drift",
+        }
+    }
+
+    /// Whether it affects a node, or a link between two different nodes.
+    fn has_target(&self) -> bool {
+        match self {
+            Self::Disturb { from, to, .. } => from.iter().any(|from| to.iter().any(|to| from != to)),
+            _ => true,
         }
     }
 

@@ -153,12 +153,25 @@ impl When {
     }
 }
 
+/// What a generator has done so far. A later variant says more than an earlier one.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum Impact {
+    /// None of its faults has been due.
+    NotDue,
+    /// Its faults were due, and found no node or link to affect.
+    NoTarget,
+    /// One of its faults has affected a node or a link.
+    Struck,
+}
+
 /// All faults of a run. By default, there are none.
 #[derive(Clone, Debug)]
 pub struct Schedule {
     generators: Vec<Generator>,
     /// The address of each generator's random draws.
     addresses: Vec<u64>,
+    /// What each generator has done.
+    impacts: Vec<Impact>,
     /// The next fault of each generator, and the ends of those that have begun.
     due: BTreeMap<(Time, u64), DueFault>,
     /// Orders what happens at the same time.
@@ -188,6 +201,7 @@ impl Default for Schedule {
         Self {
             generators: Vec::new(),
             addresses: Vec::new(),
+            impacts: Vec::new(),
             due: BTreeMap::new(),
             order: 0,
             next: Time::MAX,
@@ -207,7 +221,8 @@ impl Schedule {
             }
         }
         let addresses = addresses(&generators);
-        let mut schedule = Self { generators, addresses, ..Self::default() };
+        let impacts = vec![Impact::NotDue; generators.len()];
+        let mut schedule = Self { generators, addresses, impacts, ..Self::default() };
         for (generator, start) in starts.into_iter().enumerate() {
             schedule.plan(generator, 0, start, keys);
             if let When::Alternating { nodes, .. } = &schedule.generators[generator].when {
@@ -236,6 +251,21 @@ impl Schedule {
         self.next
     }
 
+    /// What each generator has done so far, in the order in which [`new`](Self::new) got them.
+    #[must_use]
+    pub fn impacts(&self) -> &[Impact] {
+        &self.impacts
+    }
+
+    /// Leaves out the faults that begin before this time.
+    pub fn skip(&mut self, to: Time, scene: &dyn Scene, keys: &Keys) {
+        let impacts = self.impacts.clone();
+        while self.next < to {
+            self.pop(scene, keys);
+        }
+        self.impacts = impacts;
+    }
+
     /// Removes all faults that have not begun, and the ends of those that have.
     pub fn clear(&mut self) {
         self.due.clear();
@@ -251,7 +281,9 @@ impl Schedule {
             DueFault::Act(action) => vec![action],
             DueFault::Fire { generator, nth } => {
                 self.plan(generator, nth + 1, at, keys);
-                self.fire(generator, nth, at, scene, keys)
+                let actions = self.fire(generator, nth, at, scene, keys);
+                self.note_impact(generator, &actions);
+                actions
             }
             DueFault::Strike { generator, nth, node } => {
                 let source = &self.generators[generator];
@@ -263,9 +295,16 @@ impl Schedule {
                 if let Some(lasts) = lasts {
                     self.plan_strike(generator, node, nth + 1, at + lasts, keys);
                 }
-                self.begin(&kind, self.address(generator, nth), at, lasts, scene, keys)
+                let actions = self.begin(&kind, self.address(generator, nth), at, lasts, scene, keys);
+                self.note_impact(generator, &actions);
+                actions
             }
         }
+    }
+
+    fn note_impact(&mut self, generator: usize, actions: &[Action]) {
+        let impact = if actions.iter().any(Action::has_target) { Impact::Struck } else { Impact::NoTarget };
+        self.impacts[generator] = self.impacts[generator].max(impact);
     }
 
     /// Plans the `nth` fault of a generator, whose last one began at `last`.

@@ -173,6 +173,10 @@ impl Selector {
 fn drawn(mut nodes: Vec<NodeId>, wanted: u32, roll: &Roll, address: u64) -> Vec<NodeId> {
     let rank = |node: &NodeId| (roll.at(address, u64::from(node.0)), *node);
     let wanted = wanted as usize;
+    if wanted == 1 {
+        // Clients draw one node for each command, which needs no sorting.
+        return nodes.into_iter().min_by_key(rank).into_iter().collect();
+    }
     if wanted < nodes.len() {
         nodes.sort_by_cached_key(rank);
         nodes.truncate(wanted);

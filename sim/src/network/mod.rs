@@ -225,7 +225,8 @@ impl Network {
 
     /// Ends all faults of links.
     pub fn heal_all(&mut self) {
-        (self.disturbances, self.scripted) = Default::default();
+        self.disturbances = Disturbances::default();
+        self.scripted.clear();
     }
 
     /// The older name of [`heal`](Self::heal).

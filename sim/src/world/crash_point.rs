@@ -23,6 +23,13 @@ pub struct CrashPoint {
     pub lasts: Option<Duration>,
 }
 
+/// A crash point that its node has not reached yet.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct PendingCrash {
+    point: CrashPoint,
+    steps_left: u64,
+}
+
 impl<P: Protocol> World<P> {
     /// Whether the node has written something that a crash could lose.
     #[must_use]
@@ -40,7 +47,7 @@ impl<P: Protocol> World<P> {
     /// Adds a crash, unless the world heals before it.
     pub fn crash_at(&mut self, point: CrashPoint) {
         self.modes.has_unusual_steps = true;
-        self.crash_points.push(point);
+        self.crash_points.push(PendingCrash { point, steps_left: point.step });
     }
 
     /// Ends a step that takes time, or may have a crash point.
@@ -48,12 +55,12 @@ impl<P: Protocol> World<P> {
     #[inline(never)]
     pub(super) fn end_unusual_step(&mut self, node: NodeId, step: u64, watch: &mut impl Watch<P>) {
         let now = self.now();
-        let due = self.crash_points.extract_if(.., |point| {
+        let due = self.crash_points.extract_if(.., |PendingCrash { point, steps_left }| {
             let counts = point.node == node && point.from <= now;
-            point.step = point.step.saturating_sub(counts.into());
-            counts && point.step == 0
+            *steps_left = steps_left.saturating_sub(counts.into());
+            counts && *steps_left == 0
         });
-        let point = due.last();
+        let point = due.last().map(|pending| pending.point);
         if let Some(point) = point {
             let counts = |effect: &EffectOf<P>| !matches!(effect, Effect::Persist { record, .. } if P::is_lazy(record));
             let mut counted = self.effects.iter().enumerate().filter(|(_, effect)| counts(effect));
@@ -65,7 +72,8 @@ impl<P: Protocol> World<P> {
             return self.compute(node, step);
         }
         self.carry_out_apart(node, step, watch);
-        if let Some(CrashPoint { loss, lasts, .. }) = point {
+        if let Some(point @ CrashPoint { loss, lasts, .. }) = point {
+            self.usage.note_crash(point);
             self.end_life(node, loss, Down::Crash, watch);
             lasts.into_iter().for_each(|lasts| self.faults.act(now + lasts, Action::Restart { node }));
         }

@@ -70,6 +70,7 @@ impl<P: Protocol> World<P> {
                     log = if self.persist(node, tag, record) { self.log(node) } else { Log::Refused };
                 }
                 Effect::Checkpoint { tag, records } => {
+                    self.usage.note_disk();
                     let now = self.now;
                     self.disk(node).write_back(now);
                     self.disk(node).replace(tag, records);
@@ -236,6 +237,7 @@ impl<P: Protocol> World<P> {
 
     /// Appends to the log. False if the disk refused it; the node is told before it takes anything else.
     fn persist(&mut self, node: NodeId, tag: Tag, record: P::Record) -> bool {
+        self.usage.note_disk();
         let setup = self.setup.clone();
         let measures = setup.disk.capacity.is_some() || setup.disk.throughput.is_some();
         let bytes = if measures { record_size(&record) } else { 0 };
@@ -254,6 +256,7 @@ impl<P: Protocol> World<P> {
     }
 
     pub(super) fn persist_lazily(&mut self, node: NodeId, tag: Tag, record: P::Record) {
+        self.usage.note_disk();
         let bytes = if self.setup.disk.capacity.is_some() { record_size(&record) } else { 0 };
         let now = self.now;
         self.disk(node).append_lazily(tag, record, bytes, now);
@@ -295,6 +298,7 @@ impl<P: Protocol> World<P> {
     }
 
     pub(super) fn store_blob(&mut self, node: NodeId, tag: Tag, blob: Blob) {
+        self.usage.note_disk();
         let setup = self.setup.clone();
         let life = self.slots[node.0 as usize].life;
         let id = blob.id();
@@ -310,6 +314,7 @@ impl<P: Protocol> World<P> {
     }
 
     pub(super) fn load_blob(&mut self, node: NodeId, tag: Tag, id: BlobId) {
+        self.usage.note_disk();
         let life = self.slots[node.0 as usize].life;
         let (news, length) = match self.disk(node).blobs.get(&id) {
             None => (BlobInput::Missing { tag, id }, 0),

@@ -10,6 +10,9 @@ impl<P: Protocol> World<P> {
     /// A job comes to the CPU.
     pub(super) fn run_job(&mut self, node: NodeId, job: P::Job) {
         let cost = (self.services.cost)(&self.config, &job);
+        if !cost.is_zero() {
+            self.usage.note_cpu();
+        }
         let model = self.cpu_model(node);
         let (now, life, span) = (self.now, self.slots[node.0 as usize].life, model.span(cost));
         let cpu = self.rare(node).cpu.get_or_insert_with(|| Box::new(Cpu::new(model)));

@@ -12,6 +12,7 @@ mod handle;
 mod jobs;
 mod life;
 mod past;
+mod usage;
 mod value;
 mod view;
 
@@ -35,8 +36,10 @@ use crate::timers::Timers;
 use crate::watch::Watch;
 
 pub use crash_point::CrashPoint;
+use crash_point::PendingCrash;
 pub(crate) use event::{Body, Event, NOBODY, Other, Route};
 pub use past::{RecordedLife, Replaying};
+pub use usage::Usage;
 
 /// The version of the simulator's model. Every change that moves a random draw or the order of events raises
 /// it. With the same model version, scenario and seed, a run has the same digest.
@@ -129,7 +132,8 @@ pub struct World<P: Protocol> {
     rare: Vec<Option<Box<Rare<P>>>>,
     network: Network,
     faults: Schedule,
-    crash_points: Vec<CrashPoint>,
+    crash_points: Vec<PendingCrash>,
+    usage: Usage,
     /// The effects of faults so far.
     trace: Vec<Timed>,
     effects: VecDeque<EffectOf<P>>,
@@ -206,6 +210,7 @@ impl<P: Protocol> World<P> {
             queue: Queue::new(),
             faults: Schedule::default(),
             crash_points: Vec::new(),
+            usage: Usage::default(),
             trace: Vec::new(),
             effects: VecDeque::new(),
             traffic: Traffic::default(),

@@ -22,6 +22,7 @@ impl<P: Protocol> Clone for World<P> {
             network: self.network.clone(),
             faults: self.faults.clone(),
             crash_points: self.crash_points.clone(),
+            usage: self.usage.clone(),
             trace: self.trace.clone(),
             effects: self.effects.clone(),
             digest: self.digest,

@@ -18,7 +18,8 @@ fn is_measured<P: Subjected>(settings: &Settings<P>, shortest: f64) {
         bench.crash(leader);
         bench.run_for(secs(5));
         let samples = bench.finish().samples;
-        let (elections, unavailable) = (&samples["election_ms"], &samples["unavailable_ms"]);
+        let (elections, unavailable) = (&samples["election_ms"], &samples["failover_ms"]);
+        assert_eq!(samples["unavailable_ms"].last(), unavailable.last());
         assert_eq!((elections.len(), unavailable.len()), (1, 1), "only the crash of the leader counts");
         // The others hear of the new leader a little later.
         assert!(shortest <= elections[0] && elections[0] < unavailable[0], "{elections:?} {unavailable:?}");

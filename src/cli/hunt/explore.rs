@@ -4,9 +4,10 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use anyhow::Error;
+use anyhow::{Error, bail};
 use clap::Args;
-use seedbed_scenarios::run::Registry;
+use seedbed_scenarios::run::{Point, Registry};
+use seedbed_scenarios::scenario::{Check, Rule};
 
 use super::Chosen;
 use crate::cli::{Done, Verdict, assignment, marked, print};
@@ -54,10 +55,55 @@ impl Explore {
             false => writeln!(text, ": incomplete, all runs of up to {} events", found.depth)?,
         }
         found.checks.iter().try_for_each(|check| writeln!(text, "\u{2713} {check}"))?;
+        let unjudged = unjudged(&experiment.points[0], registry, &found.checks);
+        for Unjudged { label, why } in &unjudged {
+            writeln!(text, "\u{2013} {label}: not judged, because {why}")?;
+        }
         if found.may_miss {
             text +=
                 "note: the probe does not implement `Probe::memory`, so merged states may hide violations\n";
         }
-        print(&marked(&text)).map(|()| Verdict::Holds)
+        print(&marked(&text))?;
+        if !scenario.check.is_empty() && unjudged.len() == scenario.check.len() {
+            bail!("`explore` judged none of the file's checks: use `run`, or add a check that it can judge");
+        }
+        Ok(Verdict::Holds)
     }
+}
+
+/// A check of which the search says nothing.
+struct Unjudged {
+    label: String,
+    why: &'static str,
+}
+
+const AT_END: &str = "it is decided at the end of a run";
+
+/// The checks of a point that are not among the judged ones: those of the file, or else those of the protocol.
+fn unjudged(point: &Point, registry: &Registry, judged: &[String]) -> Vec<Unjudged> {
+    let scenario = &point.scenario;
+    let is_judged = |name: &str| judged.iter().any(|judged| judged == name);
+    if scenario.check.is_empty() {
+        let promises = registry.find(&scenario.protocol).map_or_else(Vec::new, |entry| entry.checks());
+        let left = promises.into_iter().filter(|promise| !is_judged(promise.name));
+        return left.map(|promise| Unjudged { label: promise.name.into(), why: AT_END }).collect();
+    }
+    let unjudged = |check: &Check| {
+        let applies = check.is_for(&scenario.protocol)
+            && check
+                .only
+                .iter()
+                .all(|(axis, label)| point.labels.contains(&(axis.clone(), label.value.clone())));
+        let why = match check.rule()? {
+            _ if !applies => "it is meant for another protocol or point",
+            Rule::Promise(name) if is_judged(&name) => return None,
+            Rule::Promise(_) => AT_END,
+            Rule::Always(_, from) if from.is_zero() => return None,
+            Rule::Always(..) => "`from` needs a clock",
+            Rule::Eventually(..) => "`eventually` needs a run that heals",
+            Rule::Metric(_) => "only `run` measures metrics",
+        };
+        Some(Unjudged { label: check.label(), why })
+    };
+    scenario.check.iter().filter_map(unjudged).collect()
 }

@@ -1,0 +1,50 @@
+//! Censored values, which are only lower bounds: how many a figure rests on, and the words under tables and charts.
+
+use crate::chart::grouped;
+
+/// What follows a figure in a table if some of its values are censored.
+pub(crate) const MARK: &str = "*";
+
+/// What censored values are, after their number.
+const MEANING: &str = "they timed out or had not ended when their run did, so they are only lower bounds";
+
+/// How many of a metric's values are censored.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub(crate) struct Censored {
+    pub(crate) count: usize,
+    /// The number of all values.
+    pub(crate) all: usize,
+}
+
+impl Censored {
+    pub(crate) fn is_any(self) -> bool {
+        self.count > 0
+    }
+
+    /// A figure, with the mark if it needs one.
+    pub(crate) fn marked(self, figure: String) -> String {
+        if self.is_any() { figure + MARK } else { figure }
+    }
+
+    /// `12 of 300`.
+    pub(crate) fn share(self) -> String {
+        format!("{} of {}", grouped(&self.count.to_string()), grouped(&self.all.to_string()))
+    }
+}
+
+/// The sentences that say which of these metrics have censored values, if any has.
+pub(crate) fn note<N: AsRef<str>>(metrics: impl IntoIterator<Item = (N, Censored)>) -> Option<String> {
+    let mut counts: Vec<String> = Vec::new();
+    for (name, censored) in metrics.into_iter().filter(|(_, censored)| censored.is_any()) {
+        let count = format!("{} values of {}", censored.share(), name.as_ref());
+        if !counts.contains(&count) {
+            counts.push(count);
+        }
+    }
+    (!counts.is_empty()).then(|| {
+        format!(
+            "{} are censored: {MEANING}. Means leave them out, and may be far too low.",
+            counts.join(", ")
+        )
+    })
+}

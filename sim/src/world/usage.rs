@@ -1,0 +1,67 @@
+//! Which parts of a world's setup have come into play, so that a scenario can warn of the others.
+
+use seedbed_core::contract::Protocol;
+
+use super::{CrashPoint, World};
+use crate::fault::Schedule;
+use crate::network::Network;
+
+/// What the nodes of a world have used so far.
+#[derive(Clone, Debug, Default)]
+pub struct Usage {
+    has_used_disk: bool,
+    has_used_cpu: bool,
+    crash_points: Vec<CrashPoint>,
+}
+
+impl Usage {
+    /// Whether a node has asked its disk to write or read something.
+    #[must_use]
+    pub const fn has_used_disk(&self) -> bool {
+        self.has_used_disk
+    }
+
+    /// Whether a node has run a job that needs CPU time.
+    #[must_use]
+    pub const fn has_used_cpu(&self) -> bool {
+        self.has_used_cpu
+    }
+
+    /// Whether a node has crashed at this point.
+    #[must_use]
+    pub fn has_crashed_at(&self, point: &CrashPoint) -> bool {
+        self.crash_points.contains(point)
+    }
+
+    pub(super) const fn note_disk(&mut self) {
+        self.has_used_disk = true;
+    }
+
+    pub(super) const fn note_cpu(&mut self) {
+        self.has_used_cpu = true;
+    }
+
+    pub(super) fn note_crash(&mut self, point: CrashPoint) {
+        self.crash_points.push(point);
+    }
+}
+
+impl<P: Protocol> World<P> {
+    /// What the nodes have used so far.
+    #[must_use]
+    pub const fn usage(&self) -> &Usage {
+        &self.usage
+    }
+
+    /// The schedule of faults, which knows what its generators have done.
+    #[must_use]
+    pub const fn faults(&self) -> &Schedule {
+        &self.faults
+    }
+
+    /// The network, which knows which of its rules have met a message.
+    #[must_use]
+    pub const fn network(&self) -> &Network {
+        &self.network
+    }
+}

@@ -6,10 +6,12 @@
 //!
 //! Errors in these texts name the place, and all sizes have limits.
 
+mod cells;
 mod graphml;
 mod layout;
 mod light;
 mod tables;
+mod unnamed;
 
 use std::collections::BTreeMap;
 
@@ -80,7 +82,10 @@ pub enum TopologyError {
         link: [String; 2],
     },
     /// The table does not say how long the way between two regions takes.
-    #[error("the table has no latency between {from} and {to}: leave one of them out of `regions`")]
+    #[error(
+        "the table has no latency between {from} and {to}: leave one of them out of `regions`, or say `detours = true` for \
+         the shortest way through other regions"
+    )]
     Missing {
         /// The region where the way begins.
         from: String,
@@ -115,7 +120,7 @@ settings! {
         /// Whether the latencies of the file are round trips, of which a way takes half. Needed if the file speaks of
         /// round trips.
         pub rtt: Option<bool> = None;
-        /// Whether messages take detours that are faster than a measured link.
+        /// Whether messages take the shortest way through other regions, where a link is slower or missing.
         pub detours: bool = false;
     }
 }
@@ -129,8 +134,15 @@ pub struct Map {
 
 #[derive(Debug)]
 enum Ways {
-    /// Measured: `[from][to]`. Some regions cannot be used, for these reasons.
-    Table(Vec<Vec<Option<Duration>>>, BTreeMap<usize, TopologyError>),
+    /// Measured.
+    Table {
+        /// `[from][to]`.
+        ways: Vec<Vec<Option<Duration>>>,
+        /// Why some regions cannot be used.
+        unusable: BTreeMap<usize, TopologyError>,
+        /// Whether the ways are the shortest ones.
+        has_detours: bool,
+    },
     /// Links, of which ways are made.
     Graph(light::Net),
 }
@@ -139,7 +151,8 @@ impl Map {
     /// Reads a text: GraphML if it begins as XML does, else a table.
     ///
     /// A table is a matrix whose first row and column name the regions, or a list of pairs: from, to, latency.
-    /// What it says of one direction only counts for both. The numbers are milliseconds, unless the table or
+    /// What it says of one direction only counts for both. With `keys.detours`, each way is the shortest one.
+    /// The numbers are milliseconds, unless the table or
     /// `keys` name another unit. [`from_graphml`](Matrix::from_graphml) describes maps in GraphML.
     ///
     /// # Errors
@@ -155,13 +168,19 @@ impl Map {
             return Err(malformed(1, 1, "this is GML: save the map as GraphML"));
         }
         let tables::Latencies { names, ways, unusable, .. } = tables::read(text, keys)?;
-        Ok(Self { regions: names, ways: Ways::Table(ways, unusable) })
+        Ok(Self { regions: names, ways: Ways::Table { ways, unusable, has_detours: keys.detours } })
     }
 
     /// The names of the regions. All differ.
     #[must_use]
     pub fn regions(&self) -> &[String] {
         &self.regions
+    }
+
+    /// Whether [`matrix`](Self::matrix) may depend on its argument `local`. That of a table does not.
+    #[must_use]
+    pub fn needs_local(&self) -> bool {
+        matches!(self.ways, Ways::Graph(_))
     }
 
     /// The latencies between some regions, by their indices. Within a region without a latency of its own, it is
@@ -174,7 +193,7 @@ impl Map {
     /// # Panics
     /// If an index is not in the map.
     pub fn matrix(&self, used: &[usize], local: Duration) -> Result<Matrix, TopologyError> {
-        if let Ways::Table(_, unusable) = &self.ways
+        if let Ways::Table { unusable, .. } = &self.ways
             && let Some(error) = used.iter().find_map(|region| unusable.get(region))
         {
             return Err(error.clone());
@@ -183,17 +202,20 @@ impl Map {
         let name = |region: usize| self.regions[region].clone();
         let row = |&from: &usize| -> Result<Vec<Duration>, TopologyError> {
             let ways = match &self.ways {
-                Ways::Table(ways, _) => ways[from].clone(),
+                Ways::Table { ways, .. } => ways[from].clone(),
                 Ways::Graph(net) => net.ways(from, local),
             };
             let way = |&to: &usize| match ways[to] {
-                Some(Duration::ZERO) if to != from && matches!(self.ways, Ways::Table(..)) => {
+                Some(Duration::ZERO) if to != from && matches!(self.ways, Ways::Table { .. }) => {
                     Err(TopologyError::Zero { from: name(from), to: name(to) })
                 }
                 Some(takes) => Ok(takes),
                 None if to == from => Ok(Duration::ZERO),
                 None => Err(match &self.ways {
-                    Ways::Table(..) => TopologyError::Missing { from: name(from), to: name(to) },
+                    Ways::Table { has_detours: true, .. } => {
+                        TopologyError::Unreachable { from: name(from), to: name(to) }
+                    }
+                    Ways::Table { .. } => TopologyError::Missing { from: name(from), to: name(to) },
                     Ways::Graph(net) => net.no_way(name(from), name(to)),
                 }),
             };

@@ -281,6 +281,11 @@ impl<'a> Table<'a> {
         number::cell(self.text(row, column), self.decimal)
     }
 
+    /// The decimal sign, unless the table leaves it open.
+    pub fn decimal(&self) -> Option<Decimal> {
+        self.decimal
+    }
+
     /// The line of a row.
     pub fn line(&self, row: usize) -> u32 {
         self.rows.get(row).map_or(1, |row| row.line)

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::cells::{folded, is_number, is_text, text};
+use super::unnamed::{bare, below_names, beside_names};
 use super::{REGIONS_MAX, name};
-use crate::table::{Cell, Table, TableError, excerpt};
+use crate::table::{Table, TableError, excerpt};
 
 /// Rows that may stand above a matrix.
 const TITLES_MAX: usize = 50;
@@ -22,37 +24,39 @@ pub(super) struct Layout {
     /// Whether a cell of its own stands before the names.
     pub(super) has_corner: bool,
     /// Regions without a row, and without a column.
-    lonely: [Vec<usize>; 2],
+    pub(super) lonely: [Vec<usize>; 2],
 }
 
 /// Finds a matrix in a table. `None` if there is none.
 pub(super) fn find(table: &Table<'_>) -> Result<Option<Layout>, TableError> {
+    let too_many =
+        || in_line(table, 0, format!("the matrix has more than {REGIONS_MAX} regions: keep a part of it"));
     // Longer tables are lists, or have too many regions.
     if table.rows() > REGIONS_MAX + TITLES_MAX {
-        return Ok(None);
+        return if table.width() > REGIONS_MAX { Err(too_many()) } else { Ok(None) };
     }
-    let has_numbers = |row: &usize| (0..table.width()).any(|column| is_number(table, *row, column));
+    let has_numbers = |row: &usize| (0..table.len(*row)).any(|column| is_number(table, *row, column));
     let first = (0..table.rows()).find(has_numbers).unwrap_or(table.rows());
     let is_bare =
         (first..table.rows()).all(|row| (0..table.len(row)).all(|column| !is_text(table, row, column)));
-    if is_bare {
-        return Ok(below_names(table, first).or_else(|| bare(table, first)));
-    }
-    let columns: BTreeSet<usize> = [0, 1, table.width() - 1].into_iter().collect();
-    for column in columns {
-        if let Some(header) = header(table, column) {
-            return named(table, column, header).map(Some);
+    let layout = if is_bare {
+        match below_names(table, first) {
+            Some(layout) => Some(layout),
+            None => bare(table, first)?,
         }
+    } else {
+        let columns: BTreeSet<usize> = [0, 1, table.width() - 1].into_iter().collect();
+        for column in columns {
+            if let Some(header) = header(table, column) {
+                return named(table, column, header).map(Some);
+            }
+        }
+        beside_names(table, first)?
+    };
+    match layout {
+        Some(layout) if layout.names.len() > REGIONS_MAX => Err(too_many()),
+        layout => Ok(layout),
     }
-    Ok(beside_names(table, first))
-}
-
-fn is_number(table: &Table<'_>, row: usize, column: usize) -> bool {
-    matches!(table.cell(row, column), Cell::Number(..) | Cell::Ambiguous)
-}
-
-fn is_text(table: &Table<'_>, row: usize, column: usize) -> bool {
-    table.cell(row, column) == Cell::Text
 }
 
 /// A row with names, which R writes one column too far to the left.
@@ -64,24 +68,26 @@ struct Header {
 
 impl Header {
     fn title<'t>(self, table: &'t Table<'_>, column: usize) -> &'t str {
-        column.checked_sub(self.shift).map_or("", |column| table.text(self.row, column))
+        column.checked_sub(self.shift).map_or("", |column| text(table, self.row, column))
     }
 }
 
 /// Finds the row that has the names of this column again.
 fn header(table: &Table<'_>, column: usize) -> Option<Header> {
-    let names: BTreeSet<String> =
-        (0..table.rows()).map(|row| table.text(row, column).to_lowercase()).collect();
+    let names: BTreeSet<String> = (0..table.rows()).map(|row| folded(text(table, row, column))).collect();
     let longest = (1..table.rows()).map(|row| table.len(row)).max().unwrap_or(0);
     // A row that begins with a number has latencies.
     for row in (0..table.rows().min(TITLES_MAX)).filter(|row| !is_number(table, *row, column)) {
         let below = row + 1..remarks(table, row);
-        let is_name = || below.clone().any(|below| table.text(below, 0) == table.text(row, 0));
+        let is_name = || below.clone().any(|below| text(table, below, 0) == text(table, row, 0));
         let is_shifted = column == 0 && table.len(row) + 1 == longest && is_name();
         let header = Header { row, shift: usize::from(is_shifted) };
+        if has_latencies(table, column, row) {
+            continue;
+        }
         let found = (0..table.width()).filter(|other| {
-            let title = header.title(table, *other);
-            *other != column && !title.is_empty() && names.contains(&title.to_lowercase())
+            let title = folded(header.title(table, *other));
+            *other != column && !title.is_empty() && names.contains(&title)
         });
         let holds_latencies = |other: &usize| {
             below.clone().filter(|row| is_text(table, *row, *other)).count() * 2 <= below.len()
@@ -99,19 +105,31 @@ fn header(table: &Table<'_>, column: usize) -> Option<Header> {
     None
 }
 
+/// Whether the numbers of a row are latencies, and no names of regions. In a symmetric matrix, a row has the numbers of a
+/// column again, as a header would. But titles stand above it, or its name stands beside it.
+fn has_latencies(table: &Table<'_>, column: usize, row: usize) -> bool {
+    let has_numbers = (0..table.len(row)).any(|other| is_number(table, row, other));
+    let has_titles = || (0..row).any(|above| table.len(above) + 1 >= table.width() && table.len(above) > 2);
+    let has_names = |other: usize| (row..remarks(table, row)).all(|below| is_text(table, below, other));
+    let is_named = || !is_text(table, row, column) && (0..table.width()).any(has_names);
+    // Beside the numbers, a row may have a name and a code.
+    let are_all_numbers = || (0..table.len(row)).filter(|other| is_text(table, row, *other)).count() <= 2;
+    has_numbers && are_all_numbers() && (is_named() || has_titles())
+}
+
 /// A matrix whose regions are named by this column and by the header.
 fn named(table: &Table<'_>, column: usize, header: Header) -> Result<Layout, TableError> {
     let has_corner = header.shift == 0;
     let mut layout = Layout { header: Some(header.row), column, has_corner, ..Layout::default() };
     let below = header.row + 1..table.rows();
     let mut known: BTreeMap<String, usize> = BTreeMap::new();
-    let is_exact = is_exact(table, column, header);
-    let key = |name: &str| if is_exact { name.to_owned() } else { name.to_lowercase() };
+    let is_exact = needs_exact_names(table, column, header);
+    let key = |name: &str| if is_exact { name.to_owned() } else { folded(name) };
     let end = table.len(header.row) + header.shift;
     for other in (0..end).filter(|other| *other != column) {
         let title = header.title(table, other);
         let has_numbers = below.clone().any(|row| is_number(table, row, other));
-        let is_row = || below.clone().any(|row| key(table.text(row, column)) == key(title));
+        let is_row = || below.clone().any(|row| key(text(table, row, column)) == key(title));
         if !has_numbers && (title.is_empty() || !is_row()) || title.is_empty() && other < column {
             // Remarks, or numbers of the rows.
             continue;
@@ -132,7 +150,7 @@ fn named(table: &Table<'_>, column: usize, header: Header) -> Result<Layout, Tab
     let mut has_row = vec![false; width];
     let remarks = remarks(table, header.row);
     for row in below {
-        let own = table.text(row, column);
+        let own = text(table, row, column);
         let has_numbers = || (0..table.width()).any(|other| other != column && is_number(table, row, other));
         if !known.contains_key(&key(own)) && (row >= remarks || !has_numbers()) {
             // Units below the names, or remarks below the latencies.
@@ -167,91 +185,15 @@ fn remarks(table: &Table<'_>, header: usize) -> usize {
     first.unwrap_or(table.rows())
 }
 
-/// Whether the header has the names as the column has them, or else in another case.
-fn is_exact(table: &Table<'_>, column: usize, header: Header) -> bool {
-    let names: BTreeSet<&str> = (header.row + 1..table.rows()).map(|row| table.text(row, column)).collect();
-    (0..table.width()).any(|other| other != column && names.contains(header.title(table, other)))
-}
-
-/// A matrix of which only the first row has names: the rows have the same order.
-fn below_names(table: &Table<'_>, first: usize) -> Option<Layout> {
-    let row = first.checked_sub(1)?;
-    let has_numbers = |column: usize| (first..table.rows()).any(|row| is_number(table, row, column));
-    let columns =
-        (0..table.width()).filter(|column| !table.text(row, *column).is_empty() && has_numbers(*column));
-    let columns: Vec<(usize, usize)> = columns.zip(0..).collect();
-    let names: Vec<String> = columns.iter().map(|(column, _)| table.text(row, *column).to_owned()).collect();
-    let distinct: BTreeSet<&String> = names.iter().collect();
-    let (start, count) = (columns.first()?.0, names.len());
-    let is_whole = count > 1 && table.rows() - first == count && distinct.len() == count && start < 2;
-    if !is_whole || !is_square(table, [first, start], count) {
-        return None;
-    }
-    let rows = (first..table.rows()).zip(0..).collect();
-    Some(Layout { names, rows, columns, header: Some(row), has_corner: start == 1, ..Layout::default() })
-}
-
-/// Whether so many rows and columns are a matrix and no list: it has no numbers on its diagonal, or is symmetric.
-fn is_square(table: &Table<'_>, [row, column]: [usize; 2], count: usize) -> bool {
-    let cell = |from: usize, to: usize| table.cell(row + from, column + to);
-    let is_apart = |region: usize| matches!(cell(region, region), Cell::Number(value, _) if value != 0.0);
-    !(0..count).any(is_apart) || (0..count).all(|from| (0..from).all(|to| cell(from, to) == cell(to, from)))
-}
-
-/// A matrix of which only the first column has names.
-fn beside_names(table: &Table<'_>, first: usize) -> Option<Layout> {
-    let rows = first..table.rows();
-    let names: Vec<String> = rows.clone().map(|row| table.text(row, 0).to_owned()).collect();
-    let distinct: BTreeSet<&String> = names.iter().collect();
-    let has_latencies = |row: usize| (1..table.width()).all(|column| !is_text(table, row, column));
-    let is_matrix = names.len() > 1 && table.width() == names.len() + 1 && distinct.len() == names.len();
-    if !is_matrix || !rows.clone().all(|row| is_text(table, row, 0) && has_latencies(row)) {
-        return None;
-    }
-    Some(Layout {
-        columns: (1..table.width()).zip(0..).collect(),
-        rows: rows.zip(0..).collect(),
-        names,
-        ..Layout::default()
-    })
-}
-
-/// A matrix of numbers alone. Its regions are numbered, by the table or else from 0.
-fn bare(table: &Table<'_>, first: usize) -> Option<Layout> {
-    let (rows, columns) = (table.rows() - first, table.width());
-    let counts = |cells: Vec<&str>| {
-        let numbers: Vec<Option<u32>> = cells.iter().map(|cell| cell.parse().ok()).collect();
-        numbers.len() > 1
-            && numbers[0].is_some_and(|number| number < 2)
-            && numbers.windows(2).all(|pair| pair[0].and_then(|number| number.checked_add(1)) == pair[1])
+/// Whether two names of rows, or two of columns, differ only in case and punctuation. Otherwise these do not count.
+fn needs_exact_names(table: &Table<'_>, column: usize, header: Header) -> bool {
+    let are_confused = |names: BTreeSet<&str>| {
+        let names = names.iter().copied().filter(|name| !name.is_empty());
+        names.clone().map(folded).collect::<BTreeSet<_>>().len() < names.count()
     };
-    let row = |from: usize| (from..columns).map(|column| table.text(first, column)).collect::<Vec<_>>();
-    let column = |from: usize| (first + from..table.rows()).map(|row| table.text(row, 0)).collect::<Vec<_>>();
-    let numbered = |row_names: usize, column_names: usize, names: Vec<&str>| {
-        let start = [first + row_names, column_names];
-        is_square(table, start, names.len()).then(|| Layout {
-            rows: (start[0]..table.rows()).zip(0..).collect(),
-            columns: (column_names..columns).zip(0..).collect(),
-            names: names.into_iter().map(str::to_owned).collect(),
-            ..Layout::default()
-        })
-    };
-    if rows > 1 && columns == rows + 1 && counts(column(0)) {
-        return numbered(0, 1, column(0));
-    }
-    if columns > 1 && rows == columns + 1 && counts(row(0)) {
-        return numbered(1, 0, row(0));
-    }
-    if rows != columns || rows < 2 {
-        return None;
-    }
-    // Names that are numbers, below and beside an empty first cell: these count up, or the diagonal has latencies.
-    let has_diagonal = (1..rows).any(|region| !table.text(first + region, region).is_empty());
-    if table.cell(first, 0) == Cell::Missing && row(1) == column(1) && (counts(row(1)) || has_diagonal) {
-        return numbered(1, 1, row(1));
-    }
-    let names: Vec<String> = (0..rows).map(|region| region.to_string()).collect();
-    numbered(0, 0, names.iter().map(String::as_str).collect())
+    let titles = (0..table.width()).filter(|other| *other != column).map(|other| header.title(table, other));
+    are_confused(titles.collect())
+        || are_confused((header.row + 1..table.rows()).map(|row| text(table, row, column)).collect())
 }
 
 impl Layout {

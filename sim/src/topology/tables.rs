@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use seedbed_core::contract::Duration;
 
+use super::cells::{cell, is_number, is_text, text};
 use super::layout::{self, Layout, in_line};
 use super::{MapKeys, REGIONS_MAX, TopologyError, excerpt, expected, is_halved, latency, malformed, name};
 use crate::distribution::{LATENCY, unit};
-use crate::table::{Body, Cell, Table, TableError, Unit, Wanted, is_no_time, is_round_trip, words};
+use crate::table::{
+    Body, Cell, ColumnName, Table, TableError, Unit, Wanted, is_no_time, is_round_trip, words,
+};
 
 /// What a table says.
 #[derive(Debug, Default)]
@@ -25,8 +28,8 @@ pub(super) struct Latencies {
 const EXPECTED: &str = "expected a matrix whose first row and column name the regions, or a list with the columns `from`, \
                         `to` and `latency`";
 
-pub(super) fn read(text: &str, keys: &MapKeys) -> Result<Latencies, TopologyError> {
-    let table = Table::read(text, &keys.columns, true)?;
+pub(super) fn read(source: &str, keys: &MapKeys) -> Result<Latencies, TopologyError> {
+    let table = Table::read(source, &keys.columns, true)?;
     if table.rows() == 0 {
         return Err(malformed(1, 1, EXPECTED));
     }
@@ -49,7 +52,32 @@ pub(super) fn read(text: &str, keys: &MapKeys) -> Result<Latencies, TopologyErro
         let way = (ways[from][to], ways[to][from]);
         (ways[from][to], ways[to][from]) = (way.0.or(way.1), way.1.or(way.0));
     }
+    if keys.detours {
+        take_detours(&mut latencies);
+    }
     Ok(latencies)
+}
+
+/// Replaces each way between two regions by the shortest one, with the algorithm of Floyd and Warshall.
+fn take_detours(Latencies { ways, unusable, .. }: &mut Latencies) {
+    /// Longer than any way, and so short that a sum of two does not overflow.
+    const NO_WAY: u64 = u64::MAX / 2;
+    // A zero is no link, as in an adjacency matrix.
+    let link = |way: &Option<Duration>| way.filter(|way| !way.is_zero()).map_or(NO_WAY, Duration::as_nanos);
+    let mut shortest: Vec<Vec<u64>> = ways.iter().map(|row| row.iter().map(link).collect()).collect();
+    for via in (0..ways.len()).filter(|via| !unusable.contains_key(via)) {
+        let onwards = shortest[via].clone();
+        for row in shortest.iter_mut().filter(|row| row[via] < NO_WAY) {
+            let there = row[via];
+            row.iter_mut().zip(&onwards).for_each(|(way, onward)| *way = (*way).min(there + onward));
+        }
+    }
+    for (from, (row, shortest)) in ways.iter_mut().zip(shortest).enumerate() {
+        // The latency within a region stays as it is.
+        for (to, nanos) in shortest.into_iter().enumerate().filter(|(to, _)| *to != from) {
+            row[to] = (nanos < NO_WAY).then(|| Duration::from_nanos(nanos));
+        }
+    }
 }
 
 /// How the numbers of a table become latencies.
@@ -61,7 +89,7 @@ struct Scale {
 impl Scale {
     /// The latency of a cell, if it has one. `None` if it holds something else.
     fn read(&self, table: &Table<'_>, row: usize, column: usize) -> Option<Option<Duration>> {
-        match table.cell(row, column) {
+        match cell(table, row, column) {
             Cell::Missing => Some(None),
             Cell::Number(value, own) => latency(value, own.unwrap_or(self.unit), self.is_halved).map(Some),
             _ => None,
@@ -78,7 +106,7 @@ type Ways = Vec<Vec<Option<Duration>>>;
 fn matrix(table: &Table<'_>, layout: Layout, keys: &MapKeys) -> Result<Latencies, TopologyError> {
     let first = layout.rows.first().map_or(0, |(row, _)| *row);
     let (header, column) = (layout.header.unwrap_or(first), layout.column);
-    let corner = if layout.has_corner { table.text(header, column) } else { "" };
+    let corner = if layout.has_corner { text(table, header, column) } else { "" };
     let titles =
         || (0..header).flat_map(|row| (0..table.len(row)).map(move |column| table.text(row, column)));
     // Units can stand between the names and the numbers, in the first cell, or in a sentence above.
@@ -113,7 +141,7 @@ fn matrix(table: &Table<'_>, layout: Layout, keys: &MapKeys) -> Result<Latencies
                 }
             }
         }
-        let is_more = |column: &usize| matches!(table.cell(row, *column), Cell::Number(..) | Cell::Ambiguous);
+        let is_more = |column: &usize| is_number(table, row, *column);
         if let Some(column) = (end..table.len(row)).find(is_more).filter(|_| !is_lonely[from]) {
             let problem = format!("more than the {} latencies of the header", layout.columns.len());
             return Err(table.wrong(row, column, problem).into());
@@ -141,7 +169,7 @@ fn forget_zeros(ways: &mut Ways) {
 
 fn pairs(table: &Table<'_>, keys: &MapKeys) -> Result<Latencies, TopologyError> {
     let body = table.body();
-    let ends = ends(table, &body).ok_or_else(|| malformed(table.line(0), 1, EXPECTED))?;
+    let ends = ends(table, &body, keys).ok_or_else(|| malformed(table.line(0), 1, EXPECTED))?;
     let wanted = Wanted { what: "the latency", words: &LATENCY, is_moment: false, besides: &ends };
     let column = table.find(&body, &wanted, &keys.columns)?;
     let speaks = table.round_trips(&body, column);
@@ -156,7 +184,7 @@ fn pairs(table: &Table<'_>, keys: &MapKeys) -> Result<Latencies, TopologyError> 
     for row in body.first..table.rows() {
         let mut pair = [0; 2];
         for (region, column) in pair.iter_mut().zip(ends) {
-            let name = name(table.text(row, column)).map_err(|problem| table.wrong(row, column, problem))?;
+            let name = name(text(table, row, column)).map_err(|problem| table.wrong(row, column, problem))?;
             let next = known.len();
             *region = *known.entry(name).or_insert(next);
             if known.len() > REGIONS_MAX {
@@ -180,14 +208,13 @@ fn pairs(table: &Table<'_>, keys: &MapKeys) -> Result<Latencies, TopologyError> 
 }
 
 /// The columns that name both ends of a pair: by their titles, or because they alone hold names.
-fn ends(table: &Table<'_>, body: &Body) -> Option<[usize; 2]> {
+fn ends(table: &Table<'_>, body: &Body, keys: &MapKeys) -> Option<[usize; 2]> {
     const FROM: [&str; 8] = ["from", "source", "src", "origin", "sender", "client", "start", "a"];
     const TO: [&str; 9] = ["to", "target", "destination", "dest", "dst", "receiver", "server", "end", "b"];
     const LOOKED_AT: usize = 1_000;
     let rows = body.first..table.rows().min(body.first + LOOKED_AT);
-    let is_name = |column: &usize| {
-        rows.clone().filter(|row| table.cell(*row, *column) == Cell::Text).count() * 2 > rows.len()
-    };
+    let is_name =
+        |column: &usize| rows.clone().filter(|row| is_text(table, *row, *column)).count() * 2 > rows.len();
     let names: Vec<usize> = (0..table.width()).filter(is_name).collect();
     let titled = |known: &[&str]| {
         let is_it = |column: &&usize| {
@@ -198,11 +225,17 @@ fn ends(table: &Table<'_>, body: &Body) -> Option<[usize; 2]> {
         let all: Vec<usize> = (0..table.width()).collect();
         names.iter().find(is_it).or_else(|| all.iter().find(is_it)).copied()
     };
+    let is_third = table.width() == 3 || keys.columns.column == Some(ColumnName::Position(3));
+    // Latencies have fractions, and the numbers of regions have none.
+    let is_whole = |row: usize, column: usize| {
+        matches!(cell(table, row, column), Cell::Number(number, None) if libm::trunc(number) == number)
+            || is_text(table, row, column)
+    };
+    let are_numbered = || !rows.is_empty() && rows.clone().all(|row| is_whole(row, 0) && is_whole(row, 1));
     match (titled(&FROM), titled(&TO), names.as_slice()) {
         (Some(from), Some(to), _) if from != to => Some([from, to]),
         (_, _, &[from, to]) => Some([from, to]),
-        // Numbers of regions.
-        (_, _, []) if table.width() == 3 && !rows.is_empty() => Some([0, 1]),
+        (_, _, []) if is_third && are_numbered() => Some([0, 1]),
         _ => None,
     }
 }

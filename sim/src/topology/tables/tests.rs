@@ -53,6 +53,18 @@ fn one_matrix_may_be_written_in_many_ways() {
         "tokyo,0,120.5,118\nlondon,120.5,0,5\nparis,118,5,0\n",
         "tokyo,london,paris,x\n0,120.5,118,tokyo\n120.5,0,5,london\n118,5,0,paris\n",
         "x,TOKYO,LONDON,PARIS,Remarks\ntokyo,0,120.5,118,checked\nlondon,120.5,0,5,checked\nparis,118,5,0,\n",
+        // Markup, and other names above the columns.
+        "|ms|tokyo|london|paris|\n|-|-|-|-|\n|**tokyo**||120.5|118|\n|**london**|120.5||**5**|\n|**paris**|118|5||\n",
+        "x,`tokyo`,_london_,<b>paris</b>\n[paris](p.html),118,5,\n*tokyo*,,120.5,118\nlondon,120.5,,5\n",
+        "ms,jp-1,gb-1,fr-1\ntokyo,,120.5,118\nlondon,120.5,,5\nparis,118,5,\n",
+        "ms,to tokyo,to london,to paris\ntokyo,-,120.5,118\nlondon,120.5,-,5\nparis,118,5,-\n",
+        "ms,1,2,3\ntokyo,,120.5,118\nlondon,120.5,,5\nparis,118,5,\n",
+        "ms,T,L,P\ntokyo\nlondon,120.5\nparis,118,5\n",
+        "ms,T,L,P\ntokyo,,120.5,118\nlondon,,,5\nparis\n",
+        "Latency (us),T,L,P\ntokyo,,120500,118000\nlondon,120500,,5000\nparis,118000,5000,\n",
+        "tokyo,,120.5,118\nlondon,120.5,,5\nparis,118,5,\n",
+        // Marks for what is missing.
+        "x,tokyo,london,paris\ntokyo,-1,120.5,inf\nlondon,timeout,\u{d7},5\nparis,118,-999,n.a.\n",
         // Titles and units.
         "Latencies, measured in May,,\n,,,\nx,tokyo,london,paris\ntokyo,0,120.5,118\nlondon,120.5,0,5\nparis,118,5,0\n",
         "x,tokyo,london,paris\n,us,us,us\ntokyo,0,120500,118000\nlondon,120500,0,5000\nparis,118000,5000,0\n",
@@ -76,6 +88,10 @@ fn a_matrix_without_names_has_numbered_regions() {
     for (text, regions) in [
         ("0,20,30\n20,0,40\n30,40,0\n", ["0", "1", "2"]),
         (",20,30\n20,,40\n30,40,\n", ["0", "1", "2"]),
+        ("-,20,30\n20,-,40\n30,40,-\n", ["0", "1", "2"]),
+        ("NaN 20 30\n20 NaN 40\n30 40 NaN\n", ["0", "1", "2"]),
+        ("-1 20 30\n20 0 40\n30 -1 0\n", ["0", "1", "2"]),
+        ("x,a.1,b.1,c.1\nb-1,20,0,40\na-1,0,20,30\nc-1,30,40,0\n", ["a-1", "b-1", "c-1"]),
         ("0\n20,0\n30,40,0\n", ["0", "1", "2"]),
         ("0 20 30\n20 0 40\n30 40 0\n", ["0", "1", "2"]),
         (",0,1,2\n0,0,20,30\n1,20,0,40\n2,30,40,0\n", ["0", "1", "2"]),
@@ -91,6 +107,51 @@ fn a_matrix_without_names_has_numbered_regions() {
         assert_eq!(map.regions(), regions, "{text:?}");
         assert_eq!(micros(&map), [0, 20_000, 30_000, 20_000, 0, 40_000, 30_000, 40_000, 0], "{text:?}");
     }
+}
+
+#[test]
+fn a_measured_matrix_may_have_numbers_on_its_diagonal() {
+    for (text, regions, first) in [
+        ("0 17 32 44\n19 0 21 30\n31 20 90 12\n40 33 11 0\n", 4, [0, 17_000]),
+        ("1 17 32\n19 1 21\n31 20 2\n", 3, [1_000, 17_000]),
+        ("0 1.5 3\n1.7 0 2\n3 2 9\n", 3, [0, 1_500]),
+        ("ms,A,B\na,1,17\nb,19,2\n", 2, [1_000, 17_000]),
+    ] {
+        let map = read(text);
+        assert_eq!((map.regions().len(), &micros(&map)[..2]), (regions, &first[..]), "{text:?}");
+    }
+}
+
+#[test]
+fn rows_and_columns_that_may_be_different_regions_are_refused() {
+    for (text, cause) in [
+        // Clients and servers; columns in another order; a half without its diagonal.
+        ("ms,paris,rome\noslo,30,40\nlima,110,120\n", "write the name of each row above its column"),
+        (
+            "ms,L,T,P\ntokyo,120,,118\nlondon,,120,5\nparis,5,118,\n",
+            "write the name of each row above its column",
+        ),
+        ("a\nb,1\nc,3,2\n", "write the name of each row above its column"),
+        ("20\n30,40\n50,60,70\n", "name the rows and columns"),
+        ("0 1 20 9\n1 2 30 9\n2 3 40 9\n3 0 50 9\n", "say `column = 3`"),
+    ] {
+        let error = Matrix::from_csv(text).expect_err(text).to_string();
+        assert!(error.contains(cause), "{text:?}: {error}");
+    }
+    let row = format!("{}\n", "1 ".repeat(REGIONS_MAX + 1));
+    let error = Matrix::from_csv(&row.repeat(REGIONS_MAX + 100)).unwrap_err().to_string();
+    assert!(error.contains("more than 1024 regions"), "{error}");
+}
+
+#[test]
+fn detours_are_the_shortest_ways_of_a_table() {
+    let keys = MapKeys { detours: true, ..MapKeys::default() };
+    let meant = [0, 10_000, 30_000, 10_000, 0, 20_000, 30_000, 20_000, 0];
+    for text in ["a b 10\nb c 20\n", "a b 10\nb c 20\na c 99\n", "0 10 0\n10 0 20\n0 20 0\n"] {
+        assert_eq!(micros(&Map::parse(text, &keys).unwrap()), meant, "{text:?}");
+    }
+    let apart = Map::parse("a b 10\nc d 20\n", &keys).unwrap().matrix(&[0, 2], Duration::ZERO);
+    assert_eq!(apart.unwrap_err().to_string(), "there is no path from a to c");
 }
 
 #[test]
@@ -202,7 +263,7 @@ fn what_is_wrong_is_said_with_its_place() {
         ("x,a,b\na,0,1\na,1,0", "line 3, column 1: a second row for \"a\"".into()),
         ("x,a,b,c\na,0,1,2\nb,1,0,2", "line 1, column 1: the table has no row for \"c\": leave it out of `regions`".into()),
         ("x,a,b\na,0,1,2\nb,1,0", "line 2, column 7: more than the 2 latencies of the header".into()),
-        ("x,a,ä\na,0,1\nä,-1,0", "line 3, column 3: expected milliseconds from 0 to 86400000, found \"-1\"".into()),
+        ("x,a,ä\na,0,1\nä,-2,0", "line 3, column 3: expected milliseconds from 0 to 86400000, found \"-2\"".into()),
         ("x,a,b\na,0,no\nb,1,0", "line 2, column 5: expected milliseconds from 0 to 86400000, found \"no\"".into()),
         ("x,a,b\na,0,1e300\nb,1,0", "line 2, column 5: expected milliseconds from 0 to 86400000, found \"1e300\"".into()),
         ("a,b,5\na,\"c,6\nb,c,7", "line 2, column 3: this cell begins with a quote that nothing ends".into()),

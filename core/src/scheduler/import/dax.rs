@@ -1,13 +1,16 @@
 //! Abstract workflows of Pegasus: DAX, with run times as in the synthetic workflows of Bharathi et al. (WORKS 2008).
 
-use crate::ordered::OrderedMap;
+mod order;
+
+use crate::ordered::{OrderedMap, OrderedSet};
 use roxmltree::{Document, Node};
 
 use super::files::{Listed, Listing, nanos};
 use super::{ImportError, Workflow, excerpt, shortened};
+use order::{Disorder, PAIRS_MAX};
 
 /// Reads a workflow. The name of a task is the `name` and the `id` of its job, and its work is its `runtime`, in
-/// seconds.
+/// seconds. A job depends on its parents, and on the jobs that write its files: see [`order`].
 pub(super) fn read(text: &str) -> Result<Workflow, ImportError> {
     let document = Document::parse(text).map_err(|error| {
         let place = error.pos();
@@ -18,6 +21,10 @@ pub(super) fn read(text: &str) -> Result<Workflow, ImportError> {
         ImportError::text(place.row as usize, place.col as usize, problem)
     };
     let root = document.root_element();
+
+    if let Some(inner) = all(root, "dax").chain(all(root, "dag")).next() {
+        return Err(wrong(inner, "a workflow within a workflow has no run time, expected a `job`".into()));
+    }
 
     let mut places: OrderedMap<&str, usize> = OrderedMap::new();
     let (mut files, mut sizes): (OrderedMap<&str, usize>, Vec<u64>) = (OrderedMap::new(), Vec::new());
@@ -32,17 +39,26 @@ pub(super) fn read(text: &str) -> Result<Workflow, ImportError> {
             || wrong(job, format!("job {} has no `runtime`, expected seconds, at least 0", excerpt(id)));
         let name = job.attribute("name").map_or_else(|| id.to_owned(), |name| format!("{name}_{id}"));
         let mut task = Listed { name, work: runtime.ok_or_else(problem)?, ..Listed::default() };
-        for uses in all(job, "uses") {
+        for uses in ["uses", "stdin", "stdout"].into_iter().flat_map(|name| all(job, name)) {
             let Some(file) = uses.attribute("file").or(uses.attribute("name")) else { continue };
             let place = *files.entry(file).or_insert_with(|| {
                 sizes.push(0);
                 sizes.len() - 1
             });
-            let size = uses.attribute("size").and_then(|size| size.trim().parse::<f64>().ok());
-            sizes[place] = sizes[place].max(size.unwrap_or_default() as u64);
-            match uses.attribute("link") {
-                Some("output") => task.outputs.push(place),
-                _ => task.inputs.push(place),
+            sizes[place] = sizes[place].max(size(uses).map_err(|problem| wrong(uses, problem))?);
+            let usual = if uses.tag_name().name() == "stdout" { "output" } else { "input" };
+            match uses.attribute("link").unwrap_or(usual).trim().to_ascii_lowercase().as_str() {
+                "input" => task.inputs.push(place),
+                "output" => task.outputs.push(place),
+                "inout" => {
+                    task.inputs.push(place);
+                    task.outputs.push(place);
+                }
+                "none" | "checkpoint" => {}
+                other => {
+                    let expected = "expected the link `input`, `output`, `inout`, `checkpoint` or `none`";
+                    return Err(wrong(uses, format!("{}, {expected}", excerpt(other))));
+                }
             }
         }
         tasks.push(task);
@@ -52,14 +68,36 @@ pub(super) fn read(text: &str) -> Result<Workflow, ImportError> {
         let known = places.get(name).copied();
         known.ok_or_else(|| wrong(node, format!("{}, expected the id of a job", excerpt(name))))
     };
-    let mut pairs = Vec::new();
+    let mut declared = OrderedSet::new();
     for child in all(root, "child") {
         let place = find(child)?;
         for parent in all(child, "parent") {
-            pairs.push((find(parent)?, place));
+            declared.insert((find(parent)?, place));
         }
     }
+    let pairs = order::dependencies(&tasks, sizes.len(), &declared).map_err(|disorder| match disorder {
+        Disorder::Cycle(index) => {
+            let job = all(root, "job").nth(index).unwrap_or(root);
+            let id = excerpt(job.attribute("id").unwrap_or_default());
+            wrong(job, format!("job {id} needs itself: it lies on a cycle of parents, or of files that jobs write and read"))
+        }
+        Disorder::TooEntangled => {
+            let expected = format!("expected at most {PAIRS_MAX} pairs of a writer and a reader");
+            wrong(root, format!("too many jobs share files, {expected}, and few files with several writers"))
+        }
+    })?;
     Listing { tasks, pairs, sizes, place: "job" }.assemble()
+}
+
+/// The size of a file in bytes, or 0 if the element tells none.
+fn size(uses: Node<'_, '_>) -> Result<u64, String> {
+    let Some(text) = uses.attribute("size").map(str::trim).filter(|text| !text.is_empty()) else {
+        return Ok(0);
+    };
+    let bytes = text.parse::<f64>().ok().filter(|bytes| bytes.is_finite() && *bytes >= 0.0);
+    bytes
+        .map(|bytes| bytes as u64)
+        .ok_or_else(|| format!("{}, expected a size in bytes, at least 0", excerpt(text)))
 }
 
 /// The elements of this name within another.

@@ -76,12 +76,15 @@ impl Listing<'_> {
     }
 
     fn needs(&self) -> Result<Vec<TaskNeeds>, ImportError> {
-        let mut is_made = vec![false; self.sizes.len()];
+        let mut writers = vec![0_usize; self.sizes.len()];
         for file in self.tasks.iter().flat_map(|task| &task.outputs) {
-            is_made[*file] = true;
+            writers[*file] += 1;
         }
         let needs = |(place, task): (usize, &Listed)| {
-            let input = self.sum(place, task.inputs.iter().filter(|file| !is_made[**file]))?;
+            // A file that only its reader writes must have been there before.
+            let is_from_outside =
+                |file: &&usize| writers[**file] == usize::from(task.outputs.binary_search(file).is_ok());
+            let input = self.sum(place, task.inputs.iter().filter(is_from_outside))?;
             Ok(TaskNeeds { cores: task.cores, memory: task.memory, input })
         };
         self.tasks.iter().enumerate().map(needs).collect()

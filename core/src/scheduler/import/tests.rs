@@ -237,6 +237,61 @@ fn a_workflow_of_pegasus_is_read() {
     }
 }
 
+/// A DAX with jobs named 0, 1 and so on. Each has a list such as `input a, output b`. All files have 5 bytes.
+fn dax(jobs: &[&str], parents: &[(usize, usize)]) -> String {
+    let mut text = "<adag>\n".to_owned();
+    for (id, files) in jobs.iter().enumerate() {
+        text += &format!("<job id='{id}' runtime='1'>");
+        for (link, file) in files.split(", ").filter_map(|uses| uses.split_once(' ')) {
+            text += &format!("<uses file='{file}' link='{link}' size='5'/>");
+        }
+        text += "</job>\n";
+    }
+    for (parent, child) in parents {
+        text += &format!("<child ref='{child}'><parent ref='{parent}'/></child>\n");
+    }
+    text + "</adag>"
+}
+
+#[test]
+fn a_job_of_pegasus_waits_for_the_writers_of_its_files() {
+    let found = |jobs: &[&str], parents: &[(usize, usize)]| {
+        let mut found = edges(&workflow(&dax(jobs, parents), UNIT).unwrap().graph);
+        found.sort_unstable();
+        found
+    };
+    assert_eq!(found(&["input a", "output a"], &[]), [(1, 0, 5)]);
+    assert_eq!(found(&["output a", "output a", "input a"], &[]), [(0, 2, 5), (1, 2, 5)]);
+    assert_eq!(found(&["output a", "output a", "input a"], &[(0, 2)]), [(0, 2, 5), (1, 2, 5)]);
+    assert_eq!(found(&["output a", "inout a", "input a"], &[]), [(0, 1, 5), (0, 2, 5), (1, 2, 5)]);
+    // A later version of the file, and two files of one name.
+    assert_eq!(found(&["output a", "input a", "output a"], &[(1, 2)]), [(0, 1, 5), (1, 2, 0)]);
+    assert_eq!(
+        found(&["output a", "input a", "output a", "input a"], &[(0, 1), (2, 3)]),
+        [(0, 1, 5), (2, 3, 5)]
+    );
+    assert_eq!(needs(&workflow(&dax(&["inout a"], &[]), UNIT).unwrap())[0].2, 5);
+}
+
+#[test]
+fn jobs_of_pegasus_without_an_order_are_refused() {
+    for (text, expected) in [
+        (dax(&["input a, output b", "input b, output a"], &[]), "needs itself"),
+        (dax(&["input a", "output a"], &[(0, 1)]), "needs itself"),
+        (
+            dax(&["input a", "output a", "output a"], &[(0, 1), (0, 2)]),
+            "line 2, column 1: job `0` needs itself",
+        ),
+        (dax(&["inout a", "inout a"], &[]), "needs itself"),
+        (dax(&["out a"], &[]), "`out`, expected the link"),
+        (dax(&["input a"], &[]).replace("'5'", "'5 MB'"), "`5 MB`, expected a size in bytes"),
+        ("<adag><job id='a' runtime='1'/><dax id='b'/></adag>".into(), "a workflow within a workflow"),
+    ] {
+        let message = told(workflow(&text, UNIT));
+        assert!(message.contains(expected), "{message}");
+    }
+}
+
 #[test]
 fn a_graph_in_dot_is_read() {
     let text = "digraph G { // made for this test

@@ -13,6 +13,7 @@ mod golden;
 #[cfg(feature = "real")]
 mod http;
 mod hunt;
+mod inputs;
 mod judge;
 #[cfg(feature = "real")]
 mod keys;

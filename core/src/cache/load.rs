@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::trace::{self, REQUESTS_MAX, TraceKeys};
 use crate::contract::{Dice, Keys, Life, NodeId};
+use crate::distribution::Files;
 use crate::ordered::OrderedMap;
-use crate::settings::{Node, Probability, Problems, Setting, Shape, Value};
-
-const REQUESTS_MAX: u64 = 10_000_000;
+use crate::settings::{Node, Probability, Problems, Setting, Shape, Table, Value};
 
 crate::settings! {
     /// The requests of clients. They are the same in each run, because Belady's policy must know them ahead.
@@ -21,8 +21,10 @@ crate::settings! {
         pub requests: u64 = 100_000, in 1..=REQUESTS_MAX;
         /// Another number draws other requests.
         pub sample: u64 = 0;
-        /// A file with the requests instead: a key on each line, or `START COUNT IGNORED REQUEST` as in the traces of ARC.
+        /// A file with the requests instead: a key on each line, a table, or a trace of ARC.
         pub trace: Option<String> = None;
+        /// How to read the trace.
+        pub trace_keys: TraceKeys, flat;
         /// The share of requests that purge their object. Only `cache` can do that.
         pub purges: Probability = Probability::NEVER;
     }
@@ -44,6 +46,12 @@ pub struct Request {
     pub next: u64,
 }
 
+impl Default for Written {
+    fn default() -> Self {
+        crate::settings::read(&Node::unwritten(Value::Table(Table::default()))).expect("no key is required")
+    }
+}
+
 impl Setting for Load {
     fn shape() -> Shape {
         Written::shape()
@@ -63,16 +71,26 @@ impl Load {
         &mut self,
         read: &mut dyn FnMut(&str) -> Result<String, String>,
     ) -> Result<(), (&'static str, String)> {
-        let keys = match &self.written.trace {
-            Some(file) => read(file).and_then(|text| trace(&text)).map_err(|why| ("trace", why))?,
-            None => self.drawn(),
+        let text = self.written.trace.as_deref().map_or_else(|| Ok(String::new()), read);
+        self.supply_shared(&|_: &str| text.clone())
+    }
+
+    /// Reads or draws the requests, once for all points of a sweep.
+    pub(crate) fn supply_shared(&mut self, files: &dyn Files) -> Result<(), (&'static str, String)> {
+        let Written { keys, zipf, requests, sample, trace, trace_keys, .. } = &self.written;
+        let shared = match trace {
+            Some(file) => files.shared(&format!("{file:?} {trace_keys:?}"), || {
+                let keys =
+                    trace::read(&files.read(file)?, trace_keys).map_err(|why| format!("{file}: {why}"))?;
+                Ok(linked(keys))
+            }),
+            None if *trace_keys != TraceKeys::default() => Err(
+                "`column`, `separator`, `header` and `format` say how to read a `trace`, and there is none"
+                    .into(),
+            ),
+            None => files.shared(&format!("{keys} {zipf} {requests} {sample}"), || Ok(linked(self.drawn()))),
         };
-        let mut later = OrderedMap::new();
-        let mut requests: Vec<_> = keys.into_iter().map(|key| Request { key, next: u64::MAX }).collect();
-        for (number, request) in requests.iter_mut().enumerate().rev() {
-            request.next = later.insert(request.key, number as u64).unwrap_or(u64::MAX);
-        }
-        self.requests = requests.into();
+        self.requests = shared.map_err(|why| ("trace", why))?;
         Ok(())
     }
 
@@ -92,28 +110,12 @@ impl Load {
     }
 }
 
-fn trace(text: &str) -> Result<Vec<u64>, String> {
-    let mut keys = Vec::new();
-    for (number, line) in
-        (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#'))
-    {
-        let (first, count) =
-            match line.split_whitespace().map(str::parse).take(5).collect::<Vec<Result<u64, _>>>()[..] {
-                [Ok(key)] => (key, 1),
-                [Ok(first), Ok(count), Ok(_), Ok(_)] => (first, count),
-                [Err(_)] if line.starts_with('/') || !line.contains([',', ';']) => {
-                    (u64::from_le_bytes(blake3::hash(line.trim().as_bytes()).as_bytes().as_chunks().0[0]), 1)
-                }
-                _ => {
-                    return Err(format!(
-                        "line {number} has several columns: expected one key, or four integers"
-                    ));
-                }
-            };
-        if count > REQUESTS_MAX - keys.len() as u64 {
-            return Err(format!("the trace has more than {REQUESTS_MAX} requests"));
-        }
-        keys.extend((0..count).map(|nth| first.wrapping_add(nth)));
+/// The requests for these keys, each with the number of the next one for its key.
+fn linked(keys: Vec<u64>) -> Arc<[Request]> {
+    let mut later = OrderedMap::new();
+    let mut requests: Vec<_> = keys.into_iter().map(|key| Request { key, next: u64::MAX }).collect();
+    for (number, request) in requests.iter_mut().enumerate().rev() {
+        request.next = later.insert(request.key, number as u64).unwrap_or(u64::MAX);
     }
-    if keys.is_empty() { Err("the trace has no requests".into()) } else { Ok(keys) }
+    requests.into()
 }

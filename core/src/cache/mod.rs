@@ -16,6 +16,7 @@ mod store;
 mod subject;
 #[cfg(test)]
 mod tests;
+mod trace;
 
 pub(crate) use eviction::Eviction;
 pub use eviction::Policy;

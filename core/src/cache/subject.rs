@@ -4,6 +4,7 @@ use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Purges, Rep
 use crate::contract::{
     Answer, Check, CommandId, Dice, Findings, Gauge, Metric, Observation, Probe, Subject, Time, Turn, View,
 };
+use crate::distribution::Files;
 use crate::ordered::OrderedMap;
 use crate::replication::{self, LogProbe};
 
@@ -87,6 +88,10 @@ impl Subject for Cache {
         read: &mut dyn FnMut(&str) -> Result<String, String>,
     ) -> Result<(), (&'static str, String)> {
         load.supply(read)
+    }
+
+    fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
+        load.supply_shared(files)
     }
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {

@@ -1,6 +1,7 @@
 //! The description of a protocol that Seedbed needs to run experiments and real nodes with it.
 
 use super::{Blob, BlobId, Dice, Duration, NodeId, Probe, Protocol, Time};
+use crate::distribution::Files;
 use crate::history::Operation;
 use crate::settings::{Problem, Setting};
 
@@ -132,6 +133,15 @@ pub trait Subject: Protocol {
     ) -> Result<(), (&'static str, String)> {
         let _ = (load, read);
         Ok(())
+    }
+
+    /// Does what [`supply`](Self::supply) does, and by default calls it. Implement it if the content is large: with
+    /// `files.shared`, all points of a sweep have one copy of it.
+    ///
+    /// # Errors
+    /// The same as for [`supply`](Self::supply).
+    fn supply_shared(load: &mut Self::Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
+        Self::supply(load, &mut |name| files.read(name))
     }
 
     /// Adapts the commands to the configuration, such as the size of tasks to that of machines. Seedbed calls this

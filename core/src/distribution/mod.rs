@@ -18,6 +18,7 @@
 //!
 //! [`DistributionSpec`] is a distribution as users write it in a scenario file.
 
+mod files;
 mod gamma;
 mod normal;
 mod samples;
@@ -38,8 +39,9 @@ use table::{Rank, Table};
 #[doc(hidden)]
 pub use samples::{LATENCY, unit};
 
+pub use files::Files;
 pub use samples::SAMPLES_MAX;
-pub use spec::{Adjust, DistributionSpec, DistributionSpecError, Files};
+pub use spec::{Adjust, DistributionSpec, DistributionSpecError};
 
 pub use crate::table::Unit;
 

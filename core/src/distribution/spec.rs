@@ -6,24 +6,8 @@ use crate::{settings, variants};
 use thiserror::Error;
 
 use super::samples::samples;
-use super::{Distribution, DistributionError, GAMMA_SHAPES, SIGMA_MAX, WEIBULL_SHAPES};
+use super::{Distribution, DistributionError, Files, GAMMA_SHAPES, SIGMA_MAX, WEIBULL_SHAPES};
 use crate::table::{Columns, TableError};
-
-/// Reads the files that a scenario names, because the simulator itself reads none. Every function
-/// `Fn(&str) -> Result<String, String>` implements it.
-pub trait Files {
-    /// Returns the text of a file.
-    ///
-    /// # Errors
-    /// The reason why the file cannot be read.
-    fn read(&self, path: &str) -> Result<String, String>;
-}
-
-impl<F: Fn(&str) -> Result<String, String>> Files for F {
-    fn read(&self, path: &str) -> Result<String, String> {
-        self(path)
-    }
-}
 
 variants! {
     /// A duration, or a distribution of durations.
@@ -176,12 +160,15 @@ impl DistributionSpec {
             }
             Self::Empirical { file, columns, rtt, adjust } => {
                 let unreadable = |reason| DistributionSpecError::Unreadable { file: file.clone(), reason };
-                let text = files.read(file).map_err(unreadable)?;
                 let share = if *rtt { 0.5 } else { 1.0 };
                 let malformed = |TableError { line, problem, .. }: TableError| {
                     DistributionSpecError::Malformed { file: file.clone(), line: line as usize, problem }
                 };
-                (Distribution::empirical(&samples(&text, columns, share).map_err(malformed)?)?, adjust)
+                let measured = || -> Result<Distribution, DistributionSpecError> {
+                    let text = files.read(file).map_err(unreadable)?;
+                    Ok(Distribution::empirical(&samples(&text, columns, share).map_err(malformed)?)?)
+                };
+                (files.shared(&format!("{file:?} {columns:?} {rtt}"), measured)?, adjust)
             }
         };
         Ok(distribution.shifted(adjust.shift).at_least(adjust.min))

@@ -3,6 +3,7 @@ use crate::cache::{Load, Request};
 use crate::contract::{
     Answer, Dice, Findings, Metric, NodeId, Observation, Probe, Protocol, Subject, Turn, View,
 };
+use crate::distribution::Files;
 use crate::ordered::{OrderedMap, OrderedSet};
 
 impl Subject for Edges {
@@ -57,6 +58,10 @@ impl Subject for Edges {
         read: &mut dyn FnMut(&str) -> Result<String, String>,
     ) -> Result<(), (&'static str, String)> {
         load.supply(read)
+    }
+
+    fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
+        load.supply_shared(files)
     }
 
     fn command(load: &Load, turn: Turn, _: &mut Dice<'_>) -> Option<Request> {

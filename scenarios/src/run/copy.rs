@@ -1,9 +1,11 @@
 //! The copy of a scenario that `seedbed run` leaves with the results: its text, the files that it names, and what the
 //! command asked beside it. Whoever runs the copy gets the same digests.
 
+use std::any::Any;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use seedbed_core::settings;
 use seedbed_core::settings::{Problem, Value};
@@ -87,12 +89,14 @@ pub(super) struct Remembered<'a> {
     files: &'a dyn Files,
     copies: BTreeMap<String, String>,
     read: RefCell<BTreeMap<String, String>>,
+    /// What points of the sweep have made of the files.
+    kept: RefCell<BTreeMap<String, Arc<dyn Any + Send + Sync>>>,
 }
 
 impl<'a> Remembered<'a> {
     pub(super) fn new(files: &'a dyn Files, copies: Vec<CopiedFile>) -> Self {
         let copies = copies.into_iter().map(|file| (file.name, file.copy)).collect();
-        Self { files, copies, read: RefCell::default() }
+        Self { files, copies, read: RefCell::default(), kept: RefCell::default() }
     }
 
     /// All that was read, by name.
@@ -120,6 +124,14 @@ impl Files for Remembered<'_> {
         };
         self.read.borrow_mut().insert(name.into(), text.clone());
         Ok(text)
+    }
+
+    fn kept(&self, key: &str) -> Option<Arc<dyn Any + Send + Sync>> {
+        self.kept.borrow().get(key).cloned()
+    }
+
+    fn keep(&self, key: String, value: Arc<dyn Any + Send + Sync>) {
+        self.kept.borrow_mut().insert(key, value);
     }
 }
 

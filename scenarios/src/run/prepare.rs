@@ -2,6 +2,7 @@
 //! run.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use seedbed_core::contract::{Duration, NodeId};
 use seedbed_core::scheduler::import;
@@ -58,7 +59,7 @@ pub(crate) struct ClientPlan {
 #[derive(Clone, Debug)]
 pub(crate) enum ArrivalPlan {
     Open(Distribution),
-    Trace(Vec<Duration>),
+    Trace(Arc<[Duration]>),
     Closed(u32, Distribution),
 }
 
@@ -109,12 +110,6 @@ impl Builder<'_> {
 
     fn checked<T>(&mut self, built: Result<T, impl ToString>, span: Span) -> Option<T> {
         self.sound(built.map_err(|error| Problem::new(span, error.to_string())))
-    }
-
-    fn file(&mut self, name: &Spanned<String>) -> Option<String> {
-        let unreadable =
-            |error| Problem::new(name.span, error).expected("a file, relative to the scenario's folder");
-        self.sound(self.files.read(name).map_err(unreadable))
     }
 
     fn setup(&mut self, scenario: &Scenario, network: Option<Network>) -> Option<Setup> {
@@ -174,7 +169,9 @@ impl Builder<'_> {
             }
             for ends in alike.into_values() {
                 let (from, to) = ends[0];
-                if let Some(link) = self.sound(exception.link(plain.link(from, to), self.files)) {
+                let latency = usual.latency.clone().shifted(plain.map_latency(from, to));
+                if let Some(link) = self.sound(exception.link(&Link { latency, ..usual.clone() }, self.files))
+                {
                     network = network.with_exceptions(ends, link);
                 }
             }
@@ -216,9 +213,11 @@ impl Builder<'_> {
         map: &Spanned<String>,
         usual: &Link,
     ) -> Option<(Network, Vec<String>)> {
-        let text = self.file(map)?;
-        let told = |error: TopologyError| format!("{}: {error}", map.value);
-        let file = self.checked(Map::parse(&text, &scenario.network.keys).map_err(told), map.span)?;
+        let (files, spec) = (self.files, &scenario.network);
+        let told = |error: TopologyError| Problem::new(map.span, format!("{}: {error}", map.value));
+        let source = format!("{:?} {:?}", map.value, spec.keys);
+        let parse = || Map::parse(&text(map, files)?, &spec.keys).map(Arc::new).map_err(told);
+        let file = self.sound(files.shared(&source, parse))?;
         let names: Vec<&str> = file.regions().iter().map(String::as_str).collect();
         let mut index = |name: &Spanned<String>, among: &[&str]| {
             let found = among.iter().position(|known| *known == name.value);
@@ -242,19 +241,11 @@ impl Builder<'_> {
             [] => (node % used.len()) as u16,
             place => place[node % place.len()] as u16,
         });
-        let matrix = file.matrix(&used, scenario.network.local).map_err(told);
-        let matrix = self.checked(matrix, map.span)?;
-        let link = |from: usize, to: usize| {
-            let base = match matrix.one_way[from][to] {
-                Duration::ZERO if used[from] == used[to] => scenario.network.local,
-                latency => latency,
-            };
-            Link { latency: usual.latency.clone().shifted(base), ..usual.clone() }
-        };
-        let links = (0..used.len()).flat_map(|from| (0..used.len()).map(move |to| (from, to)));
-        let names: Vec<String> = used_names.iter().map(|name| (*name).to_owned()).collect();
-        let links = links.map(|(from, to)| link(from, to)).collect();
-        Some((Network::regions(names.clone(), of.collect(), links), names))
+        let key = format!("{source} {used:?} {:?}", file.needs_local().then_some(spec.local));
+        let matrix =
+            self.sound(files.shared(&key, || file.matrix(&used, spec.local).map(Arc::new).map_err(told)))?;
+        let names = matrix.regions.clone();
+        Some((Network::on_map(matrix, of.collect(), spec.local, usual.clone()), names))
     }
 
     /// The nodes of a selector that does not depend on the moment.
@@ -425,8 +416,12 @@ impl Builder<'_> {
                 ArrivalPlan::Open(self.checked(Distribution::exponential(every.value), every.span)?)
             }
             Arrivals::Trace { file, columns } => {
-                let text = self.file(file)?;
-                ArrivalPlan::Trace(self.checked(arrival_times(file, &text, columns), file.span)?)
+                let files = self.files;
+                let times = files.shared(&format!("{:?} {columns:?}", file.value), || {
+                    let times = arrival_times(file, &text(file, files)?, columns);
+                    times.map(Arc::from).map_err(|error| Problem::new(file.span, error))
+                });
+                ArrivalPlan::Trace(self.sound(times)?)
             }
             Arrivals::Closed { clients, think } => {
                 ArrivalPlan::Closed(*clients, self.distribution(Some(think))?)
@@ -443,6 +438,13 @@ impl Builder<'_> {
             count: workload.count,
         })
     }
+}
+
+/// The text of a file that the scenario names.
+fn text(name: &Spanned<String>, files: &dyn Files) -> Result<String, Problem> {
+    files
+        .read(name)
+        .map_err(|error| Problem::new(name.span, error).expected("a file, relative to the scenario's folder"))
 }
 
 /// The most links that one exception may be about.

@@ -419,7 +419,7 @@ fn load<P: Subject>(
         let key = command.and_then(|command| command.table()?.find(key));
         key.or(command).unwrap_or(params).span
     };
-    P::supply(&mut load, &mut |name| files.read(name)).map_err(|(key, message)| {
+    P::supply_shared(&mut load, files).map_err(|(key, message)| {
         Problem::new(written(key), message).expected("a file, relative to the scenario's folder")
     })?;
     match P::mismatch(settings, &load) {

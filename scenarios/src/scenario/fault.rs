@@ -1,5 +1,7 @@
 //! `[[fault]]`: what goes wrong, when, for how long, and to whom.
 
+use std::sync::Arc;
+
 use seedbed_core::contract::{Duration, NodeId, Time};
 use seedbed_core::settings::{Node, Probability, Problem, Problems, Setting, Shape, Spanned, Value};
 use seedbed_core::{choice, settings, variants};
@@ -379,7 +381,12 @@ impl Fault {
                 When::Alternating { nodes: nodes.to_vec(), up: built(up)? }
             }
             (What::ChurnTrace { file, system, from, scale, .. }, ..) => {
-                When::Recorded(outages(file, *system, files)?.outages(nodes, *from, *scale).into())
+                let source = format!("{:?} {system:?}", file.value);
+                let trace = files.shared(&source, || outages(file, *system, files).map(Arc::new))?;
+                let key = format!("{source} {from:?} {scale:?} {nodes:?}");
+                When::Recorded(
+                    files.shared(&key, || Ok::<_, Problem>(trace.outages(nodes, *from, *scale).into()))?,
+                )
             }
             (_, Some(at), _) => When::At(at.0.iter().copied().map(moment).collect()),
             (_, None, Some(every)) => When::Repeatedly {

@@ -15,6 +15,7 @@ pub use link::{Burst, Link, Passage, Reorder};
 pub use scripted::{MessageRule, names};
 
 use crate::distribution::Distribution;
+use crate::topology::Matrix;
 use crate::watch::Drop;
 use cuts::Disturbances;
 use link::LinkState;
@@ -28,6 +29,7 @@ const LOOPBACK: u64 = 1_000;
 pub struct Network {
     links: Arc<[Link]>,
     regions: Option<Arc<Regions>>,
+    places: Option<Arc<Places>>,
     exceptions: Arc<BTreeMap<(NodeId, NodeId), u32>>,
     is_simple: bool,
     overhead: Option<Arc<Distribution>>,
@@ -43,6 +45,16 @@ struct Regions {
     of: Vec<u16>,
     /// The index of the link from each region (row) to each region (column), row by row.
     table: Vec<u32>,
+}
+
+/// The place of each node on a map, whose latencies add to those of the usual link.
+#[derive(Debug)]
+struct Places {
+    matrix: Arc<Matrix>,
+    /// The region of each node, as an index into the matrix.
+    of: Vec<u16>,
+    /// The latency where the matrix has zero.
+    local: Duration,
 }
 
 /// The way in which a message will arrive, decided when it is sent.
@@ -65,6 +77,7 @@ impl Network {
             is_simple: link.is_simple(),
             links: Arc::new([link]),
             regions: None,
+            places: None,
             exceptions: Arc::default(),
             overhead: None,
             disturbances: Disturbances::default(),
@@ -88,12 +101,24 @@ impl Network {
             is_simple: links.iter().all(Link::is_simple),
             links: links.into(),
             regions: Some(Arc::new(Regions { names, of, table })),
+            places: None,
             exceptions: Arc::default(),
             overhead: None,
             disturbances: Disturbances::default(),
             states: BTreeMap::new(),
             scripted: Default::default(),
         }
+    }
+
+    /// Makes a network in which a message takes the latency of `matrix` between the regions of its ends, or `local` where
+    /// that is zero, and then passes `link`. `of` has the region of each node. Many networks can share one matrix.
+    ///
+    /// # Panics
+    /// If `of` has a region that does not exist.
+    #[must_use]
+    pub fn on_map(matrix: Arc<Matrix>, of: Vec<u16>, local: Duration, link: Link) -> Self {
+        assert!(of.iter().all(|&region| usize::from(region) < matrix.regions.len()));
+        Self { places: Some(Arc::new(Places { matrix, of, local })), ..Self::uniform(link) }
     }
 
     /// Adds a delay to every message, for the time that machines need to send a message and to start its
@@ -126,6 +151,10 @@ impl Network {
     /// The name of a node's region. Empty if there are no regions.
     #[must_use]
     pub fn region(&self, node: NodeId) -> &str {
+        if let Some(places) = &self.places {
+            let region = places.of.get(node.0 as usize);
+            return region.map_or("", |region| &places.matrix.regions[usize::from(*region)]);
+        }
         self.regions
             .as_ref()
             .and_then(|regions| regions.names.get(usize::from(*regions.of.get(node.0 as usize)?)))
@@ -151,7 +180,22 @@ impl Network {
         }
     }
 
-    /// The link from one node to another.
+    /// The latency that the [map](Self::on_map) adds to the link from one node to another. Links that were replaced have
+    /// none.
+    #[inline(always)]
+    #[must_use]
+    pub fn map_latency(&self, from: NodeId, to: NodeId) -> Duration {
+        match &self.places {
+            Some(places) if self.link_index(from, to) == 0 => {
+                let (from, to) = (places.of[from.0 as usize], places.of[to.0 as usize]);
+                let latency = places.matrix.between(from.into(), to.into());
+                if latency.is_zero() { places.local } else { latency }
+            }
+            _ => Duration::ZERO,
+        }
+    }
+
+    /// The link from one node to another, without the [latency of a map](Self::map_latency).
     #[inline]
     #[must_use]
     pub fn link(&self, from: NodeId, to: NodeId) -> &Link {
@@ -171,7 +215,8 @@ impl Network {
             return Some(LOOPBACK);
         }
         let link = self.link(from, to);
-        (link.loss == 0 || roll.next(draw) >= link.loss).then(|| link.latency.draw(draw))
+        let arrives = link.loss == 0 || roll.next(draw) >= link.loss;
+        arrives.then(|| link.latency.draw(draw) + self.map_latency(from, to).as_nanos())
     }
 
     /// Returns true if links have only latency and independent loss, and no fault.
@@ -190,6 +235,7 @@ impl Network {
             return Ok(Fate { delay: LOOPBACK, is_damaged: false, again: None });
         }
         let mut extra = self.disturbances.pass(roll, draw, passage.from, passage.to)?;
+        extra = extra.saturating_add(self.map_latency(passage.from, passage.to).as_nanos());
         if let Some(overhead) = &self.overhead {
             // Links continue with the draws after `draw`.
             extra = extra.saturating_add(overhead.draw(roll.next(!draw)));

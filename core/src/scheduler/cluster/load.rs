@@ -7,7 +7,8 @@ use super::messages::Command;
 use super::parameters::Config;
 use super::work::WorkDistribution;
 use crate::contract::{Dice, Duration, Turn};
-use crate::distribution::{Distribution, DistributionSpec};
+use crate::distribution::{Distribution, DistributionSpec, Files};
+use crate::ordered::OrderedMap;
 use crate::scheduler::call::Call;
 use crate::scheduler::dag::Edge;
 use crate::scheduler::hub::{Binding, CORES_MAX, Needs, Profile, RETRIES_MAX, Spec, TAGS_MAX, UserId};
@@ -174,35 +175,53 @@ impl Load {
         &mut self,
         read: &mut dyn FnMut(&str) -> Result<String, String>,
     ) -> Result<(), (&'static str, String)> {
+        let texts: OrderedMap<String, _> =
+            self.files().into_iter().map(|name| (name.to_owned(), read(name))).collect();
+        self.supply_shared(&|name: &str| {
+            texts.get(name).cloned().unwrap_or_else(|| Err("no key names it".into()))
+        })
+    }
+
+    /// The names of the files that the submissions need.
+    fn files(&self) -> Vec<&str> {
+        let mut names = Vec::new();
+        if let WorkDistribution::Other(DistributionSpec::Empirical { file, .. }) = &self.submissions.work {
+            names.push(file.as_str());
+        }
+        if let Some(Workflow::File { file, times, .. }) = &self.submissions.workflow {
+            names.push(file.as_str());
+            names.extend(times.as_ref().map(|times| times.as_str()));
+        }
+        names.extend(self.submissions.jobs.as_ref().map(|jobs| jobs.as_str()));
+        names
+    }
+
+    /// Reads the files that the submissions name, once for all points of a sweep.
+    ///
+    /// # Errors
+    /// The key that names the file, and the reason.
+    pub(super) fn supply_shared(&mut self, files: &dyn Files) -> Result<(), (&'static str, String)> {
         if let WorkDistribution::Other(spec) = &self.submissions.work {
-            let samples = match spec {
-                DistributionSpec::Empirical { file, .. } => read(file),
-                _ => Err("it names no file".into()),
-            };
-            let built = spec.build(&|_: &str| samples.clone());
-            self.work = Some(built.map_err(|error| ("work", error.to_string()))?);
+            self.work = Some(spec.build(files).map_err(|error| ("work", error.to_string()))?);
         }
         if let Some(Workflow::File { file, times, unit, .. }) = &self.submissions.workflow {
-            let told = |problem: String| ("workflow", format!("{}: {problem}", file.value));
-            let workflow = import::workflow(&read(file).map_err(told)?, *unit);
-            let workflow = workflow.map_err(|error| told(error.to_string()))?;
-            let count = workflow.graph.len();
-            if count > TASKS_MAX as usize {
-                return Err(told(format!(
-                    "has {count} tasks, which is more than the maximum of {TASKS_MAX}"
-                )));
-            }
+            let source = format!("{:?} {unit:?}", file.value);
+            let workflow = files.shared(&source, || published_workflow(&files.read(file)?, *unit));
+            let workflow = workflow.map_err(|problem| ("workflow", format!("{}: {problem}", file.value)))?;
             if let Some(times) = times {
-                let told = |problem: String| ("workflow", format!("{}: {problem}", times.value));
-                let read = import::times(&read(times).map_err(told)?, &workflow.graph, *unit);
-                self.times = Arc::new(read.map_err(|error| told(error.to_string()))?);
+                let read = files.shared(&format!("{source} {:?}", times.value), || {
+                    let read = import::times(&files.read(times)?, &workflow.graph, *unit);
+                    read.map(Arc::new).map_err(|error| error.to_string())
+                });
+                self.times = read.map_err(|problem| ("workflow", format!("{}: {problem}", times.value)))?;
             }
-            self.workflow = Some(Arc::new(workflow));
+            self.workflow = Some(workflow);
         }
         if let Some(file) = &self.submissions.jobs {
-            let told = |problem: String| ("jobs", format!("{}: {problem}", file.value));
-            let text = read(file).map_err(told)?;
-            self.jobs = import::swf(&text).map_err(|error| told(error.to_string()))?.into();
+            let jobs = files.shared(file, || {
+                import::swf(&files.read(file)?).map(Arc::from).map_err(|error| error.to_string())
+            });
+            self.jobs = jobs.map_err(|problem| ("jobs", format!("{}: {problem}", file.value)))?;
         }
         Ok(())
     }
@@ -339,6 +358,16 @@ impl Load {
             _ => told,
         }
     }
+}
+
+/// The workflow of a text, if one submission can hold it.
+fn published_workflow(text: &str, unit: Duration) -> Result<Arc<import::Workflow>, String> {
+    let workflow = import::workflow(text, unit).map_err(|error| error.to_string())?;
+    let count = workflow.graph.len();
+    if count > TASKS_MAX as usize {
+        return Err(format!("has {count} tasks, which is more than the maximum of {TASKS_MAX}"));
+    }
+    Ok(Arc::new(workflow))
 }
 
 /// The edges of a fork-join workflow: one task, `width` tasks that depend on it, one that depends on those,

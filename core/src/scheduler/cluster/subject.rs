@@ -3,6 +3,7 @@
 use super::messages::{Command, Job, JobOutcome, Notice, Refusal, Reply};
 use super::{Cluster, ClusterProbe, Config, Load, Parameters};
 use crate::contract::{Answer, Check, Dice, Duration, Gauge, Metric, Store, Subject, Turn};
+use crate::distribution::Files;
 use crate::replication;
 use crate::scheduler::call::stand_in;
 
@@ -113,6 +114,10 @@ impl Subject for Cluster {
         read: &mut dyn FnMut(&str) -> Result<String, String>,
     ) -> Result<(), (&'static str, String)> {
         load.supply(read)
+    }
+
+    fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
+        load.supply_shared(files)
     }
 
     fn fit(load: &mut Load, config: &Config) {

@@ -1,0 +1,52 @@
+//! The files that a scenario names, and the values that all points of its sweep make of them.
+
+use std::any::{Any, type_name};
+use std::sync::Arc;
+
+/// Reads the files that a scenario names, because the simulator itself reads none. Every function
+/// `Fn(&str) -> Result<String, String>` implements it.
+pub trait Files {
+    /// Returns the text of a file.
+    ///
+    /// # Errors
+    /// The reason why the file cannot be read.
+    fn read(&self, path: &str) -> Result<String, String>;
+
+    /// The value that was [kept](Self::keep) under this key. By default, there is none.
+    fn kept(&self, key: &str) -> Option<Arc<dyn Any + Send + Sync>> {
+        let _ = key;
+        None
+    }
+
+    /// Keeps a value for the other points of a sweep. By default, it is dropped.
+    fn keep(&self, key: String, value: Arc<dyn Any + Send + Sync>) {
+        let _ = (key, value);
+    }
+}
+
+impl<F: Fn(&str) -> Result<String, String>> Files for F {
+    fn read(&self, path: &str) -> Result<String, String> {
+        self(path)
+    }
+}
+
+impl dyn Files + '_ {
+    /// Makes a value once for all points of a sweep, and returns a clone of it. So a large value belongs in an [`Arc`].
+    /// `key` must tell all that the value depends on, such as the name of a file and the keys that say how to read it.
+    ///
+    /// # Errors
+    /// The error of `make`, which is not kept.
+    pub fn shared<T: Clone + Send + Sync + 'static, E>(
+        &self,
+        key: &str,
+        make: impl FnOnce() -> Result<T, E>,
+    ) -> Result<T, E> {
+        let key = format!("{} {key}", type_name::<T>());
+        if let Some(value) = self.kept(&key).and_then(|kept| kept.downcast_ref::<T>().cloned()) {
+            return Ok(value);
+        }
+        let value = make()?;
+        self.keep(key, Arc::new(value.clone()));
+        Ok(value)
+    }
+}

@@ -99,7 +99,7 @@ impl Clients {
                 let takes = service + Duration::from_nanos(extra);
                 self.processor.push(ClientWork::Datagram(from, message), takes, cx);
             }
-            Input::Timer { timer: Timer::Processor } => match self.processor.pop(cx) {
+            Input::Ran { .. } => match self.processor.pop(cx) {
                 Some(ClientWork::Ask(port, server)) => self.ask(port, server, cx),
                 Some(ClientWork::Datagram(node, message)) => {
                     self.hear(message.to, Address { node, port: message.from }, message.body, cx);

@@ -121,7 +121,7 @@ impl Wire for Message {
 /// The timers of a node.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Timer {
-    /// The processor has finished a datagram.
+    /// No node sets this timer: the work of the processor is a job.
     Processor,
     /// No packet has arrived at this port for too long.
     Port(u32),

@@ -31,8 +31,8 @@
 //! - `any_sender`: a receiver ignores who sent a packet. So the client receives the result of a read from all
 //!   servers, mixed. The read fails if the last packet does not come from the server that answered first.
 //!
-//! Every node has one processor, which is busy for `service` with each datagram. The public socket of a
-//! server buffers `buffer` datagrams, and loses any more.
+//! Every node has one processor, which is busy for `service` with each datagram, at a CPU speed of 1. The
+//! public socket of a server buffers `buffer` datagrams, and loses any more.
 //!
 //! Deviations from the original: a document is an id and the revision that its client wrote; the content
 //! travels with the last packet of a transfer. The original runs four threads on several cores; this model
@@ -57,7 +57,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::contract::{Context, InputOf, Never, NodeId, Protocol};
+use crate::contract::{Context, Duration, InputOf, Never, NodeId, Protocol};
 
 pub use clients::{CLIENTS_MAX, Clients};
 pub use database::Database;
@@ -108,8 +108,9 @@ impl Protocol for Distri {
     type Reply = Reply;
     type Record = Never;
     type Notice = Notice;
-    type Job = Never;
-    type Outcome = Never;
+    /// The CPU time of a piece of work.
+    type Job = Duration;
+    type Outcome = ();
 
     fn boot(config: &Arc<Config>, me: NodeId) -> Self {
         if me == config.clients() {

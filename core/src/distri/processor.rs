@@ -1,10 +1,12 @@
 //! A single processor, which does its work in order. Each piece of work keeps it busy for some time.
+//!
+//! Each piece is a job on the CPU of the node, so it takes less time on a faster one.
 
 use std::collections::VecDeque;
 
 use serde::Serialize;
 
-use super::{Cx, Timer};
+use super::Cx;
 use crate::contract::Duration;
 
 /// The queue of work, each piece with its CPU time. The processor is busy with the first one.
@@ -28,7 +30,7 @@ impl<T> Processor<T> {
         }
         self.work.push_back((piece, takes));
         if self.work.len() == 1 {
-            cx.set(Timer::Processor, takes);
+            cx.run(takes);
         }
         true
     }
@@ -37,7 +39,7 @@ impl<T> Processor<T> {
     pub(super) fn pop(&mut self, cx: &mut Cx<'_>) -> Option<T> {
         let (done, _) = self.work.pop_front()?;
         if let Some(&(_, takes)) = self.work.front() {
-            cx.set(Timer::Processor, takes);
+            cx.run(takes);
         }
         Some(done)
     }

@@ -143,7 +143,7 @@ impl Server {
         match input {
             Input::Start { .. } => *self = Self::new(&self.config, self.me),
             Input::Message { from, message, .. } => self.arrive(from, message, cx),
-            Input::Timer { timer: Timer::Processor } => match self.processor.pop(cx) {
+            Input::Ran { .. } => match self.processor.pop(cx) {
                 Some(ServerWork::Datagram(node, message)) => self.handle(node, message, cx),
                 Some(ServerWork::Write(port)) => self.write(port, cx),
                 None => {}

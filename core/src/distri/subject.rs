@@ -1,7 +1,7 @@
 //! Distri's database as a subject of experiments.
 
 use super::{Command, Config, Distri, DistriProbe, Load, Parameters, Reply};
-use crate::contract::{Answer, Check, Dice, Metric, Subject, Turn};
+use crate::contract::{Answer, Check, Dice, Duration, Metric, Store, Subject, Turn};
 
 impl Subject for Distri {
     type Settings = Parameters;
@@ -116,12 +116,21 @@ impl Subject for Distri {
             "Servers with equal versions never converge, even if their documents differ.",
             "Every server answers every request, so more servers do not share the load.",
             "Servers keep documents in memory only.",
+            "A node does one thing at a time: the speed of its CPU counts, and the number of its cores does not.",
         ]
     }
 
     fn command(load: &Load, turn: Turn, _: &mut Dice<'_>) -> Option<Command> {
         let service = *load.script.get(usize::try_from(turn.nth).ok()?)?;
         Some(Command { client: u32::try_from(turn.client).ok()?, service })
+    }
+
+    fn cost(_: &Config, takes: &Duration) -> Duration {
+        *takes
+    }
+
+    fn perform(_: &Config, _: &Duration, _: &dyn Store) -> Option<()> {
+        Some(())
     }
 
     fn answer(reply: &Reply) -> Answer {

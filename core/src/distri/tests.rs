@@ -17,6 +17,8 @@ struct Bench {
 }
 
 const CLIENTS: u32 = 2;
+/// The processor has finished a piece of work.
+const PROCESSED: InputOf<Distri> = Input::Ran { job: Duration::ZERO, outcome: () };
 
 impl Bench {
     /// A node of a system of two servers; the clients' machine is n2.
@@ -42,7 +44,7 @@ impl Bench {
         let message = Message { from: from.1, to, body };
         let came = self.step(Input::Message { from: NodeId(from.0), message, blob: None });
         assert!(sends(&came).is_empty(), "the processor is to be asked first");
-        self.step(Input::Timer { timer: Timer::Processor })
+        self.step(PROCESSED)
     }
 
     fn request(&mut self, port: u32, service: Service) -> Vec<EffectOf<Distri>> {
@@ -52,8 +54,8 @@ impl Bench {
     /// A client asks both servers, one after the other.
     fn ask(&mut self, service: Service) -> Vec<EffectOf<Distri>> {
         self.step(Input::Command { id: CommandId(7), command: Command { client: 0, service } });
-        let mut effects = self.step(Input::Timer { timer: Timer::Processor });
-        effects.extend(self.step(Input::Timer { timer: Timer::Processor }));
+        let mut effects = self.step(PROCESSED);
+        effects.extend(self.step(PROCESSED));
         effects
     }
 
@@ -134,7 +136,7 @@ fn a_read_waits_a_second_for_a_filter_and_keeps_no_worker_busy() {
         }));
         if port == 1 {
             assert!(bodies(&bench.out_of_time(1)).is_empty(), "the processor writes the documents first");
-            let sent = bench.step(Input::Timer { timer: Timer::Processor });
+            let sent = bench.step(PROCESSED);
             assert_eq!(bodies(&sent), [Body::Chunk { sequence: 0, bytes: 2 }]);
         }
     }
@@ -217,7 +219,7 @@ fn a_state_of_a_higher_version_is_adopted() {
 #[test]
 fn a_state_is_told_to_whoever_asks_one_after_the_other() {
     let mut bench = Bench::new(0, Parameters::default());
-    let written = |bench: &mut Bench| sends(&bench.step(Input::Timer { timer: Timer::Processor }));
+    let written = |bench: &mut Bench| sends(&bench.step(PROCESSED));
     let chunk = Body::Chunk { sequence: 0, bytes: 60 };
     assert!(bodies(&bench.hear((1, 9), PUBLIC, Body::UpdateInfo)).is_empty(), "it takes a moment to write");
     assert_eq!(written(&mut bench), [((1, 9), 1, chunk.clone())]);

@@ -100,6 +100,17 @@ fn six_servers_are_too_many() {
     assert_eq!(with("seven ignored", 7, "params.wrong_packets_count = false"), 0.0);
 }
 
+/// A socket's buffer overflows if its server is slower than the machine of the clients.
+#[test]
+fn the_speed_of_a_cpu_counts() {
+    let overflowed = |name, server: f64| {
+        let more = format!("params.buffer = 5\ncpu.node = [{{ speed = {server:?} }}, {{ speed = 0.01 }}]");
+        sum(&runs(name, 1, 20, &more), "overflowed")
+    };
+    assert_eq!(overflowed("fast server", 1.0), 0.0);
+    assert!(overflowed("slow server", 0.001) > 0.0);
+}
+
 #[test]
 fn updates_name_nothing() {
     let acknowledged = |name, more| sum(&runs(name, 1, 10, more), "acknowledged");

@@ -44,7 +44,7 @@ pub use gateway::Gateway;
 pub use messages::{Command, Job, Message, Notice, Part, Record, Refusal, Reply, Timer};
 pub use parameters::{Config, Load, Parameters};
 pub use probe::ChunksProbe;
-pub(crate) use probe::{FORBIDDEN_DOWNLOADS, READABLE_FILES, reveals};
+pub(crate) use probe::{FORBIDDEN_DOWNLOADS, READABLE_FILES, STORED_BYTES, reveals};
 pub use storage::Storage;
 
 /// The gateway, which clients talk to.

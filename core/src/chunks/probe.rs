@@ -15,6 +15,8 @@ pub(crate) const READABLE_FILES: Metric = Metric::number(
     "",
     "uploads of which a disk has content in the clear; the probe can tell for files of 48 B to 16 KiB at least",
 );
+pub(crate) const STORED_BYTES: Metric =
+    Metric::number("stored_bytes", "B", "bytes of all copies of chunks, on nodes that are up at the end");
 
 /// Whether stored bytes have the start of some content. None if that is so short that it could be there by chance.
 pub(crate) fn reveals<'a>(mut stored: impl Iterator<Item = &'a [u8]>, content: &[u8]) -> Option<bool> {
@@ -175,6 +177,8 @@ impl ChunksProbe {
         let held = (1..view.nodes()).filter_map(|node| Some(storage(view, NodeId(node))?.chunks().len()));
         let fullest = held.clone().max().unwrap_or_default();
         findings.ratio("imbalance", (fullest * held.clone().count()) as f64, held.sum::<usize>() as f64);
+        let bytes = (1..view.nodes()).filter_map(|node| Some(storage(view, NodeId(node))?.bytes()));
+        findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
         self.samples.finish(findings);
     }
 }

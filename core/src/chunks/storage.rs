@@ -69,6 +69,11 @@ impl Storage {
         self.chunks.keys().copied()
     }
 
+    /// The length of all its chunks together.
+    pub(super) fn bytes(&self) -> u64 {
+        self.chunks.values().map(|chunk| chunk.length).sum()
+    }
+
     pub(super) fn step(&mut self, input: InputOf<Chunks>, cx: &mut Cx<'_>) {
         match input {
             Input::Start { log } => self.start(log, cx),

@@ -57,6 +57,7 @@ impl Subject for Chunks {
             metric("ignored", "", "messages from a wrong sender, and answers to no current request"),
             super::FORBIDDEN_DOWNLOADS,
             super::READABLE_FILES,
+            super::STORED_BYTES,
         ]
     }
 

@@ -4,7 +4,7 @@ use super::content::Content;
 use super::{
     Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, NodeState, Notice, Reply, Rules,
 };
-use crate::chunks::{FORBIDDEN_DOWNLOADS, READABLE_FILES, reveals};
+use crate::chunks::{FORBIDDEN_DOWNLOADS, READABLE_FILES, STORED_BYTES, reveals};
 use crate::contract::{
     BlobId, BlobState, Check, CommandId, Findings, Metric, NodeId, Observation, Probe, Time, View,
     unknown_condition,
@@ -28,6 +28,7 @@ pub(super) const METRICS: &[Metric] = &[
     Metric::samples("detection_ms", "ms", "from the crash of a node until the store marks it down"),
     FORBIDDEN_DOWNLOADS,
     READABLE_FILES,
+    STORED_BYTES,
     Metric::series("degraded", "", "chunks with too few good copies, as the store tells its clients"),
     Metric::series("endangered", "", "chunks with at most one good copy, as the store tells its clients"),
 ];
@@ -358,6 +359,8 @@ impl FilesProbe {
         {
             findings.add(metric, 0.0);
         }
+        let bytes = live(view).map(|(_, state)| state.inventory.holdings.bytes);
+        findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
         let Some(catalogue) = catalogue(view, 1) else { return };
         let mut lost = 0.0;
         for (name, file) in catalogue.files.iter() {

@@ -29,7 +29,7 @@ impl Replica {
                 self.check_memory()?;
             }
         }
-        let wall = self.wall(cx);
+        let wall = self.stamping_clock(cx);
         match command {
             Command::CreateCollection { collection, schema } => {
                 let record = self.store.create_collection(&collection, schema, wall)?;
@@ -110,7 +110,7 @@ impl Replica {
         if !self.store.collections().any(|(name, _)| name == collection) {
             return Err(Refusal::NoSuchCollection);
         }
-        let wall = self.wall(cx);
+        let wall = self.stamping_clock(cx);
         let mut write = |(id, document): &(Option<DocumentId>, Json)| {
             let written = match id {
                 Some(id) => self.store.put(collection.as_str(), *id, document, None, wall)?,

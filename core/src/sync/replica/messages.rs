@@ -82,7 +82,7 @@ pub enum Message {
         /// A fingerprint of the states of all collections that the sender knows.
         catalogue: u64,
     },
-    /// Tells the sender's wall clock.
+    /// Tells the sender's wall clock, or its latest stamp if that is far ahead of the clock.
     Clock {
         /// Milliseconds since 1970.
         wall_ms: u64,

@@ -53,6 +53,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use self::clocks::StampLead;
 use self::copies::PendingWrite;
 use self::exchange::Exchange;
 use self::handover::Batch;
@@ -113,6 +114,9 @@ pub struct Replica {
     common_clock: u64,
     /// Whether the clock of this replica is far behind it.
     is_behind: bool,
+    /// Set while the stamps of this replica are far ahead of its own wall clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lead: Option<StampLead>,
     /// The writes that wait for the clock of a member; none if the replica does not wait.
     held: Option<Vec<(CommandId, Command)>>,
     /// Set while no member accepts the stamps of this replica.
@@ -199,6 +203,7 @@ impl Protocol for Replica {
             clocks: OrderedMap::new(),
             common_clock: 0,
             is_behind: false,
+            lead: None,
             held: None,
             clock_error: None,
             first_sync: FirstSync::default(),
@@ -396,7 +401,7 @@ impl Replica {
                 self.check_memory()?;
             }
         }
-        let Some(record) = self.store.apply(change, self.wall(cx))? else { return Ok(false) };
+        let Some(record) = self.store.apply(change, self.accepting_clock(cx))? else { return Ok(false) };
         self.index(&record);
         self.persist(record, cx);
         Ok(true)

@@ -419,7 +419,7 @@ impl Replica {
     /// proved that nothing is missing. Unknown writers are added only if the store has writes of them, because a
     /// lying peer could invent billions.
     fn learn_durably(&mut self, exchange: &Exchange, cx: &mut Context<'_, Self>) {
-        let (latest, me) = (self.store.latest_allowed(self.wall(cx)), self.store.writer());
+        let (latest, me) = (self.store.latest_allowed(self.accepting_clock(cx)), self.store.writer());
         let Some(index) = self.indexes.get_mut(&exchange.collection) else { return };
         let before = (index.set.versions().clone(), index.confirmed.clone());
         // There is always room for members.

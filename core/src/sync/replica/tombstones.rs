@@ -111,7 +111,9 @@ impl Replica {
         cx: &mut Context<'_, Self>,
     ) -> Result<(), Refusal> {
         self.accept_write(cx)?;
-        let deleted = self.store.delete_returned(collection.as_str(), id, state, self.wall(cx))?;
+        // One clock decides whether the state is accepted, and stamps its deletion.
+        let wall = self.clock_after(state.version(), cx);
+        let deleted = self.store.delete_returned(collection.as_str(), id, state, wall)?;
         self.note_refusal(from, format!("{id} was deleted everywhere: deleted it again"), cx);
         self.log(deleted.record, cx);
         Ok(())

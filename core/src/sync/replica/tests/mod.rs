@@ -146,6 +146,11 @@ impl Net {
         state.is_some_and(crate::sync::DocumentState::is_alive)
     }
 
+    /// Lets so many nanoseconds pass without a message.
+    pub(super) fn pass(&mut self, nanos: u64) {
+        self.now += nanos;
+    }
+
     pub(super) fn round(&mut self, node: usize) {
         self.step(node, Input::Timer { timer: Timer::Round });
         self.deliver(&mut |_, message| Some(message));

@@ -20,6 +20,8 @@ spec:
       containers:
         - name: seedbed
           image: seedbed:latest
+          # Without this, Kubernetes pulls the tag `latest` from a registry, although the image is on the node.
+          imagePullPolicy: IfNotPresent
           # The part's number comes from JOB_COMPLETION_INDEX.
           args: [run, /scenarios/scenario.toml, --shard, "10", --jobs, "2"]
           workingDir: /work

@@ -5,6 +5,8 @@ COPY . .
 RUN cargo build --release --locked -p seedbed
 
 FROM debian:stable-slim
+# A cache with an https:// origin, and the commands with an https:// API, need root certificates.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/target/release/seedbed /usr/local/bin/seedbed
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["seedbed"]

@@ -5,15 +5,22 @@ use std::path::Path;
 
 /// The memory of the machine, or of the control group if that is less, in bytes; 0 if the system does not tell.
 pub(super) fn available() -> u64 {
-    let machine = fs::read_to_string("/proc/meminfo").ok().and_then(|text| total(&text));
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let limit = groups.lines().filter_map(|line| limit_of(Path::new("/sys/fs/cgroup"), line)).min();
-    machine.into_iter().chain(limit).min().unwrap_or(0)
+    of_machine().into_iter().chain(limit).min().unwrap_or(0)
 }
 
-fn total(meminfo: &str) -> Option<u64> {
-    let line = meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
-    Some(line.trim().strip_suffix(" kB")?.trim().parse::<u64>().ok()? << 10)
+/// By a system call, because a service may not see `/proc/meminfo`.
+#[cfg(target_os = "linux")]
+fn of_machine() -> Option<u64> {
+    let system = rustix::system::sysinfo();
+    let bytes = u128::from(system.totalram) * u128::from(system.mem_unit);
+    u64::try_from(bytes).ok()
+}
+
+#[cfg(not(target_os = "linux"))]
+fn of_machine() -> Option<u64> {
+    None
 }
 
 /// The lowest limit of a control group and those above it: `0::/PATH` in version 2, `N:memory:/PATH` in version 1.
@@ -38,8 +45,13 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg(target_os = "linux")]
+    fn the_machine_has_a_plausible_amount_of_memory() {
+        assert!((64 << 20..1 << 50).contains(&of_machine().unwrap()));
+    }
+
+    #[test]
     fn the_lowest_limit_counts() {
-        assert_eq!(total("MemFree: 3 kB\nMemTotal:   24564 kB\n"), Some(24_564 << 10));
         let root = std::env::temp_dir().join(format!("seedbed-cgroup-{}", std::process::id()));
         fs::create_dir_all(root.join("a/b")).unwrap();
         fs::create_dir_all(root.join("memory/c")).unwrap();

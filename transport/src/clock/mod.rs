@@ -119,10 +119,17 @@ impl Clock {
 /// Nobody suspends a machine for less.
 const SUSPENDED_MIN: u64 = 100_000_000;
 
+/// The clock that goes on while the machine is suspended.
+#[cfg(target_os = "linux")]
+const SINCE_BOOT: ClockId = ClockId::Boottime;
+/// On macOS, the monotonic clock does.
+#[cfg(not(target_os = "linux"))]
+const SINCE_BOOT: ClockId = ClockId::Monotonic;
+
 /// The time since the machine was started, in nanoseconds, with the time in which it was suspended.
 #[must_use]
 pub fn since_boot() -> u64 {
-    let now = clock_gettime(ClockId::Boottime);
+    let now = clock_gettime(SINCE_BOOT);
     now.tv_sec.unsigned_abs() * 1_000_000_000 + now.tv_nsec.unsigned_abs()
 }
 

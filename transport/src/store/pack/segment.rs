@@ -5,7 +5,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FallocateFlags, Mode, OFlags, fallocate};
+use rustix::fs::{FallocateFlags, fallocate};
 use seedbed_core::contract::{Blob, BlobId};
 
 pub(super) const EXTENSION: &str = "pack";
@@ -38,9 +38,17 @@ pub(super) fn open(dir: &Path, number: u32) -> io::Result<File> {
 }
 
 /// For writes that bypass the page cache. Their bytes and offsets must be aligned to blocks.
+#[cfg(target_os = "linux")]
 pub(super) fn open_direct(dir: &Path, number: u32) -> io::Result<File> {
-    Ok(rustix::fs::open(path(dir, number), OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())?
-        .into())
+    use rustix::fs::{Mode, OFlags};
+    let flags = OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC;
+    Ok(rustix::fs::open(path(dir, number), flags, Mode::empty())?.into())
+}
+
+/// On other systems, all writes go through the page cache.
+#[cfg(not(target_os = "linux"))]
+pub(super) fn open_direct(_: &Path, _: u32) -> io::Result<File> {
+    Err(io::ErrorKind::Unsupported.into())
 }
 
 /// Also tells whether the file system has preallocated the segment.
@@ -94,6 +102,7 @@ impl Extent {
     }
 
     /// Gives the blocks back. A file system that cannot do that frees them with the segment.
+    #[cfg(target_os = "linux")]
     pub(super) fn punch(self, file: &File) {
         let _ = fallocate(
             file,
@@ -102,4 +111,8 @@ impl Extent {
             (self.end() - self.offset).into(),
         );
     }
+
+    /// Other systems free the blocks with the segment.
+    #[cfg(not(target_os = "linux"))]
+    pub(super) fn punch(self, _: &File) {}
 }

@@ -100,7 +100,23 @@ fn table(statuses: &[Value]) -> String {
     let reasons = reasons
         .map(|status| plain(&format!("n{} is not ready: {}", status["node"], text(&status["unready"]))));
     let reasons: String = reasons.map(|reason| format!("{reason}\n")).collect();
-    aligned(&std::iter::once(head).chain(rows).collect::<Vec<Vec<String>>>()) + &reasons
+    let warnings: String = statuses.iter().map(flaw_warnings).collect();
+    aligned(&std::iter::once(head).chain(rows).collect::<Vec<Vec<String>>>()) + &reasons + &warnings
+}
+
+/// A line for the protocol of a node, or for each of its services, if it runs with a deliberate bug.
+fn flaw_warnings(status: &Value) -> String {
+    let services =
+        status["services"].as_array().into_iter().flatten().map(|service| (&service["name"], service));
+    let mut lines = String::new();
+    for (name, part) in std::iter::once((&status["protocol"], status)).chain(services) {
+        if let (Some(name), Some(flaw)) = (name.as_str(), part["facts"]["flaw"].as_str()) {
+            let line =
+                format!("warning: n{} runs {name} with a deliberate bug (flaw: {flaw})", status["node"]);
+            lines += &format!("{}\n", plain(&line));
+        }
+    }
+    lines
 }
 
 fn row(status: &Value, names: &[&String]) -> Vec<String> {

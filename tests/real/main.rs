@@ -1,8 +1,10 @@
 //! Real processes: a cluster as a user starts it, killed, cut apart, stopped and started again.
 
 mod cache;
+mod changes;
 mod cloud;
 mod command;
+mod damage;
 mod documents;
 mod elections;
 mod files;

@@ -37,6 +37,18 @@ fn cipher(key: &[u8; 32]) -> Option<LessSafeKey> {
     UnboundKey::new(&AES_256_GCM, key).ok().map(LessSafeKey::new)
 }
 
+/// The keys that the text of the parameter `cluster_key` stands for, in its order.
+#[must_use]
+pub fn cluster_keys(text: &str) -> Vec<[u8; 32]> {
+    text.split_whitespace().map(|key| blake3::derive_key("seedbed files 1", key.as_bytes())).collect()
+}
+
+/// Whether one of these cluster keys opens the envelope of a file.
+#[must_use]
+pub fn opens_envelope(keys: &[[u8; 32]], envelope: &Bytes) -> bool {
+    keys.iter().any(|key| open(key, Purpose::Envelope, envelope.clone()).is_some())
+}
+
 /// Encrypts up to 64 GiB. The nonce must be random.
 #[must_use]
 pub fn seal(key: &[u8; 32], purpose: Purpose, nonce: [u8; NONCE_LEN], mut bytes: Vec<u8>) -> Option<Bytes> {

@@ -80,6 +80,9 @@ impl Files {
             .nodes
             .get(&cx.me)
             .filter(|known| Some(known.incarnation) == self.reporting.incarnation);
+        if known.is_some_and(|known| known.is_verified) {
+            self.inventory.count_losses(false);
+        }
         let differs =
             known.is_some_and(|known| !known.is_verified || known.holdings != self.inventory.holdings);
         let comparisons = &mut self.comparisons;
@@ -154,7 +157,12 @@ impl Files {
         cx: &mut Cx<'_>,
     ) -> Option<()> {
         let pass = self.comparisons.own.as_mut().filter(|pass| pass.nonce == nonce)?;
-        self.reporting.lost.extend(listed.into_iter().filter(|id| !self.inventory.has(*id)));
+        for id in listed {
+            if !self.inventory.has(id) {
+                self.inventory.note_absent(id);
+                self.reporting.lost.insert(id);
+            }
+        }
         let mut range = self
             .inventory
             .chunks

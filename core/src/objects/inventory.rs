@@ -37,6 +37,10 @@ pub(super) struct Inventory {
     copying: OrderedSet<BlobId>,
     /// The damaged copies that this life has found.
     pub(super) damaged: u64,
+    /// While the node finds out what its disk has lost since the last life: the chunks whose absence it has explained, because
+    /// it has deleted them or counted them as damaged.
+    #[serde(skip)]
+    explained: Option<OrderedSet<BlobId>>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -63,7 +67,23 @@ impl Inventory {
         let Some(held) = self.chunks.remove(&id) else { return false };
         self.holdings.remove(id, held.length);
         cx.drop_blob(id);
+        if let Some(explained) = &mut self.explained {
+            explained.insert(id);
+        }
         true
+    }
+
+    /// Begins or ends the time in which chunks that only the catalogue lists count as damaged. The disk alone cannot tell
+    /// a damaged chunk from a write that a crash has torn, but the catalogue lists only chunks that were whole.
+    pub(super) fn count_losses(&mut self, is_counting: bool) {
+        self.explained = is_counting.then(OrderedSet::new);
+    }
+
+    /// The catalogue lists a chunk for this node, which is not here.
+    pub(super) fn note_absent(&mut self, id: BlobId) {
+        if self.explained.as_mut().is_some_and(|explained| explained.insert(id)) {
+            self.damaged += 1;
+        }
     }
 
     /// Reads and verifies a chunk, for a node or for the scrub.

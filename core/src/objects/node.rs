@@ -209,6 +209,8 @@ impl Files {
             }
         }
         self.step_log(Input::Start { log }, cx);
+        // An empty disk is a new one, not a damaged one.
+        self.inventory.count_losses(self.reporting.catalogue.is_some());
         self.scrub.schedule(&self.config.parameters, cx);
         self.ask_disk(cx);
         cx.set_within(Timer::Heartbeat, Duration::ZERO..self.config.parameters.heartbeat);

@@ -132,11 +132,10 @@ impl Config {
                 parameters.copies
             ));
         }
-        let keys = parameters.cluster_key.split_whitespace();
-        if keys.clone().any(|key| key.len() < KEY_MIN) {
+        if parameters.cluster_key.split_whitespace().any(|key| key.len() < KEY_MIN) {
             return Err(format!("each `cluster_key` needs at least {KEY_MIN} random characters"));
         }
-        let keys = keys.map(|key| blake3::derive_key("seedbed files 1", key.as_bytes())).collect();
+        let keys = super::cipher::cluster_keys(&parameters.cluster_key);
         let parameters = Parameters { cluster_key: String::new(), ..parameters.clone() };
         let log =
             replication::Config::new(&parameters.log, parameters.voters.min(nodes), parameters.clone())?;

@@ -108,7 +108,7 @@ impl Subject for Files {
             ),
             Gauge::number(
                 "seedbed_files_damaged_total",
-                "Damaged copies that this node has found.",
+                "Damaged or lost copies that this node has found.",
                 own.damaged,
             ),
         ];

@@ -63,6 +63,7 @@ mod sessions;
 mod stamp;
 mod standing;
 mod state;
+mod stored;
 mod subject;
 #[cfg(test)]
 mod tests;
@@ -76,4 +77,5 @@ pub use messages::{Ask, Command, GroupStatus, Message, Notice, Outcome, Record, 
 pub use parameters::{Config, Flaw, Parameters};
 pub use probe::{CONDITIONS, GroupProbe, METRICS, PROMISES};
 pub use refusal::Refusal;
+pub use stored::StoredLog;
 pub use subject::MachineSubject;

@@ -5,9 +5,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seedbed_core::contract::GaugeValue;
 use seedbed_transport::agreement::agree;
 use seedbed_transport::host::LifeHandle;
 use seedbed_transport::http;
+use seedbed_transport::http::events::NodeView;
 use seedbed_transport::identity::{AcceptedConnection, Caller, ExchangeOutcome, RosterService};
 use seedbed_transport::link::{Peers, ServiceVersions};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -21,6 +23,9 @@ const SUMMARY_EVERY: Duration = Duration::from_millis(250);
 const SUMMARY_AT_START: Duration = Duration::from_millis(25);
 /// The time after which a node that is not ready says so in its log.
 const UNREADY_MIN: Duration = Duration::from_secs(1);
+/// The metric of damaged chunks, and the time between two looks at it.
+const DAMAGED: &str = "seedbed_files_damaged_total";
+const DAMAGE_EVERY: Duration = Duration::from_millis(500);
 
 /// Tells the peers how this node is, whenever that changes.
 pub(super) async fn tell_summary(node: Arc<dyn http::Node>, peers: Peers, api: Option<SocketAddr>) {
@@ -49,6 +54,25 @@ pub(super) async fn log_readiness(mut unready: watch::Receiver<Option<String>>, 
             None => log.info("ready again"),
         }
         told = why;
+    }
+}
+
+/// Warns whenever the node has found more damaged chunks. Repair hides them from the clients, but the disk may be failing.
+pub(super) async fn log_damage(observed: NodeView, log: Log) {
+    let mut told = 0;
+    loop {
+        tokio::time::sleep(DAMAGE_EVERY).await;
+        let gauges = observed.snapshot().gauges;
+        let damaged = gauges.iter().find(|gauge| gauge.name == DAMAGED).map(|gauge| gauge.value);
+        if let Some(GaugeValue::Number(damaged)) = damaged
+            && damaged > told
+        {
+            log.warn(format_args!(
+                "damaged or lost chunks on this node since its start: {damaged}; repair replaces them if other nodes have \
+                 copies, but the disk may be failing"
+            ));
+            told = damaged;
+        }
     }
 }
 

@@ -175,7 +175,7 @@ impl ClusterPlan {
 /// `replicas` is a parameter of the protocol that can also stand beside the number of nodes.
 fn set_replicas(file: &mut ClusterFile) {
     let Some(replicas) = &file.replicas else { return };
-    let hubs = file.service.values_mut().find(|service| service.protocol.value == "scheduler");
+    let hubs = file.service.values_mut().find(|service| service.protocol.value == service::SCHEDULER);
     let params = hubs.map_or(&mut file.params, |service| &mut service.params);
     let params = params.get_or_insert_with(|| Node::unwritten(Value::Table(Table::default())));
     if let Value::Table(table) = &mut params.value {

@@ -4,6 +4,7 @@
 //! lock          held while nodes are started or stopped
 //! token         what whoever changes the state of a node must know
 //! secret        what the members alone know, if their protocol has such a parameter
+//! cluster-key   the keys that wrap the keys of files
 //! n0/NODE.toml  everything about node 0, written anew at each start
 //! n0/key        its secret key, kept
 //! n0/data/      what it has promised, kept
@@ -11,15 +12,19 @@
 //! n0/pid        its process, if it runs
 //! ```
 
+use std::cmp::Reverse;
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use seedbed_core::contract::NodeId;
 use seedbed_core::settings::{Node, Problem, Problems, Table, Value};
 use seedbed_transport::identity::{KeyFileError, SecretKey};
 
+use super::change::Change;
 use super::ports::Ports;
+use super::stored::StoredService;
 use super::{Address, Api, ClusterPlan, Member, NodeFile, NodePlan, Process};
 use crate::format::Report;
 use crate::run::{Entry, Registry};
@@ -95,6 +100,7 @@ pub struct HomeLock(#[allow(dead_code)] File);
 
 pub(super) const NODE_FILE: &str = "NODE.toml";
 const TOKEN: &str = "token";
+const SECRET: &str = "secret";
 /// The file with the keys that wrap the keys of stored files.
 pub(super) const CLUSTER_KEY: &str = "cluster-key";
 /// The bytes of a new token, before they are written as text.
@@ -219,12 +225,41 @@ impl Home {
     ///
     /// # Errors
     /// If what is there is of another cluster, protocol or later epoch; if who votes has changed and the
-    /// epoch has not; if the system refuses.
+    /// epoch has not; if the file contradicts the logs of the nodes, or would make stored files unreadable; if
+    /// a secret is missing; if the system refuses.
     pub fn settle(&self, plan: &ClusterPlan, registry: &Registry) -> Result<Vec<NodeFolder>, HomeError> {
+        self.settle_warning(plan, registry, &mut |_| {})
+    }
+
+    /// The same as [`settle`](Self::settle), and tells `warn` of what is odd but does no harm.
+    ///
+    /// # Errors
+    /// As for `settle`.
+    pub fn settle_warning(
+        &self,
+        plan: &ClusterPlan,
+        registry: &Registry,
+        warn: &mut dyn FnMut(&str),
+    ) -> Result<Vec<NodeFolder>, HomeError> {
         let before = self.nodes(registry)?;
-        self.check_change(plan, &before)?;
-        kept_secret(&self.token_path())?;
+        // The folders of nodes that have left keep the files of their time.
+        let last = before.iter().map(|node| &node.file).min_by_key(|file| (Reverse(file.epoch), *file.node));
+        self.check_change(plan, last)?;
+        self.check_secrets(plan, last, registry)?;
+        if let Some(last) = last {
+            let warnings = self.change(plan, last, registry).check_nodes();
+            warnings.map_err(|problems| plan.report(problems))?.iter().for_each(|warning| warn(warning));
+        }
         let plan = &self.with_secrets(plan, registry)?;
+        if let Some(last) = last {
+            let refused = |why| failed(&self.path.join(CLUSTER_KEY), io::Error::other(why));
+            let change = self.change(plan, last, registry);
+            change.check_cluster_key().map_err(refused)?;
+            if change.changes_secret_of_users() {
+                warn("the secret differs from that of the last start, so the keys of all users are invalid");
+            }
+        }
+        kept_secret(&self.token_path())?;
         let known = |index: u32| before.iter().find(|node| *node.file.node == index);
         let addresses = |node: &NodePlan| {
             [Some(node.file.listen.port()), node.file.api.listen.as_ref().map(Address::port)]
@@ -274,18 +309,7 @@ impl Home {
         if registry.params(name, written).table().is_some_and(|table| table.find(key).is_some()) {
             return Ok(written.cloned());
         }
-        let is_cluster_key = key == seedbed_core::objects::CLUSTER_KEY;
-        let path = self.path.join(if is_cluster_key { CLUSTER_KEY } else { "secret" });
-        // Going on would overwrite the last copies of the key.
-        if is_cluster_key
-            && fs::read_to_string(&path).unwrap_or_default().trim().is_empty()
-            && self.nodes(registry)?.iter().any(|node| node.file.has_files())
-        {
-            let help =
-                "the cluster key is missing: copy it from `cluster_key` in n0/NODE.toml, or from a backup";
-            return Err(failed(&path, io::Error::other(help)));
-        }
-        let secret = Node::unwritten(Value::Text(kept_secret(&path)?));
+        let secret = Node::unwritten(Value::Text(kept_secret(&self.secret_path(key))?));
         let mut params = written.cloned().unwrap_or_else(|| Node::unwritten(Value::Table(Table::default())));
         if let Value::Table(table) = &mut params.value {
             table.insert(key, params.span, secret);
@@ -293,10 +317,57 @@ impl Home {
         Ok(Some(params))
     }
 
-    fn check_change(&self, plan: &ClusterPlan, before: &[NodePlan]) -> Result<(), HomeError> {
-        let Some(last) = before.iter().map(|node| &node.file).max_by_key(|file| file.epoch) else {
-            return Ok(());
-        };
+    /// The file for the parameter that holds a secret.
+    fn secret_path(&self, key: &str) -> PathBuf {
+        self.path.join(if key == seedbed_core::objects::CLUSTER_KEY { CLUSTER_KEY } else { SECRET })
+    }
+
+    /// Refuses to draw a secret in the place of one that the nodes have used: that would overwrite its last copies.
+    fn check_secrets(
+        &self,
+        plan: &ClusterPlan,
+        last: Option<&NodeFile>,
+        registry: &Registry,
+    ) -> Result<(), HomeError> {
+        let folders = self.numbered_folders(0..*plan.file.nodes);
+        for run in plan.file.protocols().filter(|run| run.secret(registry).is_none()) {
+            let Some(key) = registry.find(run.protocol).and_then(Entry::secret) else { continue };
+            let path = self.secret_path(key);
+            let text = match fs::read_to_string(&path) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
+                text => text.map_err(|error| failed(&path, error))?,
+            };
+            if !text.trim().is_empty() {
+                continue;
+            }
+            let earlier =
+                last.and_then(|last| last.protocols().find(|earlier| earlier.protocol == run.protocol));
+            let source = match (last, earlier) {
+                (Some(last), Some(earlier)) if earlier.secret(registry).is_some() => {
+                    format!("from `{key}` in n{}/{NODE_FILE}, or from a backup", *last.node)
+                }
+                (_, None) if StoredService::find(run, &folders).exists() => "from a backup".to_owned(),
+                _ => continue,
+            };
+            let what =
+                if path.ends_with(CLUSTER_KEY) { "the cluster key" } else { "the secret of the members" };
+            let help = format!("{what} is missing, and `{}` needs it: copy it {source}", run.name());
+            return Err(failed(&path, io::Error::other(help)));
+        }
+        Ok(())
+    }
+
+    fn change<'a>(&self, plan: &'a ClusterPlan, last: &'a NodeFile, registry: &'a Registry) -> Change<'a> {
+        let folders = self.numbered_folders(last.member.iter().map(|member| *member.index));
+        Change { plan, last, folders, registry }
+    }
+
+    fn numbered_folders(&self, nodes: impl Iterator<Item = u32>) -> Vec<(NodeId, PathBuf)> {
+        nodes.map(|index| (NodeId(index), self.folder(index))).collect()
+    }
+
+    fn check_change(&self, plan: &ClusterPlan, last: Option<&NodeFile>) -> Result<(), HomeError> {
+        let Some(last) = last else { return Ok(()) };
         let there = format!("the folder {}", self.path.display());
         let mut problems = Problems::default();
         if last.cluster.value != plan.name {
@@ -394,7 +465,7 @@ fn pid_path(folder: &Path) -> PathBuf {
 }
 
 /// Who votes, in ascending order.
-fn voters(file: &NodeFile) -> Vec<u32> {
+pub(super) fn voters(file: &NodeFile) -> Vec<u32> {
     let voters = file.member.iter().filter(|member| member.voter);
     let mut voters: Vec<u32> = voters.map(|member| *member.index).collect();
     voters.sort_unstable();

@@ -6,8 +6,10 @@ mod admission;
 mod api;
 mod background;
 mod backup;
+mod change;
 mod cluster;
 mod epoch;
+mod flaws;
 mod format;
 mod home;
 mod keyring;
@@ -23,6 +25,7 @@ mod runner;
 mod serve;
 mod service;
 mod signals;
+mod stored;
 mod written;
 
 pub use address::{Address, AddressError};

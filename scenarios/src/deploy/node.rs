@@ -213,7 +213,12 @@ impl NodePlan {
             self.report(Problem::unknown(protocol.span, "protocol", protocol, registry.names()).into())
         })?;
         let params = registry.params(protocol, params);
-        entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))
+        let mut node =
+            entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))?;
+        for runner in &mut node.services {
+            runner.flaws = super::flaws::planted(&params);
+        }
+        Ok(node)
     }
 
     pub(super) fn is_cloud(&self) -> bool {

@@ -16,10 +16,10 @@ use seedbed_transport::store::OpenedStore;
 use seedbed_transport::store::log::{Log as StoreLog, Options};
 use seedbed_transport::store::pack::{self, Pack};
 
-use super::background::{follow, log_readiness, upgrade};
+use super::background::{follow, log_damage, log_readiness, upgrade};
 use super::format::DataFormat;
 use super::log::Log;
-use super::{NodePlan, ServeError, service};
+use super::{NodePlan, ServeError, flaws, service};
 
 /// A protocol that is ready to run.
 pub(super) struct Runner {
@@ -33,6 +33,8 @@ pub(super) struct Runner {
     /// Encodes [`Protocol::start_record`](seedbed_core::contract::Protocol::start_record).
     start_record: fn(Occasion) -> Option<Vec<u8>>,
     about: About,
+    /// The deliberate bugs in its parameters.
+    pub(super) flaws: Option<String>,
 }
 
 /// Begins a life. This alone depends on the protocol's types; all else in this file is compiled once for all
@@ -97,6 +99,7 @@ impl Runner {
             packs_blobs: P::PACKS_BLOBS,
             start_record: host::encoded_start_record::<P>,
             about,
+            flaws: None,
         }
     }
 
@@ -171,8 +174,13 @@ impl Opened {
         self.tell_occasion(shared.plan.alone);
         let versions = self.versions();
         self.warn_of_unreadable(shared.log);
-        let Self { runner: Runner { name, begin, has_short_steps, about, .. }, path, format, store, .. } =
-            self;
+        let Self {
+            runner: Runner { name, begin, has_short_steps, packs_blobs, about, flaws, .. },
+            path,
+            format,
+            store,
+            ..
+        } = self;
         let Shared { plan, roster_service, peers, .. } = shared;
         let (file, me) = (&plan.file, NodeId(*plan.file.node));
         let names = http::About {
@@ -181,7 +189,12 @@ impl Opened {
             cluster: file.cluster.value.clone(),
             protocol: about.protocol.clone(),
         };
-        let (observer, observed) = Observer::new(shared.events.clone());
+        let log = name.as_ref().map_or_else(|| shared.log.clone(), |name| shared.log.of(name));
+        let (mut observer, observed) = Observer::new(shared.events.clone());
+        if let Some(planted) = flaws {
+            log.warn(flaws::warning(&planted));
+            observer = observer.with_fact(flaws::FLAW, planted);
+        }
         let foundation = Foundation {
             me,
             members: roster_service.roster().membership(),
@@ -197,7 +210,6 @@ impl Opened {
                 .map_err(|error| ServeError::System(error.to_string()))?,
             _ => begin(foundation),
         };
-        let log = name.as_ref().map_or_else(|| shared.log.clone(), |name| shared.log.of(name));
         tokio::spawn(follow((*roster_service).clone(), peers.clone(), life.clone()));
         tokio::spawn(upgrade(
             (*roster_service).clone(),
@@ -207,6 +219,9 @@ impl Opened {
             log.clone(),
         ));
         tokio::spawn(log_readiness(observed.unready(), log.clone()));
+        if packs_blobs {
+            tokio::spawn(log_damage(observed.clone(), log.clone()));
+        }
         if name.is_some() {
             tokio::spawn(log_failure(life.clone(), log));
         }

@@ -12,6 +12,8 @@ use crate::run::Registry;
 
 const SERVICES_MAX: usize = 16;
 const NAME_MAX: usize = 32;
+/// The protocol of tasks. Its hubs vote on their own log.
+pub(super) const SCHEDULER: &str = "scheduler";
 
 settings! {
     /// One service of a cloud. Every node runs it, with a log and a folder of its own.
@@ -80,10 +82,55 @@ fn spell_out(service: &mut Table, name: &str, span: Span) {
     params.into_iter().for_each(|params| service.insert("params", span, params));
 }
 
+/// A protocol that the nodes of a cluster run: its only one, or a service.
+#[derive(Clone, Copy)]
+pub(super) struct Run<'a> {
+    pub(super) service: Option<&'a str>,
+    pub(super) protocol: &'a str,
+    pub(super) params: Option<&'a Node>,
+}
+
+impl<'a> Run<'a> {
+    fn all(
+        protocol: &'a str,
+        params: Option<&'a Node>,
+        services: &'a Services,
+    ) -> impl Iterator<Item = Self> {
+        let only = services.is_empty().then_some(Self { service: None, protocol, params });
+        let services = services.iter().map(|(name, service)| Self {
+            service: Some(name),
+            protocol: &service.protocol.value,
+            params: service.params.as_ref(),
+        });
+        only.into_iter().chain(services)
+    }
+
+    /// What messages call it.
+    pub(super) fn name(self) -> &'a str {
+        self.service.unwrap_or(self.protocol)
+    }
+
+    /// The secret of the members, if the protocol has one and the parameters hold it.
+    pub(super) fn secret(self, registry: &Registry) -> Option<String> {
+        let key = registry.find(self.protocol)?.secret()?;
+        let params = registry.params(self.protocol, self.params);
+        Some(params.table()?.find(key)?.text()?.to_owned())
+    }
+}
+
+impl super::ClusterFile {
+    pub(super) fn protocols(&self) -> impl Iterator<Item = Run<'_>> {
+        Run::all(&self.protocol.value, self.params.as_ref(), &self.service)
+    }
+}
+
 impl super::NodeFile {
+    pub(super) fn protocols(&self) -> impl Iterator<Item = Run<'_>> {
+        Run::all(&self.protocol.value, self.params.as_ref(), &self.service)
+    }
+
     pub(super) fn has_files(&self) -> bool {
-        let mut protocols = self.service.values().map(|service| &service.protocol).chain([&self.protocol]);
-        protocols.any(|protocol| protocol.value == seedbed_core::objects::NAME)
+        self.protocols().any(|run| run.protocol == seedbed_core::objects::NAME)
     }
 
     pub(super) fn has_users(&self) -> bool {

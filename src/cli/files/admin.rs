@@ -21,6 +21,9 @@ pub(super) enum Verb {
         /// Print JSON.
         #[arg(long)]
         json: bool,
+        /// Also list the files that cannot be read, each with the reason.
+        #[arg(long)]
+        damaged: bool,
     },
     /// List the quotas, or set that of a folder.
     Quota {
@@ -82,13 +85,7 @@ fn post(endpoint: &Endpoint, route: &str, body: &Value) -> anyhow::Result<()> {
 impl Verb {
     pub(super) fn execute(&self) -> Done {
         match self {
-            Self::Health { endpoint, json } => {
-                let health = endpoint.client()?.get("/api/v1/storage/health")?;
-                print(&if *json { format!("{health}\n") } else { described(&health) })?;
-                if health["state"] == "degraded" || health["state"] == "unavailable" {
-                    return Ok(Verdict::Violated);
-                }
-            }
+            Self::Health { endpoint, json, damaged } => return health(endpoint, *json, *damaged),
             Self::Quota { endpoint, name, limit } => {
                 if let Some(name) = name {
                     let limit = limit.as_deref().filter(|limit| *limit != "none").map(size).transpose()?;
@@ -127,6 +124,46 @@ impl Verb {
     }
 }
 
+fn health(endpoint: &Endpoint, is_json: bool, lists_damaged: bool) -> Done {
+    let client = endpoint.client()?;
+    let mut health = client.get("/api/v1/storage/health")?;
+    let mut damaged = Vec::new();
+    if lists_damaged {
+        let mut page = json!({ "next": "" });
+        while let Some(from) = page["next"].as_str() {
+            page = client.get(&format!("/api/v1/storage/damaged?from={}", escaped(from)))?;
+            damaged.extend(page["files"].as_array().into_iter().flatten().cloned());
+        }
+        health["damaged_files"] = damaged.clone().into();
+    }
+    if is_json {
+        print(&format!("{health}\n"))?;
+    } else {
+        print(&described(&health))?;
+        if lists_damaged {
+            print(&listed(&damaged))?;
+        }
+    }
+    let is_well = health["state"] != "degraded" && health["state"] != "unavailable" && damaged.is_empty();
+    Ok(if is_well { Verdict::Holds } else { Verdict::Violated })
+}
+
+/// A line for each file that cannot be read.
+fn listed(damaged: &[Value]) -> String {
+    let mut text = format!("\nfiles that cannot be read: {}\n", damaged.len());
+    for file in damaged {
+        let nodes = file["nodes"].as_array().into_iter().flatten().map(|node| format!("n{node}"));
+        let reason = match file["damage"].as_str() {
+            Some("undecryptable") => "no cluster key opens it".into(),
+            Some("lost") => "no node has a copy of a chunk".into(),
+            Some("unreachable") => format!("a chunk is only on {}", nodes.collect::<Vec<_>>().join(" ")),
+            _ => words(&file["damage"]),
+        };
+        text += &format!("{}: {}\n", plain(file["name"].as_str().unwrap_or_default()), plain(&reason));
+    }
+    text
+}
+
 fn described(health: &Value) -> String {
     let mut text = format!(
         "{}; files: {} ({})\n",
@@ -138,7 +175,16 @@ fn described(health: &Value) -> String {
     for (copies, chunks) in counts.iter().enumerate().rev().filter(|(_, chunks)| **chunks != 0) {
         text += &format!("chunks with {copies} of {} good copies: {chunks}\n", counts.len() - 1);
     }
-    if health["state"] != "healthy" {
+    let undecryptable = health["undecryptable_files"].as_u64().unwrap_or_default();
+    if undecryptable > 0 {
+        text += &format!(
+            "files that no cluster key opens: {undecryptable}; add the earlier key to `cluster-key`, and restart the nodes\n"
+        );
+    }
+    if health["state"] == "unavailable" && health["damaged_files"].is_null() {
+        text += "`seedbed files health --damaged` lists the files that cannot be read\n";
+    }
+    if health["missing_bytes"] != 0 || health["misplaced"] != 0 {
         let left = health["remaining_s"]
             .as_u64()
             .map_or("repair needs more nodes or room".into(), |seconds| format!("about {seconds} s left"));

@@ -6,6 +6,7 @@ mod view;
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant, SystemTime};
@@ -70,9 +71,13 @@ impl Up {
             stopped
         } else {
             home.refuse_running()?;
-            home.settle(&plan, registry).map_err(told)?
+            home.settle_warning(&plan, registry, &mut warn).map_err(told)?
         };
-        let poller = StatusPoller::of(&home, home.nodes(registry).map_err(told)?.first());
+        let nodes = home.nodes(registry).map_err(told)?;
+        for warning in nodes.first().map(|node| node.flaw_warnings(registry)).unwrap_or_default() {
+            warn(&warning);
+        }
+        let poller = StatusPoller::of(&home, nodes.first());
         let start = SystemTime::now();
         let fleet = Fleet::start(folders)?;
         let services = plan.file.service.keys().cloned().collect::<Vec<_>>().join(" + ");
@@ -137,6 +142,11 @@ impl Up {
 /// Where the cluster of this name lives if nobody says otherwise.
 pub(super) fn usual_home(name: &str) -> PathBuf {
     Path::new(".seedbed").join(name)
+}
+
+fn warn(warning: &str) {
+    // Nobody may be listening.
+    let _ = writeln!(std::io::stderr(), "warning: {warning}");
 }
 
 /// What is wrong in a file is shown where it is wrong.

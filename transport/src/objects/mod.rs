@@ -6,6 +6,7 @@ mod admin;
 mod conditions;
 mod crypto;
 mod download;
+mod health;
 mod names;
 mod routes;
 mod shares;

@@ -2,7 +2,7 @@
 
 use axum::routing::{delete, get, post, put};
 
-use super::{Api, CHECKSUM, SHARE_HEADER, admin, download, names, shares, upload};
+use super::{Api, CHECKSUM, SHARE_HEADER, admin, download, health, names, shares, upload};
 use crate::http::rest::schema::{self, Schemas, boolean, list, natural, nullable, object, reference, text};
 use crate::http::rest::{NO_REPLY, NODE_DOWN};
 use crate::http::{Answer, Body, Operation, Parameter, Place, Route, Scope};
@@ -159,7 +159,20 @@ pub(super) const ROUTES: &[Route<Api>] = &[
             "Counts the good copies of all chunks.",
             &[(200, "Copies, repair and nodes.", Body::AnyJson), NODE_DOWN, NO_REPLY],
         ),
-        handler: || get(admin::health),
+        handler: || get(health::health),
+    },
+    Route {
+        operation: Operation::read(
+            "/api/v1/storage/damaged",
+            "Examines the next 1000 files, and lists those that cannot be read.",
+            &[
+                (200, "`name`, `damage` and `nodes` of such `files`, and `next`.", Body::AnyJson),
+                NODE_DOWN,
+                NO_REPLY,
+            ],
+        )
+        .with(&[FROM]),
+        handler: || get(health::damaged),
     },
     Route {
         operation: Operation::read(

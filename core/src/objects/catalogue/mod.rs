@@ -1,6 +1,7 @@
 //! The catalogue: files, their chunks and the storage nodes, as a machine on the replicated log.
 
 mod chunks;
+mod contents;
 mod entry;
 mod error;
 mod files;

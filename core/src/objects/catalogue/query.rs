@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Catalogue, File, FileError, Location, NAME_MAX, Quota, Upload};
 use crate::contract::NodeId;
-use crate::objects::Layout;
+use crate::objects::layout::Nodes;
+use crate::objects::{CHUNK, Layout};
 
 /// The parts in one answer.
 const PARTS_MAX: usize = 256;
@@ -106,7 +107,8 @@ pub struct Census {
     pub uploads: u64,
     /// The numbers of chunks with no good copy, with one, and so on. The last one counts those that have enough.
     pub chunks: Vec<u64>,
-    /// The bytes of the missing copies that repair can make.
+    /// The bytes of the missing copies that repair can make. The last copies of fresh chunks are not missing: they are on
+    /// their way from the gateway.
     pub missing: u64,
     /// The nodes whose copies count.
     pub counted: Vec<NodeId>,
@@ -181,7 +183,9 @@ impl Catalogue {
         for (holders, group) in self.chunks.groups() {
             let good = holders.iter().filter(|node| counted.binary_search(node).is_ok()).count().min(wanted);
             chunks[good] += group.chunks;
-            missing += if good > 0 { group.bytes * (wanted - good) as u64 } else { 0 };
+            if 0 < good && good < wanted && !self.are_copies_on_their_way(holders, &counted) {
+                missing += group.bytes * (wanted - good) as u64;
+            }
         }
         let (files, uploads) = (self.files.len() as u64, self.uploads.len() as u64);
         Census {
@@ -194,5 +198,23 @@ impl Catalogue {
             counted,
             layout,
         }
+    }
+
+    /// Whether all chunks with just these holders are fresh, and can get their other copies from their gateways. Their age is
+    /// that at the latest entry.
+    fn are_copies_on_their_way(&self, holders: &Nodes, counted: &[NodeId]) -> bool {
+        let layout = &self.chunks.layout;
+        let others: Nodes = counted.iter().filter(|node| !holders.contains(node)).copied().collect();
+        let takers = layout.count(&others, |node| node.accepts(CHUNK as u32));
+        let is_fresh = |id| {
+            self.chunks
+                .all
+                .get(&id)
+                .is_some_and(|chunk| self.now.since(chunk.added) < self.parameters.timeout)
+        };
+        holders.iter().all(|node| counted.contains(node))
+            && holders.len() >= layout.write_quorum.into()
+            && holders.len() + takers >= layout.copies.into()
+            && self.chunks.group(holders).all(is_fresh)
     }
 }

@@ -109,6 +109,8 @@ pub struct Observer {
     service: Option<String>,
     /// Whether it tells of links and members. All services of a cloud see the same, so one is enough.
     tells_peers: bool,
+    /// What the status shows after the facts of the protocol.
+    more_facts: Vec<(&'static str, String)>,
     /// The first moment of this life, by its steady clock.
     began: Time,
     last: Option<Moment>,
@@ -129,6 +131,7 @@ impl Observer {
             observed: observed.clone(),
             service: None,
             tells_peers: true,
+            more_facts: Vec::new(),
             began: Time::ZERO,
             last: None,
             is_new: false,
@@ -142,6 +145,13 @@ impl Observer {
     #[must_use]
     pub fn of_service(self, service: Option<String>, is_first: bool) -> Self {
         Self { service, tells_peers: is_first, ..self }
+    }
+
+    /// The same with a fact that never changes, which the status shows after those of the protocol.
+    #[must_use]
+    pub fn with_fact(mut self, name: &'static str, value: String) -> Self {
+        self.more_facts.push((name, value));
+        self
     }
 
     fn details<W>(&self, moment: Moment, kind: Kind, what: W) -> EventDetails<W> {
@@ -291,6 +301,7 @@ impl<P: Subject> Watch<P> for Observer {
         // The facts of a node mostly change with what it writes down or gives notice of.
         if is_news {
             (snapshot.role, snapshot.facts) = (role, state.facts());
+            snapshot.facts.extend_from_slice(&self.more_facts);
         }
     }
 

@@ -14,7 +14,8 @@ function healthOf(health) {
       stored: size(health.bytes),
       ...Object.fromEntries(copies.reverse()),
     }),
-    health.state === "healthy" ? note("No repair is needed.")
+    health.undecryptable_files ? note(`Files that no cluster key opens: ${count(health.undecryptable_files)}.`)
+      : health.state === "healthy" ? note("No repair is needed.")
       : element("p", {}, element("progress", bar), ` Copies under way: ${health.copying}. ${left}`),
     table(health.nodes, {
       node: (node) => `n${node.node}`,

@@ -188,6 +188,16 @@ impl Log {
         Ok(problems)
     }
 
+    /// The records of a store that nobody has open, oldest first. It changes nothing, and begins no life.
+    ///
+    /// # Errors
+    /// If the store is damaged or in use, or there is none.
+    pub fn read(dir: &Path) -> Result<Vec<(Tag, Vec<u8>)>, StoreError> {
+        let _lock = lock(dir)?;
+        let manifest = Manifest::load(dir)?.ok_or_else(|| missing(dir))?;
+        Ok(recover::recover(&segments(dir), &manifest)?.replay.into_records())
+    }
+
     /// Lets the host keep all blobs in this pack.
     pub fn set_pack(&mut self, pack: Pack) {
         self.pack = Some(pack);

@@ -22,7 +22,7 @@ use super::files::{self, damaged, failed, refused};
 
 /// The folder of a pack, beside the store of its node.
 pub const FOLDER: &str = "chunks";
-/// The extension of a segment whose table the disk could not read.
+/// The extension of a segment that the disk could not read.
 const UNREADABLE: &str = "unreadable";
 /// Blobs leave so much of the disk to the logs, or a quarter of a small disk.
 const RESERVE: u64 = 1 << 30;
@@ -33,6 +33,8 @@ pub struct Pack {
     dir: PathBuf,
     index: Mutex<BTreeMap<BlobId, Extent>>,
     writer: Mutex<Writer>,
+    /// The segments that could not be read at the start, and have kept their names.
+    left_out: Vec<PathBuf>,
 }
 
 #[derive(Debug, Default)]
@@ -53,9 +55,27 @@ pub(crate) enum Caching {
     Bypass,
 }
 
-/// Whether an error says that the disk has lost something. Too many open files, for example, say nothing about that.
+/// The errors that tell of the process or of the whole disk, and not of one file.
+const UNSPECIFIC: [Errno; 8] = [
+    Errno::MFILE,
+    Errno::NFILE,
+    Errno::NOMEM,
+    Errno::INTR,
+    Errno::AGAIN,
+    Errno::NOSPC,
+    Errno::DQUOT,
+    Errno::ROFS,
+];
+
+/// Whether an error says that a file is lost, or a part of it. File systems have many codes for that: `EIO` for a bad
+/// sector, `EBADMSG` and `EUCLEAN` for bad metadata, `ESTALE` over a network, and more.
 fn is_loss(error: &io::Error) -> bool {
-    matches!(Errno::from_io_error(error), Some(Errno::NOENT | Errno::IO))
+    Errno::from_io_error(error).is_some_and(|code| !UNSPECIFIC.contains(&code))
+}
+
+/// The bytes that blobs may still take on a disk. Some file systems, such as ramfs, tell a size of 0 because they know none.
+fn room_on(size: u64, available: u64) -> Option<u64> {
+    (size > 0).then(|| available.saturating_sub(RESERVE.min(size / 4)))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -66,74 +86,106 @@ fn segments(dir: &Path, extension: &str) -> Result<Vec<u32>, StoreError> {
     Ok(files::list(dir)?.iter().filter_map(|path| segment::number(path, extension)).collect())
 }
 
+/// The table of a segment; empty if the disk has lost it.
+fn readable_table(dir: &Path, number: u32) -> io::Result<Vec<(BlobId, Extent)>> {
+    match File::open(segment::path(dir, number)).and_then(|file| segment::table(&file, number)) {
+        Err(error) if is_loss(&error) => Ok(Vec::new()),
+        table => table,
+    }
+}
+
+/// The blobs that the tables of the pack in a folder list. It changes nothing, and verifies no blob.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn listed(dir: &Path) -> Result<Vec<BlobId>, StoreError> {
+    let mut blobs = Vec::new();
+    for number in segments(dir, EXTENSION)? {
+        blobs.extend(readable_table(dir, number).map_err(failed(dir))?.into_iter().map(|(id, _)| id));
+    }
+    Ok(blobs)
+}
+
+/// The blobs of a segment. If its last writes may be torn, it loses the blobs that do not have their hashes.
+fn recover(dir: &Path, number: u32, may_be_torn: bool) -> io::Result<Vec<(BlobId, Extent)>> {
+    let file = segment::open(dir, number)?;
+    let table = segment::table(&file, number)?;
+    if !may_be_torn {
+        return Ok(table);
+    }
+    let mut whole = Vec::new();
+    for (id, extent) in table {
+        match extent.read(&file, id) {
+            Ok(None) => extent.clear(&file)?,
+            // After an error, the next read of the blob decides.
+            Ok(Some(_)) | Err(_) => whole.push((id, extent)),
+        }
+    }
+    file.set_len(whole.last().map_or(TABLE, |(_, extent)| extent.end()).into())?;
+    file.sync_all()?;
+    Ok(whole)
+}
+
 impl Pack {
     /// Opens or creates the pack in a folder. The caller must hold the lock of the node's store.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// If the disk fails as a whole. The pack opens without the blobs of segments that cannot be read.
     pub fn open(dir: &Path) -> Result<Self, StoreError> {
         files::make_folder(dir)?;
         let (numbers, unreadable) = (segments(dir, EXTENSION)?, segments(dir, UNREADABLE)?);
         let last = numbers.last().max(unreadable.last()).copied().unwrap_or_default();
-        let writer = Writer { last, ..Writer::default() };
-        let pack = Self { dir: dir.into(), index: Mutex::default(), writer: Mutex::new(writer) };
+        let writer = Mutex::new(Writer { last, ..Writer::default() });
+        let mut pack = Self { dir: dir.into(), index: Mutex::default(), writer, left_out: Vec::new() };
         for number in numbers {
             // A segment that somebody has restored may have been the newest one.
             let may_be_torn = number == last || unreadable.contains(&number);
             let path = segment::path(dir, number);
-            let file = segment::open(dir, number).map_err(failed(&path))?;
-            match segment::table(&file, number) {
-                // The node starts without these blobs, and repair replaces them. The bytes stay, because the error may pass.
-                Err(error) if is_loss(&error) => files::rename(&path, &path.with_extension(UNREADABLE))?,
-                table => table
-                    .and_then(|table| pack.recover(&file, number, table, may_be_torn))
-                    .map_err(failed(&path))?,
+            match recover(dir, number, may_be_torn) {
+                Ok(table) => pack.take_in(number, table),
+                Err(error) if is_loss(&error) => pack.set_aside(path, &error),
+                Err(error) => return Err(failed(&path)(error)),
             }
         }
         Ok(pack)
     }
 
-    fn recover(
-        &self,
-        file: &File,
-        number: u32,
-        table: Vec<(BlobId, Extent)>,
-        may_be_torn: bool,
-    ) -> io::Result<()> {
+    fn take_in(&self, number: u32, table: Vec<(BlobId, Extent)>) {
         let (mut index, mut writer) = (lock(&self.index), lock(&self.writer));
-        let (mut used, mut end) = (0, TABLE);
+        writer.used.insert(number, table.len());
+        if table.is_empty() {
+            writer.deleted.entry(number).or_default();
+        }
         for (id, extent) in table {
-            if may_be_torn && matches!(extent.read(file, id), Ok(None)) {
-                extent.clear(file)?;
-                continue;
-            }
-            (used, end) = (used + 1, extent.end());
             if let Some(older) = index.insert(id, extent) {
                 writer.deleted.entry(older.segment).or_default().push(older);
             }
         }
-        writer.used.insert(number, used);
-        if may_be_torn {
-            file.set_len(end.into())?;
-            file.sync_all()?;
+    }
+
+    /// The node starts without the blobs of this segment, and repair replaces them. The bytes stay, because the error may pass.
+    fn set_aside(&mut self, path: PathBuf, error: &io::Error) {
+        // Wrong permissions are no damage: the segment is back at the next start after they are right.
+        let is_damaged = error.kind() != io::ErrorKind::PermissionDenied;
+        // A file whose inode is damaged cannot be renamed either.
+        if !is_damaged || files::rename(&path, &path.with_extension(UNREADABLE)).is_err() {
+            self.left_out.push(path);
         }
-        if used == 0 {
-            writer.deleted.entry(number).or_default();
-        }
-        Ok(())
     }
 
     /// The segments that the pack has set aside, because the disk could not read them.
     #[must_use]
     pub fn unreadable(&self) -> Vec<PathBuf> {
         let numbers = segments(&self.dir, UNREADABLE).unwrap_or_default();
-        numbers.iter().map(|number| segment::path(&self.dir, *number).with_extension(UNREADABLE)).collect()
+        let renamed =
+            numbers.iter().map(|number| segment::path(&self.dir, *number).with_extension(UNREADABLE));
+        renamed.chain(self.left_out.iter().cloned()).collect()
     }
 
     /// How many more bytes the disk takes, if it tells.
     pub(crate) fn room(&self) -> Option<u64> {
         let disk = rustix::fs::statvfs(&self.dir).ok()?;
-        Some((disk.f_bavail * disk.f_frsize).saturating_sub(RESERVE.min(disk.f_blocks * disk.f_frsize / 4)))
+        room_on(disk.f_blocks.saturating_mul(disk.f_frsize), disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
     pub(crate) fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, u64)> {
@@ -247,11 +299,19 @@ impl Pinned {
     pub fn copy(&self, to: &Path) -> Result<(), StoreError> {
         files::make_folder(to)?;
         let copy = |number| {
+            let table = readable_table(&self.dir, number)?;
+            if table.is_empty() {
+                return Ok(());
+            }
             let (old, new) =
                 (File::open(segment::path(&self.dir, number))?, File::create(segment::path(to, number))?);
             let mut offset = TABLE;
-            for (id, extent) in segment::table(&old, number)? {
-                let Some(blob) = extent.read(&old, id)? else { continue };
+            for (id, extent) in table {
+                let blob = match extent.read(&old, id) {
+                    Err(error) if is_loss(&error) => None,
+                    read => read?,
+                };
+                let Some(blob) = blob else { continue };
                 let extent = Extent { offset, ..extent };
                 extent.write(&new, &blob)?;
                 offset = extent.end();
@@ -295,6 +355,14 @@ mod tests {
         blobs.iter().for_each(|blob| pack.remove(blob.id()));
         while pack.reclaim().unwrap() {}
         fs::remove_dir(&dir).expect("no segment is left");
+    }
+
+    #[test]
+    fn errors_of_one_file_are_losses_and_a_disk_without_a_size_has_no_limit() {
+        let loses = |code: Errno| is_loss(&code.into());
+        assert!([Errno::IO, Errno::NOENT, Errno::BADMSG, Errno::STALE].into_iter().all(loses));
+        assert!(![Errno::MFILE, Errno::NOMEM, Errno::NOSPC].into_iter().any(loses));
+        assert_eq!([room_on(0, 0), room_on(400, 300), room_on(400, 0)], [None, Some(200), Some(0)]);
     }
 
     #[test]

@@ -41,6 +41,7 @@ impl<E> StoredLog<E> {
         let mut batches = Vec::new();
         for record in records {
             match record {
+                _ if record.is_note() => {}
                 Record::Page { generation, bytes, .. } if generation == newest => log.pages.push(bytes),
                 Record::Entries { generation, first, entries, .. } if generation >= newest => {
                     batches.push((generation, first, entries));

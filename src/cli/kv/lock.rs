@@ -211,14 +211,15 @@ impl Target {
 }
 
 /// Waits for the end of the command, and ends it in time if the lease is not renewed: first with SIGTERM, when a quarter of
-/// the time is left, then with SIGKILL. Returns none if the lock was lost.
+/// the time is left, then with SIGKILL, when a sixth is. That sixth covers chrony, which may slow down this clock by 8.33 % and
+/// speed up the leader's as much. Returns none if the lock was lost.
 fn supervise(
     child: &mut Child,
     target: Target,
     ttl: Duration,
     until: &AtomicU64,
 ) -> anyhow::Result<Option<ExitStatus>> {
-    let (warning, margin) = (ttl.as_millis() as u64 / 4, ttl.as_millis() as u64 / 20);
+    let (warning, margin) = (ttl.as_millis() as u64 / 4, ttl.as_millis() as u64 / 6);
     let mut is_warned = false;
     loop {
         if let Some(status) = child.try_wait().context("cannot wait for the command")? {

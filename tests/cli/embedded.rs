@@ -14,7 +14,7 @@ use crate::fixture::Fixture;
 
 const PROTOCOLS: [&str; 4] = ["cache", "services", "files", "scheduler"];
 
-/// A scenario of five nodes, of which three vote. Its clients write to the log.
+/// A scenario with three voters. Its clients write to the log.
 fn scenario(protocol: &str, rest: &str) -> String {
     let (params, command) = match protocol {
         "cache" => ("", "keys = 5, purges = 0.5"),
@@ -22,10 +22,11 @@ fn scenario(protocol: &str, rest: &str) -> String {
         "scheduler" => ("replicas = 3", "work = \"10ms\""),
         _ => ("", ""),
     };
+    let nodes = if protocol == "access" { 3 } else { 5 };
     format!(
         r#"
 protocol = "{protocol}"
-cluster.nodes = 5
+cluster.nodes = {nodes}
 network.latency = {{ distribution = "uniform", from = "1ms", to = "3ms" }}
 params = {{ {params} }}
 workload = {{ kind = "poisson", every = "50ms", to = "0+1+2", command = {{ {command} }} }}
@@ -65,6 +66,26 @@ fn a_flaw_of_the_log_breaks_a_check_of_raft_in_the_protocol_around_it() {
     for protocol in ["cache", "files", "scheduler"] {
         fixture.write("cuts.toml", scenario(protocol, POWER_CUTS)).run("cuts.toml", protocol, &[]);
     }
+}
+
+/// All voters go back to a time before most purges. Node 4 stays up, and knows those purges.
+const FORGOTTEN_PURGES: &str = r#"
+protocol = "cache"
+run = { duration = "12s", seeds = 1 }
+cluster.nodes = 5
+network.latency = "1ms"
+workload = [
+    { kind = "constant", every = "50ms", to = "4", command = { keys = 1 } },
+    { kind = "constant", every = "100ms", start = "2s", count = 10, to = "3", command = { keys = 1, purges = 1.0 } },
+    { kind = "constant", every = "500ms", start = "8s", count = 3, to = "3", command = { keys = 1, purges = 1.0 } },
+]
+fault = [{ kind = "restore", target = "0+1+2", at = "1500ms", lasts = "3s" }]
+check = [{ check = "purged-is-gone" }]
+"#;
+
+#[test]
+fn a_node_follows_the_purges_of_a_log_that_has_gone_back() {
+    Fixture::new("embedded-purges").write("back.toml", FORGOTTEN_PURGES).run("back.toml", "out", &[]);
 }
 
 /// Node 4 holds a lease by a slow clock, and is cut off again and again.

@@ -61,6 +61,24 @@ fn a_backup_holds_the_running_tasks_of_three_hubs() {
 }
 
 #[test]
+fn an_operator_lets_another_hub_lead_but_cannot_remove_one() {
+    let fixture = Fixture::up_with("hubs-members", "hubs", FILE, &[]);
+    let first = leader(&fixture);
+    let api = format!("http://{}", fixture.api(first).expect("an HTTP API"));
+    let members = |verb: &str, node: u32| {
+        let mut command =
+            fixture.command(["members", verb, &node.to_string(), "--service", "tasks", "--api", &api]);
+        command.args(["--token-file", "hubs/token"]).output().expect("the command runs")
+    };
+    let next = (first + 1) % 3;
+    let refused = members("remove", next);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("`replicas`"), "{refused:?}");
+    within("the lead to move", || {
+        (members("lead", next).status.success() && leader(&fixture) == next).then_some(())
+    });
+}
+
+#[test]
 fn running_tasks_go_on_when_the_leading_hub_is_killed() {
     let mut fixture = Fixture::up_with("hubs", "hubs", FILE, &[]);
     let first = leader(&fixture);

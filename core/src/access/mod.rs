@@ -5,6 +5,7 @@
 
 mod directory;
 mod grant;
+mod load;
 mod subject;
 #[cfg(test)]
 mod tests;

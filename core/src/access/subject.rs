@@ -1,7 +1,9 @@
 //! Users as a service of a cloud.
 
-use super::{Answer, Directory};
-use crate::replication::{self, MachineSubject};
+use super::{Answer, Directory, Entry, Query, load};
+use crate::contract::{Dice, Turn};
+use crate::history::Operation;
+use crate::replication::{self, Command, MachineSubject, Outcome};
 use crate::settings;
 
 settings! {
@@ -31,6 +33,14 @@ impl MachineSubject for Directory {
 
     fn facts(&self) -> Vec<(&'static str, String)> {
         vec![("users", self.users.len().to_string())]
+    }
+
+    fn command((): &(), turn: Turn, dice: &mut Dice<'_>) -> Option<Command<Entry, Query>> {
+        Some(load::command(turn, dice))
+    }
+
+    fn operation(command: &Command<Entry, Query>, reply: Option<&Outcome<Answer>>) -> Option<Operation> {
+        load::operation(command, reply)
     }
 
     fn is_failure(answer: &Answer) -> bool {

@@ -29,6 +29,9 @@ pub struct Cache {
     pub(super) mesh: Mesh<Status, Header>,
     pub(super) status: Status,
     history: Arc<History>,
+    /// When the node got this history. It matters only if the log loses purges, so digests leave it out.
+    #[serde(skip)]
+    history_since: Time,
     /// When the lease ends.
     pub(super) lease: Time,
     /// For each purge: its version, and the nodes that it waits for with the ends of their leases.
@@ -99,6 +102,7 @@ impl Protocol for Cache {
             mesh: Mesh::new(config.nodes),
             status: Status::default(),
             history: Arc::default(),
+            history_since: Time::ZERO,
             lease: Time::ZERO,
             purging: OrderedMap::new(),
             forwarded: OrderedMap::new(),
@@ -289,9 +293,13 @@ impl Cache {
         let length = self.config.parameters.lease;
         match answer {
             Answer::Lease(history) => {
-                // Answers may overtake each other.
-                if let Some(history) = history.filter(|history| history.version > self.history.version) {
-                    self.history = history;
+                // Answers may overtake each other. But if the node asked after it got its own history, an earlier one means
+                // that old copies have replaced the voters' disks. The store then empties itself, and follows the new purges.
+                let counts = |history: &Arc<History>| {
+                    history.version > self.history.version || asked > self.history_since
+                };
+                if let Some(history) = history.filter(counts) {
+                    (self.history, self.history_since) = (history, cx.now);
                 }
                 (self.lease, self.has_news) = (self.lease.max(asked + length), true);
             }

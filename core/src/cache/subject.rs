@@ -118,10 +118,33 @@ pub struct CacheProbe {
     fetched: OrderedMap<u64, Time>,
     /// For each path, when the latest complete purge began.
     purged: OrderedMap<String, Time>,
-    /// For a purge, when it began. For a request, the time of the oldest content that it may get.
-    open: OrderedMap<CommandId, (String, Time)>,
+    /// The same for prefixes.
+    purged_prefixes: OrderedMap<String, Time>,
+    open: OrderedMap<CommandId, Open>,
     answers: u64,
     log: LogProbe<Purges>,
+}
+
+/// A command without an answer.
+#[derive(Clone, Debug)]
+enum Open {
+    Purge {
+        purge: Purge,
+        began: Time,
+    },
+    /// With the time of the oldest content that it may get.
+    Get {
+        path: String,
+        purged: Time,
+    },
+}
+
+impl CacheProbe {
+    /// When the latest complete purge of a path began.
+    fn purged(&self, path: &str) -> Time {
+        let prefixes = self.purged_prefixes.iter().filter(|(prefix, _)| path.starts_with(prefix.as_str()));
+        prefixes.map(|(_, began)| began).chain(self.purged.get(path)).max().copied().unwrap_or_default()
+    }
 }
 
 impl Probe<Cache> for CacheProbe {
@@ -136,18 +159,24 @@ impl Probe<Cache> for CacheProbe {
                 _ = self.fetched.insert(*number, view.now())
             }
             Observation::Command { id, command: Command::Get(path), .. } => {
-                self.open.insert(id, (path.clone(), self.purged.get(path).copied().unwrap_or_default()));
+                let purged = self.purged(path);
+                self.open.insert(id, Open::Get { path: path.clone(), purged });
             }
-            Observation::Command { id, command: Command::Purge(Purge::Path(path)), .. } => {
-                _ = self.open.insert(id, (path.clone(), view.now()))
+            Observation::Command { id, command: Command::Purge(purge), .. } => {
+                self.open.insert(id, Open::Purge { purge: purge.clone(), began: view.now() });
             }
             Observation::Reply { node, id, reply } => match (self.open.remove(&id), reply) {
-                (Some((path, began)), Reply::Done) => {
+                (Some(Open::Purge { purge, began }), Reply::Done) => {
                     findings.sample("purge_ms", view.now().since(began).as_millis_f64());
-                    let latest = self.purged.entry(path).or_default();
+                    let latest = match purge {
+                        Purge::Path(path) => self.purged.entry(path).or_default(),
+                        Purge::Prefix(prefix) => self.purged_prefixes.entry(prefix).or_default(),
+                        // Simulated content has no tags.
+                        Purge::Tag(_) => return,
+                    };
                     *latest = began.max(*latest);
                 }
-                (Some((path, purged)), Reply::Content(number)) => {
+                (Some(Open::Get { path, purged }), Reply::Content(number)) => {
                     self.answers += 1;
                     if let Some(at) = self.fetched.get(number).filter(|at| **at < purged) {
                         findings.violation("purged-is-gone", view.now(), || {

@@ -25,6 +25,7 @@ mod content;
 mod health;
 mod inventory;
 mod layout;
+mod ledger;
 mod messages;
 mod node;
 mod parameters;

@@ -1,6 +1,7 @@
 //! Watches the store from outside. It judges by what the disks really hold, not by what the nodes believe.
 
 use super::content::Content;
+use super::ledger::Ledger;
 use super::{
     Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, NodeState, Notice, Reply, Rules,
 };
@@ -80,8 +81,7 @@ pub struct FilesProbe {
     down: OrderedMap<NodeId, Time>,
     /// Those that the store has marked down since.
     detected: OrderedSet<NodeId>,
-    /// The copies that were on disk, and that their nodes have not deleted as spare. Only faults can have destroyed them.
-    made: OrderedSet<(BlobId, NodeId)>,
+    ledger: Ledger,
     /// The copies that their nodes have found damaged, and when.
     damaged: OrderedMap<(BlobId, NodeId), Time>,
     /// The first crash since all was well, and whether a chunk has been copied since.
@@ -93,12 +93,6 @@ pub struct FilesProbe {
 
 fn live(view: World<'_>) -> impl Iterator<Item = (NodeId, &Files)> {
     (0..view.nodes()).map(NodeId).filter_map(|node| Some((node, view.state(node)?)))
-}
-
-/// The catalogue of the replica that is furthest, if it has applied this entry.
-fn catalogue(view: World<'_>, index: u64) -> Option<&Catalogue> {
-    let log = live(view).map(|(_, state)| &state.log).max_by_key(|log| log.applied())?;
-    (log.applied() >= index).then(|| log.machine())
 }
 
 /// The nodes whose disks have a chunk intact.
@@ -123,6 +117,16 @@ impl Probe<Files> for FilesProbe {
 
     fn observe(&mut self, what: Observation<'_, Files>, view: World<'_>, findings: &mut Findings) {
         self.log.observe(&what, view, findings);
+        match what {
+            Observation::Sent { from: node, .. }
+            | Observation::Notice { node, .. }
+            | Observation::Reply { node, .. } => {
+                self.ledger.look(node, view);
+            }
+            Observation::Up { node, .. } if view.lost_data(node) => self.ledger.on_disk_replaced(node, view),
+            Observation::End => (0..view.nodes()).for_each(|node| self.ledger.look(NodeId(node), view)),
+            _ => {}
+        }
         match what {
             Observation::Command { id, command, .. } => {
                 if let Command::Upload(name, seed, size) = command {
@@ -204,18 +208,13 @@ impl FilesProbe {
         }
     }
 
-    /// The copies of a chunk that exist, or that faults have destroyed.
-    fn made(&self, id: BlobId) -> usize {
-        self.made.range((id, NodeId(0))..=(id, NodeId(u32::MAX))).count()
-    }
-
     /// Looks at the disks when a client learns that its file is stored.
     fn uploaded(&self, name: &str, content: Content, version: u64, view: World<'_>, findings: &mut Findings) {
-        let Some(catalogue) = catalogue(view, version) else { return };
+        let Some(catalogue) = self.ledger.catalogue(version) else { return };
         // A late reply may be about a file that is gone again.
         let Some(file) = catalogue.files.get(name).filter(|file| file.version == version) else { return };
         let chunks: Vec<BlobId> = catalogue.parts(file.object, 0).map(|part| part.chunk.id).collect();
-        let copies = |index| chunks.get(index as usize).map_or(0, |id| self.made(*id));
+        let copies = |index| chunks.get(index as usize).map_or(0, |id| self.ledger.made(*id));
         let least = (0..content.chunks()).map(copies).min();
         if let Some(copies) = least.filter(|copies| *copies < self.rules.write_quorum.into()) {
             findings.violation("acknowledged-is-stored", view.now(), || {
@@ -292,7 +291,9 @@ impl FilesProbe {
         let log = live(view)
             .map(|(_, state)| &state.log)
             .find(|log| log.leads() && log.applied() == census.index)?;
-        catalogue(view, census.index + 1).is_none().then_some(())?;
+        if self.ledger.catalogue(census.index + 1).is_some() {
+            return None;
+        }
         let mut truth = vec![0; census.chunks.len()];
         for (id, _) in log.machine().chunks.all.iter() {
             let had_it = |node: &&NodeId| {
@@ -314,19 +315,20 @@ impl FilesProbe {
     fn noticed(&mut self, node: NodeId, notice: &Notice, view: World<'_>, findings: &mut Findings) {
         match *notice {
             Notice::Stored(id) if view.blob(node, id) != Some(BlobState::Absent) => {
-                _ = self.made.insert((id, node))
+                self.ledger.on_stored(id, node);
             }
             Notice::Damaged(id) => {
                 findings.add("damaged", 1.0);
                 self.damaged.insert((id, node), view.now());
+                self.ledger.on_damaged(id, node);
             }
             Notice::Deleted(id, index) => {
-                self.made.remove(&(id, node));
-                self.made.extend(intact(view, id).map(|holder| (id, holder)));
-                let copies = self.made(id);
+                self.ledger.on_deleted(id, node);
+                intact(view, id).for_each(|holder| self.ledger.on_stored(id, holder));
+                let copies = self.ledger.believed(id, index);
                 // The late copy of a chunk may be deleted as an orphan just before the chunk commits without it.
                 if copies < self.rules.write_quorum.into()
-                    && catalogue(view, index).is_some_and(|it| it.chunks.all.get(&id).is_some())
+                    && self.ledger.catalogue(index).is_some_and(|it| it.chunks.all.get(&id).is_some())
                 {
                     findings.violation("deletes-only-spare", view.now(), || {
                         format!("{node} deletes {id:?}, and leaves {copies} copies")
@@ -361,12 +363,12 @@ impl FilesProbe {
         }
         let bytes = live(view).map(|(_, state)| state.inventory.holdings.bytes);
         findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
-        let Some(catalogue) = catalogue(view, 1) else { return };
+        let Some(catalogue) = self.ledger.catalogue(1) else { return };
         let mut lost = 0.0;
         for (name, file) in catalogue.files.iter() {
             let gone =
                 catalogue.parts(file.object, 0).filter(|part| intact(view, part.chunk.id).next().is_none());
-            let Some(destroyed) = gone.map(|part| self.made(part.chunk.id)).min() else { continue };
+            let Some(destroyed) = gone.map(|part| self.ledger.made(part.chunk.id)).min() else { continue };
             lost += 1.0;
             if destroyed < self.rules.write_quorum.into() {
                 findings.violation("no-file-lost", view.now(), || {

@@ -11,7 +11,7 @@ use crate::replication::Command;
 
 /// The open calls of a gateway or a worker, and the bytes of their inputs.
 pub(super) const OPEN_MAX: (usize, u64) = (4096, 256 << 20);
-const ATTEMPTS_MAX: u8 = 3;
+pub(super) const ATTEMPTS_MAX: u8 = 3;
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Gateway {

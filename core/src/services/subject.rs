@@ -1,11 +1,14 @@
 //! Functions as a subject of experiments and clusters, and their probe.
 
-use super::{Call, Command, Config, Directory, Job, JobOutcome, Load, Notice, Parameters, Reply, Services};
-use crate::contract::{
-    Answer, Blob, BlobId, Check, Dice, Duration, Findings, Gauge, Metric, NodeId, Observation, Probe, Store,
-    Subject, Turn, View,
+use super::gateway::ATTEMPTS_MAX;
+use super::{
+    Call, CallError, Command, Config, Directory, Job, JobOutcome, Load, Notice, Parameters, Reply, Services,
 };
-use crate::ordered::OrderedSet;
+use crate::contract::{
+    Answer, Blob, BlobId, Check, CommandId, Dice, Duration, Findings, Gauge, Metric, NodeId, Observation,
+    Probe, Store, Subject, Time, Turn, View,
+};
+use crate::ordered::OrderedMap;
 use crate::replication::{self, LogProbe};
 
 /// The functions of simulated nodes.
@@ -36,8 +39,10 @@ impl Subject for Services {
     }
 
     fn checks() -> Vec<Check> {
-        let own =
-            Check { name: "at-most-once", about: "no call runs twice, unless its function is repeatable" };
+        let own = Check {
+            name: "at-most-once",
+            about: "no call runs twice, or although it is safe to call again; a repeatable one runs at most three times",
+        };
         [[own].as_slice(), replication::PROMISES].concat()
     }
 
@@ -115,9 +120,37 @@ impl Subject for Services {
 /// Counts the runs of each call, which has an input of its own.
 #[derive(Clone, Debug, Default)]
 pub struct ServicesProbe {
-    /// The inputs of the calls that have begun.
-    begun: OrderedSet<BlobId>,
+    /// The calls, by their inputs.
+    calls: OrderedMap<BlobId, Runs>,
+    /// The inputs of the calls without an answer.
+    open: OrderedMap<CommandId, BlobId>,
     log: LogProbe<Directory>,
+}
+
+/// What has become of a call.
+#[derive(Clone, Copy, Debug, Default)]
+struct Runs {
+    count: u32,
+    is_repeatable: bool,
+    /// Whether the client was told that it is safe to call again.
+    is_refused: bool,
+}
+
+impl Runs {
+    fn check(self, input: BlobId, now: Time, findings: &mut Findings) {
+        let allowed = if self.is_repeatable {
+            ATTEMPTS_MAX.into()
+        } else if self.is_refused {
+            0
+        } else {
+            1
+        };
+        if self.count > allowed {
+            findings.violation("at-most-once", now, || {
+                format!("the call {input:?} has had run {}, and may have {allowed}", self.count)
+            });
+        }
+    }
 }
 
 impl Probe<Services> for ServicesProbe {
@@ -133,14 +166,27 @@ impl Probe<Services> for ServicesProbe {
     ) {
         self.log.observe(&what, view, findings);
         match what {
-            Observation::Notice { node, notice: Notice::Began(input, repeatable) }
-                if !self.begun.insert(*input) =>
-            {
-                findings.add("repeated", 1.0);
-                if !repeatable {
-                    findings.violation("at-most-once", view.now(), || {
-                        format!("{node} runs the call {input:?} again")
-                    });
+            Observation::Command { id, command: Command::Call(_, input), .. } => {
+                self.open.insert(id, input.id());
+                // The client may call again after a refusal.
+                self.calls.entry(input.id()).or_default().is_refused = false;
+            }
+            Observation::Notice { notice: &Notice::Began(input, is_repeatable), .. } => {
+                let runs = self.calls.entry(input).or_default();
+                runs.count += 1;
+                runs.is_repeatable = is_repeatable;
+                if runs.count > 1 {
+                    findings.add("repeated", 1.0);
+                }
+                runs.check(input, view.now(), findings);
+            }
+            Observation::Reply { id, reply, .. } => {
+                if let Some(input) = self.open.remove(&id)
+                    && matches!(reply, Reply::Refused(CallError::Busy | CallError::Log(_)))
+                {
+                    let runs = self.calls.entry(input).or_default();
+                    runs.is_refused = true;
+                    runs.check(input, view.now(), findings);
                 }
             }
             Observation::End => {

@@ -4,7 +4,7 @@ use super::{Body, Config, Message, News, Notice, Standing, Swim};
 use crate::contract::{
     Check, Duration, Findings, Metric, NodeId, Observation, Probe, Time, View, Wire, unknown_condition,
 };
-use crate::ordered::OrderedMap;
+use crate::ordered::{OrderedMap, OrderedSet};
 
 pub(super) const METRICS: &[Metric] = &[
     Metric::samples("suspicion_ms", "ms", "from the crash of a node until another one suspects it"),
@@ -81,8 +81,11 @@ struct Crash {
     at: Time,
     is_suspected: bool,
     is_found: bool,
-    /// The nodes that do not know of the crash yet, with the period in which they must.
-    unaware: OrderedMap<NodeId, u64>,
+    /// The nodes that have been up since the crash, and have not learned of it yet.
+    unaware: OrderedSet<NodeId>,
+    /// The live nodes that do not take it for dead, with the period in which they must. Among them are those that have started
+    /// since the crash, and those that old news have misled.
+    deadlines: OrderedMap<NodeId, u64>,
 }
 
 const DOWN: &str = "down";
@@ -118,6 +121,9 @@ impl Probe<Swim> for SwimProbe {
             Observation::Up { node, .. } => {
                 if let Some(crash) = self.crashes.remove(&node) {
                     crash.cut_off(view.now(), findings);
+                }
+                for crash in self.crashes.values_mut() {
+                    crash.deadlines.insert(node, self.periods_max);
                 }
                 if let Some(watched) = self.nodes.get_mut(node.0 as usize) {
                     (watched.asked, watched.was_late) = (None, false);
@@ -198,7 +204,8 @@ impl SwimProbe {
     fn check_crashes(&mut self, node: NodeId, view: &dyn View<Swim>, findings: &mut Findings) {
         let Some(state) = view.state(node) else { return };
         for (crashed, crash) in self.crashes.iter_mut() {
-            if crash.unaware.get(&node).is_some_and(|last| state.periods() > *last) {
+            if crash.deadlines.get(&node).is_some_and(|last| state.periods() > *last) {
+                crash.deadlines.remove(&node);
                 crash.unaware.remove(&node);
                 let periods = self.periods_max;
                 findings.violation("crashes-are-found", view.now(), || {
@@ -231,6 +238,8 @@ impl SwimProbe {
                     findings.sample("detection_ms", since);
                 }
                 crash.learned(node, now, findings);
+            } else if let Some(state) = view.state(node) {
+                crash.deadlines.entry(node).or_insert(state.periods() + self.periods_max);
             }
         } else if standing == Standing::Dead
             && let Some(watched) = self.nodes.get(about.0 as usize)
@@ -250,15 +259,16 @@ impl SwimProbe {
             crash.learned(node, view.now(), findings);
         }
         let last = |state: &Swim| state.periods() + self.periods_max;
-        let unaware = (0..view.nodes()).map(NodeId).filter_map(|other| {
+        let deadlines = (0..view.nodes()).map(NodeId).filter_map(|other| {
             let state = view.state(other).filter(|state| state.standing(node) != Standing::Dead)?;
             Some((other, last(state)))
         });
-        let unaware: OrderedMap<_, _> = unaware.collect();
+        let deadlines: OrderedMap<_, _> = deadlines.collect();
+        let unaware = deadlines.keys().copied().collect();
         // It may have been suspected or taken for dead before.
         let worst = self.worst_opinion(node);
         let (is_suspected, is_found) = (worst != Standing::Alive, worst == Standing::Dead);
-        self.crashes.insert(node, Crash { at: view.now(), is_suspected, is_found, unaware });
+        self.crashes.insert(node, Crash { at: view.now(), is_suspected, is_found, unaware, deadlines });
         changed.into_iter().chain([node]).for_each(|node| self.look(node, view, findings));
     }
 
@@ -316,7 +326,8 @@ impl Crash {
 
     /// A node knows of the crash, or is down itself.
     fn learned(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
-        if self.unaware.remove(&node).is_some() && self.unaware.is_empty() && self.is_found {
+        self.deadlines.remove(&node);
+        if self.unaware.remove(&node) && self.unaware.is_empty() && self.is_found {
             findings.sample("dissemination_ms", now.since(self.at).as_millis_f64());
         }
     }

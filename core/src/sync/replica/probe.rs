@@ -39,6 +39,27 @@ struct PendingCommand {
     seen: VersionVector,
 }
 
+/// A collection, its epoch, and a document.
+type DocumentLife = (Name, Stamp, DocumentId);
+
+/// The deletions of a document that clients have asked for, without those that were refused.
+#[derive(Clone, Copy, Debug, Default)]
+struct Deleting {
+    /// The number of those without an answer. Their stamps are unknown.
+    unanswered: u32,
+    /// The latest of the others.
+    latest: Option<Stamp>,
+}
+
+/// What no replica that was up had when a disk was replaced. It counts again if one of the others turns out to have it.
+#[derive(Clone, Debug)]
+struct Doubt {
+    /// The nodes whose disks the probe has not seen since.
+    unseen: OrderedSet<NodeId>,
+    receipts: Vec<Receipt>,
+    deleted: Vec<(DocumentLife, Stamp)>,
+}
+
 /// Measures and checks a system of replicas.
 #[derive(Clone, Debug)]
 pub struct ReplicaProbe {
@@ -47,14 +68,17 @@ pub struct ReplicaProbe {
     receipts: Vec<Receipt>,
     /// For each write and deletion, the writes that its writer had seen.
     writes: OrderedMap<(DocumentId, Stamp), VersionVector>,
-    /// The documents that a client asked to delete. They may be missing at the end.
-    deleting: OrderedSet<(Name, DocumentId)>,
+    /// The documents that a client asked to delete. They may be missing at the end, unless they were written again.
+    deleting: OrderedMap<(Name, DocumentId), Deleting>,
     /// The acknowledged deletions, by collection, its epoch, and document.
-    deleted: OrderedMap<(Name, Stamp, DocumentId), Stamp>,
+    deleted: OrderedMap<DocumentLife, Stamp>,
     /// For each node, the latest write of each document that its clients have read.
     read: OrderedMap<(NodeId, Name, DocumentId), Stamp>,
     /// The nodes whose disks a fault has replaced.
     replaced: OrderedSet<NodeId>,
+    doubts: Vec<Doubt>,
+    /// The node that has just started. It reads its disk before the next event.
+    starting: Option<NodeId>,
     /// The time of the last write, or change of links or nodes.
     stirred: Time,
     /// Whether all replicas have converged since then.
@@ -69,10 +93,12 @@ impl Probe<Replica> for ReplicaProbe {
             pending: OrderedMap::new(),
             receipts: Vec::new(),
             writes: OrderedMap::new(),
-            deleting: OrderedSet::new(),
+            deleting: OrderedMap::new(),
             deleted: OrderedMap::new(),
             read: OrderedMap::new(),
             replaced: OrderedSet::new(),
+            doubts: Vec::new(),
+            starting: None,
             stirred: Time(0),
             // Nodes that start for the first time have nothing to agree on.
             is_settled: true,
@@ -81,10 +107,13 @@ impl Probe<Replica> for ReplicaProbe {
     }
 
     fn observe(&mut self, what: Observation<'_, Replica>, view: WorldView<'_>, findings: &mut Findings) {
+        if let Some(node) = self.starting.take() {
+            self.settle_doubts(node, view);
+        }
         match what {
             Observation::Command { node, id, command } => {
                 if let Command::DeleteDocument { collection, id, .. } = command {
-                    self.deleting.insert((collection.clone(), *id));
+                    self.deleting.entry((collection.clone(), *id)).or_default().unanswered += 1;
                 }
                 let seen = view.state(node).map(|replica| seen(replica.store(), command)).unwrap_or_default();
                 self.pending.insert((node, id), PendingCommand { command: command.clone(), seen });
@@ -112,6 +141,7 @@ impl Probe<Replica> for ReplicaProbe {
                 if view.lost_data(node) {
                     self.forget_lost(node, view);
                 }
+                self.starting = Some(node);
                 self.stir(view);
             }
             Observation::Links | Observation::Down { .. } => self.stir(view),
@@ -137,6 +167,14 @@ impl ReplicaProbe {
         view: WorldView<'_>,
         findings: &mut Findings,
     ) {
+        if let Command::DeleteDocument { collection, id, .. } = &command
+            && let Some(deleting) = self.deleting.get_mut(&(collection.clone(), *id))
+        {
+            deleting.unanswered -= 1;
+            if let Reply::Deleted { stamp, .. } = reply {
+                deleting.latest = deleting.latest.max(Some(*stamp));
+            }
+        }
         match (&command, reply) {
             (
                 Command::PutDocument { collection, .. }
@@ -206,19 +244,49 @@ impl ReplicaProbe {
             .filter_map(|other| view.state(other).map(Replica::store))
             .collect();
         self.replaced.insert(node);
-        self.receipts.retain(|receipt| {
-            let writer = receipt.stamp.writer.node();
-            // The writer has it on its own disk, unless that was replaced.
-            let is_on_disk = !view.is_up(writer) && !self.replaced.contains(&writer);
-            is_on_disk || others.iter().any(|store| store.holds(receipt) == Some(true))
-        });
-        // A node that is down may still have the document.
+        let (receipts, doubted_receipts) =
+            std::mem::take(&mut self.receipts).into_iter().partition::<Vec<_>, _>(|receipt| {
+                let writer = receipt.stamp.writer.node();
+                // The writer has it on its own disk, unless that was replaced.
+                let is_on_disk = !view.is_up(writer) && !self.replaced.contains(&writer);
+                is_on_disk || others.iter().any(|store| store.holds(receipt) == Some(true))
+            });
+        self.receipts = receipts;
+        // If no replica has the document any more, all have collected its tombstone. But a node that is down may have it.
         let all_up = !others.is_empty() && others.len() + 1 == view.nodes() as usize;
-        self.deleted.retain(|(name, _, id), stamp| {
+        let mut doubted_deletions = Vec::new();
+        self.deleted.retain(|life, stamp| {
+            let (name, _, id) = life;
             let has_document = |store: &&Store| is_from_before(store, name, *id, *stamp);
-            !self.replaced.contains(&stamp.writer.node()) || all_up && !others.iter().any(has_document)
+            let is_kept = !self.replaced.contains(&stamp.writer.node())
+                || others.iter().any(|store| has_deletion(store, life, *stamp))
+                || all_up && !others.iter().any(has_document);
+            if !is_kept {
+                doubted_deletions.push((life.clone(), *stamp));
+            }
+            is_kept
         });
+        let unseen = nodes(view).filter(|other| *other == node || !view.is_up(*other)).collect();
+        self.doubts.push(Doubt { unseen, receipts: doubted_receipts, deleted: doubted_deletions });
         self.read.retain(|(reader, ..), _| *reader != node);
+    }
+
+    /// A node has read its disk. What it has there must survive, although another disk was replaced meanwhile.
+    fn settle_doubts(&mut self, node: NodeId, view: WorldView<'_>) {
+        let Some(store) = view.state(node).map(Replica::store) else { return };
+        for doubt in &mut self.doubts {
+            if !doubt.unseen.remove(&node) {
+                continue;
+            }
+            self.receipts.extend(doubt.receipts.extract_if(.., |receipt| store.holds(receipt) == Some(true)));
+            for (life, stamp) in
+                doubt.deleted.extract_if(.., |(life, stamp)| has_deletion(store, life, *stamp))
+            {
+                let latest = self.deleted.entry(life).or_default();
+                *latest = stamp.max(*latest);
+            }
+        }
+        self.doubts.retain(|doubt| !doubt.unseen.is_empty());
     }
 
     fn stir(&mut self, view: WorldView<'_>) {
@@ -252,7 +320,10 @@ impl ReplicaProbe {
         let all_up = replicas.len() == view.nodes() as usize;
         let mut lost = 0.0;
         for receipt in &self.receipts {
-            let may_be_gone = self.deleting.contains(&(receipt.collection.clone(), receipt.id));
+            // A deletion from before the epoch of a write cannot remove it.
+            let deleting = self.deleting.get(&(receipt.collection.clone(), receipt.id));
+            let may_be_gone =
+                deleting.is_some_and(|it| it.unanswered > 0 || it.latest >= Some(receipt.epoch));
             let is_held =
                 replicas.iter().any(|replica| replica.store().holds(receipt).unwrap_or(may_be_gone));
             if !is_held && all_up {
@@ -366,6 +437,11 @@ impl ReplicaProbe {
 fn life_without(store: &Store, name: &Name, id: DocumentId, deleted: Stamp) -> Option<Stamp> {
     let life = store.collection_states().find(|(known, _)| *known == name)?.1.epoch;
     (!is_from_before(store, name, id, deleted)).then_some(life)
+}
+
+/// Whether a store has merged a deletion, or a later one.
+fn has_deletion(store: &Store, (name, _, id): &DocumentLife, deleted: Stamp) -> bool {
+    store.state(name.as_str(), *id).is_some_and(|state| state.epoch() >= deleted)
 }
 
 /// Whether a document exists in the state before its deletion.

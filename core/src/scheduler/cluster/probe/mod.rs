@@ -33,6 +33,8 @@ pub struct ClusterProbe {
     told: OrderedMap<TaskId, TaskStage>,
     /// The final stages that hubs have reported, if there are several hubs.
     ended: OrderedMap<TaskId, TaskStage>,
+    /// The ends that each hub has reported in its present life, if there are several hubs.
+    reported: OrderedSet<(NodeId, TaskId)>,
     /// One more than the highest task number that was confirmed to a client.
     acknowledged: u64,
     /// The current assignments: task, attempt and worker.
@@ -47,9 +49,13 @@ type WorldView<'a> = &'a dyn View<Cluster>;
 
 /// The state of the hub that leads, if it knows everything that was decided.
 fn hub<'v>(config: &Config, view: WorldView<'v>) -> Option<&'v Hub> {
+    leading(config, view).map(HubNode::hub)
+}
+
+fn leading<'v>(config: &Config, view: WorldView<'v>) -> Option<&'v HubNode> {
     let hubs = config.hubs().filter_map(|node| view.state(node).and_then(Cluster::hub));
     let current = hubs.filter(|hub_node| hub_node.leads());
-    current.max_by_key(|hub_node| hub_node.log().term()).map(HubNode::hub)
+    current.max_by_key(|hub_node| hub_node.log().term())
 }
 
 impl Probe<Cluster> for ClusterProbe {
@@ -61,6 +67,7 @@ impl Probe<Cluster> for ClusterProbe {
             workflows: Workflows::default(),
             told: OrderedMap::new(),
             ended: OrderedMap::new(),
+            reported: OrderedSet::new(),
             acknowledged: 0,
             assigned: OrderedSet::new(),
             joined: OrderedMap::new(),
@@ -88,12 +95,15 @@ impl Probe<Cluster> for ClusterProbe {
                 }
                 _ => {}
             },
-            Observation::Reply { node, reply, .. } if self.config.is_hub(node) => self.replied(reply),
+            Observation::Reply { node, reply, .. } if self.config.is_hub(node) => {
+                self.replied(reply, view.now(), findings)
+            }
             Observation::Down { node } if !self.config.is_hub(node) => {
                 for work in self.machines.down(node, view.now(), findings) {
                     self.tasks.lost(work, view.now());
                 }
             }
+            Observation::Down { node } => self.reported.retain(|(hub, _)| *hub != node),
             Observation::End => self.finish(view, findings),
             _ => {}
         }
@@ -111,9 +121,18 @@ impl Probe<Cluster> for ClusterProbe {
 }
 
 impl ClusterProbe {
-    /// All hubs report what has happened. Only what the leading one says counts.
+    /// All hubs report what has happened. Only what the leading one says counts for the metrics.
     fn noticed(&mut self, node_id: NodeId, notice: &Notice, view: WorldView<'_>, findings: &mut Findings) {
         let Some(hub_node) = view.state(node_id).and_then(Cluster::hub) else { return };
+        if let Notice::Task { task, stage } = notice
+            && self.config.parameters.replicas > 1
+            && stage.is_final()
+            && !self.reported.insert((node_id, *task))
+        {
+            findings.violation("accepted-once", view.now(), || {
+                format!("{node_id} reports the end of task {} twice in one life", task.0)
+            });
+        }
         if self.config.parameters.replicas > 1 && !hub_node.log().leads() {
             return;
         }
@@ -144,6 +163,12 @@ impl ClusterProbe {
     /// A hub begins to lead. The one before it may have decided something without reporting it.
     fn resumed(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         self.compare(hub, now, findings);
+        // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
+        if let Some(task) = self.tasks.reopened(hub).filter(|_| self.config.parameters.durable) {
+            findings.violation("accepted-once", now, || {
+                format!("task {} had ended, and the hub that begins to lead does not know that", task.0)
+            });
+        }
         self.start_again(hub);
         for (task, stage) in self.tasks.unreported(hub) {
             self.moved(task, stage, hub, now, findings);
@@ -218,10 +243,14 @@ impl ClusterProbe {
         }
     }
 
-    fn replied(&mut self, reply: &Reply) {
+    fn replied(&mut self, reply: &Reply, now: Time, findings: &mut Findings) {
         let mut tell = |task: TaskId, stage: TaskStage| {
-            if stage.is_final() {
-                self.told.insert(task, stage);
+            if stage.is_final()
+                && let Some(before) = self.told.insert(task, stage).filter(|before| *before != stage)
+            {
+                findings.violation("nothing-acknowledged-is-lost", now, || {
+                    format!("clients were told two ends of task {}: {before:?} and {stage:?}", task.0)
+                });
             }
         };
         match reply {
@@ -251,7 +280,7 @@ impl ClusterProbe {
         }
     }
 
-    /// Drops everything that the hub did but had not synced before it stopped: nobody was told of it.
+    /// Drops what the hub does not know any more, so that each loss is reported once.
     fn start_again(&mut self, hub: &Hub) {
         self.tasks.start_again(hub);
         self.assigned.retain(|(task, attempts, worker)| {
@@ -262,17 +291,15 @@ impl ClusterProbe {
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         let now = view.now();
         self.machines.finish(now, findings);
-        let leading = hub(&self.config, view);
-        if let Some(hub) = leading {
+        if let Some(hub) = hub(&self.config, view) {
             self.compare(hub, now, findings);
         }
         // During an election, the hub that has applied most knows best.
-        let mut hubs = self.config.hubs().filter_map(|node| view.state(node).and_then(Cluster::hub));
-        let is_applying = hubs.any(|hub_node| hub_node.log().is_applying());
         let hubs = self.config.hubs().filter_map(|node| view.state(node)?.hub());
-        let latest = hubs.max_by_key(|hub_node| hub_node.log().applied()).map(HubNode::hub);
-        let Some(hub) = leading.or(latest) else { return };
+        let latest = hubs.max_by_key(|hub_node| hub_node.log().applied());
+        let Some(hub_node) = leading(&self.config, view).or(latest) else { return };
         // The invariants hold between entries.
+        let (hub, is_applying) = (hub_node.hub(), hub_node.log().is_applying());
         if !is_applying && let Err(breach) = hub.audit() {
             findings.violation("the-hub-is-sound", now, || breach.to_string());
         }

@@ -62,6 +62,12 @@ impl Tasks {
         }
     }
 
+    /// A task that has ended, and that this hub takes for unfinished or has never seen.
+    pub(super) fn reopened(&self, hub: &Hub) -> Option<TaskId> {
+        let mut ended = (0..).zip(&self.all).filter(|(_, task)| task.has_ended).map(|(nth, _)| TaskId(nth));
+        ended.find(|id| id.0 >= hub.submitted() || hub.stage(*id).is_some_and(|stage| !stage.is_final()))
+    }
+
     /// The tasks that have ended, although no hub has reported it.
     pub(super) fn unreported(&self, hub: &Hub) -> Vec<(TaskId, TaskStage)> {
         let open = (0..).zip(&self.all).filter(|(_, task)| !task.has_ended).map(|(nth, _)| TaskId(nth));

@@ -68,6 +68,44 @@ fn a_flaw_of_the_log_breaks_a_check_of_raft_in_the_protocol_around_it() {
     }
 }
 
+/// Nodes 0 and 1 acknowledge writes while node 2 is away. Then one of them loses its disk, and the other is away for a while.
+const LOST_DISK: &str = r#"
+run = { duration = "8s", heal = "4s", seeds = 1 }
+fault = [
+    { kind = "crash", target = "2", at = "2s", lasts = "2s" },
+    { name = "away", kind = "crash", target = "0", at = "4s", lasts = "3s" },
+    { name = "wipe", kind = "crash", target = "1", disk = "everything", at = "4s", lasts = "10ms" },
+]
+sweep = [{ name = "wiped", cases = [
+    { label = "1", set = { fault.away.target = "0", fault.wipe.target = "1" } },
+    { label = "0", set = { fault.away.target = "1", fault.wipe.target = "0" } },
+] }]
+check = [
+    { check = "leader-completeness" },
+    { check = "state-machine-safety" },
+    { check = "nothing-lost" },
+    { check = "OWN" },
+    { eventually = "caught-up" },
+]
+"#;
+
+#[test]
+fn a_lost_disk_beside_an_absent_voter_loses_nothing_acknowledged() {
+    let fixture = Fixture::new("embedded-lost-disk");
+    for (protocol, check) in [
+        ("files", "linearizable"),
+        ("access", "linearizable"),
+        ("scheduler", "nothing-acknowledged-is-lost"),
+        ("cache", "purged-is-gone"),
+    ] {
+        fixture.write("lost.toml", scenario(protocol, &LOST_DISK.replace("OWN", check))).run(
+            "lost.toml",
+            protocol,
+            &[],
+        );
+    }
+}
+
 /// All voters go back to a time before most purges. Node 4 stays up, and knows those purges.
 const FORGOTTEN_PURGES: &str = r#"
 protocol = "cache"

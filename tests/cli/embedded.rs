@@ -106,6 +106,29 @@ fn a_lost_disk_beside_an_absent_voter_loses_nothing_acknowledged() {
     }
 }
 
+/// The same with an old copy, which node 1 cannot recognise. Nodes 1 and 2 go on without the writes, and node 0 has them.
+const OLD_COPY: &str = r#"
+run = { duration = "8s", heal = "3s", seeds = 1 }
+fault = [
+    { kind = "old-copy", target = "1", at = "2s", lasts = "2s" },
+    { kind = "crash", target = "2", at = "2s", lasts = "2s" },
+    { kind = "crash", target = "0", at = "4s", lasts = "3s" },
+]
+check = [
+    { check = "nothing-lost" },
+    { check = "leader-completeness" },
+    { eventually = "caught-up", expect = "violated" },
+]
+"#;
+
+#[test]
+fn the_holder_of_what_an_old_copy_lacks_keeps_it() {
+    let fixture = Fixture::new("embedded-old-copy");
+    for protocol in ["files", "access", "scheduler"] {
+        fixture.write("old.toml", scenario(protocol, OLD_COPY)).run("old.toml", protocol, &[]);
+    }
+}
+
 /// All voters go back to a time before most purges. Node 4 stays up, and knows those purges.
 const FORGOTTEN_PURGES: &str = r#"
 protocol = "cache"
@@ -117,7 +140,7 @@ workload = [
     { kind = "constant", every = "100ms", start = "2s", count = 10, to = "3", command = { keys = 1, purges = 1.0 } },
     { kind = "constant", every = "500ms", start = "8s", count = 3, to = "3", command = { keys = 1, purges = 1.0 } },
 ]
-fault = [{ kind = "restore", target = "0+1+2", at = "1500ms", lasts = "3s" }]
+fault = [{ kind = "old-copy", target = "0+1+2", at = "1500ms", lasts = "3s" }]
 check = [{ check = "purged-is-gone" }]
 "#;
 
@@ -164,7 +187,7 @@ workload = [
     { kind = "constant", every = "100ms", start = "3s", count = 4, command = { files = 4, sizes = ["10kB"] } },
     { kind = "constant", every = "100ms", start = "8s", count = 40, command = { files = 40, sizes = ["100B"] } },
 ]
-fault = [{ kind = "restore", target = "0+1+2", at = "2s", lasts = "4s" }]
+fault = [{ kind = "old-copy", target = "0+1+2", at = "2s", lasts = "4s" }]
 check = [{ metric = "uploads >= 40" }, { metric = "orphans == 12" }]
 "#;
 

@@ -54,6 +54,8 @@ pub type MessageOf<M> = Message<<M as Machine>::Entry, <M as Machine>::Query, <M
 pub type CommandOf<M> = Command<<M as Machine>::Entry, <M as Machine>::Query>;
 
 /// A protocol that contains an [`Embedded`] log.
+///
+/// It must also pass [`Protocol::is_lazy`] on to [`Record::is_note`], and [`Protocol::start_record`] to [`Record::of_occasion`].
 pub trait EmbedsLog: Protocol {
     /// The machine that the log replicates.
     type Machine: Machine;

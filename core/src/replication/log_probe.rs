@@ -2,8 +2,10 @@
 
 use super::embedding::EmbedsLog;
 use super::group::Group;
+use super::messages::Notice;
 use super::probe::GroupProbe;
 use crate::contract::{Findings, Machine, NodeId, Observation, Time, View};
+use crate::election;
 
 /// Watches the [`Embedded`](super::Embedded) log of a protocol, as a part of that protocol's probe.
 ///
@@ -25,6 +27,8 @@ struct Watched<M: Machine> {
     hosts: u32,
     /// For each of them, the latest entry that its answers have named in this life.
     answered: Vec<u64>,
+    /// For each of them, the term in which the probe knows it to lead.
+    leading: Vec<Option<u64>>,
     /// What the probe finds. Only the violations are passed on.
     findings: Findings,
 }
@@ -74,6 +78,7 @@ impl<M: Machine> Watched<M> {
             probe: GroupProbe::of(config, hosts),
             hosts,
             answered: vec![0; hosts as usize],
+            leading: vec![None; hosts as usize],
             findings: Findings::default(),
         })
     }
@@ -84,8 +89,16 @@ impl<M: Machine> Watched<M> {
             return;
         }
         let logs = Logs { view, hosts: self.hosts };
-        if let Some(of_log) = of_log(what) {
-            self.probe.watch(of_log, &logs, &mut self.findings);
+        if let Some(node) = node {
+            self.announce_leader(node, &logs);
+        }
+        match of_log(what) {
+            Some(Observation::Notice {
+                node,
+                notice: Notice::Election(election::Notice::Leading { term }),
+            }) if self.leading[node.0 as usize] == Some(*term) => {}
+            Some(of_log) => self.probe.watch(of_log, &logs, &mut self.findings),
+            None => {}
         }
         // The log answers the protocol, not the client. So its answers are no events of the run, and the node's state tells them.
         let Some(node) = node else { return };
@@ -94,6 +107,17 @@ impl<M: Machine> Watched<M> {
         let before = std::mem::replace(&mut self.answered[node.0 as usize], answered);
         if answered > before {
             self.probe.answered(node, answered, &logs, &mut self.findings);
+        }
+    }
+
+    /// The notices of an embedded log come after the messages of the same step. But the probe must judge a new leader before
+    /// it sees what that leader stores, so it gets this notice at the step's first event, in the place of the node's own.
+    fn announce_leader(&mut self, node: NodeId, logs: &dyn View<Group<M>>) {
+        let term = logs.state(node).filter(|group| group.leads()).map(Group::term);
+        let before = std::mem::replace(&mut self.leading[node.0 as usize], term);
+        if let Some(term) = term.filter(|term| Some(*term) != before) {
+            let notice = Notice::Election(election::Notice::Leading { term });
+            self.probe.watch(Observation::Notice { node, notice: &notice }, logs, &mut self.findings);
         }
     }
 

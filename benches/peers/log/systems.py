@@ -111,11 +111,14 @@ class System:
 class Seedbed(System):
     name, peer = "Seedbed", "seedbed"
 
+    def __init__(self, place: Place, program: pathlib.Path | None = None) -> None:
+        super().__init__(place)
+        self.program = program or place.target / "seedbed"
+
     def begin(self) -> None:
         shutil.rmtree(self.home, ignore_errors=True)
-        program = self.place.target / "seedbed"
-        said = call(program, "up", CLUSTER, "--dir", self.home, "--set", "api_port=0", "--detach")
-        call(program, "down", CLUSTER, "--dir", self.home)
+        said = call(self.program, "up", CLUSTER, "--dir", self.home, "--set", "api_port=0", "--detach")
+        call(self.program, "down", CLUSTER, "--dir", self.home)
         self.ports = [int(port) for port in re.findall(r"http://\S+:(\d+)", said)]
         self.words = ["--token-file", self.home / "token"]
         self.nodes = [self.start(node) for node in range(NODES)]
@@ -124,7 +127,7 @@ class Seedbed(System):
         file = self.home / f"n{node}/NODE.toml"
         # As `up` starts it: with its settings for the allocator.
         environment = {**os.environ, "MIMALLOC_ALLOW_THP": "0", "MIMALLOC_PURGE_DELAY": "100"}
-        return self.place.processes.start(self.place.target / "seedbed", "node", file, log=self.log, env=environment)
+        return self.place.processes.start(self.program, "node", file, log=self.log, env=environment)
 
     def leader(self) -> int | None:
         leaders = {self.told(port) for port in self.ports}

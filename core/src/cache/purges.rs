@@ -49,10 +49,15 @@ impl Purge {
     }
 }
 
+/// No log reaches this index, unless a restore has raised it to the time in microseconds.
+const RAISED_INDEX: u64 = 1 << 40;
+/// An index that is so far ahead of the version has been raised again.
+const JUMP_MIN: u64 = 1 << 16;
+
 /// The latest purges.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct History {
-    /// The number of all purges so far.
+    /// It rises by one with each purge, and jumps ahead after a restore.
     pub(super) version: u64,
     recent: VecDeque<Purge>,
 }
@@ -132,6 +137,14 @@ impl Machine for Purges {
                     self.edges.iter().map(|(node, lease)| (*node, *lease)).collect(),
                 )
             }
+        }
+    }
+
+    /// After a restore, an edge may know later purges than the log. The version jumps with the log, so that all edges empty
+    /// their stores and follow the new purges.
+    fn advance(&mut self, moment: Moment, _: &mut Vec<Never>) {
+        if moment.index >= RAISED_INDEX && moment.index.saturating_sub(self.history.version) > JUMP_MIN {
+            self.history = Arc::new(History { version: moment.index, recent: VecDeque::new() });
         }
     }
 

@@ -41,7 +41,8 @@ impl<M: Machine> Group<M> {
                 | Message::Offer { .. }
                 | Message::Election { message: raft::Message::Heartbeat { .. }, .. }
         );
-        if self.leader().is_some() {
+        // A single voter elects itself, also after it has lost the log that gave it company.
+        if self.leader().is_some() && self.raft.voters().ids() != [self.me] {
             return;
         }
         self.foreigner = Some(from);
@@ -98,6 +99,7 @@ impl<M: Machine> Group<M> {
             }
             let shared = self.log.common(Position { term: term.saturating_sub(1), index: u64::MAX });
             self.truncate(shared.index + 1, cx);
+            self.store_truncation(shared.index + 1, cx);
         }
         let mut is_changed = false;
         for mark in &stamp.marks {

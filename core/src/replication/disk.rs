@@ -190,6 +190,12 @@ impl<M: Machine> Group<M> {
         }
     }
 
+    /// Records that the entries from this index on are gone, although no others take their place yet.
+    pub(super) fn store_truncation(&self, first: u64, cx: &mut Cx<'_, M>) {
+        let generation = self.disk.generation;
+        cx.persist_in(part(generation), Record::Entries { generation, first, entries: Vec::new() });
+    }
+
     /// Writes the leader's new entries, unless enough are on their way to the disk: then they go together later.
     pub(super) fn store_own(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
@@ -440,12 +446,17 @@ impl<M: Machine> Group<M> {
 
     /// Entries of an earlier life, in the order in which they were written.
     fn take_back(&mut self, first: u64, entries: Vec<Arc<super::Entry<M::Entry>>>) -> Option<()> {
+        if entries.is_empty() && first > self.log.base().index {
+            self.log.truncate(first);
+            self.members.truncate(first);
+        }
         for (index, entry) in (first..).zip(entries) {
             if index <= self.log.base().index {
                 continue;
             }
             // A checkpoint copies entries, and a crash may have cut the copy short.
-            if self.log.term(index) == Some(entry.term) {
+            let is_same = |held: &Arc<_>| *held == entry || !self.is_careful();
+            if self.log.term(index) == Some(entry.term) && self.log.get(index).is_some_and(is_same) {
                 continue;
             }
             self.log.truncate(index);

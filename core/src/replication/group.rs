@@ -39,7 +39,7 @@ pub struct Group<M: Machine> {
     pub(super) log: Log<M::Entry>,
     pub(super) members: Memberships,
     /// The nodes of the cluster, if the driver has named them. Only these can become members.
-    nodes: OrderedSet<NodeId>,
+    pub(super) nodes: OrderedSet<NodeId>,
     /// The last entry that this node knows to be committed, and has.
     pub(super) committed: u64,
     /// The same as an earlier life has noted it. The node applies these entries only when a leader has confirmed them.

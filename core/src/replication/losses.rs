@@ -114,7 +114,7 @@ impl Losses {
             let takes_part = view.state(other).is_some_and(|state| matches!(state.standing, Standing::Sound));
             other == node || takes_part && view.linked(node, other) && view.linked(other, node)
         };
-        if !(0..view.nodes()).map(NodeId).all(is_well) {
+        if !self.members.electorate().ids().iter().copied().all(is_well) {
             self.disturb(None);
         }
         let is_empty =
@@ -126,12 +126,13 @@ impl Losses {
 
     /// This node has stopped, or links have changed.
     pub(super) fn disturb(&mut self, stopped: Option<NodeId>) {
+        let is_voter = stopped.is_none_or(|stopped| self.members.is_voter(stopped));
         for (node, loss) in self.lagging.iter_mut() {
             // A node that stops itself forgets what the others have told it, and asks them again.
             if Some(*node) == stopped {
                 loss.is_disturbed |= loss.back_at.is_some();
             } else {
-                loss.is_disturbed |= loss.back_at.is_none();
+                loss.is_disturbed |= is_voter && loss.back_at.is_none();
             }
         }
     }

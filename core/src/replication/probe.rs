@@ -85,6 +85,8 @@ pub struct GroupProbe<M: Machine> {
     losses: Losses,
     /// For each node, the last entry that it knows as committed in this life.
     kept: Vec<Option<Kept<M::Entry>>>,
+    /// For each node, what it must still know after a restart.
+    noted: Vec<Noted<M::Entry>>,
     /// The questions that have no answer yet, if the machine makes promises about its answers.
     queries: OrderedMap<CommandId, M::Query>,
     leader: Option<NodeId>,
@@ -102,6 +104,14 @@ struct Kept<E> {
     /// None if a checkpoint has replaced it.
     entry: Option<Shared<E>>,
     mark: Option<Mark>,
+}
+
+/// A note of a commit is on disk when a later entry is.
+#[derive(Clone, Debug)]
+struct Noted<E> {
+    durable: Option<Kept<E>>,
+    /// A commit that the node has noted, and the end of its log at that time.
+    underway: Option<(Kept<E>, u64)>,
 }
 
 /// What the probe last saw of a node.
@@ -161,6 +171,7 @@ impl<M: Machine> GroupProbe<M> {
             offset: 0,
             losses: Losses::new(nodes, Membership::of(config.voters.iter().copied())),
             kept: vec![None; nodes as usize],
+            noted: vec![Noted { durable: None, underway: None }; nodes as usize],
             queries: OrderedMap::new(),
             leader: None,
             lost_leader: Some(Time::ZERO),
@@ -236,6 +247,8 @@ impl<M: Machine> GroupProbe<M> {
             Notice::Election(election::Notice::Campaigning { .. }) => findings.add("elections", 1.0),
             Notice::Checkpoint { .. } => findings.add("checkpoints", 1.0),
             Notice::Installed { .. } => findings.add("installed", 1.0),
+            // The disk may have dropped notes.
+            Notice::Full => self.noted[node.0 as usize].underway = None,
             Notice::Back => {
                 let has_seen_log = view.state(node).is_some_and(Group::has_seen_log);
                 self.losses.back(node, has_seen_log, view.now());
@@ -325,8 +338,10 @@ impl<M: Machine> GroupProbe<M> {
         if let Some(seen) = self.nodes.get_mut(node.0 as usize) {
             *seen = Seen::default();
         }
-        if let Some(kept) = self.kept.get_mut(node.0 as usize) {
-            *kept = None;
+        if let Some(noted) = self.noted.get_mut(node.0 as usize) {
+            noted.underway = None;
+            noted.durable.take_if(|_| view.lost_data(node));
+            self.kept[node.0 as usize] = noted.durable.clone();
         }
         if view.lost_data(node) {
             self.losses.lose(node, view);
@@ -362,6 +377,11 @@ impl<M: Machine> GroupProbe<M> {
         let of_entry = state.log.term(index).filter(|_| state.term() == term);
         let last = of_entry.map_or_else(Position::default, |term| Position { term, index });
         self.losses.stored(node, term, last);
+        if let Some(noted) = self.noted.get_mut(node.0 as usize)
+            && let Some((kept, _)) = noted.underway.take_if(|(_, end)| last.index > *end)
+        {
+            noted.durable = Some(kept);
+        }
     }
 
     fn down(&mut self, node: NodeId, now: Time) {
@@ -416,13 +436,20 @@ impl<M: Machine> GroupProbe<M> {
                 findings.violation("nothing-lost", now, || {
                     format!("{node} has dropped the entry {index} of term {term}, which it knew as committed")
                 });
-            } else if *position == state.known_commit() {
+            } else if *position >= state.known_commit() {
                 return;
             }
         }
         let position = state.known_commit();
         let (entry, mark) = (state.log.get(position.index).cloned(), state.lineage.mark(position.term));
-        *kept = Some(Kept { position, entry, mark });
+        let known = Kept { position, entry, mark };
+        // The step that commits may store entries before its note, so only those after the present end of the log count.
+        if state.is_careful() && !state.is_full() {
+            self.noted[node.0 as usize]
+                .underway
+                .get_or_insert_with(|| (known.clone(), state.log.last().index));
+        }
+        *kept = Some(known);
     }
 
     /// Compares the entries after `from` with those of the same index and term in other logs.

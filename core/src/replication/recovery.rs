@@ -22,6 +22,10 @@ use crate::election::Voters;
 use crate::election::raft::Position;
 use crate::ordered::{OrderedMap, OrderedSet};
 
+/// The nodes of a real cluster wait so many election timeouts for each other before they found a log. Their processes do not
+/// start at the same moment, and one with a large log takes longest.
+const FOUNDING_PATIENCE: u64 = 10;
+
 /// What a recovering node has learnt in this life.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Recovery {
@@ -54,7 +58,7 @@ pub(super) struct Report {
 
 /// What the answers so far amount to.
 struct Tally {
-    /// All voters have answered.
+    /// All voters have answered, and the other nodes have had time to do so.
     is_complete: bool,
     /// A majority has answered, and the others have had time to do so.
     has_majority: bool,
@@ -107,6 +111,7 @@ impl<M: Machine> Group<M> {
     pub(super) fn nodes_to_ask(&self, recovery: &Recovery) -> Vec<NodeId> {
         let members = self.latest_members(recovery);
         let mut nodes: OrderedSet<NodeId> = self.witnesses_of(members).others(self.me).collect();
+        nodes.extend(self.bystanders());
         let is_waiting = self.is_recovering();
         if is_waiting {
             nodes.extend(self.leader().into_iter().chain(recovery.contact).filter(|node| *node != self.me));
@@ -115,6 +120,11 @@ impl<M: Machine> Group<M> {
         // is not asked twice, because it begins its transfer anew at each question.
         let is_stale = |report: &Report| is_waiting && (report.is_recovering || self.leader().is_none());
         nodes.into_iter().filter(|node| recovery.answers.get(node).is_none_or(is_stale)).collect()
+    }
+
+    /// The other nodes of the cluster. They may have become voters since this disk was lost or copied.
+    pub(super) fn bystanders(&self) -> impl Iterator<Item = NodeId> {
+        self.config.voters.iter().chain(&self.nodes).copied().filter(|node| *node != self.me)
     }
 
     /// Takes part as far as the answers and the node's own log allow it.
@@ -128,7 +138,7 @@ impl<M: Machine> Group<M> {
         let leader_has_answered =
             self.leader().map(|leader| leader == self.me || recovery.answers.contains_key(&leader));
 
-        if !self.has_seen_log() && !recovery.answers.values().any(|report| report.has_seen_log) {
+        if !self.is_log_known(recovery) {
             if tally.is_complete || tally.has_majority {
                 self.end_recovery(Position::default(), cx);
             }
@@ -157,12 +167,11 @@ impl<M: Machine> Group<M> {
         let skips_voters = goes_alone && !tally.covers_majorities;
         if is_told && !tally.covers_majorities {
             // Somebody has heard that an entry is committed, and nobody has it. To wait for it would stop the group for ever.
-            let misses_commit = self.leader().is_none() && self.floor > target.max(self.log.last());
-            if misses_commit && self.floor > self.lost_commit {
+            if self.leader().is_none() && self.floor > target.max(self.log.last()).max(self.lost_commit) {
                 self.lost_commit = self.floor;
                 cx.notify(Notice::CommitLost { committed: self.floor.index });
             }
-            self.expect_lost_versions(skips_voters || misses_commit, cx);
+            self.expect_lost_versions(cx);
         }
         self.await_target(target, must_vote);
         if is_told && holds_target && leader_has_answered.unwrap_or(tally.is_complete || must_vote) {
@@ -181,13 +190,13 @@ impl<M: Machine> Group<M> {
             return None;
         }
         let silent: Vec<String> = self.silent_voters().iter().map(ToString::to_string).collect();
-        let silent = silent.join(", ");
+        let silent = if silent.is_empty() { "the other nodes".into() } else { silent.join(", ") };
         if !self.is_recovering() {
             return Some(format!(
                 "there is no leader: no majority of the voters can be reached. The disk is empty, and the node waits for {silent}"
             ));
         }
-        let tally = self.tally(recovery, members, recovery.since);
+        let tally = self.tally(recovery, members, Time::MAX);
         Some(match self.leader() {
             _ if !tally.is_complete && !tally.covers_majorities && members.is_voter(self.me) => format!(
                 "the node is recovering from an empty or restored disk, and waits for {silent}. If they are gone for good, \
@@ -200,6 +209,10 @@ impl<M: Machine> Group<M> {
             }
             None => "the node is recovering from an empty or restored disk, and waits for a leader".into(),
         })
+    }
+
+    fn is_log_known(&self, recovery: &Recovery) -> bool {
+        self.has_seen_log() || recovery.answers.values().any(|report| report.has_seen_log)
     }
 
     /// The voters that have not answered.
@@ -218,7 +231,16 @@ impl<M: Machine> Group<M> {
 
     fn tally(&self, recovery: &Recovery, members: &Membership, now: Time) -> Tally {
         let voters = self.witnesses_of(members);
-        let has_answered = |node: NodeId| node == self.me || recovery.answers.contains_key(&node);
+        // An answer from before the log was founded does not tell whether that voter has lost anything. It is asked again.
+        let is_log_known = self.is_log_known(recovery);
+        let is_outdated = |report: &Report| {
+            let is_of_first_start =
+                report.is_recovering && !report.has_seen_log && report.restore_floor.is_some();
+            is_of_first_start && is_log_known && members.is_voter(self.me)
+        };
+        let has_answered = |node: NodeId| {
+            node == self.me || recovery.answers.get(&node).is_some_and(|report| !is_outdated(report))
+        };
         let is_whole = |node: NodeId| recovery.answers.get(&node).is_some_and(|report| !report.is_recovering);
         let is_covered = |voters: &Voters| !voters.is_quorum(|node| !is_whole(node));
         // During a change of members, a majority of the old voters or one of the new voters may have decided alone.
@@ -227,9 +249,14 @@ impl<M: Machine> Group<M> {
             true => is_covered(&half(&members.voters)) && is_covered(&half(&members.outgoing)),
             false => is_covered(&voters),
         };
-        let is_late = now.since(recovery.since) >= self.config.parameters.timeout_max;
+        let is_real_founding = !is_log_known && !self.nodes.is_empty();
+        let timeouts = if is_real_founding { FOUNDING_PATIENCE } else { 1 };
+        let patience = self.config.parameters.timeout_max.as_nanos().saturating_mul(timeouts);
+        let is_late = now.since(recovery.since).as_nanos() >= patience;
+        let has_heard_bystanders =
+            is_late || self.bystanders().all(|node| recovery.answers.contains_key(&node));
         Tally {
-            is_complete: voters.ids().iter().all(|voter| has_answered(*voter)),
+            is_complete: has_heard_bystanders && voters.ids().iter().all(|voter| has_answered(*voter)),
             has_majority: is_late && voters.is_quorum(has_answered),
             covers_majorities,
             has_whole_majority: voters.is_quorum(is_whole),
@@ -244,19 +271,15 @@ impl<M: Machine> Group<M> {
         self.raft.bar(!votes);
     }
 
-    /// Too few whole voters have answered to rule out lost writes. Their versions must not be handed out again. Without
-    /// a restore, the versions jump only if a loss `is_likely`.
-    fn expect_lost_versions(&mut self, is_likely: bool, cx: &mut Cx<'_, M>) {
+    /// Too few whole voters have answered to rule out lost writes. Their versions must not be handed out again.
+    fn expect_lost_versions(&mut self, cx: &mut Cx<'_, M>) {
         let Standing::Recovering(recovery) = &self.standing else { return };
         let floors = recovery.answers.values().map(|report| report.restore_floor);
         let floors: Option<Vec<u64>> = floors.chain([self.report().restore_floor]).collect();
         let Some(floors) = floors else { return };
-        let mut floor = floors.into_iter().max().unwrap_or_default();
-        if is_likely {
-            // As a restore does, the node takes the time in microseconds.
-            floor = floor.max(recovery.wall.0 / 1_000);
-        }
-        self.raise_version_floor(floor, cx);
+        // As a restore does, the node takes the time in microseconds.
+        let by_clock = recovery.wall.0 / 1_000;
+        self.raise_version_floor(floors.into_iter().fold(by_clock, u64::max), cx);
     }
 
     /// The next leader that hears from this node raises the versions above this number.

@@ -149,7 +149,7 @@ impl<M: Machine> Group<M> {
 
     /// Whether the node answers from its own state if that may be old. One that recovers may lack what it has shown before.
     fn is_replica(&self) -> bool {
-        self.members.current().contains(self.me) && !self.is_recovering()
+        self.members.current().contains(self.me) && !matches!(self.standing, Standing::Recovering(_))
     }
 
     /// Gives a request to whoever can answer it.

@@ -59,7 +59,9 @@ impl<M: Machine> Group<M> {
     /// Asks the other voters what this node must have had. A node without a vote asks too, because it may have lost a log that
     /// gave it one.
     pub(super) fn ask_what_was(&mut self, cx: &mut Cx<'_, M>) {
-        let is_only_voter = self.witnesses().others(self.me).next().is_none();
+        let may_have_grown =
+            matches!(self.history.trust, Trust::Recovering { .. }) && self.bystanders().next().is_some();
+        let is_only_voter = self.witnesses().others(self.me).next().is_none() && !may_have_grown;
         if is_only_voter || self.has(Flaw::TrustsDisk) || self.has(Flaw::VoteBeforeDisk) {
             self.trust_own_disk(cx);
             return self.take_part(cx);

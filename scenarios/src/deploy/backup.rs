@@ -213,7 +213,9 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
         secrets.push("the keys of all users".into());
     }
     let packs = pin_packs(&nodes, &files)?;
-    for (name, plan) in &nodes {
+    // The last nodes first, because learners are mostly among them. A learner whose copy were later than those of all voters
+    // would stop after a restore.
+    for (name, plan) in nodes.iter().rev() {
         let to = files.join(name);
         gather_node(plan, &to)?;
         secrets.push(format!("the secret key of node {}", *plan.file.node));

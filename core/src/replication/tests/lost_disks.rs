@@ -1,7 +1,7 @@
 //! Empty, restored and copied disks beside voters that are away.
 
 use super::network::{Network, at_once};
-use crate::contract::{Duration, Input, NodeId, Occasion, Restore};
+use crate::contract::{Duration, Input, Members, NodeId, Occasion, Restore};
 use crate::replication::{Command, Flaw, Outcome, Parameters, Refusal, Timer};
 use crate::settings::Bytes;
 
@@ -72,7 +72,10 @@ impl Network {
 fn a_wiped_voter_waits_for_the_one_that_holds_the_write_however_long_that_takes() {
     let (mut network, _) = Network::with_a_bare_majority(3, at_once());
     network.nodes[1].disk.clear();
-    network.start_all([1, 2]);
+    network.start(1);
+    let read = network.ask(1, Command::ReadLocal(()));
+    assert_eq!(network.reply(read), None);
+    network.start_all([2]);
     network.pass(Duration::from_secs(86_400));
     network.settle();
     assert_eq!(network.leader(), None);
@@ -263,4 +266,46 @@ fn a_group_goes_on_when_every_disk_with_a_committed_entry_is_lost() {
     assert!(network.node(2).floor > network.node(2).log.last());
     network.start_all([0, 1]);
     assert!((0..3).all(|node| network.list(node) == [1]));
+}
+
+#[test]
+fn a_follower_keeps_the_entries_that_replaced_those_of_another_leader_of_the_same_term() {
+    let mut network = Network::new(3);
+    network.campaign(2);
+    network.beat(2, 2);
+    let copy = network.nodes[1].disk.clone();
+    network.stop(2);
+    // Node 0 wins term 2, and nobody else gets its entries.
+    network.pass(Duration::from_secs(1));
+    network.step(0, Input::Timer { timer: Timer::Election(crate::election::raft::Timer::Election) });
+    while !network.node(0).leads() {
+        let (from, to, message, blob) = network.queue.pop_front().unwrap();
+        network.step(to.0, Input::Message { from, message, blob });
+    }
+    network.stop(1);
+    network.run();
+    network.write(0, 7);
+    network.run();
+    network.stop_all();
+    network.nodes[1].disk = copy;
+    network.start_all([1, 2]);
+    assert_eq!(network.node(1).term(), 2);
+    network.commit(9);
+    for _ in 0..2 {
+        network.start_all([0]);
+        assert_eq!(network.list(0), [9]);
+        network.stop(0);
+    }
+}
+
+#[test]
+fn a_wiped_voter_that_the_driver_names_as_the_only_one_asks_the_other_nodes() {
+    let (mut network, _) = Network::with_a_bare_majority(3, at_once());
+    network.nodes[0].disk.clear();
+    network.start_all([1, 2]);
+    network.start(0);
+    let members = Members { epoch: 1, voters: [NodeId(0)].into(), others: [NodeId(1), NodeId(2)].into() };
+    network.step(0, Input::Members(members));
+    network.settle();
+    assert!((0..3).all(|node| network.list(node) == [1, 7]));
 }

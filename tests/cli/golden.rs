@@ -14,30 +14,30 @@ const MODEL_VERSION: u32 = 10;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
-    ("cloud", &["58d3d13ff976ba32", "8deb1c4db913e26e", "799cc759be704fbb", "0630092679a1d509"]),
+    ("cloud", &["73bd13e156310866", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
     ("raft", &["acfbcaa9799540c8", "3df7b249134af6bd"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "10a8220e6e86c4f0", "41d3efc3a98e44f1"]),
     ("documents", &["9058e2165d6326ea", "e8a08e8b8adfe3ed", "89ca12e3ac5696b2", "2119f59d1aaa450e"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
     ("network", &["25499dc0b63022b1", "5f7e988a0add0dc1"]),
     ("clocks", &["bd405219f00c50e8", "9838a0c9154a725b"]),
-    ("distri", &["7bd401439c22e190", "5ffbd1f8157aa3c3", "9e198ede76a29090", "6b0219386f61be68"]),
+    ("distri", &["7f713a26c6c614e1", "85164a509eb74491", "f9a7243843ee9c6b", "7faf1ac9be83b92e"]),
     (
         "districloud",
         &["de1e6340f159a1db", "afe5f7d668682251", "59f98df58ca45deb", "e222ead04b7ffbc4", "e0b8de96530066f6"],
     ),
-    ("kv", &["ce8c3f94cb322b1c", "54f6ad9bb485e589"]),
-    ("hubs", &["50bbe38a9a8bc186", "922dff1cbd107901"]),
+    ("kv", &["d06eff196044ae76", "49251fced60e6055"]),
+    ("hubs", &["6e5b410fa6e4bb76", "35bf2a3b7f86196d"]),
     (
         "scheduler",
         &[
-            "4d7ffb43c39789fc",
-            "43f9f3e7b3e7adfb",
-            "e6fc7cd92dd97c6d",
-            "8833f19d683f8cb5",
-            "6a100d67d9a0dc45",
-            "c23a84234a34e0d5",
-            "9f35315c9b732184",
+            "99ac8e16ac01c417",
+            "66357fc6610f52e4",
+            "aee9b86dd6aabf53",
+            "8ec7b8c06f3bed6b",
+            "591877ca977115d4",
+            "39bcab0731c46e6d",
+            "27c1ed46c1ed97d7",
         ],
     ),
 ];

@@ -72,7 +72,9 @@ fn futures_keep_unsynced_writes_and_get_new_parameters() {
     whatif(0, "--out same");
     let longer = whatif(0, "--set params.patience=9s --out longer");
     assert!(!longer.contains("violates") && !longer.contains("restarted"), "{longer}");
-    fixture.write("world.toml", [WORLD, DISKS, checks].concat());
+    // A planted flaw changes the messages of all nodes, so all restart. The crash must wait until they have a leader.
+    let later = WORLD.replace("'5s'", "'7s'").replace("'4s'", "'5s'");
+    fixture.write("world.toml", [&later, DISKS, checks].concat());
     let broken = whatif(1, "--set params.flaw=leader-applies --out broken");
     assert!(broken.contains("restarted to get the new parameters: n"), "{broken}");
 }

@@ -219,7 +219,8 @@ fn the_holder_tells_two_leaders_of_one_term_apart_by_entries_and_by_states() {
         (0..writes).for_each(|number| _ = network.commit(number));
         // After a restart, the new leader has only the entries after its checkpoint.
         network.stop_all();
-        network.start_all(0..3);
+        network.start_all([1, 2]);
+        network.start_all([0]);
         assert_way_back(network, Refusal::Contradicted, &[7]);
     }
 }

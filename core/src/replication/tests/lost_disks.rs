@@ -265,7 +265,11 @@ fn a_group_goes_on_when_every_disk_with_a_committed_entry_is_lost() {
     }
     network.run();
     assert!(network.node(2).floor > network.node(2).log.last());
-    network.start_all([0, 1]);
+    // Node 2 answers before time passes. Otherwise, the two empty disks would found a log.
+    network.start(0);
+    network.start(1);
+    network.run();
+    network.settle();
     assert!((0..3).all(|node| network.list(node) == [1]));
 }
 

@@ -85,7 +85,9 @@ impl<E> StoredLog<E> {
     {
         let mut state = State::<M>::new(rules);
         for page in &self.pages {
-            state.load(page).then_some(())?;
+            if !state.load(page) {
+                return None;
+            }
         }
         state.at = self.base;
         let mut parts = Vec::new();

@@ -42,6 +42,12 @@ fn get(fixture: &Fixture, node: u32) -> String {
 fn lose_disk(fixture: &mut Fixture) {
     fixture.kill(2);
     put(fixture, 0, "blue");
+    // If n0 is the follower, it learns with the next heartbeat that the write is committed.
+    let client = Client::of(fixture, 0, TOKEN);
+    within("the write in the replica of n0", || {
+        let mut answer = client.open("GET /api/v1/kv/colour?stale=true", "");
+        answer.body_mut().read_to_string().ok().filter(|value| value == "blue")
+    });
     fixture.succeed(&["down", "--dir", "kv"]);
     fs::remove_dir_all(fixture.path("kv/n1/data")).unwrap();
 }

@@ -173,3 +173,17 @@ fn is_a(name: &str, value: &Value) -> bool {
         other => panic!("the schema has a type `{other}`"),
     }
 }
+
+/// In these runs, a client creates a document anew while an old copy of a disk brings back its earlier life. The second
+/// deletion of that life once took the new document with it.
+#[test]
+fn a_document_that_is_created_anew_survives_an_old_copy() {
+    let fixture = Fixture::new("created-anew");
+    for seed in ["254", "691", "837"] {
+        let told = fixture.seedbed(["replay", "sync-old-copies", "--seed", seed]);
+        assert!(
+            told.code == 0 && told.out.contains("\u{2713} nothing-acknowledged-is-lost"),
+            "{seed}: {told:?}"
+        );
+    }
+}

@@ -111,6 +111,20 @@ impl DocumentState {
     /// # Errors
     /// If it is already deleted.
     pub fn delete(&self, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        self.delete_as_of(writing.stamp, writing)
+    }
+
+    /// Deletes a document that has come back with an old copy of a disk, after its tombstone was removed.
+    ///
+    /// A client may have created the document anew since its deletion, on a replica that this one has not heard yet. So the
+    /// tombstone must end this epoch and no later one: its own epoch follows directly.
+    pub(super) fn delete_again(&self, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        let next_epoch = Stamp { time: self.epoch().time.saturating_add(1), ..writing.stamp };
+        self.delete_as_of(next_epoch.min(writing.stamp), writing)
+    }
+
+    /// If deletions win, the tombstone begins the epoch with this stamp.
+    fn delete_as_of(&self, epoch: Stamp, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
         let mut parts = self.parts();
         if !parts.is_alive() {
             return Err(Refusal::NoSuchDocument);
@@ -121,7 +135,7 @@ impl DocumentState {
             Deletes::Win => {
                 let name = parts.name().filter(|_| writing.id.is_of_name());
                 let name = name.map(|name| Register { stamp: writing.stamp, ..name.clone() });
-                parts.begin(writing.stamp);
+                parts.begin(epoch);
                 if parts.registers.is_empty() {
                     parts.registers.extend(name);
                 }

@@ -336,7 +336,7 @@ impl Store {
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
         self.clock.see(state.version(), wall, self.limits.clock_ahead_ms)?;
-        self.write(name, id, wall, |_, writing| state.delete(writing))
+        self.write(name, id, wall, |_, writing| state.delete_again(writing))
     }
 
     /// Records that the collection has the writes of all earlier lives of this replica, as far as any replica

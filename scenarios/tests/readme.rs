@@ -17,11 +17,11 @@ use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::fault::Selector;
 
 const README: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md");
-const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/scenarios.md");
-const RESULTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/results.md");
-const LIBRARY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/library.md");
-const PROTOCOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/protocols.md");
-const CLUSTERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/clusters.md");
+const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/scenarios.md");
+const RESULTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/results.md");
+const LIBRARY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/library.md");
+const PROTOCOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/simulate/protocols.md");
+const CLUSTERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/cloud/clusters.md");
 
 fn page(file: &str) -> String {
     std::fs::read_to_string(file).unwrap_or_else(|error| panic!("{file}: {error}"))
@@ -169,7 +169,7 @@ fn the_page_on_the_library_has_the_title_and_question_of_each_scenario() {
         }
         let loaded = Experiment::load(&path, &Registry::ours(), Request::default());
         let scenario = loaded.unwrap_or_else(|report| panic!("{report}")).points[0].scenario.clone();
-        let start = format!("| [`{}`](../scenarios/{name}) | ", name.trim_end_matches(".toml"));
+        let start = format!("| [`{}`](../../scenarios/{name}) | ", name.trim_end_matches(".toml"));
         let from =
             truth.find(&start).unwrap_or_else(|| panic!("the page has no row for {name}")) + start.len();
         let to = from + truth[from..].find(" | ").expect("a row has more cells");

@@ -16,7 +16,7 @@ use super::{Done, Verdict, print};
 /// Check whether a history of operations is linearizable.
 ///
 /// Seedbed reads histories of Jepsen (EDN, or the lines of a log) and Porcupine, and JSON. A history of transactions on lists
-/// is checked for strict serializability. docs/linearizability.md describes the formats.
+/// is checked for strict serializability. docs/simulate/linearizability.md describes the formats.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed judge store/latest/history.edn

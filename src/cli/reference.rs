@@ -1,4 +1,4 @@
-//! `docs/commands.md` is what the command says of itself.
+//! `docs/reference/commands.md` is what the command says of itself.
 //!
 //! `UPDATE_DOCS=1 cargo test -p seedbed --lib reference` writes the page anew.
 
@@ -9,7 +9,7 @@ use clap::{Arg, Command, CommandFactory};
 
 use super::Arguments;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/commands.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/commands.md");
 
 const HEAD: &str = "# Commands
 

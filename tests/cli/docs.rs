@@ -32,13 +32,26 @@ fn anchors(page: &Path) -> BTreeSet<String> {
     headings.map(anchor).collect()
 }
 
+/// All Markdown files of the project.
+fn pages_below(folder: &Path) -> Vec<PathBuf> {
+    let mut pages = Vec::new();
+    for entry in fs::read_dir(folder).expect("a folder") {
+        let path = entry.expect("an entry").path();
+        let name = path.file_name().expect("a name").to_string_lossy();
+        let is_generated = name.starts_with('.') || ["target", "results", "found"].contains(&&*name);
+        if path.is_dir() && !is_generated {
+            pages.extend(pages_below(&path));
+        } else if name.ends_with(".md") {
+            pages.push(path);
+        }
+    }
+    pages
+}
+
 #[test]
 fn every_link_between_pages_leads_somewhere() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let pages = [root.to_owned(), root.join("docs")].into_iter().flat_map(|folder| {
-        fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path())
-    });
-    let pages: Vec<PathBuf> = pages.filter(|path| path.extension().is_some_and(|end| end == "md")).collect();
+    let pages = pages_below(root);
     let mut links = 0;
     for page in pages {
         let text = parts(&fs::read_to_string(&page).expect("a page")).0;
@@ -73,7 +86,7 @@ fn typed(fixture: &Fixture, commands: &str) -> String {
 
 #[test]
 fn the_page_on_debugging_leads_to_the_cause() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/debugging.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/simulate/debugging.md");
     let page = fs::read_to_string(page).expect("the page is there");
     // Then come clusters, on ports that others may have.
     let (simulated, _) = page.split_once("\n## A recorded cluster").expect("the last section");
@@ -83,7 +96,7 @@ fn the_page_on_debugging_leads_to_the_cause() {
 #[test]
 fn the_page_on_hunting_leads_to_a_fixed_bug() {
     let (lesson, _) =
-        include_str!("../../docs/hunting.md").split_once("\n## Keep it fixed").expect("a section");
+        include_str!("../../docs/simulate/hunting.md").split_once("\n## Keep it fixed").expect("a section");
     assert!(followed(lesson, "votes.toml").has("incident.html"));
 }
 

@@ -23,7 +23,7 @@ use crate::run::Registry;
 
 /// The names of files that a message shows.
 const NAMES_SHOWN: usize = 3;
-const RECIPE: &str = "see \"More and fewer nodes\" in docs/operations.md";
+const RECIPE: &str = "see \"More and fewer nodes\" in docs/cloud/operations.md";
 
 /// A cluster's file beside what its folder holds.
 pub(super) struct Change<'a> {

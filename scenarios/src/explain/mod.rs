@@ -1,4 +1,4 @@
-//! Shows why a run fails. The manual is `docs/explaining.md`.
+//! Shows why a run fails. The manual is `docs/simulate/explaining.md`.
 
 mod diverge;
 mod exports;

@@ -1,4 +1,4 @@
-//! Searches for runs that violate a check, and shrinks them to short scenarios. The manual is `docs/hunting.md`.
+//! Searches for runs that violate a check, and shrinks them to short scenarios. The manual is `docs/simulate/hunting.md`.
 //!
 //! All budgets count runs or events, so a result depends neither on the machine nor on the number of threads.
 

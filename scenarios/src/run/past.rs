@@ -1,4 +1,4 @@
-//! The `[past]` of a scenario: its runs begin where recordings have brought the nodes. The manual is `docs/whatif.md`.
+//! The `[past]` of a scenario: its runs begin where recordings have brought the nodes. The manual is `docs/simulate/whatif.md`.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

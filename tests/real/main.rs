@@ -19,6 +19,7 @@ mod log_upgrades;
 mod lost_disks;
 mod mishaps;
 mod node;
+mod released_paths;
 mod requests;
 mod services;
 mod shares;

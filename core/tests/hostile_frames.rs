@@ -2,11 +2,12 @@
 
 mod measured;
 
-use measured::largest;
 use seedbed_core::chunks;
 use seedbed_core::contract::frame::{self, FrameError, HEADER_SIZE, Header};
 use seedbed_core::contract::{Blob, BlobId, Life, NodeId, Wire};
 use seedbed_core::election::{bully, raft, ring};
+
+use measured::largest;
 
 /// Mutated frames per type of message.
 const MUTATED: u64 = 60_000;

@@ -1,7 +1,7 @@
 //! The clocks of simulated nodes. Each node has a steady clock, with a new origin in each life, and a wall
 //! clock. Both may run fast or slow, and the wall clock may be wrong.
 
-use seedbed_core::contract::{Duration, Keys, NodeId, Purpose, Time};
+use seedbed_contract::{Duration, Keys, NodeId, Purpose, Time};
 
 use crate::distribution::Distribution;
 

@@ -12,9 +12,9 @@
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
 
-use seedbed_core::choice;
-use seedbed_core::contract::Duration;
-use seedbed_core::scheduler::dag::Speed;
+use seedbed_contract::Duration;
+use seedbed_contract::Speed;
+use seedbed_contract::choice;
 
 /// The CPU of a node. By default, it has one core of speed 1, and runs jobs in the order in which they came.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use seedbed_core::contract::{
+use seedbed_contract::{
     Blob, BlobId, BlobInput, BlobState, CommandId, Data, LAZY_DELAY, NodeId, Protocol, Restore, Store, Tag,
 };
 use serde::{Deserialize, Serialize};

@@ -30,7 +30,8 @@ pub mod law {
 pub use cpu::{CpuModel, Discipline};
 pub use digest::Digest;
 pub use disk::{DiskModel, Loss};
-pub use seedbed_core::{distribution, table};
+pub use seedbed_contract::distribution;
+pub use seedbed_contract::table;
 pub use watch::{Down, Drop, Watch};
 pub use world::{
     CrashPoint, MODEL_VERSION, Perform, RecordedLife, Replaying, Services, Setup, Tally, Usage, World,

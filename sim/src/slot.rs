@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use seedbed_core::contract::{EffectOf, Life, Protocol};
+use seedbed_contract::{EffectOf, Life, Protocol};
 
 use crate::clock::{Clock, Origin};
 use crate::cpu::Cpu;

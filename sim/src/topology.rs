@@ -15,8 +15,8 @@ mod unnamed;
 
 use std::collections::BTreeMap;
 
-use seedbed_core::contract::Duration;
-use seedbed_core::settings;
+use seedbed_contract::Duration;
+use seedbed_contract::settings;
 use thiserror::Error;
 
 use crate::table::{Columns, TableError, Unit, excerpt};

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use seedbed_core::contract::{CommandId, EffectOf, InputOf, Life, NodeId, Protocol};
+use seedbed_contract::{CommandId, EffectOf, InputOf, Life, NodeId, Protocol};
 
 use crate::fault::Action;
 use crate::world::World;

@@ -7,7 +7,7 @@ use std::fs;
 use std::io::{self, Read, Write};
 use std::path::Path;
 
-use seedbed_core::contract::{Duration, Keys, NodeId, Time};
+use seedbed_contract::{Duration, Keys, NodeId, Time};
 use seedbed_sim::Loss;
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Action, Fit, Generator, Kind, Profile, Scene, Schedule, Selector, Trace, When};

@@ -5,10 +5,11 @@ mod counting;
 
 use std::sync::Arc;
 
-use counting::allocations;
-use seedbed_core::contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time};
+use seedbed_contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time};
 use seedbed_sim::{CpuModel, Discipline, Services, Setup, World};
 use serde::Serialize;
+
+use counting::allocations;
 
 /// So many jobs are always there.
 const JOBS: u64 = 40;

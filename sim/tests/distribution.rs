@@ -1,7 +1,7 @@
 //! Draws against theory: each distribution's table against the distribution function in its textbook form, over the whole range
 //! (Kolmogorov-Smirnov, a million draws of a pinned seed) and at its ends, where averages see nothing.
 
-use seedbed_core::contract::Duration;
+use seedbed_contract::Duration;
 use seedbed_sim::distribution::Distribution;
 
 const DRAWS: usize = 1_000_000;

@@ -4,12 +4,13 @@ mod counting;
 
 use std::sync::Arc;
 
-use counting::allocations;
-use seedbed_core::contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time, Wire};
+use seedbed_contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time, Wire};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::network::{Link, Network};
 use seedbed_sim::{Services, Setup, World};
 use serde::{Deserialize, Serialize};
+
+use counting::allocations;
 
 const NODES: u32 = 500;
 const PERIOD: Duration = Duration::from_millis(100);

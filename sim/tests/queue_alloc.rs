@@ -2,8 +2,9 @@
 
 mod counting;
 
-use counting::allocations;
 use seedbed_sim::queue::Queue;
+
+use counting::allocations;
 
 /// The delay after this many earlier ones: spread evenly, constant, in bursts, or over every scale.
 fn delay(kind: u64, nth: u64) -> u64 {

@@ -6,7 +6,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
-use seedbed_core::contract::Duration;
+use seedbed_contract::Duration;
 use seedbed_sim::topology::Matrix;
 
 /// A file of this project.

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use seedbed_core::contract::import;
 use seedbed_core::contract::{Duration, NodeId};
-use seedbed_core::scheduler::import;
 use seedbed_core::settings::{Problem, Problems, Span, Spanned};
 use seedbed_reports::sample_columns;
 use seedbed_sim::clock::Clocks;

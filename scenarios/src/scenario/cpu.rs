@@ -1,6 +1,6 @@
 //! What steps cost, and what jobs run on.
 
-use seedbed_core::scheduler::dag::Speed;
+use seedbed_core::contract::Speed;
 use seedbed_core::settings;
 use seedbed_core::settings::Spanned;
 use seedbed_sim::distribution::DistributionSpec;

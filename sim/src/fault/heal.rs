@@ -1,6 +1,6 @@
 //! Healing: ends all faults, in the same way on every engine.
 
-use seedbed_core::contract::NodeId;
+use seedbed_contract::NodeId;
 
 use super::Action;
 

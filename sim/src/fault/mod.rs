@@ -12,7 +12,7 @@ mod trace;
 
 use std::fmt;
 
-use seedbed_core::contract::{Duration, NodeId, Time};
+use seedbed_contract::{Duration, NodeId, Time};
 use serde::{Deserialize, Serialize};
 
 use crate::disk::Loss;

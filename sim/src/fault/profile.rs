@@ -1,7 +1,7 @@
 //! Failure profiles: published distributions of the times for which nodes of real systems are up and down.
 
-use seedbed_core::choice;
-use seedbed_core::contract::Duration;
+use seedbed_contract::Duration;
+use seedbed_contract::choice;
 
 use crate::distribution::{Distribution, DistributionError};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use seedbed_core::contract::{Duration, Keys, NodeId, Purpose, Time};
+use seedbed_contract::{Duration, Keys, NodeId, Purpose, Time};
 
 use super::{Action, Groups, Outage, Scene, Selector, Timed};
 use crate::disk::Loss;

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use seedbed_core::contract::{NodeId, Roll};
+use seedbed_contract::{NodeId, Roll};
 
 /// Selects nodes. Users write `2`, `all`, `alice`, `leader`, `role(worker)`, `random(2)`, `fraction(0.3)`,
 /// `minority`, `majority`, `region(frankfurt)`, `except(0)`, or several of these joined by `+`.
@@ -286,11 +286,11 @@ impl fmt::Display for Selector {
     }
 }
 
-seedbed_core::written! { Selector: "nodes, such as 2, `all`, `leader`, `random(2)`, `minority` or `region(tokyo)`" }
+seedbed_contract::written! { Selector: "nodes, such as 2, `all`, `leader`, `random(2)`, `minority` or `region(tokyo)`" }
 
 #[cfg(test)]
 mod tests {
-    use seedbed_core::contract::{Keys, Purpose};
+    use seedbed_contract::{Keys, Purpose};
 
     use super::*;
 

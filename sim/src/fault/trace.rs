@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_core::contract::{Duration, NodeId, Time};
+use seedbed_contract::{Duration, NodeId, Time};
 use thiserror::Error;
 
 use crate::table::{Body, Cell, Columns as Keys, Dates, Table, TableError, Unit, unclear, words};

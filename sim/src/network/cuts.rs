@@ -1,6 +1,6 @@
 //! Faults of links: partitions, additional delay and additional loss.
 
-use seedbed_core::contract::{Duration, NodeId, Roll};
+use seedbed_contract::{Duration, NodeId, Roll};
 use serde::{Deserialize, Serialize};
 
 use crate::watch::Drop;

@@ -1,6 +1,6 @@
 //! A link from one node to another.
 
-use seedbed_core::contract::{Lane, NodeId, Roll};
+use seedbed_contract::{Lane, NodeId, Roll};
 
 use super::Fate;
 use crate::distribution::Distribution;

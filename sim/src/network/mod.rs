@@ -7,7 +7,7 @@ mod scripted;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use seedbed_core::contract::{Duration, NodeId, Roll};
+use seedbed_contract::{Duration, NodeId, Roll};
 use serde::{Deserialize, Serialize};
 
 pub use cuts::{Disturbance, NodeSet};

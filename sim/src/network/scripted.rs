@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
-use seedbed_core::contract::{Duration, NodeId};
+use seedbed_contract::{Duration, NodeId};
 
 use super::{Fate, Network, Passage};
 use crate::watch::Drop;

@@ -25,9 +25,10 @@ mod wheel;
 
 pub use prefetch::prefetch;
 
+use std::fmt;
+
 use pool::{Fifo, Pool};
 use run::{FEW, Run, SPAN_MAX};
-use std::fmt;
 use wheel::{Slot, Wheel};
 
 /// The largest number of events in a slot that are sorted. A slot with more is opened into narrower ones.

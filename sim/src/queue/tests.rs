@@ -1,13 +1,15 @@
 //! The queue against a binary heap of (time, insertion), and what a heap cannot show: drops, clones, panics, sizes.
 #![expect(clippy::disallowed_types, reason = "a fuse that all clones of an event share")]
 
-use super::*;
-use proptest::prelude::*;
 use std::cell::Cell;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
+
+use proptest::prelude::*;
+
+use super::*;
 
 /// What the queue must do, done by a heap with explicit sequence numbers.
 #[derive(Clone, Default)]

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use roxmltree::{Document, Node, ParsingOptions};
-use seedbed_core::contract::Duration;
+use seedbed_contract::Duration;
 
 use super::light::{FIBRE_KM_PER_S, Position};
 use super::{LATENCY_MAX, LINKS_MAX, MapKeys, REGIONS_MAX, TopologyError, excerpt, malformed, name};

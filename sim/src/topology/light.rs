@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use petgraph::algo::dijkstra;
 use petgraph::graph::{DiGraph, NodeIndex};
-use seedbed_core::contract::Duration;
+use seedbed_contract::Duration;
 
 use super::TopologyError;
 use super::graphml::{Graph, Link};

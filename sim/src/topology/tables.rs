@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_core::contract::Duration;
+use seedbed_contract::Duration;
 
 use super::cells::{cell, is_number, is_text, text};
 use super::layout::{self, Layout, in_line};

@@ -1,6 +1,6 @@
 //! A crash in the middle of a step.
 
-use seedbed_core::contract::{Duration, Effect, EffectOf, NodeId, Protocol, Time};
+use seedbed_contract::{Duration, Effect, EffectOf, NodeId, Protocol, Time};
 
 use super::World;
 use crate::fault::Action;

@@ -1,7 +1,7 @@
 //! Carries out the effects of a step, in order. Messages and replies that promise something wait for the
 //! disk.
 
-use seedbed_core::contract::{
+use seedbed_contract::{
     Blob, BlobId, BlobInput, CommandId, Effect, NodeId, Protocol, Purpose, Tag, Wire, frame,
 };
 

@@ -1,6 +1,6 @@
 //! The events that are due.
 
-use seedbed_core::contract::{Blob, BlobInput, CommandId, Members, NodeId, Protocol};
+use seedbed_contract::{Blob, BlobInput, CommandId, Members, NodeId, Protocol};
 
 use crate::disk::DiskCompletion;
 

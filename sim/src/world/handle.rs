@@ -1,7 +1,7 @@
 //! Hands each event to its node. Messages and commands get lost if the node is down, and wait if it is paused
 //! or busy.
 
-use seedbed_core::contract::{CommandId, Context, Dice, Input, InputOf, NodeId, Protocol, Purpose, frame};
+use seedbed_contract::{CommandId, Context, Dice, Input, InputOf, NodeId, Protocol, Purpose, frame};
 
 use super::{Body, Event, NOBODY, Other, Route, World};
 use crate::timers::Expiry;
@@ -70,7 +70,7 @@ impl<P: Protocol> World<P> {
         &mut self,
         route: Route,
         message: P::Message,
-        blob: Option<seedbed_core::contract::Blob>,
+        blob: Option<seedbed_contract::Blob>,
         has_waited: bool,
         watch: &mut impl Watch<P>,
     ) {

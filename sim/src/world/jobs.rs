@@ -1,6 +1,6 @@
 //! The jobs of a protocol run on the CPU of their node, whatever its steps cost.
 
-use seedbed_core::contract::{Input, NodeId, Protocol};
+use seedbed_contract::{Input, NodeId, Protocol};
 
 use super::{Other, World};
 use crate::cpu::{Cpu, CpuModel};

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use seedbed_core::contract::{Duration, Input, Life, NodeId, Occasion, Protocol, Purpose, Time, View};
+use seedbed_contract::{Duration, Input, Life, NodeId, Occasion, Protocol, Purpose, Time, View};
 
 use super::{Body, Event, NOBODY, Other, World, number};
 use crate::clock::{Clock, Origin};

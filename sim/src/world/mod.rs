@@ -19,7 +19,7 @@ mod view;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use seedbed_core::contract::{
+use seedbed_contract::{
     CommandId, Duration, EffectOf, Keys, Life, Members, NodeId, Protocol, Purpose, Store, Subject, Time,
 };
 
@@ -74,7 +74,7 @@ pub struct Setup {
     /// If true, simultaneous events happen in a random order. If false, in the order of insertion.
     pub shuffles_ties: bool,
     /// The time after which nodes learn that another node stopped or started, as
-    /// [`Input::Link`](seedbed_core::contract::Input::Link). `None` means never.
+    /// [`Input::Link`](seedbed_contract::Input::Link). `None` means never.
     pub hints: Option<Duration>,
 }
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use foldhash::quality::FixedState;
 use hashbrown::HashMap;
-use seedbed_core::contract::{
+use seedbed_contract::{
     Blob, BlobInput, Context, Dice, Effect, EffectOf, Input, InputOf, Keys, Life, Members, NodeId, Protocol,
     Tag, Time,
 };

@@ -1,6 +1,6 @@
 //! Which parts of a world's setup have come into play, so that a scenario can warn of the others.
 
-use seedbed_core::contract::Protocol;
+use seedbed_contract::Protocol;
 
 use super::{CrashPoint, World};
 use crate::fault::Schedule;

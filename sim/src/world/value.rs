@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use seedbed_core::contract::Protocol;
+use seedbed_contract::Protocol;
 
 use super::World;
 

@@ -1,6 +1,6 @@
 //! The world as probes and selectors see it.
 
-use seedbed_core::contract::{BlobId, BlobState, NodeId, Protocol, Time, View};
+use seedbed_contract::{BlobId, BlobState, NodeId, Protocol, Time, View};
 
 use super::World;
 use crate::fault::Scene;

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-
 use seedbed_core::contract::NodeId;
 use seedbed_core::settings::Probability;
 use seedbed_core::sync::reconcile::{Method, Order};

@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-
 use seedbed_core::contract::{Duration, NodeId, View};
 use seedbed_core::election::bully::{self, Bully, Detection};
 use seedbed_core::election::raft::{self, Raft};

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-
 use seedbed_core::contract::{CommandId, Duration, NodeId, Observation, Probe, Time};
 use seedbed_core::election::bully::{self, Bully, Detection};
 use seedbed_core::election::raft::{self, Raft};

@@ -1,6 +1,6 @@
 //! What tests of worlds say again and again: times, distributions, a network, faults.
 
-use seedbed_core::contract::{Duration, NodeId, Time};
+use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_sim::Setup;
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Action, Timed};

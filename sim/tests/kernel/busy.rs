@@ -1,9 +1,7 @@
 //! A world in which everything happens: a ring of puppets that use every effect, over a bad network, on slow disks,
 //! by wrong clocks, while everything goes wrong that can.
 
-use seedbed_core::contract::{
-    Blob, BlobId, BlobInput, CommandId, Context, Duration, Input, InputOf, NodeId, Time,
-};
+use seedbed_contract::{Blob, BlobId, BlobInput, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
 use seedbed_sim::clock::Clocks;
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Generator, Kind, Schedule, Selector, When};

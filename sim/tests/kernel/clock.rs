@@ -1,7 +1,7 @@
 //! Clocks: arbitrary origins, rates of their own, wall clocks that jump; and timers that follow them.
 
 use proptest::prelude::*;
-use seedbed_core::contract::{CommandId, Duration, Input, NodeId, Time};
+use seedbed_contract::{CommandId, Duration, Input, NodeId, Time};
 use seedbed_sim::clock::{Clocks, WALL_START};
 use seedbed_sim::fault::{Action, Schedule};
 use seedbed_sim::{Loss, Setup};

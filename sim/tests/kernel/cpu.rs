@@ -1,8 +1,8 @@
 //! CPUs: cores, speeds, both disciplines, against a model that counts every share anew and exactly.
 
 use proptest::prelude::*;
-use seedbed_core::contract::{CommandId, Context, Input, InputOf, NodeId, Time, View};
-use seedbed_core::scheduler::dag::Speed;
+use seedbed_contract::Speed;
+use seedbed_contract::{CommandId, Context, Input, InputOf, NodeId, Time, View};
 use seedbed_sim::fault::Action;
 use seedbed_sim::{CpuModel, Discipline, Loss, Setup, World};
 

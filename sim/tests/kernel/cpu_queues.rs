@@ -5,7 +5,7 @@
 //! Student's t with 39 degrees of freedom is 4.333 for an error of one in 10,000. With less than 50 intervals in this
 //! file, a right CPU would fail with a probability below one in 200 if seeds were not pinned.
 
-use seedbed_core::contract::{Duration, Input, NodeId, Time, View};
+use seedbed_contract::{Duration, Input, NodeId, Time, View};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::{CpuModel, Discipline, Setup};
 

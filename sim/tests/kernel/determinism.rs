@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
-use seedbed_core::contract::{Input, NodeId};
+use seedbed_contract::{Input, NodeId};
 use seedbed_sim::Setup;
 use seedbed_sim::fault::{Action, Generator, Schedule};
 use seedbed_sim::network::Link;

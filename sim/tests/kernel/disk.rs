@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
-use seedbed_core::contract::{CommandId, Context, Duration, Input, InputOf, NodeId, Time, View};
+use seedbed_contract::{CommandId, Context, Duration, Input, InputOf, NodeId, Time, View};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Action, Schedule};
 use seedbed_sim::{DiskModel, Down, Loss, Setup, World};

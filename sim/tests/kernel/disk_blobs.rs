@@ -1,6 +1,6 @@
 //! Blobs: stored, loaded, dropped, refused, rotten; in the order of the effects.
 
-use seedbed_core::contract::{Blob, BlobId, BlobInput, CommandId, Context, Duration, Input, InputOf, NodeId};
+use seedbed_contract::{Blob, BlobId, BlobInput, CommandId, Context, Duration, Input, InputOf, NodeId};
 use seedbed_sim::fault::Action;
 use seedbed_sim::{DiskModel, Loss, Setup, World};
 

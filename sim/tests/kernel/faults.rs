@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_core::contract::{Duration, Input, Keys, NodeId, Purpose, Time, View};
+use seedbed_contract::{Duration, Input, Keys, NodeId, Purpose, Time, View};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Action, Generator, Kind, Schedule, Selector, Timed, When};
 use seedbed_sim::network::{Disturbance, Link};

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_core::contract::{CommandId, Life, NodeId, Time};
+use seedbed_contract::{CommandId, Life, NodeId, Time};
 use seedbed_sim::clock::Clocks;
 use seedbed_sim::fault::{Action, Generator, Kind, Schedule, Selector, Timed, When};
 use seedbed_sim::network::Disturbance;

@@ -2,7 +2,7 @@
 //! release builds and every machine must give the same. To pin them anew, run
 //! `cargo test -p seedbed-sim --test kernel golden` and copy what it prints.
 
-use seedbed_core::contract::{Context, Input, InputOf, NodeId};
+use seedbed_contract::{Context, Input, InputOf, NodeId};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::network::Link;
 use seedbed_sim::{DiskModel, MODEL_VERSION, Setup};

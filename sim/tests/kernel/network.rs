@@ -1,7 +1,7 @@
 //! What links do to messages, against theory: latency, loss, bursts, duplicates, reordering, corruption; and what
 //! stands between nodes.
 
-use seedbed_core::contract::{CommandId, Context, Duration, Input, InputOf, NodeId, Time};
+use seedbed_contract::{CommandId, Context, Duration, Input, InputOf, NodeId, Time};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::{Burst, Disturbance, Link, Network, Reorder};

@@ -1,7 +1,7 @@
 //! Bandwidth: serialisation, queues and their overflow, lanes, order; and a queue of the textbook.
 
-use seedbed_core::contract::frame::HEADER_SIZE;
-use seedbed_core::contract::{Blob, BlobId, Duration, Input, NodeId};
+use seedbed_contract::frame::HEADER_SIZE;
+use seedbed_contract::{Blob, BlobId, Duration, Input, NodeId};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::network::{Link, Reorder};
 

@@ -3,9 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use seedbed_core::contract::{
-    CommandId, Context, Duration, InputOf, Lane, Life, NodeId, Protocol, Time, Wire,
-};
+use seedbed_contract::{CommandId, Context, Duration, InputOf, Lane, Life, NodeId, Protocol, Time, Wire};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Action, Schedule, Timed};
 use seedbed_sim::network::{Link, Network};

@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use seedbed_core::contract::{
-    Blob, BlobId, CommandId, Context, Duration, Input, InputOf, NodeId, Time, View,
-};
+use seedbed_contract::{Blob, BlobId, CommandId, Context, Duration, Input, InputOf, NodeId, Time, View};
 use seedbed_sim::fault::{Action, Schedule};
 use seedbed_sim::network::{Disturbance, Link};
 use seedbed_sim::{DiskModel, Drop, Loss, Setup, World};

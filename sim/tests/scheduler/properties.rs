@@ -2,7 +2,6 @@
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-
 use seedbed_core::contract::NodeId;
 use seedbed_core::replication;
 use seedbed_core::scheduler::cluster::{

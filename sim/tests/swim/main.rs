@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-
-use ground::{at, cut, ms, secs, setup, uniform};
 use seedbed_core::contract::{Duration, Findings, Life, NodeId, Observation, Probe, View};
 use seedbed_core::swim::{Config, Message, Notice, Parameters, Standing, Swim, SwimProbe};
 use seedbed_sim::fault::{Action, Schedule};
 use seedbed_sim::network::{Link, Network};
 use seedbed_sim::{Down, Loss, Services, Setup, Watch, World};
+
+use ground::{at, cut, ms, secs, setup, uniform};
 
 struct Bench {
     world: World<Swim>,

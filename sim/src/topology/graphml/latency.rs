@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use roxmltree::Node;
-use seedbed_core::contract::Duration;
+use seedbed_contract::Duration;
 
 use super::{Attribute, Attributes, Declared, Source, drawn};
 use crate::table::{Cell, ColumnName, Decimal, Unit, cell, is_round_trip, words};

@@ -1,0 +1,112 @@
+//! Eviction policies for objects of equal size. Real nodes use S3-FIFO, with sizes.
+
+mod adaptive;
+mod queue;
+mod s3fifo;
+mod tinylfu;
+
+use serde::Serialize;
+
+use self::queue::Queue;
+pub(super) use self::s3fifo::S3Fifo;
+
+seedbed_contract::choice! {
+    /// Which object leaves a full cache.
+    #[derive(Serialize)]
+    pub enum Policy {
+        /// The oldest.
+        Fifo,
+        /// The least recently used.
+        Lru,
+        /// The oldest; one that was used goes to the end of the queue instead.
+        Clock,
+        /// The least used since it came; of equals, the one that has had its count for longest.
+        Lfu,
+        /// As `clock`, but objects keep their places, and a hand moves.
+        Sieve,
+        /// S3-FIFO, with a small queue of 10 % and a threshold of 2.
+        S3Fifo,
+        /// The adaptive replacement cache.
+        Arc,
+        /// W-TinyLFU, with a window of 1 %.
+        WTinylfu,
+        /// The one that is needed last. It knows the future, so it is a bound for all others.
+        Belady,
+    }
+}
+
+/// The state of a policy. In its methods, `next` is the number of the next request for the key.
+#[derive(Clone, Debug, Serialize)]
+pub struct Eviction {
+    policy: Policy,
+    capacity: u64,
+    queue: Queue<u64>,
+    hand: (u64, u64),
+    s3fifo: S3Fifo<u64>,
+    adaptive: adaptive::Adaptive,
+    tinylfu: tinylfu::TinyLfu,
+}
+
+impl Eviction {
+    /// An empty cache with room for so many keys.
+    pub fn new(policy: Policy, capacity: u64) -> Self {
+        let (queue, hand, adaptive, tinylfu) = Default::default();
+        Self { policy, capacity, queue, hand, s3fifo: S3Fifo::new(capacity), adaptive, tinylfu }
+    }
+
+    /// Notes a request for a key that is in the cache.
+    pub fn hit(&mut self, key: u64, next: u64) {
+        match self.policy {
+            Policy::Fifo => {}
+            Policy::Clock | Policy::Sieve => {
+                self.queue.get_mut(&key).into_iter().for_each(|item| item.hits = 1)
+            }
+            Policy::Lru | Policy::Lfu | Policy::Belady => {
+                let rank = self.queue.remove(&key).map_or(0, |item| item.place.0);
+                self.enqueue(key, rank, next);
+            }
+            Policy::S3Fifo => self.s3fifo.hit(&key),
+            Policy::Arc => self.adaptive.hit(key),
+            Policy::WTinylfu => self.tinylfu.hit(key, self.capacity),
+        }
+    }
+
+    /// Adds a key that is not in the cache. Returns the one that leaves.
+    pub fn admit(&mut self, key: u64, next: u64) -> Option<u64> {
+        let evicted = match self.policy {
+            Policy::Arc => return self.adaptive.admit(key, self.capacity),
+            Policy::WTinylfu => return self.tinylfu.admit(key, self.capacity),
+            Policy::S3Fifo => {
+                let is_main = self.s3fifo.remove(&key);
+                let evicted = if self.s3fifo.size() < self.capacity { None } else { self.s3fifo.evict() };
+                self.s3fifo.insert(key, 1, is_main);
+                return evicted;
+            }
+            _ if self.queue.size < self.capacity => None,
+            Policy::Sieve => self.sift(),
+            _ => self.queue.pop_unused(),
+        };
+        self.enqueue(key, 0, next);
+        evicted
+    }
+
+    fn enqueue(&mut self, key: u64, old_rank: u64, next: u64) {
+        let rank = match self.policy {
+            Policy::Lfu => old_rank + 1,
+            Policy::Belady => !next,
+            _ => 0,
+        };
+        self.queue.insert(key, rank, 1, 0);
+    }
+
+    fn sift(&mut self) -> Option<u64> {
+        loop {
+            let mut rest = self.queue.order.range(self.hand..);
+            let key = *rest.next()?.1;
+            self.hand = rest.next().map_or((0, 0), |(place, _)| *place);
+            if std::mem::take(&mut self.queue.get_mut(&key)?.hits) == 0 {
+                return self.queue.remove(&key).map(|_| key);
+            }
+        }
+    }
+}

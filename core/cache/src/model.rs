@@ -1,0 +1,124 @@
+//! The edge of a simulated node: the store, the owners and the leases of a real one, with objects that never expire.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Blob, CommandId};
+use serde::{Deserialize, Serialize};
+
+use super::{Cache, Cached, Config, Cx, Flaw, Header, Notice, Reply, Store, Ticket, Timer, owner};
+
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Model {
+    pub(super) store: Store<Content>,
+    misses: OrderedMap<u64, Miss>,
+}
+
+/// The number of the request to the origin that has brought it.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub(super) struct Content(u64);
+
+impl Cached for Content {
+    fn size(&self) -> u64 {
+        4096
+    }
+
+    fn has_tag(&self, _: &str) -> bool {
+        false
+    }
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Miss {
+    path: String,
+    version: u64,
+    is_forwarded: bool,
+    waiters: Vec<Waiter>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+enum Waiter {
+    Client(CommandId),
+    Edge(Ticket),
+}
+
+impl Model {
+    pub(super) fn new(config: &Config) -> Self {
+        Self { store: Store::new(config.parameters.size.0), misses: OrderedMap::new() }
+    }
+}
+
+impl Cache {
+    pub(super) fn on_get(&mut self, id: CommandId, path: String, cx: &mut Cx<'_>) {
+        self.look_up(Waiter::Client(id), path, cx);
+    }
+
+    pub(super) fn on_request(&mut self, ticket: Ticket, request: &Blob, cx: &mut Cx<'_>) {
+        self.look_up(
+            Waiter::Edge(ticket),
+            String::from_utf8_lossy(request.bytes().unwrap_or_default()).into(),
+            cx,
+        );
+    }
+
+    fn look_up(&mut self, waiter: Waiter, path: String, cx: &mut Cx<'_>) {
+        let (is_leased, version) = (cx.now < self.lease, self.model.store.version());
+        if is_leased && let Some(&content) = self.model.store.get(&path) {
+            return self.respond(waiter, content, version, cx);
+        }
+        let may_forward = is_leased && matches!(waiter, Waiter::Client(_));
+        let owner = owner(path.as_bytes(), self.owners(cx.me)).filter(|owner| may_forward && *owner != cx.me);
+        let is_same = |miss: &&mut Miss| {
+            (&miss.path, miss.version, miss.is_forwarded) == (&path, version, owner.is_some())
+        };
+        if is_leased && let Some(miss) = self.model.misses.values_mut().find(is_same) {
+            return miss.waiters.push(waiter);
+        }
+        let (number, request) = (self.mesh.next_number(), Blob::new(path.as_bytes()));
+        self.model
+            .misses
+            .insert(number, Miss { path, version, is_forwarded: owner.is_some(), waiters: vec![waiter] });
+        match owner {
+            Some(owner) => self.forward((None, number), owner, request, cx),
+            None => self.on_response(number, None, cx),
+        }
+    }
+
+    /// Without a response that is current, the node asks the origin itself.
+    pub(super) fn on_response(&mut self, number: u64, response: Option<&Blob>, cx: &mut Cx<'_>) {
+        let Some(miss) = self.model.misses.get(&number) else { return };
+        match response.and_then(|blob| postcard::from_bytes(blob.bytes()?).ok()) {
+            Some((content, version)) if self.model.store.is_current(&miss.path, &content, version) => {
+                self.fill(number, content, cx)
+            }
+            _ => {
+                cx.notify(Notice::Fetched(number));
+                cx.set(Timer::Origin(number), self.config.parameters.origin_time);
+            }
+        }
+    }
+
+    pub(super) fn on_origin(&mut self, number: u64, cx: &mut Cx<'_>) {
+        self.fill(number, Content(number), cx);
+    }
+
+    fn fill(&mut self, number: u64, content: Content, cx: &mut Cx<'_>) {
+        let Some(Miss { path, version, is_forwarded, waiters }) = self.model.misses.remove(&number) else {
+            return;
+        };
+        if self.model.store.is_current(&path, &content, version)
+            || self.config.parameters.flaw == Flaw::LateFill
+        {
+            self.model.store.insert(&path, content, is_forwarded);
+        }
+        waiters.into_iter().for_each(|waiter| self.respond(waiter, content, version, cx));
+    }
+
+    fn respond(&mut self, waiter: Waiter, content: Content, version: u64, cx: &mut Cx<'_>) {
+        match waiter {
+            Waiter::Client(id) => cx.reply_now(id, Reply::Content(content.0)),
+            Waiter::Edge((to, number)) => {
+                let response = Blob::new(postcard::to_allocvec(&(content, version)).unwrap_or_default());
+                self.mesh.send(to, Header::Response(number), response, cx);
+            }
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! The cache as a subject of experiments and clusters, and its probe.
+
+use seedbed_contract::distribution::Files;
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{
+    Answer, Check, CommandId, Dice, Findings, Gauge, Metric, Observation, Probe, Subject, Time, Turn, View,
+};
+use seedbed_core_log::{self as replication, LogProbe};
+
+use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Purges, Reply};
+
+impl Subject for Cache {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = CacheProbe;
+    const ABOUT: &'static str = "an HTTP cache on every node, with an owner for each key, and purges on Raft";
+    const TELLS_RECORDS: bool = false;
+    const HAS_SHORT_STEPS: bool = true;
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Ok(Config {
+            parameters: parameters.clone(),
+            nodes,
+            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.into(),
+        })
+    }
+
+    fn metrics() -> Vec<Metric> {
+        vec![
+            Metric::total("origin_fetches", "", "requests to the origin"),
+            Metric::number(
+                "offload",
+                "ratio",
+                "one minus the requests to the origin for each answer to a client",
+            ),
+            Metric::samples("purge_ms", "ms", "time until a purge is complete"),
+        ]
+    }
+
+    fn checks() -> Vec<Check> {
+        let own = Check {
+            name: "purged-is-gone",
+            about: "no request that begins after a purge has ended gets content from before it",
+        };
+        [[own].as_slice(), replication::PROMISES].concat()
+    }
+
+    fn conditions() -> Vec<Check> {
+        replication::CONDITIONS.to_vec()
+    }
+
+    fn roles() -> &'static [&'static str] {
+        replication::ROLES
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &["A node that cannot reach a majority of the voters passes all requests to the origin."]
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let mut facts = self.log.group_facts();
+        facts.push(("address", self.status.address.clone()));
+        facts
+    }
+
+    fn unready(&self) -> Option<String> {
+        self.log.unready().or_else(|| {
+            (!self.status.leased).then(|| "the node has no lease, so all requests go to the origin".into())
+        })
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        let mut gauges = vec![
+            Gauge::number("seedbed_cache_requests_total", "Requests of clients.", self.status.requests),
+            Gauge::number(
+                "seedbed_cache_hits_total",
+                "Requests that this node answered from its store.",
+                self.status.hits,
+            ),
+            Gauge::number("seedbed_cache_fetches_total", "Requests to the origin.", self.status.fetches),
+            Gauge::number("seedbed_cache_bytes", "Memory of the stored responses.", self.status.bytes),
+        ];
+        gauges.extend(self.log.group_gauges());
+        gauges
+    }
+
+    fn supply(
+        load: &mut Load,
+        read: &mut dyn FnMut(&str) -> Result<String, String>,
+    ) -> Result<(), (&'static str, String)> {
+        load.supply(read)
+    }
+
+    fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
+        load.supply_shared(files)
+    }
+
+    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        let path = format!("/{}", load.request(turn.number)?.key);
+        Some(if load.written.purges.happens(dice.below(u64::MAX)) {
+            Command::Purge(Purge::Path(path))
+        } else {
+            Command::Get(path)
+        })
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        if matches!(reply, Reply::Log(replication::Outcome::Refused(_))) {
+            Answer::Failed
+        } else {
+            Answer::Done
+        }
+    }
+}
+
+/// Compares the age of each answer with the purges that were complete before its request.
+#[derive(Clone, Debug, Default)]
+pub struct CacheProbe {
+    fetched: OrderedMap<u64, Time>,
+    /// For each path, when the latest complete purge began.
+    purged: OrderedMap<String, Time>,
+    /// The same for prefixes.
+    purged_prefixes: OrderedMap<String, Time>,
+    open: OrderedMap<CommandId, Open>,
+    answers: u64,
+    log: LogProbe<Purges>,
+}
+
+/// A command without an answer.
+#[derive(Clone, Debug)]
+enum Open {
+    Purge {
+        purge: Purge,
+        began: Time,
+    },
+    /// With the time of the oldest content that it may get.
+    Get {
+        path: String,
+        purged: Time,
+    },
+}
+
+impl CacheProbe {
+    /// When the latest complete purge of a path began.
+    fn purged(&self, path: &str) -> Time {
+        let prefixes = self.purged_prefixes.iter().filter(|(prefix, _)| path.starts_with(prefix.as_str()));
+        prefixes.map(|(_, began)| began).chain(self.purged.get(path)).max().copied().unwrap_or_default()
+    }
+}
+
+impl Probe<Cache> for CacheProbe {
+    fn new(_: &Config, _: u32) -> Self {
+        Self::default()
+    }
+
+    fn observe(&mut self, what: Observation<'_, Cache>, view: &dyn View<Cache>, findings: &mut Findings) {
+        self.log.observe(&what, view, findings);
+        match what {
+            Observation::Notice { notice: Notice::Fetched(number), .. } => {
+                _ = self.fetched.insert(*number, view.now())
+            }
+            Observation::Command { id, command: Command::Get(path), .. } => {
+                let purged = self.purged(path);
+                self.open.insert(id, Open::Get { path: path.clone(), purged });
+            }
+            Observation::Command { id, command: Command::Purge(purge), .. } => {
+                self.open.insert(id, Open::Purge { purge: purge.clone(), began: view.now() });
+            }
+            Observation::Reply { node, id, reply } => match (self.open.remove(&id), reply) {
+                (Some(Open::Purge { purge, began }), Reply::Done) => {
+                    findings.sample("purge_ms", view.now().since(began).as_millis_f64());
+                    let latest = match purge {
+                        Purge::Path(path) => self.purged.entry(path).or_default(),
+                        Purge::Prefix(prefix) => self.purged_prefixes.entry(prefix).or_default(),
+                        // Simulated content has no tags.
+                        Purge::Tag(_) => return,
+                    };
+                    *latest = began.max(*latest);
+                }
+                (Some(Open::Get { path, purged }), Reply::Content(number)) => {
+                    self.answers += 1;
+                    if let Some(at) = self.fetched.get(number).filter(|at| **at < purged) {
+                        findings.violation("purged-is-gone", view.now(), || {
+                            format!("{node} serves {path} of {at}, purged at {purged}")
+                        });
+                    }
+                }
+                _ => {}
+            },
+            Observation::End => {
+                let (fetches, answers) = (self.fetched.len() as f64, self.answers as f64);
+                findings.number("origin_fetches", fetches);
+                findings.ratio("offload", answers - fetches, answers);
+            }
+            _ => {}
+        }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Cache>) -> bool {
+        self.log.holds(condition, view)
+    }
+}

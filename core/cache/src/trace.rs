@@ -1,0 +1,291 @@
+//! Cache traces: the keys of requests, from a text.
+//!
+//! A line is one key, or a row of a table with the key in one column, or a range of blocks as in the traces of Megiddo and
+//! Modha (ARC, FAST 2003). A wrong guess would give a plausible but wrong share of hits. So the reader guesses only where
+//! the text leaves no doubt, and otherwise names the key of [`TraceKeys`] that settles it.
+
+mod columns;
+#[cfg(test)]
+mod tests;
+
+use seedbed_contract::table::{ColumnName, excerpt};
+
+use columns::{Separator, has_columns};
+
+/// The most requests of a trace.
+pub(super) const REQUESTS_MAX: u64 = 10_000_000;
+/// Titles that only the column with the keys has.
+const KEY_TITLES: [&str; 8] = ["key", "cache_key", "object", "obj_id", "object_id", "url", "uri", "path"];
+/// Further titles of columns in traces.
+const OTHER_TITLES: [&str; 14] = [
+    "keys",
+    "id",
+    "item",
+    "page",
+    "block",
+    "lbn",
+    "address",
+    "file",
+    "name",
+    "request",
+    "time",
+    "timestamp",
+    "size",
+    "op",
+];
+/// The rows from which the reader tells what a column holds.
+const SAMPLE: usize = 1_000;
+
+seedbed_contract::settings! {
+    /// How to read a trace, where its file leaves it open.
+    pub(super) struct TraceKeys {
+        /// The column of the trace with the keys: its title, or its position from 1.
+        pub column: Option<ColumnName> = None;
+        /// What stands between the columns of the trace, such as `";"`. A blank stands for any number of blanks and tabs.
+        pub separator: Option<String> = None, in 1..=8;
+        /// Whether the first line of the trace has titles.
+        pub header: Option<bool> = None;
+        /// What a line of the trace is, if it has no `column`.
+        pub format: Option<TraceFormat> = None;
+    }
+}
+
+seedbed_contract::choice! {
+    /// What a line of a trace is.
+    pub(super) enum TraceFormat {
+        /// One key, whatever signs it has.
+        Lines,
+        /// `START COUNT IGNORED REQUEST`, as in the traces of ARC: requests for so many blocks from the start on.
+        Arc,
+    }
+}
+
+/// A line that is neither empty nor a comment.
+#[derive(Clone, Copy, Debug)]
+struct Line<'a> {
+    /// From 1.
+    number: usize,
+    text: &'a str,
+}
+
+/// The keys of all requests, in order. A key that is no integer becomes one by a hash.
+pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Vec<u64>, String> {
+    let lines = lines(text)?;
+    if lines.is_empty() {
+        return Err("the trace has no requests".into());
+    }
+    let requests = match (keys.format, &keys.column) {
+        (Some(_), Some(_)) => {
+            return Err("`format` is for traces without a `column`: leave one of them out".into());
+        }
+        (Some(TraceFormat::Lines), None) => whole_lines(&lines, keys),
+        (Some(TraceFormat::Arc), None) => blocks(&lines[usize::from(keys.header == Some(true))..])?,
+        (None, Some(_)) => table(&lines, keys)?,
+        (None, None) if keys.separator.is_some() => table(&lines, keys)?,
+        (None, None) if is_arc(&lines) => blocks(&lines)?,
+        (None, None) if has_columns(&lines) => table(&lines, keys)?,
+        (None, None) => {
+            refuse_stray_rows(&lines)?;
+            whole_lines(&lines, keys)
+        }
+    };
+    match requests.len() as u64 {
+        0 => Err("the trace has no requests".into()),
+        1..=REQUESTS_MAX => Ok(requests),
+        _ => Err(too_many()),
+    }
+}
+
+fn lines(text: &str) -> Result<Vec<Line<'_>>, String> {
+    // Markdown draws a ruler below the titles of a table.
+    let is_ruler = |text: &str| text.contains("---") && text.chars().all(|sign| "-|:+ ".contains(sign));
+    let mut lines = Vec::new();
+    for (number, text) in (1..).zip(text.lines()) {
+        if text.trim().is_empty() || text.starts_with('#') || is_ruler(text) {
+            continue;
+        }
+        if lines.len() as u64 > REQUESTS_MAX {
+            return Err(too_many());
+        }
+        lines.push(Line { number, text });
+    }
+    // The traces of LIRS have a `*` between the numbers of blocks, which is no request.
+    if are_mostly_integers(&lines) {
+        lines.retain(|line| line.text.trim() != "*");
+    }
+    Ok(lines)
+}
+
+fn too_many() -> String {
+    format!("the trace has more than {REQUESTS_MAX} requests")
+}
+
+fn integer(text: &str) -> Option<u64> {
+    text.trim().parse().ok()
+}
+
+fn is_number(text: &str) -> bool {
+    text.contains(|letter: char| letter.is_ascii_digit()) && text.parse::<f64>().is_ok()
+}
+
+fn are_mostly_integers(lines: &[Line<'_>]) -> bool {
+    let requests = lines.iter().filter(|line| line.text.trim() != "*").take(SAMPLE);
+    requests.clone().filter(|line| integer(line.text).is_some()).count() * 2 > requests.count()
+}
+
+fn key(text: &str) -> u64 {
+    let hash = || u64::from_le_bytes(blake3::hash(text.trim().as_bytes()).as_bytes().as_chunks().0[0]);
+    integer(text).unwrap_or_else(hash)
+}
+
+/// Each line is one key.
+fn whole_lines(lines: &[Line<'_>], keys: &TraceKeys) -> Vec<u64> {
+    let sample: Vec<Vec<&str>> = lines.iter().take(SAMPLE).map(|line| vec![line.text.trim()]).collect();
+    // A word that comes again is a key, even if it could be a title.
+    let comes_again = || lines[1..].iter().any(|line| line.text == lines[0].text);
+    let has_header = keys.header.unwrap_or_else(|| has_titles(&sample) && !comes_again());
+    lines[usize::from(has_header)..].iter().map(|line| key(line.text)).collect()
+}
+
+/// Refuses a line with several cells among lines with one integer each.
+fn refuse_stray_rows(lines: &[Line<'_>]) -> Result<(), String> {
+    let is_row = |line: &&Line<'_>| line.text.trim().contains([' ', '\t', ',', ';', '|']);
+    match lines.iter().find(is_row).filter(|_| are_mostly_integers(lines)) {
+        None => Ok(()),
+        Some(line) => Err(format!(
+            "line {} has several columns, and most lines are one number: remove it, or say `format = \"lines\"` if {:?} is a \
+             key",
+            line.number,
+            excerpt(line.text)
+        )),
+    }
+}
+
+/// One column has the keys.
+fn table(lines: &[Line<'_>], keys: &TraceKeys) -> Result<Vec<u64>, String> {
+    let separator = keys.separator.as_deref().map_or_else(|| Separator::find(lines), Separator::named);
+    let sample: Vec<Vec<&str>> = lines.iter().take(SAMPLE).map(|line| separator.cells(line.text)).collect();
+    let first = &sample[0];
+    let is_named = matches!(&keys.column, Some(ColumnName::Title(title)) if integer(title).is_none());
+    let has_header = keys.header.unwrap_or_else(|| is_named || has_titles(&sample));
+    let titles = if has_header { first.as_slice() } else { &[] };
+    let column = match &keys.column {
+        Some(ColumnName::Position(position)) => *position as usize - 1,
+        Some(ColumnName::Title(title)) => titled(titles, title).ok_or_else(|| {
+            format!("there is no column {:?}: line {} has {}", excerpt(title), lines[0].number, listed(first))
+        })?,
+        None => column_of_keys(titles).ok_or_else(|| ask_for_column(lines[0], first))?,
+    };
+    let request = |line: &Line<'_>| match separator.cells(line.text).get(column) {
+        Some(cell) if !cell.is_empty() => Ok(key(cell)),
+        _ => Err(format!(
+            "line {} has no key in column {}: it has {}; `separator` can say what stands between the columns",
+            line.number,
+            column + 1,
+            listed(&separator.cells(line.text))
+        )),
+    };
+    lines[usize::from(has_header)..].iter().map(request).collect()
+}
+
+/// Whether the first row has titles: a known one, or a word above a column of numbers.
+fn has_titles(rows: &[Vec<&str>]) -> bool {
+    let Some((first, rest)) = rows.split_first() else { return false };
+    let is_title = |(column, title): (usize, &&str)| {
+        let mut below = rest.iter().filter_map(|row| row.get(column));
+        let is_known = KEY_TITLES.iter().chain(&OTHER_TITLES).any(|known| known.eq_ignore_ascii_case(title));
+        match is_known {
+            true => below.all(|cell| cell != title),
+            false => {
+                title.starts_with(char::is_alphabetic)
+                    && !rest.is_empty()
+                    && below.all(|cell| is_number(cell))
+            }
+        }
+    };
+    !first.iter().any(|cell| is_number(cell)) && first.iter().enumerate().any(is_title)
+}
+
+/// The column with this title, or at the position that the title is.
+fn titled(titles: &[&str], title: &str) -> Option<usize> {
+    let exact = titles.iter().position(|known| *known == title);
+    let alike = || titles.iter().position(|known| known.eq_ignore_ascii_case(title));
+    exact.or_else(alike).or_else(|| title.parse::<usize>().ok()?.checked_sub(1))
+}
+
+/// The only column whose title says that it has the keys.
+fn column_of_keys(titles: &[&str]) -> Option<usize> {
+    let has_keys =
+        |column: &usize| KEY_TITLES.iter().any(|known| known.eq_ignore_ascii_case(titles[*column]));
+    let mut columns = (0..titles.len()).filter(has_keys);
+    columns.next().filter(|_| columns.next().is_none())
+}
+
+fn ask_for_column(line: Line<'_>, cells: &[&str]) -> String {
+    let ranges = match range(line.text) {
+        Some(_) => ", or `format = \"arc\"` if it is a start and a count of blocks",
+        None => "",
+    };
+    format!(
+        "line {} has several columns ({}): say which has the keys, as in `column = 2`, or `format = \"lines\"` if the whole \
+         line is one key{ranges}",
+        line.number,
+        listed(cells)
+    )
+}
+
+/// The first cells of a row with their positions, for messages.
+fn listed(cells: &[&str]) -> String {
+    const SHOWN: usize = 12;
+    let shown =
+        cells.iter().zip(1..).take(SHOWN).map(|(cell, position)| format!("{position}: {:?}", excerpt(cell)));
+    shown.collect::<Vec<_>>().join(", ")
+}
+
+/// A line in the form of ARC's traces.
+#[derive(Clone, Copy, Debug)]
+struct BlockRange {
+    start: u64,
+    count: u64,
+    ignored: u64,
+    request: u64,
+}
+
+fn range(line: &str) -> Option<BlockRange> {
+    let mut numbers = line.split_whitespace().map(integer);
+    let mut next = || numbers.next().flatten();
+    let range = BlockRange { start: next()?, count: next()?, ignored: next()?, request: next()? };
+    numbers.next().is_none().then_some(range)
+}
+
+/// Whether all lines are ranges of blocks. Other traces have four integers, too, such as a time, an id, a size and a type.
+fn is_arc(lines: &[Line<'_>]) -> bool {
+    let Some(ranges) = lines.iter().map(|line| range(line.text)).collect::<Option<Vec<_>>>() else {
+        return false;
+    };
+    let neighbours = || ranges.iter().zip(&ranges[1..]);
+    let first = ranges[0];
+    let is_numbered = neighbours().all(|(one, next)| one.request.checked_add(1) == Some(next.request));
+    let is_unnumbered = ranges.iter().all(|range| range.ignored == 0 && range.request == 0);
+    let has_ranges = ranges.iter().all(|range| range.count > 0 && range.ignored == first.ignored);
+    // Times never go back. Neither do the blocks of a scan, but its ranges do not overlap.
+    let may_be_times = neighbours().all(|(one, next)| one.start <= next.start)
+        && neighbours().any(|(one, next)| one.count != next.count)
+        && neighbours().any(|(one, next)| next.start - one.start < one.count);
+    (is_numbered || is_unnumbered) && has_ranges && !may_be_times
+}
+
+/// Each line is a range of blocks.
+fn blocks(lines: &[Line<'_>]) -> Result<Vec<u64>, String> {
+    let mut keys = Vec::new();
+    for line in lines {
+        let BlockRange { start, count, .. } = range(line.text).ok_or_else(|| {
+            format!("line {}: expected four integers, found {:?}", line.number, excerpt(line.text))
+        })?;
+        if count > REQUESTS_MAX - keys.len() as u64 {
+            return Err(too_many());
+        }
+        keys.extend((0..count).map(|nth| start.wrapping_add(nth)));
+    }
+    Ok(keys)
+}

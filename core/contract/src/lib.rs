@@ -1,0 +1,69 @@
+//! The traits and types between a protocol and its driver. Start here to write a protocol of your own.
+//!
+//! | to | implement or use |
+//! | :-- | :-- |
+//! | define the state machine | [`Protocol`], with [`Input`] and [`Context`] |
+//! | declare parameters, commands, metrics and checks | [`Subject`] |
+//! | measure and check runs | [`Probe`], which writes [`Findings`] |
+//!
+//! A protocol is a plain value that reads nothing but its inputs. So the simulator, a real node and
+//! `seedbed replay` drive the same code: each gives the protocol an [`Input`], and carries out the
+//! [`Effect`]s in order.
+//!
+//! Runs can be repeated because of five rules:
+//!
+//! - A step depends only on its state, its input and its context.
+//! - Inputs are values that can be serialised.
+//! - Each random draw is a function of the seed and of its address, not of earlier draws.
+//! - Faults are data.
+//! - A simulated world is a value, and can be cloned.
+
+mod blob;
+mod context;
+mod declared;
+mod dice;
+pub mod distribution;
+mod effect;
+pub mod frame;
+mod gantt;
+pub mod history;
+pub mod import;
+mod input;
+mod json;
+mod machine;
+mod observe;
+mod occasion;
+pub mod ordered;
+mod protocol;
+pub mod refusal;
+pub mod rendezvous;
+pub mod settings;
+mod speed;
+mod subject;
+pub mod table;
+pub mod testing;
+mod time;
+pub mod users;
+
+pub use blob::{Blob, BlobId, BlobInput, BlobState, Tag};
+pub use context::{Context, Embeds, Lifted, Wrap};
+pub use declared::{Declared, expect_role, unknown_condition};
+pub use dice::{Dice, Keys, Purpose, Roll};
+pub use effect::{Effect, EffectOf};
+pub use gantt::{BAR_NODES_MAX, BARS_MAX, Bar, BarNode, Ending, Lanes};
+pub use input::{CommandId, Input, InputOf, Life, Members, NodeId};
+pub use json::{DEPTH_MAX, Json, JsonError};
+pub use machine::{Machine, Moment, Opening, Page};
+pub use observe::{Findings, Observation, Probe, StateSpan, View, Violation};
+pub use occasion::{Occasion, Restore};
+pub use protocol::{Data, LAZY_DELAY, Lane, Never, Protocol, Wire};
+pub use speed::Speed;
+pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};
+pub use time::{Duration, Time};
+
+/// The older name of [`MetricKind`].
+#[deprecated = "use `MetricKind`"]
+pub type Yield = MetricKind;
+/// The older name of [`StateSpan`].
+#[deprecated = "use `StateSpan`"]
+pub type Span = StateSpan;

@@ -1,0 +1,368 @@
+//! Tables as text, in the forms in which people, spreadsheets and other programs write them. Latency maps,
+//! measured samples, failure traces and times of arrival are read from them.
+//!
+//! `Table` finds the separator and the decimal sign, takes off quotes, and leaves out comments, empty rows and
+//! empty last columns. `columns` finds the titles, and the column that a user means. What is ambiguous is an error
+//! that names the key of [`Columns`] that settles it.
+
+mod columns;
+mod date;
+mod doubt;
+mod number;
+mod separator;
+mod time;
+mod unit;
+
+use thiserror::Error;
+
+use crate::settings;
+use crate::settings::{Node, Problem, Problems, Setting, Shape, Value};
+
+pub use columns::{Body, Wanted};
+pub use date::Dates;
+pub use doubt::is_no_time;
+pub use number::Decimal;
+pub use number::{Cell, cell};
+use separator::Separator;
+pub use time::{ARRIVALS_MAX, arrivals, unclear};
+pub use unit::Unit;
+pub use unit::{is_round_trip, words};
+
+/// The greatest number of columns.
+pub const COLUMNS_MAX: usize = 16_384;
+
+settings! {
+    /// How to read a table, where its file leaves it open.
+    pub struct Columns {
+        /// The column of the file with the numbers: its title, or its position from 1. Needed if several may hold them.
+        pub column: Option<ColumnName> = None;
+        /// The unit of the numbers, if the file names none. Default: `ms`, but `s` for times of arrival.
+        pub unit: Option<Unit> = None;
+        /// The decimal sign of the numbers, if the file leaves it open: `1,250` may be 1.25 or 1250.
+        pub decimal: Option<Decimal> = None;
+    }
+}
+
+/// The name of a column, as users write it.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum ColumnName {
+    /// Its title.
+    Title(String),
+    /// Its position, from 1.
+    Position(u32),
+}
+
+impl Setting for ColumnName {
+    fn shape() -> Shape {
+        Shape::Either(vec![String::shape(), Shape::Integer { min: 1, max: COLUMNS_MAX as i64 }])
+    }
+    fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
+        match (node.text(), &node.value) {
+            (Some(title), _) => return Some(Self::Title(title.into())),
+            (None, Value::Integer(position @ 1..)) => {
+                if let Ok(position) = u32::try_from(*position) {
+                    return Some(Self::Position(position));
+                }
+            }
+            _ => {}
+        }
+        problems.push(Problem::wrong_type(node, &Self::shape()));
+        None
+    }
+    fn write(&self) -> Option<Value> {
+        Some(match self {
+            Self::Title(title) => Value::Text(title.as_str().into()),
+            Self::Position(position) => Value::Integer((*position).into()),
+        })
+    }
+}
+
+/// A mistake in a table.
+#[derive(Clone, Debug, Eq, Error, PartialEq)]
+#[error("line {line}, column {column}: {problem}")]
+pub struct TableError {
+    /// The number of the line, from 1.
+    pub line: u32,
+    /// The number of the character in the line, from 1.
+    pub column: u32,
+    /// A description of the problem, without a full stop.
+    pub problem: String,
+}
+
+/// The cells of a table, row by row. Cells behind the end of a row are empty.
+#[derive(Debug)]
+pub struct Table<'a> {
+    text: &'a str,
+    separator: Separator,
+    decimal: Option<Decimal>,
+    /// All cells behind each other.
+    cells: String,
+    /// Where each cell ends in them.
+    ends: Vec<u32>,
+    rows: Vec<Row>,
+    width: usize,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Row {
+    line: u32,
+    /// Its first cell, among all.
+    first: u32,
+}
+
+impl<'a> Table<'a> {
+    /// Splits a text into cells. `keys` says how, where the text leaves it open. If `has_columns`, `80,9` is no single
+    /// number.
+    pub fn read(text: &'a str, keys: &Columns, has_columns: bool) -> Result<Self, TableError> {
+        if u32::try_from(text.len()).is_err() {
+            return Err(TableError { line: 1, column: 1, problem: "the table is too long".into() });
+        }
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        if let [b'[', .., b']'] | [b'{', .., b'}'] = text.trim().as_bytes() {
+            return Err(TableError {
+                line: 1,
+                column: 1,
+                problem: "this is JSON: write a table, such as CSV".into(),
+            });
+        }
+        let separator = Separator::find(text, keys, has_columns).map_err(|open| {
+            let line = text.lines().position(|line| line == open).map_or(1, |line| line as u32 + 1);
+            let problem = format!(
+                "`{}` may be one cell or two: say `decimal = \"comma\"` if a fraction follows the comma, or else which \
+                 column counts, as in `column = 1`",
+                excerpt(open)
+            );
+            TableError { line, column: 1, problem }
+        })?;
+        let decimal = keys.decimal;
+        let (cells, ends, rows) = (String::with_capacity(text.len()), Vec::new(), Vec::new());
+        let mut table = Self { text, separator, decimal, cells, ends, rows, width: 0 };
+        match separator {
+            Separator::Blanks => table.split_at_blanks()?,
+            Separator::Sign(sign) => table.split_at(sign)?,
+            // A sign that no text has.
+            Separator::Nothing => table.split_at(0x1F)?,
+        }
+        let may_have_commas = separator == Separator::Sign(b';') || table.cells.contains(',');
+        if decimal.is_none() && !may_have_commas {
+            table.decimal = Some(Decimal::Point);
+        } else if decimal.is_none() {
+            let mut evidence = number::Evidence::default();
+            for at in 0..table.ends.len() {
+                evidence.add(table.nth(at), separator);
+            }
+            table.decimal = evidence.decimal();
+        }
+        Ok(table)
+    }
+
+    fn split_at(&mut self, sign: u8) -> Result<(), TableError> {
+        let mut builder = csv::ReaderBuilder::new();
+        builder.delimiter(sign).flexible(true).comment(Some(b'#')).has_headers(false);
+        let mut reader = builder.from_reader(self.text.as_bytes());
+        let mut record = csv::StringRecord::new();
+        loop {
+            let is_row = reader.read_record(&mut record).map_err(|error| {
+                let line = error.position().map_or(1, csv::Position::line) as u32;
+                TableError { line, column: 1, problem: format!("not a table: {error}") }
+            })?;
+            if !is_row {
+                break;
+            }
+            let (line, start) = place(self.text, record.position());
+            let has_border = sign == b'|' && start.trim_start().starts_with('|');
+            self.push(line, record.iter().skip(usize::from(has_border)))?;
+        }
+        let last = self.rows.len().wrapping_sub(1);
+        let is_open = self.ends.last().is_some() && self.nth(self.ends.len() - 1).contains('\n');
+        match is_open && !self.text.trim_end().ends_with('"') {
+            true => {
+                Err(self.wrong(last, self.len(last) - 1, "this cell begins with a quote that nothing ends"))
+            }
+            false => Ok(()),
+        }
+    }
+
+    fn split_at_blanks(&mut self) -> Result<(), TableError> {
+        let text = self.text;
+        for (line, text) in (1..).zip(text.lines()).filter(|(_, text)| !text.starts_with('#')) {
+            let text = text.trim();
+            // Where each cell begins and ends.
+            let mut cells: Vec<(usize, usize)> = Vec::new();
+            let mut at = 0;
+            while at < text.len() {
+                let rest = &text[at..];
+                let (cell, next) = match rest.strip_prefix('"').and_then(|quoted| quoted.find('"')) {
+                    Some(length) => ((at + 1, at + 1 + length), at + length + 2),
+                    None => {
+                        let end = at + rest.find(char::is_whitespace).unwrap_or(rest.len());
+                        ((at, end), end)
+                    }
+                };
+                // A unit belongs to the number before it, and a time of day to its date, unless both have titles.
+                let has_titles = || self.len(0) == text.split_whitespace().count();
+                let is_number = |cell: &str| cell.ends_with(|end: char| end.is_ascii_digit());
+                match cells.last_mut() {
+                    Some(last)
+                        if Unit::named(&text[cell.0..cell.1]).is_some()
+                            && is_number(&text[last.0..last.1]) =>
+                    {
+                        last.1 = cell.1;
+                    }
+                    Some(last) if date::is_moment(&text[last.0..cell.1]) && !has_titles() => last.1 = cell.1,
+                    _ => cells.push(cell),
+                }
+                at = next + (text[next..].len() - text[next..].trim_start().len());
+            }
+            self.push(line, cells.into_iter().map(|(start, end)| &text[start..end]))?;
+        }
+        Ok(())
+    }
+
+    /// Adds a row, unless it says nothing.
+    fn push<'c>(&mut self, line: u32, cells: impl Iterator<Item = &'c str>) -> Result<(), TableError> {
+        let first = self.ends.len();
+        for cell in cells {
+            self.cells.push_str(cell.trim_matches(|letter: char| letter.is_whitespace() || letter == '\0'));
+            self.ends.push(self.cells.len() as u32);
+        }
+        let start = self.start(first);
+        while self.ends.len() > first && self.start(self.ends.len() - 1) == self.cells.len() {
+            self.ends.pop();
+        }
+        let row = &self.cells[start..];
+        let is_ruler =
+            self.separator == Separator::Sign(b'|') && row.chars().all(|sign| "-+:=".contains(sign));
+        let is_directive = self.rows.is_empty() && row.to_ascii_lowercase().starts_with("sep=");
+        if self.ends.len() == first || is_ruler || is_directive || row.starts_with("```") {
+            self.ends.truncate(first);
+            self.cells.truncate(start);
+            return Ok(());
+        }
+        self.width = self.width.max(self.ends.len() - first);
+        self.rows.push(Row { line, first: first as u32 });
+        match self.width > COLUMNS_MAX {
+            true => Err(self.wrong(self.rows.len() - 1, 0, format!("more than {COLUMNS_MAX} columns"))),
+            false => Ok(()),
+        }
+    }
+
+    fn start(&self, nth: usize) -> usize {
+        if nth == 0 { 0 } else { self.ends[nth - 1] as usize }
+    }
+
+    fn nth(&self, nth: usize) -> &str {
+        &self.cells[self.start(nth)..self.ends[nth] as usize]
+    }
+
+    /// The number of rows.
+    pub fn rows(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// The greatest number of cells in a row.
+    pub fn width(&self) -> usize {
+        self.width
+    }
+
+    /// The number of cells in a row, without empty ones at its end.
+    pub fn len(&self, row: usize) -> usize {
+        let Some(Row { first, .. }) = self.rows.get(row) else { return 0 };
+        let end = self.rows.get(row + 1).map_or(self.ends.len(), |next| next.first as usize);
+        end - *first as usize
+    }
+
+    /// What a cell says; nothing behind the end of a row.
+    pub fn text(&self, row: usize, column: usize) -> &str {
+        if column < self.len(row) { self.nth(self.rows[row].first as usize + column) } else { "" }
+    }
+
+    /// What a cell holds.
+    pub fn cell(&self, row: usize, column: usize) -> Cell {
+        number::cell(self.text(row, column), self.decimal)
+    }
+
+    /// The decimal sign, unless the table leaves it open.
+    pub fn decimal(&self) -> Option<Decimal> {
+        self.decimal
+    }
+
+    /// The line of a row.
+    pub fn line(&self, row: usize) -> u32 {
+        self.rows.get(row).map_or(1, |row| row.line)
+    }
+
+    /// What a row above the titles says: its first cell, or the whole line if this is a sentence with a comma.
+    pub fn sentence(&self, row: usize) -> &str {
+        let line = self.text.lines().nth(self.line(row) as usize - 1).unwrap_or_default();
+        if line.contains(", ") { line } else { self.text(row, 0) }
+    }
+
+    /// The comments above the table.
+    pub fn comments(&self) -> impl Iterator<Item = &'a str> {
+        const READ_MAX: usize = 100;
+        let lines = self.text.lines().take((self.line(0) as usize - 1).min(READ_MAX));
+        lines.filter_map(|line| Some(line.strip_prefix('#')?.trim()))
+    }
+
+    /// A problem at a cell.
+    pub fn wrong(&self, row: usize, column: usize, problem: impl Into<String>) -> TableError {
+        let line = self.line(row);
+        let text = self.text.lines().nth(line as usize - 1).unwrap_or_default();
+        let column = match self.separator {
+            Separator::Sign(sign) => after(text, char::from(sign), column),
+            Separator::Blanks | Separator::Nothing => {
+                text.find(self.rows.get(row).map_or("", |_| self.text(row, column))).unwrap_or(0)
+            }
+        };
+        TableError { line, column: text[..column].chars().count() as u32 + 1, problem: problem.into() }
+    }
+
+    /// The problem that a cell is no number. It says what else it should be.
+    pub fn no_number(&self, row: usize, column: usize, expected: &str) -> TableError {
+        let found = excerpt(self.text(row, column));
+        let problem = match self.cell(row, column) {
+            Cell::Ambiguous => {
+                let digits: String = found.chars().filter(char::is_ascii_digit).collect();
+                let fraction = found.replace(',', ".");
+                format!(
+                    "`{found}` may mean {digits} or {fraction}: say which sign stands before fractions, by \
+                     `decimal = \"comma\"` or `decimal = \"point\"`"
+                )
+            }
+            _ => format!("expected {expected}, found {found:?}"),
+        };
+        self.wrong(row, column, problem)
+    }
+}
+
+/// The line of a record, and the text from there on: the reader counts from before what it skips.
+fn place<'a>(text: &'a str, position: Option<&csv::Position>) -> (u32, &'a str) {
+    let (mut line, byte) = position.map_or((1, 0), |position| (position.line() as u32, position.byte()));
+    let mut rest = text.get(byte as usize..).unwrap_or_default();
+    while rest.starts_with(['\r', '\n', '#']) {
+        let end = rest.find('\n').map_or(rest.len(), |end| end + 1);
+        line += 1;
+        rest = &rest[end..];
+    }
+    (line, rest)
+}
+
+/// Where the cell behind so many separators begins in a line, in bytes.
+fn after(line: &str, separator: char, cells: usize) -> usize {
+    let mut is_quoted = false;
+    let mut ends = line.char_indices().filter(|(_, letter)| {
+        is_quoted ^= *letter == '"';
+        *letter == separator && !is_quoted
+    });
+    let start = match cells {
+        0 => 0,
+        _ => ends.nth(cells - 1).map_or(line.len(), |(at, _)| at + separator.len_utf8()),
+    };
+    start + (line[start..].len() - line[start..].trim_start().len())
+}
+
+/// The first 40 characters of a text.
+pub fn excerpt(text: &str) -> &str {
+    text.char_indices().nth(40).map_or(text, |(end, _)| &text[..end])
+}

@@ -1,0 +1,191 @@
+//! Points in time: dates, times since 1970, and times since the beginning of a recording.
+
+use std::borrow::Cow;
+
+use super::columns::EPOCH;
+use super::date::{Dates, SECOND, Stamp, is_moment};
+use super::{Cell, Columns, Table, TableError, Unit, Wanted, excerpt};
+use crate::Duration;
+
+/// The greatest number of arrivals in a table.
+pub const ARRIVALS_MAX: usize = 10_000_000;
+
+/// What a point in time looks like, for messages.
+pub(super) const EXPECTED: &str = "a time in seconds or a date such as `2024-01-31 10:54:00`";
+
+/// Reads the times at which commands arrive, in ascending order. They are seconds since the beginning of a run,
+/// or another unit that the table names. Dates and times since 1970 begin with the first of them.
+///
+/// # Errors
+/// If the table has no column with times, or if several may hold them.
+pub fn arrivals(text: &str, keys: &Columns) -> Result<Vec<Duration>, TableError> {
+    const WORDS: [&str; 16] = [
+        "submit",
+        "submitted",
+        "submission",
+        "arrival",
+        "arrivals",
+        "arrived",
+        "time",
+        "timestamp",
+        "start",
+        "date",
+        "at",
+        "datetime",
+        "zeit",
+        "zeitstempel",
+        "datum",
+        "ankunft",
+    ];
+    let table = Table::read(text, keys, false)?;
+    let body = table.body();
+    let wanted = Wanted { what: "the times", words: &WORDS, is_moment: true, besides: &[] };
+    let column = table.find(&body, &wanted, keys)?;
+    if table.rows() - body.first > ARRIVALS_MAX {
+        return Err(table.wrong(body.first + ARRIVALS_MAX, column, "too many arrivals"));
+    }
+    let rows = (body.first..table.rows()).filter(|row| table.cell(*row, column) != Cell::Missing);
+    let rows: Vec<usize> = rows.collect();
+    let halves = table.halves(&body, column);
+    let is_date = rows.first().is_some_and(|row| is_moment(table.text(*row, column)));
+    let mut nanos = if is_date || halves.is_some() {
+        dates(&table, column, &rows, halves)?
+    } else {
+        numbers(&table, column, &rows, keys.unit.or(body.moment_unit(column)))?
+    };
+    nanos.sort_unstable();
+    Ok(nanos.into_iter().map(|time| Duration::from_nanos(time.unsigned_abs())).collect())
+}
+
+/// Dates and times of day, from the first of them on. `halves` are the columns of the date and of the time of day, if
+/// these stand apart.
+fn dates(
+    table: &Table<'_>,
+    column: usize,
+    rows: &[usize],
+    halves: Option<[usize; 2]>,
+) -> Result<Vec<i64>, TableError> {
+    let text = |row: &usize| match halves {
+        Some([date, clock]) => Cow::Owned(format!("{} {}", table.text(*row, date), table.text(*row, clock))),
+        None => Cow::Borrowed(table.text(*row, column)),
+    };
+    let texts: Vec<Cow<'_, str>> = rows.iter().map(text).collect();
+    let form = Dates::of(texts.iter().map(AsRef::as_ref))
+        .map_err(|at| table.wrong(rows[at], column, unclear(&texts[at])))?;
+    let mut nanos = Vec::with_capacity(rows.len());
+    for (row, text) in rows.iter().zip(&texts) {
+        nanos.push(form.read(text).ok_or_else(|| table.no_number(*row, column, EXPECTED))?);
+    }
+    let has_dates = texts.iter().any(|text| !matches!(form.stamp(text), Some(Stamp::Clock(_))));
+    if let Some(at) = nanos.windows(2).position(|pair| pair[1] < pair[0]).filter(|_| !has_dates) {
+        let problem = "this time of day is before the one above it: write the dates, too";
+        return Err(table.wrong(rows[at + 1], column, problem));
+    }
+    let first = nanos.iter().min().copied().unwrap_or(0);
+    nanos.iter_mut().for_each(|time| *time -= first);
+    Ok(nanos)
+}
+
+/// The problem with a date such as `1/2/2024`.
+pub fn unclear(date: &str) -> String {
+    format!("`{}` may begin with the day or the month: write dates as `2024-01-31`", excerpt(date))
+}
+
+/// Times as numbers; those since 1970 from the first of them on.
+fn numbers(
+    table: &Table<'_>,
+    column: usize,
+    rows: &[usize],
+    said: Option<Unit>,
+) -> Result<Vec<i64>, TableError> {
+    let first = rows.first().map(|row| table.cell(*row, column));
+    let unit = said.unwrap_or(match first {
+        Some(Cell::Number(value, None)) => Unit::of_size(value),
+        _ => Unit::S,
+    });
+    let (mut times, mut nanos) = (Vec::with_capacity(rows.len()), Vec::with_capacity(rows.len()));
+    for row in rows {
+        let Cell::Number(value, own) = table.cell(*row, column) else {
+            return Err(table.no_number(*row, column, EXPECTED));
+        };
+        times.push(value * own.unwrap_or(unit).nanos() / SECOND as f64);
+    }
+    let first = times.iter().copied().fold(f64::INFINITY, f64::min);
+    let zero = if first > EPOCH { first } else { 0.0 };
+    for (row, time) in rows.iter().zip(times) {
+        let seconds = time - zero;
+        if !(0.0..=EPOCH).contains(&seconds) {
+            return Err(table.wrong(*row, column, "expected a time between 0 and 1e9 seconds"));
+        }
+        nanos.push((seconds * SECOND as f64) as i64);
+    }
+    Ok(nanos)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Vec<f64> {
+        let times = arrivals(text, &Columns::default()).unwrap_or_else(|error| panic!("{text:?}: {error}"));
+        times.into_iter().map(Duration::as_secs_f64).collect()
+    }
+
+    #[test]
+    fn arrivals_are_the_times_of_a_table() {
+        assert_eq!(read("# seconds\n0.5\n1\n\n2.25\n"), [0.5, 1.0, 2.25]);
+        assert_eq!(read("job;submitted;runtime\n7;0,5;100\n8;1;90\n9;0,25;80\n"), [0.25, 0.5, 1.0]);
+        assert_eq!(read("arrival_ms\n500\n1500"), [0.5, 1.5]);
+        assert_eq!(read("1700000010.5\n1700000000"), [0.0, 10.5]);
+        assert_eq!(read("1700000000000,a\n1700000010500,b"), [0.0, 10.5]);
+        assert_eq!(read("user,date,size\n1,2024-02-29 23:59:58,5\n1,2024-03-01 00:00:01,9"), [0.0, 3.0]);
+        assert_eq!(read("0,64\n1,80\n2,64"), [0.0, 1.0, 2.0]);
+        assert_eq!(read("0,0.5,64\n1,0.75,80\n2,0.75,64"), [0.5, 0.75, 0.75]);
+        assert_eq!(read("0 s\n100 ms\n2 min"), [0.0, 0.1, 120.0]);
+        assert_eq!(read("Arrivals, in minutes\ntime,user\n0.5,7\n1,8"), [30.0, 60.0]);
+        assert_eq!(read("time_min,user\n0.5,7\n1,8"), [30.0, 60.0]);
+    }
+
+    #[test]
+    fn dates_are_times_in_every_form_and_place() {
+        for text in [
+            "2024-01-31 10:54:00\n2024-01-31 10:54:05\n2024-01-31 10:54:09",
+            "time\n2024-01-31 10:54:00\n2024-01-31 10:54:05\n2024-01-31 10:54:09",
+            "submit time\n2024-01-31 10:54:00\n2024-01-31 10:54:05\n2024-01-31 10:54:09",
+            "2024-01-31T10:54:00Z,512\n2024-01-31T10:54:05Z,640\n2024-01-31T10:54:09Z,700",
+            "2024-01-31 10:54:00 3\n2024-01-31 10:54:05 4\n2024-01-31 10:54:09 9",
+            "date time size\n2024-01-31 10:54:00 3\n2024-01-31 10:54:05 4\n2024-01-31 10:54:09 9",
+            "time size\n2024-01-31 10:54:00 3\n2024-01-31 10:54:05 4\n2024-01-31 10:54:09 9",
+            "Date,Time,Size\n2024-01-31,10:54:00,3\n2024-01-31,10:54:05,4\n2024-01-31,10:54:09,9",
+            "timestamp,user\n01/31/2024 10:54:00,12\n01/31/2024 10:54:05,17\n01/31/2024 10:54:09,31",
+            "Zeit;Nutzer\n31.01.2024 10:54:00;12\n31.01.2024 10:54:05;17\n31.01.2024 10:54:09;31",
+            "time,size\n10:54:00,64\n10:54:05,128\n10:54:09,256",
+            "2024-01-31 10:54:00,000 INFO a\n2024-01-31 10:54:05,000 INFO b\n2024-01-31 10:54:09,000 INFO c",
+        ] {
+            assert_eq!(read(text), [0.0, 5.0, 9.0], "{text:?}");
+        }
+        assert_eq!(read("2024-01-31 10:54:00,000\n2024-01-31 10:54:05,250"), [0.0, 5.25]);
+        assert_eq!(read("2024-01-31 10:54:00,7\n2024-01-31 10:54:05,12"), [0.0, 5.0]);
+    }
+
+    #[test]
+    fn what_is_no_time_is_refused() {
+        for (text, problem) in [
+            ("one\ntwo\n", "line 2, column 1: the file holds no number: found \"two\""),
+            ("1\ny\n", "line 2, column 1: expected a time in seconds or a date"),
+            ("1\n-1\n", "line 2, column 1: expected a time between 0 and 1e9 seconds"),
+            ("1.5,2.5\n2.5,3.5\n", "several columns"),
+            ("2024-01-31 10:54:00,512\n2024-01-31 10:54:05,640\n", "may be one cell or two"),
+            (
+                "time,user\nJan 31 10:54,12\nJan 31 10:55,17\n",
+                "line 2, column 1: expected a time in seconds or a date",
+            ),
+            ("time,user\n1/2/2024,12\n1/3/2024,17\n", "may begin with the day or the month"),
+            ("time,user\n23:59:59,12\n00:00:01,17\n", "line 3, column 1: this time of day is before"),
+            ("minute,count\n1,5\n2,3\n3,9\n", "the column \"count\" says that a row stands for several"),
+        ] {
+            let error = arrivals(text, &Columns::default()).unwrap_err().to_string();
+            assert!(error.contains(problem), "{text:?}: {error}");
+        }
+    }
+}

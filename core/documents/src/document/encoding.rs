@@ -1,0 +1,221 @@
+//! The encoding of a document's state: each state has exactly one encoding.
+//!
+//! It consists of `epoch, seen beyond the stamps, deleted, stamps, registers`, as postcard encodes them. A
+//! register refers to its stamp by its index in the sorted list of stamps, so a document whose fields were
+//! written together holds one stamp. The vector of seen writes is stored only as far as it does not follow
+//! from the stamps. The epoch takes one byte if it is the first stamp, as it is until the document is
+//! replaced.
+
+use std::borrow::Cow;
+
+use seedbed_contract::{DEPTH_MAX, Json};
+use serde::{Deserialize, Serialize};
+
+use super::super::pointer::MARK;
+use super::super::{Stamp, VersionVector, Writer};
+use super::name::is_name;
+use super::register::{Content, Register, merge};
+
+/// A decoded state.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub(super) struct Parts<'a> {
+    /// If deletions win: the stamp that started the current life of the document; for a tombstone, that of
+    /// the deletion.
+    pub(super) epoch: Stamp,
+    /// All writes that the state has merged, even if later ones replaced them.
+    pub(super) seen: VersionVector,
+    /// If updates win: the writes that deletions have seen.
+    pub(super) deleted: VersionVector,
+    pub(super) registers: Vec<Register<'a>>,
+}
+
+#[derive(Deserialize, Serialize)]
+struct Layout<'a> {
+    epoch: Epoch,
+    seen_beyond: VersionVector,
+    deleted: VersionVector,
+    stamps: Vec<(Writer, u64)>,
+    #[serde(borrow)]
+    registers: Vec<(&'a str, u32, Slot<'a>)>,
+}
+
+#[derive(Deserialize, Serialize)]
+enum Epoch {
+    Zero,
+    At(Writer, u64),
+    /// The first of the stamps.
+    First,
+}
+
+impl Epoch {
+    fn of(epoch: Stamp, stamps: &[Stamp]) -> Self {
+        match stamps.first() {
+            _ if epoch == Stamp::ZERO => Self::Zero,
+            Some(first) if epoch == *first => Self::First,
+            _ => Self::At(epoch.writer, epoch.time),
+        }
+    }
+
+    fn stamp(&self, stamps: &[(Writer, u64)]) -> Option<Stamp> {
+        let (writer, time) = match *self {
+            Self::Zero => return Some(Stamp::ZERO),
+            Self::At(writer, time) => (writer, time),
+            Self::First => *stamps.first()?,
+        };
+        Some(Stamp { time, writer })
+    }
+}
+
+#[derive(Deserialize, Serialize)]
+enum Slot<'a> {
+    Removed,
+    Object,
+    Leaf(&'a str),
+    Set,
+    Contribution(i64),
+    Sibling(&'a str),
+    Element(&'a str),
+}
+
+/// The part before the registers, and whether they start with a root, as those of a document do.
+pub(super) struct Head {
+    pub(super) epoch: Stamp,
+    pub(super) seen: VersionVector,
+    pub(super) deleted: VersionVector,
+    pub(super) has_root: bool,
+}
+
+impl Head {
+    /// Decodes only this part.
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        type Front = (Epoch, VersionVector, VersionVector, Vec<(Writer, u64)>);
+        let ((epoch, seen_beyond, deleted, stamps), rest): (Front, _) =
+            postcard::take_from_bytes(bytes).ok()?;
+        let stamp = |(writer, time)| Stamp { time, writer };
+        let epoch = epoch.stamp(&stamps)?;
+        let mut seen = implied(epoch, &deleted, stamps.into_iter().map(stamp));
+        seen.join(&seen_beyond);
+        // The number of registers, then the length of the first path.
+        let (count, rest): (u32, _) = postcard::take_from_bytes(rest).ok()?;
+        Some(Self { epoch, seen, deleted, has_root: count > 0 && rest.first() == Some(&0) })
+    }
+}
+
+impl<'a> Parts<'a> {
+    /// Decodes a state that this module has encoded.
+    pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
+        let layout: Layout<'a> = postcard::from_bytes(bytes).ok()?;
+        let stamp = |(writer, time)| Stamp { time, writer };
+        let epoch = layout.epoch.stamp(&layout.stamps)?;
+        let mut seen = implied(epoch, &layout.deleted, layout.stamps.iter().copied().map(stamp));
+        seen.join(&layout.seen_beyond);
+        let mut registers = Vec::with_capacity(layout.registers.len());
+        for (path, nth, slot) in layout.registers {
+            let stamp = layout.stamps.get(nth as usize).copied().map(stamp)?;
+            let content = match slot {
+                Slot::Removed => Content::Removed,
+                Slot::Object => Content::Object,
+                Slot::Leaf(text) => Content::Leaf(Cow::Borrowed(text)),
+                Slot::Set => Content::Set,
+                Slot::Contribution(sum) => Content::Contribution(sum),
+                Slot::Sibling(text) => Content::Sibling(Cow::Borrowed(text)),
+                Slot::Element(text) => Content::Element(Cow::Borrowed(text)),
+            };
+            registers.push(Register { path: Cow::Borrowed(path), stamp, content });
+        }
+        Some(Self { epoch, seen, deleted: layout.deleted, registers })
+    }
+
+    /// The only valid encoding of the state.
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let stamps = self.stamps();
+        let mut implied = implied(self.epoch, &self.deleted, stamps.iter().copied());
+        let seen_beyond = self.seen.iter().filter(|stamp| !implied.covers(*stamp)).collect();
+        implied.join(&self.seen);
+        debug_assert_eq!(implied, self.seen, "a state has seen all that it holds");
+        let registers = self.registers.iter().map(|register| {
+            let nth = stamps.binary_search(&register.stamp).unwrap_or_default();
+            (&*register.path, nth as u32, Slot::from(&register.content))
+        });
+        let layout = Layout {
+            epoch: Epoch::of(self.epoch, &stamps),
+            seen_beyond,
+            deleted: self.deleted.clone(),
+            registers: registers.collect(),
+            stamps: stamps.iter().map(|stamp| (stamp.writer, stamp.time)).collect(),
+        };
+        let register = |register: &Register<'_>| 4 + register.path.len() + register.content.text().len();
+        let room = 64 + self.registers.iter().map(register).sum::<usize>();
+        // Writing to memory fails only if there is none left.
+        postcard::to_extend(&layout, Vec::with_capacity(room)).unwrap_or_default()
+    }
+
+    /// The stamps of all registers, sorted.
+    fn stamps(&self) -> Vec<Stamp> {
+        let mut stamps: Vec<Stamp> = Vec::with_capacity(4);
+        for register in &self.registers {
+            if stamps.last() != Some(&register.stamp) {
+                stamps.push(register.stamp);
+            }
+        }
+        stamps.sort_unstable();
+        stamps.dedup();
+        stamps
+    }
+
+    /// Checks that registers from another replica have a form that this replica could have produced: sorted,
+    /// none covered, canonical values, and a document's root before all others.
+    pub(super) fn is_sound(&self) -> bool {
+        let mut registers = self.registers.iter();
+        let rooted = registers.next().is_none_or(|first| {
+            let is_root = first.path.is_empty() && first.content == Content::Object;
+            is_root || self.registers.len() == 1 && is_name(first)
+        });
+        let is_listed = |stamp: Stamp| !stamp.writer.is_unlisted();
+        rooted
+            && is_listed(self.epoch)
+            && self.registers.iter().all(|register| is_listed(register.stamp))
+            && registers.all(|register| register.path.starts_with(MARK))
+            && self.registers.iter().all(is_sound)
+            && self.registers.is_sorted_by(|one, next| one.place(next).is_lt())
+            && merge((self.registers.clone(), &self.seen), (Vec::new(), &VersionVector::default()))
+                == self.registers
+            && self.seen.includes(&self.deleted)
+    }
+}
+
+/// Checks that a register's value is canonical, and not too deep for its path.
+fn is_sound(register: &Register<'_>) -> bool {
+    let above = register.path.matches(MARK).count();
+    let (text, may_be_object) = match &register.content {
+        Content::Leaf(text) | Content::Sibling(text) => (text, false),
+        Content::Element(text) => (text, true),
+        // The depth of a path is limited, because readers handle it recursively.
+        Content::Removed | Content::Object | Content::Set | Content::Contribution(_) => {
+            return above < DEPTH_MAX;
+        }
+    };
+    (may_be_object || !text.starts_with('{'))
+        && Json::parse(text).is_ok_and(|json| json.as_str() == text && above + json.depth() < DEPTH_MAX)
+}
+
+impl<'a> From<&'a Content<'_>> for Slot<'a> {
+    fn from(content: &'a Content<'_>) -> Self {
+        match content {
+            Content::Removed => Self::Removed,
+            Content::Object => Self::Object,
+            Content::Leaf(text) => Self::Leaf(text),
+            Content::Set => Self::Set,
+            Content::Contribution(sum) => Self::Contribution(*sum),
+            Content::Sibling(text) => Self::Sibling(text),
+            Content::Element(text) => Self::Element(text),
+        }
+    }
+}
+
+/// The writes that must have been seen, given the other parts.
+fn implied(epoch: Stamp, deleted: &VersionVector, stamps: impl Iterator<Item = Stamp>) -> VersionVector {
+    let mut implied: VersionVector = stamps.chain([epoch]).collect();
+    implied.join(deleted);
+    implied
+}

@@ -1,0 +1,405 @@
+//! The state of a document. Two states can be merged: the join is idempotent, commutative and associative.
+//!
+//! A document is a map from paths to registers. A scalar has a register, and so has an array as a whole. An
+//! object has its own register, which only says that it is an object. A value covers everything below its
+//! path that is older. So stamps decide if one replica replaces an object by a scalar, or creates it again;
+//! of a removed object, only later writes remain. Of equal stamps, the greater writer wins, then the greater
+//! hash.
+//!
+//! Fields of the collection's schema follow other rules. The values of *multi-value* fields and the elements
+//! of *sets* have dots (writer, time). A dot disappears when a later writer has seen and removed it; the
+//! document's vector of seen writes is the context (dotted version vectors, Preguica et al. 2010, and the
+//! optimised observed-remove set of Bieniusa et al. 2012). A *counter* is the sum of one contribution per
+//! writer, each with a dot, too; a null removes older contributions.
+//!
+//! If deletions win, a document lives in *epochs*, each identified by the stamp that started it. A deletion
+//! starts an epoch, and so does a put if there is no document. The later epoch wins as a whole, whatever was
+//! written in the earlier one. So the tombstone of an earlier life cannot undo a put, even if its writer did
+//! not know the tombstone.
+//!
+//! If updates win over deletions, there is only one epoch. A deletion records the writes that it has seen.
+//! The document exists as long as it holds a write that no deletion has seen.
+
+mod encoding;
+mod fixed;
+mod name;
+mod patch;
+mod register;
+mod render;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+use std::sync::Arc;
+
+use seedbed_contract::Json;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use self::encoding::{Head, Parts};
+use self::patch::Write;
+use self::register::{Content, Register, merge};
+use super::pointer::is_within;
+use super::{Deletes, DocumentId, Limits, Pointer, Refusal, Schema, Stamp, VersionVector};
+
+/// The state of a document, alive or deleted, in canonical form: equal states have equal bytes.
+#[derive(Clone, Eq, Hash, PartialEq)]
+pub struct DocumentState(Arc<[u8]>);
+
+/// The rules for a write, and its stamp.
+#[derive(Clone, Copy, Debug)]
+pub struct WriteContext<'s> {
+    /// The id of the document.
+    pub id: DocumentId,
+    /// The schema of the collection.
+    pub schema: &'s Schema,
+    /// The limits of the store.
+    pub limits: &'s Limits,
+    /// The stamp of the write. It must exceed all stamps that the writer has seen; otherwise the write may be
+    /// lost.
+    pub stamp: Stamp,
+    /// Whether the replica has all writes of its earlier lives. A counter then needs one contribution of it, and
+    /// not one of each life.
+    pub has_past: bool,
+}
+
+impl DocumentState {
+    /// Creates a document, or replaces the content of an existing one as a whole.
+    ///
+    /// # Errors
+    /// If `body` is no object, exceeds a limit, or does not fit the schema.
+    pub fn put(old: Option<&Self>, body: &Json, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        let text = check_text(body, writing.limits)?;
+        let mut parts = old.map(Self::parts).unwrap_or_default();
+        if !parts.is_alive() && writing.schema.deletes() == Deletes::Win {
+            parts.begin(writing.stamp);
+        }
+        let mut write = writing.over(&[], true);
+        write.writes.push(Register::new("", writing.stamp, Content::Object));
+        write.members(&mut String::new(), 0..0, text)?;
+        let writes = write.writes;
+        if writing.id.is_of_name() && !writes.iter().any(name::is_name) {
+            return Err(Refusal::BadId);
+        }
+        // The root's new stamp covers all earlier registers.
+        let nothing = VersionVector::default();
+        parts.registers = merge((parts.registers, &nothing), (writes, &nothing));
+        parts.finish(writing)
+    }
+
+    /// Applies a merge patch (RFC 7396).
+    ///
+    /// # Errors
+    /// If the document is deleted, or if the patch is no object, exceeds a limit, or does not fit the schema.
+    pub fn patch(&self, patch: &Json, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        let text = check_text(patch, writing.limits)?;
+        let mut parts = self.parts();
+        if !parts.is_alive() {
+            return Err(Refusal::NoSuchDocument);
+        }
+        let mut write = writing.over(&parts.registers, false);
+        write.members(&mut String::new(), 0..parts.registers.len(), text)?;
+        let Write { writes, dropped, .. } = write;
+        let kept = parts.registers.into_iter().enumerate().filter(|(nth, _)| !dropped.contains(nth));
+        let kept = kept.map(|(_, register)| register).collect();
+        let nothing = VersionVector::default();
+        parts.registers = merge((kept, &nothing), (writes, &nothing));
+        parts.finish(writing)
+    }
+
+    /// Deletes the document.
+    ///
+    /// # Errors
+    /// If it is already deleted.
+    pub fn delete(&self, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        self.delete_as_of(writing.stamp, writing)
+    }
+
+    /// Deletes a document that has come back with an old copy of a disk, after its tombstone was removed.
+    ///
+    /// A client may have created the document anew since its deletion, on a replica that this one has not heard yet. So the
+    /// tombstone must end this epoch and no later one: its own epoch follows directly.
+    pub(super) fn delete_again(&self, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        let next_epoch = Stamp { time: self.epoch().time.saturating_add(1), ..writing.stamp };
+        self.delete_as_of(next_epoch.min(writing.stamp), writing)
+    }
+
+    /// If deletions win, the tombstone begins the epoch with this stamp.
+    fn delete_as_of(&self, epoch: Stamp, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        let mut parts = self.parts();
+        if !parts.is_alive() {
+            return Err(Refusal::NoSuchDocument);
+        }
+        parts.seen.add(writing.stamp);
+        match writing.schema.deletes() {
+            Deletes::YieldToUpdates => parts.deleted = parts.seen.clone(),
+            Deletes::Win => {
+                let name = parts.name().filter(|_| writing.id.is_of_name());
+                let name = name.map(|name| Register { stamp: writing.stamp, ..name.clone() });
+                parts.begin(epoch);
+                if parts.registers.is_empty() {
+                    parts.registers.extend(name);
+                }
+            }
+        }
+        Ok(parts.state())
+    }
+
+    /// Merges another replica's state of the same document into this one. Returns whether this one changed.
+    pub fn join(&mut self, other: &Self) -> bool {
+        if self == other {
+            return false;
+        }
+        let joined = Parts::join(self.parts(), other.parts()).state();
+        let changed = joined != *self;
+        *self = joined;
+        changed
+    }
+
+    /// Checks that a merged state can be sent to other replicas.
+    ///
+    /// # Errors
+    /// If it is longer, or has more writers, than `limits` allow.
+    pub fn check_merged(&self, limits: &Limits) -> Result<(), Refusal> {
+        self.check_size(limits.merged_state_bytes)?;
+        // A writer takes at least two bytes, so small states need no closer check.
+        let writers_max = limits.merged_writers;
+        let may_be_many = self.0.len() as u64 / 2 > u64::from(writers_max);
+        if may_be_many && self.seen().replicas() as u64 > u64::from(writers_max) {
+            return Err(Refusal::TooManyWriters(writers_max));
+        }
+        Ok(())
+    }
+
+    fn check_size(&self, bytes_max: u32) -> Result<(), Refusal> {
+        let bytes = self.0.len() as u64;
+        if bytes > u64::from(bytes_max) { Err(Refusal::StateTooLarge { bytes, bytes_max }) } else { Ok(()) }
+    }
+
+    /// The greatest stamp of all merged writes. Two states with the same version may still differ; compare
+    /// their hashes.
+    #[must_use]
+    pub fn version(&self) -> Stamp {
+        self.seen().latest()
+    }
+
+    /// All writes that the state has merged, even if later ones replaced them.
+    #[must_use]
+    pub fn seen(&self) -> VersionVector {
+        Head::decode(&self.0).map(|head| head.seen).unwrap_or_default()
+    }
+
+    /// When the current life of the document started; for a tombstone, the stamp of the deletion.
+    /// [`Stamp::ZERO`] if updates win over deletions.
+    #[must_use]
+    pub fn epoch(&self) -> Stamp {
+        Head::decode(&self.0).map(|head| head.epoch).unwrap_or_default()
+    }
+
+    /// When the document was last written as a whole; [`Stamp::ZERO`] if it is deleted.
+    #[must_use]
+    pub fn put_at(&self) -> Stamp {
+        let parts = self.parts();
+        let root = parts.registers.iter().find(|register| register.path.is_empty());
+        root.map(|register| register.stamp).unwrap_or_default()
+    }
+
+    /// Whether the document exists, and is no tombstone.
+    #[must_use]
+    pub fn is_alive(&self) -> bool {
+        Head::decode(&self.0).is_some_and(|head| head.has_root && !is_deleted(&head.deleted, &head.seen))
+    }
+
+    /// The document as readers see it, with its `_id`; `None` if it is deleted.
+    #[must_use]
+    pub fn body(&self, id: DocumentId) -> Option<Json> {
+        let parts = self.parts();
+        parts.is_alive().then(|| render::body(&parts.registers, id))
+    }
+
+    /// The canonical text of the value at a path; `None` if there is no value, or the document is deleted.
+    #[must_use]
+    pub(super) fn value(&self, path: &Pointer) -> Option<String> {
+        let parts = self.parts();
+        parts.is_alive().then(|| render::value(&parts.registers, path.path())).flatten()
+    }
+
+    /// The fields that hold several concurrent values, the one in the document's body first.
+    #[must_use]
+    pub fn siblings(&self) -> Vec<(Pointer, Vec<Json>)> {
+        let parts = self.parts();
+        if parts.is_alive() { render::siblings(&parts.registers) } else { Vec::new() }
+    }
+
+    /// The BLAKE3 hash of the state. Equal hashes mean equal states.
+    #[must_use]
+    pub fn hash(&self) -> [u8; 32] {
+        *blake3::hash(&self.0).as_bytes()
+    }
+
+    /// The encoded state.
+    #[must_use]
+    pub fn as_bytes(&self) -> &[u8] {
+        &self.0
+    }
+
+    /// Reads a state from outside; `None` unless it is in canonical form.
+    #[must_use]
+    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let parts = Parts::decode(bytes)?;
+        (parts.is_sound() && parts.encode() == bytes).then(|| Self(bytes.into()))
+    }
+
+    /// The paths that the write with this stamp has set, except where a later write replaced them.
+    #[must_use]
+    pub fn written_at(&self, stamp: Stamp) -> Vec<Pointer> {
+        let parts = self.parts();
+        let mut paths: Vec<Pointer> = parts
+            .registers
+            .iter()
+            .filter(|register| register.stamp == stamp && !name::is_name(register))
+            .map(|register| Pointer::from_path(&register.path))
+            .collect();
+        paths.dedup();
+        paths
+    }
+
+    /// The latest write of a value at a path or above it.
+    #[must_use]
+    pub fn written_last(&self, path: &Pointer) -> Stamp {
+        let parts = self.parts();
+        let registers = parts.registers.iter();
+        let above =
+            registers.filter(|register| register.is_value() && is_within(path.path(), &register.path));
+        above.map(|register| register.stamp).max().unwrap_or_default()
+    }
+
+    /// Whether the state holds this write, or a later one that replaced it. `epoch` is the document's epoch
+    /// at the time of the write.
+    #[must_use]
+    pub fn holds(&self, schema: &Schema, epoch: Stamp, path: &Pointer, stamp: Stamp) -> bool {
+        let parts = self.parts();
+        if parts.epoch != epoch {
+            return parts.epoch > epoch;
+        }
+        let path = path.path();
+        // Dots and contributions may leave no register behind, so the vector of seen writes decides.
+        let is_causal = schema.kind(path).is_some();
+        let covers = |register: &Register<'_>| {
+            register.is_value() && is_within(path, &register.path) && register.stamp >= stamp
+        };
+        // After its tombstone was removed, a new document does not know the writes of its earlier life.
+        self.put_at() >= stamp
+            || parts.seen.covers(stamp) && (is_causal || parts.registers.iter().any(covers))
+    }
+
+    fn parts(&self) -> Parts<'_> {
+        // The bytes are always valid: they were encoded here, or checked on arrival.
+        Parts::decode(&self.0).unwrap_or_default()
+    }
+}
+
+impl<'s> WriteContext<'s> {
+    fn over<'a>(&self, before: &'s [Register<'a>], null_is_value: bool) -> Write<'a, 's> {
+        let &Self { id, schema, limits, stamp, has_past } = self;
+        Write {
+            id,
+            schema,
+            limits,
+            stamp,
+            has_past,
+            before,
+            null_is_value,
+            writes: Vec::with_capacity(16),
+            dropped: Default::default(),
+        }
+    }
+}
+
+/// Checks the limits that concern only the text of a body or patch.
+fn check_text<'j>(body: &'j Json, limits: &Limits) -> Result<&'j str, Refusal> {
+    let text = body.as_str();
+    let (depth, bytes) = (body.depth() as u32, text.len() as u64);
+    match () {
+        () if !text.starts_with('{') => Err(Refusal::NotAnObject),
+        () if bytes > u64::from(limits.document_bytes) => {
+            Err(Refusal::TooLarge { bytes, bytes_max: limits.document_bytes })
+        }
+        () if depth > limits.depth => Err(Refusal::TooDeep { depth, depth_max: limits.depth }),
+        () => Ok(text),
+    }
+}
+
+fn is_deleted(deleted: &VersionVector, seen: &VersionVector) -> bool {
+    !deleted.is_empty() && deleted.includes(seen)
+}
+
+impl<'a> Parts<'a> {
+    fn is_alive(&self) -> bool {
+        self.registers.first().is_some_and(|root| root.path.is_empty())
+            && !is_deleted(&self.deleted, &self.seen)
+    }
+
+    fn join(one: Self, other: Self) -> Self {
+        let mut seen = one.seen.clone();
+        seen.join(&other.seen);
+        if one.epoch != other.epoch {
+            return Self { seen, ..if one.epoch > other.epoch { one } else { other } };
+        }
+        let mut deleted = one.deleted;
+        deleted.join(&other.deleted);
+        let registers = merge((one.registers, &one.seen), (other.registers, &other.seen));
+        Self { epoch: one.epoch, seen, deleted, registers }
+    }
+
+    /// Starts an empty epoch. Has no effect if the clock has not seen the current one.
+    fn begin(&mut self, stamp: Stamp) {
+        if stamp > self.epoch {
+            *self = Self { epoch: stamp, seen: std::mem::take(&mut self.seen), ..Self::default() };
+        }
+    }
+
+    /// The state after a write, if it is within the limits.
+    fn finish(mut self, writing: &WriteContext<'_>) -> Result<DocumentState, Refusal> {
+        let Limits { document_bytes, fields: fields_max, state_bytes, .. } = *writing.limits;
+        self.seen.add(writing.stamp);
+        let fields = self.registers.len().saturating_sub(1) as u64;
+        if fields > u64::from(fields_max) {
+            return Err(Refusal::TooManyFields { fields, fields_max });
+        }
+        let state = self.state();
+        state.check_size(state_bytes)?;
+        // The text is at most six times as long as the state (escaped control characters), so small states
+        // need no closer check.
+        if state.0.len() as u64 * 6 + 64 > u64::from(document_bytes) {
+            let bytes = render::body(&self.registers, writing.id).as_str().len() as u64;
+            if bytes > u64::from(document_bytes) {
+                return Err(Refusal::TooLarge { bytes, bytes_max: document_bytes });
+            }
+        }
+        Ok(state)
+    }
+
+    fn state(&self) -> DocumentState {
+        DocumentState(self.encode().into())
+    }
+}
+
+impl fmt::Debug for DocumentState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.parts().fmt(f)
+    }
+}
+
+impl Serialize for DocumentState {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for DocumentState {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let bytes = bytes::Bytes::deserialize(deserializer)?;
+        Self::from_bytes(&bytes)
+            .ok_or_else(|| serde::de::Error::custom("no document state in canonical form"))
+    }
+}

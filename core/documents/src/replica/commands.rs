@@ -1,0 +1,199 @@
+//! Handles the commands of clients.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{CommandId, Context, Json};
+
+use super::messages::{Command, DocumentView, Reply, Version};
+use super::{Flaw, Replica};
+use crate::reconcile::Method;
+use crate::store::{self, Change, Record, WriteResult};
+use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Stamp};
+
+impl Replica {
+    pub(super) fn command(&mut self, id: CommandId, command: Command, cx: &mut Context<'_, Self>) {
+        if let Command::WriteCopies { command, copies } = command {
+            return self.write_copies(id, *command, copies, cx);
+        }
+        let answers_early = self.config.parameters.flaw == Flaw::AnswerEarly;
+        match self.execute(command, cx) {
+            Ok(reply) if answers_early => cx.reply_now(id, reply),
+            // The reply to a read also waits until everything that it has read is on disk.
+            Ok(reply) => cx.reply(id, reply),
+            Err(refusal) => cx.reply_now(id, Reply::Refused(refusal)),
+        }
+    }
+
+    pub(super) fn execute(&mut self, command: Command, cx: &mut Context<'_, Self>) -> Result<Reply, Refusal> {
+        if !command.is_read() {
+            self.accept_write(cx)?;
+            if !command.is_deletion() {
+                self.check_memory()?;
+            }
+        }
+        let wall = self.stamping_clock(cx);
+        match command {
+            Command::CreateCollection { collection, schema } => {
+                let record = self.store.create_collection(&collection, schema, wall)?;
+                self.commit(record, cx);
+                Ok(Reply::Done)
+            }
+            Command::DeleteCollection { collection } => {
+                let record = self.store.delete_collection(collection.as_str(), wall)?;
+                self.commit(record, cx);
+                Ok(Reply::Done)
+            }
+            Command::AddDocument { collection, document } => {
+                let fresh = DocumentId::new(wall, &mut cx.dice);
+                let written = self.store.add(collection.as_str(), fresh, &document, wall)?;
+                Ok(self.written(written, cx))
+            }
+            Command::WriteDocuments { collection, documents } => self.write_each(&collection, &documents, cx),
+            Command::UpdateDocument { collection, id, patch, expected } => {
+                let expected = expected.as_ref().map(|version| &version.0);
+                let written = self.store.update(collection.as_str(), id, &patch, expected, wall)?;
+                Ok(self.written(written, cx))
+            }
+            Command::PutDocument { collection, id, document, expected } => {
+                let expected = expected.as_ref().map(|version| &version.0);
+                let written = self.store.put(collection.as_str(), id, &document, expected, wall)?;
+                Ok(self.written(written, cx))
+            }
+            Command::DeleteDocument { collection, id, expected } => {
+                let expected = expected.as_ref().map(|version| &version.0);
+                let deleted = self.store.delete(collection.as_str(), id, expected, wall)?;
+                Ok(self.deleted(vec![deleted], cx))
+            }
+            Command::DeleteMatching { collection, document } => {
+                let deleted = self.store.delete_matching(collection.as_str(), &document, wall)?;
+                Ok(self.deleted(deleted, cx))
+            }
+            read => self.read(read),
+        }
+    }
+
+    fn read(&self, command: Command) -> Result<Reply, Refusal> {
+        match command {
+            Command::GetDocument { collection, id } => {
+                let found = self.store.get(collection.as_str(), id)?;
+                Ok(Reply::Document(self.found(&collection, &found)))
+            }
+            Command::ReadCollection { collection, query } => {
+                let page = self.store.find(collection.as_str(), &query)?;
+                let documents = page.documents.iter().map(|found| self.found(&collection, found)).collect();
+                Ok(Reply::Documents { documents, next: page.next, changes: page.changes })
+            }
+            Command::ReadChanges { collection, after, limit } => {
+                let feed = self.store.changes(collection.as_str(), after.as_deref(), limit)?;
+                let told = |change: &store::FeedItem| DocumentView {
+                    id: change.id,
+                    name: change.name.clone(),
+                    version: Version(change.hash),
+                    stamp: change.stamp,
+                    document: change.state.as_ref().and_then(|state| state.body(change.id)),
+                    siblings: self.siblings(&collection, change.state.as_ref()),
+                };
+                Ok(Reply::Changes { documents: feed.changes.iter().map(told).collect(), next: feed.next })
+            }
+            Command::ReadSchema { collection } => {
+                let schema = self.store.collections().find(|(name, _)| **name == collection);
+                schema.map(|(_, schema)| Reply::Schema(schema.clone())).ok_or(Refusal::NoSuchCollection)
+            }
+            _ => Ok(Reply::Collections(self.store.collections().map(|(name, _)| name.clone()).collect())),
+        }
+    }
+
+    fn write_each(
+        &mut self,
+        collection: &Name,
+        documents: &[(Option<DocumentId>, Json)],
+        cx: &mut Context<'_, Self>,
+    ) -> Result<Reply, Refusal> {
+        if !self.store.collections().any(|(name, _)| name == collection) {
+            return Err(Refusal::NoSuchCollection);
+        }
+        let wall = self.stamping_clock(cx);
+        let mut write = |(id, document): &(Option<DocumentId>, Json)| {
+            let written = match id {
+                Some(id) => self.store.put(collection.as_str(), *id, document, None, wall)?,
+                None => {
+                    let fresh = DocumentId::new(wall, &mut cx.dice);
+                    self.store.add(collection.as_str(), fresh, document, wall)?
+                }
+            };
+            self.log(written.record, cx);
+            Ok(written.id)
+        };
+        let outcomes = documents.iter().map(&mut write).collect();
+        self.compact(cx);
+        Ok(Reply::WrittenEach(outcomes))
+    }
+
+    fn written(&mut self, written: WriteResult, cx: &mut Context<'_, Self>) -> Reply {
+        let version = match &written.record {
+            Record::Changed { change: Change::Document { state, .. }, .. } => Version(state.hash()),
+            _ => Version([0; 32]),
+        };
+        self.commit(written.record, cx);
+        Reply::Written { id: written.id, version, stamp: written.stamp, is_new: written.is_new }
+    }
+
+    fn deleted(&mut self, deleted: Vec<WriteResult>, cx: &mut Context<'_, Self>) -> Reply {
+        let stamp = deleted.last().map(|deleted| deleted.stamp).unwrap_or_default();
+        let key = |deleted: &WriteResult| match &deleted.record {
+            Record::Changed { change: Change::Document { id, state, .. }, .. } => state.name(*id),
+            _ => None,
+        };
+        let ids = deleted.iter().map(|it| key(it).unwrap_or_else(|| it.id.to_string())).collect();
+        deleted.into_iter().for_each(|deleted| self.commit(deleted.record, cx));
+        Reply::Deleted { ids, stamp }
+    }
+
+    fn commit(&mut self, record: Record, cx: &mut Context<'_, Self>) {
+        self.log(record, cx);
+        self.compact(cx);
+    }
+
+    /// Logs a client's write, and sends it to other replicas.
+    pub(super) fn log(&mut self, record: Record, cx: &mut Context<'_, Self>) {
+        self.index(&record);
+        self.db_version += 1;
+        self.holds_off_until = cx.now + self.config.parameters.hold_off;
+        let change = if let Record::Changed { change, .. } = &record { Some(change.clone()) } else { None };
+        if let Some(Change::Document { collection, state, .. }) = &change {
+            let writer = self.store.writer();
+            self.claim(collection, Stamp { time: state.seen().time(writer), writer });
+        }
+        self.persist(record, cx);
+        if self.config.parameters.method == Method::Overwrite {
+            self.write(super::Record::Version(self.db_version), cx);
+        }
+        // Sent after the disk, so that this replica cannot forget what others have received.
+        match change {
+            Some(Change::Document { collection, id, .. }) => self.push_soon((None, collection, id), cx),
+            Some(change) => {
+                self.catalogue = self.fingerprint();
+                self.push(vec![change], None, cx);
+            }
+            None => {}
+        }
+    }
+
+    /// An existing document, as clients see it.
+    fn found(&self, collection: &Name, found: &store::StoredDocument) -> DocumentView {
+        let state = &found.state;
+        DocumentView {
+            id: found.id,
+            name: state.name(found.id),
+            version: Version(state.hash()),
+            stamp: state.version(),
+            document: Some(found.body()),
+            siblings: self.siblings(collection, Some(state)),
+        }
+    }
+
+    /// The fields with several concurrent values. Searched only if the schema allows any.
+    fn siblings(&self, collection: &Name, state: Option<&DocumentState>) -> OrderedMap<Pointer, Vec<Json>> {
+        let state = state.filter(|_| self.store.keeps_siblings(collection.as_str()));
+        state.map(DocumentState::siblings).unwrap_or_default().into_iter().collect()
+    }
+}

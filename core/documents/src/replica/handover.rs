@@ -1,0 +1,216 @@
+//! Transfers the documents that a session found: in batches, one at a time, so that memory stays limited.
+
+use seedbed_contract::{Context, NodeId};
+
+use super::Replica;
+use super::exchange::Exchange;
+use super::messages::{Message, Record, SessionId, Timer};
+use crate::reconcile::SessionOutcome;
+use crate::store::{self, Change};
+use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
+
+/// The maximum size of the documents in a batch, in bytes. A single longer document gets its own batch.
+pub(super) const BATCH_BYTES: usize = 256 << 10;
+/// The maximum number of documents in a batch.
+const BATCH_MAX: usize = 1_000;
+/// The maximum size of a collection that replaces another one, in bytes, because it has to be in memory as a
+/// whole.
+const STAGED_MAX: u64 = 256 << 20;
+
+/// A batch of documents.
+pub(super) struct Batch {
+    pub(super) id: SessionId,
+    pub(super) number: u32,
+    pub(super) documents: Vec<(DocumentId, DocumentState)>,
+    pub(super) last: bool,
+}
+
+impl Replica {
+    /// Sends the next batch, unless another one is in transfer or there is nothing to send yet.
+    pub(super) fn hand_over(&mut self, id: SessionId, cx: &mut Context<'_, Self>) {
+        let Some(exchange) = self.exchanges.get_mut(&id) else { return };
+        let is_settled = exchange.session.ended().is_some_and(|outcome| outcome != SessionOutcome::Equal);
+        let has_some = !exchange.give.is_empty() || exchange.give_all.is_some();
+        if exchange.batch.is_some() || exchange.gave_all || !(is_settled || has_some) {
+            return;
+        }
+        let mut bytes = 0;
+        let mut batch = Vec::new();
+        while bytes < BATCH_BYTES && batch.len() < BATCH_MAX {
+            let Some(document) = exchange.next(&self.store) else { break };
+            let size = self
+                .store
+                .state(exchange.collection.as_str(), document)
+                .map_or(0, |state| state.as_bytes().len());
+            if !batch.is_empty() && bytes + size > BATCH_BYTES {
+                break;
+            }
+            exchange.take_next(document);
+            bytes += size;
+            batch.push(document);
+        }
+        let is_last = is_settled && exchange.give.is_empty() && exchange.give_all.is_none();
+        exchange.documents += batch.len() as u64;
+        exchange.bytes += bytes as u64;
+        exchange.batch = Some((batch, is_last));
+        self.send_batch(id, cx);
+    }
+
+    pub(super) fn send_batch(&mut self, id: SessionId, cx: &mut Context<'_, Self>) {
+        let Some(exchange) = self.exchanges.get_mut(&id) else { return };
+        let Some((batch, last)) = &mut exchange.batch else { return };
+        let (mut documents, mut bytes) = (Vec::with_capacity(batch.len()), 0);
+        let mut fits = |id: &DocumentId| {
+            let Some(state) = self.store.state(exchange.collection.as_str(), *id) else { return true };
+            bytes += state.as_bytes().len();
+            let fits = bytes <= BATCH_BYTES || documents.is_empty();
+            if fits {
+                documents.push((*id, state.clone()));
+            }
+            fits
+        };
+        if let Some(cut) = batch.iter().position(|id| !fits(id)) {
+            // Documents may have grown since the first attempt. The rest comes in the next batch.
+            batch.drain(cut..).rev().for_each(|id| exchange.give.push_front(id));
+            *last = false;
+        }
+        let Exchange { peer, number, .. } = *exchange;
+        cx.send(peer, Message::Documents { session: id, number, documents, last: *last });
+    }
+
+    /// Handles a batch.
+    pub(super) fn take(&mut self, from: NodeId, batch: Batch, cx: &mut Context<'_, Self>) {
+        let Batch { id, number, documents, last } = batch;
+        let Some(exchange) = self.exchanges.get_mut(&id).filter(|exchange| exchange.peer == from) else {
+            self.decline(from, id, cx);
+            return;
+        };
+        if number < exchange.awaited {
+            cx.send(from, Message::Taken { session: id, number, whole: exchange.is_whole });
+            return;
+        }
+        // The batch arrived before the message that it replaces the whole collection. The peer will repeat
+        // it.
+        let is_early = exchange.session.overwrites() && exchange.session.ended().is_none();
+        if number > exchange.awaited || exchange.took_all || is_early {
+            return;
+        }
+        exchange.awaited = exchange.awaited.saturating_add(1);
+        exchange.took_all = last;
+        // An empty batch is no progress; otherwise, a peer could continue for ever with empty ones.
+        let is_progress = last || !documents.is_empty();
+        if is_progress {
+            exchange.attempts = 1;
+        }
+        exchange.documents += documents.len() as u64;
+        exchange.bytes += documents.iter().map(|(_, state)| state.as_bytes().len() as u64).sum::<u64>();
+        let (collection, epoch) = (exchange.collection.clone(), exchange.epoch);
+        if let Some(staged) = &mut exchange.staged {
+            if exchange.bytes > STAGED_MAX {
+                self.refuse(from, id, "a collection that is too large to replace another one", cx);
+                return;
+            }
+            staged.extend(documents);
+        } else {
+            self.take_in(from, id, (collection, epoch), documents, cx);
+        }
+        if last {
+            self.adopt(id, cx);
+        }
+        let whole = self.exchanges.get(&id).is_some_and(|exchange| exchange.is_whole);
+        cx.send(from, Message::Taken { session: id, number, whole });
+        if is_progress {
+            cx.set(Timer::Answer(id), self.config.parameters.patience);
+        }
+        self.finish_if_over(id, cx);
+    }
+
+    fn take_in(
+        &mut self,
+        from: NodeId,
+        id: SessionId,
+        (collection, epoch): (Name, Stamp),
+        documents: Vec<(DocumentId, DocumentState)>,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let mut refused = None;
+        for (document, state) in documents {
+            let is_back = state.is_alive()
+                && self.store.state(collection.as_str(), document).is_none()
+                && self.was_collected(&collection, &state);
+            if is_back {
+                refused = self.delete_again((from, &collection), document, &state, cx).err().or(refused);
+                continue;
+            }
+            let change = Change::Document { collection: collection.clone(), epoch, id: document, state };
+            refused = self.apply(&change, cx).err().or(refused);
+        }
+        if let Some(refusal) = refused {
+            if matches!(refusal, Refusal::NoMemory { .. }) {
+                // The peer would send all other documents, too.
+                return self.refuse(from, id, &refusal.to_string(), cx);
+            }
+            self.note_refusal(from, refusal.to_string(), cx);
+            if let Some(exchange) = self.exchanges.get_mut(&id) {
+                exchange.is_whole = false;
+            }
+        }
+    }
+
+    /// Handles the confirmation of a batch.
+    pub(super) fn gave(
+        &mut self,
+        from: NodeId,
+        (id, number): (SessionId, u32),
+        whole: bool,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let Some(exchange) = self.exchanges.get_mut(&id) else { return };
+        if exchange.peer != from || number != exchange.number {
+            return;
+        }
+        let Some((_, is_last)) = exchange.batch.take() else { return };
+        exchange.number += 1;
+        exchange.is_taken_whole &= whole;
+        exchange.gave_all = is_last;
+        exchange.attempts = 1;
+        cx.set(Timer::Answer(id), self.config.parameters.patience);
+        self.hand_over(id, cx);
+        self.finish_if_over(id, cx);
+    }
+
+    /// Replaces the local collection by the peer's, all at once.
+    pub(super) fn adopt(&mut self, id: SessionId, cx: &mut Context<'_, Self>) {
+        let Some(exchange) = self.exchanges.get_mut(&id) else { return };
+        let (Some(documents), Some(version)) = (exchange.staged.take(), exchange.replaces) else { return };
+        let collection = exchange.collection.clone();
+        self.write(Record::Replaced { collection: collection.clone(), documents: documents.clone() }, cx);
+        self.replace(&collection, documents);
+        self.index_all();
+        self.db_version = version;
+        self.write(Record::Version(version), cx);
+    }
+
+    /// Replaces all documents of a collection.
+    pub(super) fn replace(&mut self, collection: &Name, documents: Vec<(DocumentId, DocumentState)>) {
+        let is_other = |record: &store::Record| {
+            !matches!(record,
+                store::Record::Changed { change: Change::Document { collection: name, .. }, .. }
+                | store::Record::Deleted { collection: name, .. } if name == collection)
+        };
+        let epoch = self.indexes.get(collection).map_or(Stamp::ZERO, |index| index.epoch);
+        // The loss of documents is a change, too. The feed cannot report it, so it accepts no earlier tokens.
+        let (clock, since) = (self.store.clock(), self.store.arrivals() + 1);
+        let arrivals = since + 1..;
+        let mut store = self.store.emptied();
+        self.store.snapshot().filter(is_other).for_each(|record| store.restore(&record));
+        store.restore(&store::Record::Horizon { clock, arrivals: since });
+        let deletions = Vec::new();
+        store.restore(&store::Record::Deleted { collection: collection.clone(), epoch, since, deletions });
+        for (arrival, (id, state)) in arrivals.zip(documents) {
+            let change = Change::Document { collection: collection.clone(), epoch, id, state };
+            store.restore(&store::Record::Changed { arrival, change });
+        }
+        self.store = store;
+    }
+}

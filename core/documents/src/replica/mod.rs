@@ -1,0 +1,526 @@
+//! A replica: collections on one node, written by its clients, synced with the other members by merging.
+//!
+//! Every replica takes every command and answers from its own store. It logs a write and sends it to a few
+//! members soon, together with other fresh writes (`pushing`). Anti-entropy finds what got lost (`sessions`).
+//! A reply waits until everything that it rests on is on disk. That holds for reads, too, so no crash takes
+//! back what a client has read.
+//!
+//! # Two version vectors
+//!
+//! For each collection and writer, a replica knows two times:
+//!
+//! - *Claimed*: up to this time it has all writes of the writer, as any peer said. This makes the method
+//!   `delta` cheap. If a claim was wrong, the roots of the next session differ, and the session after that
+//!   does not rely on claims.
+//! - *Confirmed*: the same, but only on the word of the writer itself, after a session that proved that
+//!   nothing is missing. Everything that cannot be undone rests on it: see `tombstones`. So a member that
+//!   lies about others costs bytes, and no data.
+//!
+//! # Old copies of a disk
+//!
+//! A replica may start with an old copy of its disk, or with an empty one, and cannot notice that. So each life
+//! is a writer of its own: see [`Writer`]. What the disk lacks comes back from the other members, like the
+//! writes of any other writer. After a session with each member, the replica has what is left of its earlier
+//! lives.
+//!
+//! # A full disk
+//!
+//! A replica whose disk is full answers nothing, because it may hold writes in memory that are not on disk.
+//! It writes everything anew when there is room.
+
+mod clocks;
+mod commands;
+mod copies;
+mod exchange;
+mod forge;
+mod handover;
+mod messages;
+mod packed;
+mod parameters;
+mod preload;
+mod probe;
+mod pushing;
+mod readiness;
+mod sessions;
+mod subject;
+#[cfg(test)]
+mod tests;
+mod tombstones;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{
+    CommandId, Context, Duration, Input, InputOf, Members, Never, NodeId, Protocol, Time,
+};
+use serde::Serialize;
+
+use self::clocks::StampLead;
+use self::copies::PendingWrite;
+use self::exchange::Exchange;
+use self::handover::Batch;
+use self::pushing::FreshWrite;
+use self::readiness::FirstSync;
+use self::sessions::OpenRequest;
+use super::reconcile::{CollectionKey, Entry, EntrySet, Options};
+use super::store::{self, Change, Store};
+use super::{ClockAheadError, Limits, Name, Refusal, Stamp, VersionVector, Writer};
+
+pub use messages::{
+    Command, DocumentView, Message, Notice, Record, Reply, SessionId, Timer, Version, VersionError,
+};
+pub use parameters::{Ask, Config, Flaw, Load, Parameters, Peers, Tombstones};
+pub use probe::ReplicaProbe;
+
+/// The time after which a replica with a full disk tries to write again.
+const FULL_PAUSE: Duration = Duration::from_secs(1);
+/// After this many rounds, one round does not rely on claims of others.
+const PROVED_EVERY: u64 = 8;
+/// A checkpoint is not worthwhile below this number of records.
+const CHECKPOINT_MIN: u64 = 10_000;
+
+/// The state of a replica.
+#[derive(Clone, Debug, Serialize)]
+pub struct Replica {
+    #[serde(skip)]
+    config: Arc<Config>,
+    me: NodeId,
+    /// All other members, in ascending order.
+    others: Vec<NodeId>,
+    store: Store,
+    /// The indexes that sessions compare, by collection. Computed from the store.
+    #[serde(skip)]
+    indexes: OrderedMap<Name, SyncIndex>,
+    exchanges: OrderedMap<SessionId, Exchange>,
+    /// For each collection and member, the change of this replica up to which the member has everything.
+    acknowledged: OrderedMap<(Name, NodeId), u64>,
+    /// The members with which the last session found no difference by version vectors, although there is one.
+    doubted: OrderedSet<(Name, NodeId)>,
+    /// The collections for which there is new information about what every member has.
+    due: OrderedSet<Name>,
+    /// The number of rounds of anti-entropy so far.
+    rounds: u64,
+    /// The collections of the last round that wait for a session, each with the member.
+    waiting: VecDeque<(NodeId, Name)>,
+    /// The documents to push, each with the member that it came from.
+    fresh: OrderedSet<FreshWrite>,
+    /// A fingerprint of the states of all collections.
+    catalogue: u64,
+    /// The version of the database, which counts changes as Distri does.
+    db_version: u64,
+    holds_off_until: Time,
+    /// For each member, its wall clock minus the steady clock of this replica, in milliseconds.
+    clocks: OrderedMap<NodeId, u64>,
+    /// The latest of these that more than half of all members have reached; 0 if it is not known.
+    common_clock: u64,
+    /// Whether the clock of this replica is far behind it.
+    is_behind: bool,
+    /// Set while the stamps of this replica are far ahead of its own wall clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lead: Option<StampLead>,
+    /// The writes that wait for the clock of a member; none if the replica does not wait.
+    held: Option<Vec<(CommandId, Command)>>,
+    /// Set while no member accepts the stamps of this replica.
+    clock_error: Option<ClockAheadError>,
+    first_sync: FirstSync,
+    /// For each member, when the last sync with it ended well.
+    synced: OrderedMap<NodeId, Time>,
+    /// The number of messages and batches of members that this replica has refused.
+    refused: u64,
+    /// The writes whose clients wait until several replicas have them.
+    pending: OrderedMap<CommandId, PendingWrite>,
+    /// The number of records since the last checkpoint.
+    logged: u64,
+    /// The size of their documents, in bytes.
+    logged_bytes: u64,
+    /// Whether the disk has refused a record. The replica then sends and answers nothing until it has written
+    /// everything again.
+    is_full: bool,
+}
+
+/// Lists many lives, because a document is recognised by the life that wrote it. It is never sent.
+type Confirmed = VersionVector<256>;
+
+/// The index of a collection that sessions compare, for one epoch.
+#[derive(Clone, Debug)]
+struct SyncIndex {
+    epoch: Stamp,
+    key: CollectionKey,
+    set: EntrySet,
+    /// The writes that are or were in the store, as their writers themselves have confirmed.
+    confirmed: Confirmed,
+    /// The members that have sent everything that they had more, since this life began.
+    met: OrderedSet<NodeId>,
+}
+
+impl SyncIndex {
+    /// Records that this replica has this write, and all earlier ones of its writer.
+    fn claim(&mut self, upto: Stamp) {
+        self.set.learn(upto);
+        self.confirmed.add(upto);
+    }
+
+    /// The record that a later life needs.
+    fn knowledge(&self, collection: Name) -> Record {
+        let entry = |stamp: Stamp| (stamp.writer, stamp.time);
+        let versions = self.set.versions().iter().map(entry).collect();
+        let confirmed = self.confirmed.iter().map(entry).collect();
+        Record::Versions { collection, epoch: self.epoch, versions, confirmed }
+    }
+}
+
+impl Protocol for Replica {
+    const VERSION: u16 = 3;
+    type Config = Config;
+    type Message = Message;
+    type Timer = Timer;
+    type Command = Command;
+    type Reply = Reply;
+    type Record = Record;
+    type Notice = Notice;
+    type Job = Never;
+    type Outcome = Never;
+
+    fn boot(config: &Arc<Config>, me: NodeId) -> Self {
+        let ahead = config.parameters.ahead.as_millis();
+        let store = Store::new(me, Limits { clock_ahead_ms: ahead, ..Limits::default() });
+        let has_own_clock = config.parameters.flaw == Flaw::OwnClock;
+        Self {
+            config: Arc::clone(config),
+            me,
+            others: (0..config.nodes).map(NodeId).filter(|&other| other != me).collect(),
+            store: if has_own_clock { store.with_own_clock() } else { store },
+            indexes: OrderedMap::new(),
+            exchanges: OrderedMap::new(),
+            acknowledged: OrderedMap::new(),
+            doubted: OrderedSet::new(),
+            due: OrderedSet::new(),
+            rounds: 0,
+            waiting: VecDeque::new(),
+            fresh: OrderedSet::new(),
+            catalogue: 0,
+            db_version: 0,
+            holds_off_until: Time(0),
+            clocks: OrderedMap::new(),
+            common_clock: 0,
+            is_behind: false,
+            lead: None,
+            held: None,
+            clock_error: None,
+            first_sync: FirstSync::default(),
+            synced: OrderedMap::new(),
+            refused: 0,
+            pending: OrderedMap::new(),
+            logged: 0,
+            logged_bytes: 0,
+            is_full: false,
+        }
+    }
+
+    fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+        match input {
+            Input::Start { log } => self.start(log, cx),
+            Input::Timer { timer: Timer::Save } => self.save(cx),
+            Input::Full { .. } => {
+                self.is_full = true;
+                self.exchanges.clear();
+                self.waiting.clear();
+                self.fresh.clear();
+                self.give_up_pending(cx);
+                cx.set(Timer::Save, FULL_PAUSE);
+            }
+            Input::Members(members) => self.admit(&members, cx),
+            Input::Command { id, .. } if self.is_full => cx.reply_now(id, Reply::Refused(Refusal::NoRoom)),
+            Input::Command { id, command } => {
+                if let Some(command) = self.hold(id, command) {
+                    self.command(id, command, cx);
+                }
+            }
+            Input::Timer { timer: Timer::Held } if !self.is_full => self.release_writes(cx),
+            // Data that is not on disk must not be sent or compared.
+            Input::Timer { timer: Timer::Round } if self.is_full => self.rest(cx),
+            Input::Timer { timer: Timer::Round } => self.round(cx),
+            Input::Timer { timer: Timer::Answer(session) } => self.ask_again(session, cx),
+            Input::Timer { timer: Timer::Tell } => self.push_fresh(cx),
+            Input::Timer { timer: Timer::Copies(write) } => self.repeat_write(write, cx),
+            Input::Link { peer, up } if !self.is_full => self.connected(peer, up, cx),
+            Input::Message { from, message, .. } if !self.is_full => self.receive(from, message, cx),
+            _ => {}
+        }
+    }
+
+    fn role(&self) -> &'static str {
+        "replica"
+    }
+}
+
+impl Replica {
+    /// The documents.
+    #[must_use]
+    pub fn store(&self) -> &Store {
+        &self.store
+    }
+
+    /// The other members, in ascending order.
+    #[must_use]
+    pub fn others(&self) -> &[NodeId] {
+        &self.others
+    }
+
+    /// The index of a collection that sessions compare.
+    #[must_use]
+    pub fn entries(&self, collection: &Name) -> Option<&EntrySet> {
+        self.indexes.get(collection).map(|index| &index.set)
+    }
+
+    fn start(&mut self, log: Vec<Record>, cx: &mut Context<'_, Self>) {
+        let mut known = OrderedMap::new();
+        self.logged = log.len() as u64;
+        for record in log {
+            match record {
+                Record::Store(record) => {
+                    self.note_logged(&record);
+                    self.store.restore(&record);
+                }
+                Record::Replaced { collection, documents } => self.replace(&collection, documents),
+                Record::Version(version) => self.db_version = version,
+                Record::Versions { collection, epoch, versions, confirmed } => {
+                    known.insert(collection, (epoch, versions, confirmed));
+                }
+            }
+        }
+        let is_empty = self.store.collections().next().is_none();
+        self.begin_first_sync(is_empty, cx.now);
+        self.index_all();
+        for (collection, (epoch, versions, confirmed)) in known {
+            let Some(index) = self.indexes.get_mut(&collection).filter(|index| index.epoch == epoch) else {
+                continue;
+            };
+            let stamp = |(writer, time)| Stamp { time, writer };
+            versions.into_iter().map(stamp).for_each(|upto| index.set.learn(upto));
+            index.confirmed = confirmed.into_iter().map(stamp).collect();
+        }
+        self.begin_life(cx);
+        if self.store.incarnation() == 0 {
+            let incarnation = 1 + cx.dice.below(u64::from(u32::MAX)) as u32;
+            let record = self.store.begin(incarnation);
+            self.persist(record, cx);
+        }
+        self.preload(cx);
+        let every = self.config.parameters.every;
+        cx.set_within(Timer::Round, Duration::ZERO..every);
+        self.hold_writes(cx);
+    }
+
+    /// Draws the writer of this life. The log has all writes of the life before, up to the latest one in it.
+    fn begin_life(&mut self, cx: &mut Context<'_, Self>) {
+        let before = self.store.writer();
+        let names: Vec<Name> = self.indexes.keys().cloned().collect();
+        for name in names {
+            if self.others.is_empty() {
+                self.store.complete(&name);
+            }
+            let Some(index) = self.indexes.get_mut(&name) else { continue };
+            // All lives before there were numbers were one writer, which may have lost its disk in between.
+            let is_whole = before != Writer::first(self.me) || index.confirmed.time(before) > 0;
+            let latest = index.set.latest_of(before).filter(|latest| !index.confirmed.covers(*latest));
+            if let Some(latest) = latest.filter(|_| is_whole) {
+                index.claim(latest);
+                self.keep_knowledge(&name, cx);
+            }
+        }
+        let is_known = |writer| self.indexes.values().any(|index| index.set.has_writes_of(writer));
+        let writer = loop {
+            let [a, b, c, d, ..] = cx.dice.secret();
+            let writer = Writer::new(self.me, u32::from_le_bytes([a, b, c, d]));
+            if writer != Writer::first(self.me) && !writer.is_unlisted() && !is_known(writer) {
+                break writer;
+            }
+        };
+        let record = self.store.resume(writer);
+        self.persist(record, cx);
+    }
+
+    /// Adopts a new membership: all members, with or without a vote.
+    fn admit(&mut self, members: &Members, cx: &mut Context<'_, Self>) {
+        let all = members.voters.iter().chain(members.others.iter()).copied();
+        self.others = all.filter(|&member| member != self.me).collect();
+        self.others.sort_unstable();
+        self.others.dedup();
+        self.acknowledged.retain(|(_, member), _| self.others.contains(member));
+        self.doubted.retain(|(_, member)| self.others.contains(member));
+        self.synced.retain(|member, _| self.others.contains(member));
+        self.waiting.retain(|(member, _)| self.others.contains(member));
+        self.drop_exchanges(|_, exchange, others| !others.contains(&exchange.peer), cx);
+        self.check_first_sync(cx.now);
+        self.open_next(cx);
+    }
+
+    fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
+        if !self.others.contains(&from) {
+            return;
+        }
+        match message {
+            Message::Push { changes } => drop(self.on_push(from, changes, cx)),
+            Message::Keep { write, changes } => self.keep(from, write, changes, cx),
+            Message::Kept { write } => self.kept(from, write, cx),
+            Message::Open { session, collection, epoch, catalogue, versions, body } => {
+                self.send_catalogue(from, catalogue, cx);
+                self.accept(from, OpenRequest { id: session, collection, epoch, versions, body: &body }, cx);
+            }
+            Message::Step { session, versions, body } => self.advance(from, session, versions, &body, cx),
+            Message::Documents { session, number, documents, last } => {
+                self.take(from, Batch { id: session, number, documents, last }, cx);
+            }
+            Message::Taken { session, number, whole } => self.gave(from, (session, number), whole, cx),
+            Message::Closed { session, catalogue } => self.close(from, session, catalogue, cx),
+            Message::Clock { wall_ms, asks, catalogue } => {
+                self.on_clock(from, (wall_ms, asks), cx);
+                self.note_catalogue(from, catalogue, cx.now);
+            }
+        }
+    }
+
+    /// Reports that this replica has refused something of a member.
+    fn note_refusal(&mut self, peer: NodeId, why: String, cx: &mut Context<'_, Self>) {
+        self.refused += 1;
+        cx.notify(Notice::Refused { peer, why });
+    }
+
+    /// Merges a change of another replica. Returns whether anything is new.
+    fn apply(&mut self, change: &Change, cx: &mut Context<'_, Self>) -> Result<bool, Refusal> {
+        if let Change::Document { collection, id, state, .. } = change {
+            let mine = self.store.state(collection.as_str(), *id);
+            if mine.is_none() && self.was_collected(collection, state) {
+                return Ok(false);
+            }
+            let is_tie = mine.is_some_and(|mine| mine.version() == state.version());
+            if is_tie && self.config.parameters.flaw == Flaw::EqualVersions {
+                return Ok(false);
+            }
+            if state.is_alive() {
+                self.check_memory()?;
+            }
+        }
+        let Some(record) = self.store.apply(change, self.accepting_clock(cx))? else { return Ok(false) };
+        self.index(&record);
+        self.persist(record, cx);
+        Ok(true)
+    }
+
+    fn persist(&mut self, record: store::Record, cx: &mut Context<'_, Self>) {
+        self.note_logged(&record);
+        self.write(Record::Store(record), cx);
+    }
+
+    fn write(&mut self, record: Record, cx: &mut Context<'_, Self>) {
+        cx.persist(record);
+        self.logged += 1;
+    }
+
+    /// Logs the version vectors, after the documents that they cover.
+    fn keep_knowledge(&mut self, collection: &Name, cx: &mut Context<'_, Self>) {
+        if let Some(record) = self.indexes.get(collection).map(|index| index.knowledge(collection.clone())) {
+            self.write(record, cx);
+        }
+    }
+
+    /// Writes a checkpoint if the log is several times as long.
+    fn compact(&mut self, cx: &mut Context<'_, Self>) {
+        let live: usize = self.indexes.values().map(|index| index.set.len()).sum();
+        if self.logged > CHECKPOINT_MIN.max(4 * live as u64) || self.is_log_large() {
+            self.checkpoint(cx);
+        }
+    }
+
+    fn checkpoint(&mut self, cx: &mut Context<'_, Self>) {
+        let mut records: Vec<Record> = self.store.snapshot().map(Record::Store).collect();
+        records.push(Record::Version(self.db_version));
+        records.extend(self.indexes.iter().map(|(name, index)| index.knowledge(name.clone())));
+        (self.logged, self.logged_bytes) = (records.len() as u64, self.store.memory());
+        cx.checkpoint(records);
+    }
+
+    fn save(&mut self, cx: &mut Context<'_, Self>) {
+        self.is_full = false;
+        self.checkpoint(cx);
+        self.release_writes(cx);
+    }
+
+    /// Updates the index after a change of the store. The fingerprint of all collections is updated
+    /// separately, once for several changes.
+    fn index(&mut self, record: &store::Record) {
+        match record {
+            store::Record::Changed { change: Change::Document { collection, id, state, .. }, .. } => {
+                let Some(SyncIndex { key, set, .. }) = self.indexes.get_mut(collection) else { return };
+                let hash = key.hash(*id, state.as_bytes());
+                let origins: Vec<Stamp> = state.seen().writes().collect();
+                set.insert(&Entry { id: *id, version: state.version(), hash }, &origins);
+            }
+            store::Record::Changed { change: Change::Collection { name, state }, .. } => {
+                if self.indexes.get(name).is_none_or(|index| index.epoch != state.epoch) {
+                    self.indexes.insert(name.clone(), self.fresh_index(name, state.epoch));
+                    self.acknowledged.retain(|(collection, _), _| collection != name);
+                }
+            }
+            store::Record::Collected { collection, ids, .. } => {
+                let Some(SyncIndex { set, .. }) = self.indexes.get_mut(collection) else { return };
+                for id in ids {
+                    let gone = set.origins(*id);
+                    set.remove(*id);
+                    gone.into_iter().for_each(|stamp| set.truncate(stamp));
+                }
+            }
+            store::Record::Horizon { .. }
+            | store::Record::Deleted { .. }
+            | store::Record::Names { .. }
+            | store::Record::Began { .. }
+            | store::Record::Resumed { .. }
+            | store::Record::Lives { .. } => {}
+        }
+    }
+
+    fn index_all(&mut self) {
+        self.indexes.clear();
+        self.catalogue = self.fingerprint();
+        let states: Vec<(Name, Stamp)> =
+            self.store.collection_states().map(|(name, state)| (name.clone(), state.epoch)).collect();
+        for (name, epoch) in states {
+            let mut index = self.fresh_index(&name, epoch);
+            for (id, state) in self.store.entries(name.as_str()) {
+                let seen = state.seen();
+                let origins: Vec<Stamp> = seen.writes().collect();
+                let hash = index.key.hash(id, state.as_bytes());
+                index.set.insert(&Entry { id, version: seen.latest(), hash }, &origins);
+            }
+            self.indexes.insert(name, index);
+        }
+    }
+
+    fn fresh_index(&self, name: &Name, epoch: Stamp) -> SyncIndex {
+        let parameters = &self.config.parameters;
+        let secret =
+            blake3::derive_key("seedbed documents: key of a collection", parameters.secret.as_bytes());
+        let key = CollectionKey(*blake3::keyed_hash(&secret, name.as_str().as_bytes()).as_bytes());
+        let set = EntrySet::new(parameters.order);
+        let set = if parameters.flaw == Flaw::XorFingerprints { set.with_exclusive_or() } else { set };
+        SyncIndex { epoch, key, set, confirmed: Confirmed::default(), met: OrderedSet::new() }
+    }
+
+    fn options(&self, collection: &Name, peer: NodeId) -> Options {
+        let is_doubted = self.doubted.contains(&(collection.clone(), peer));
+        // Tombstones are removed only on the basis of proofs, and version vectors prove nothing.
+        let is_proved =
+            self.rounds.is_multiple_of(PROVED_EVERY) && self.store.count(collection.as_str()).1 > 0;
+        let break_ties = self.config.parameters.break_ties;
+        Options { db_version: self.db_version, break_ties, trust_delta: !is_doubted && !is_proved }
+    }
+
+    /// Records that this replica has this write, and all earlier ones of its writer.
+    fn claim(&mut self, collection: &Name, upto: Stamp) {
+        if let Some(index) = self.indexes.get_mut(collection) {
+            index.claim(upto);
+        }
+    }
+}

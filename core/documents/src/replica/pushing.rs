@@ -1,0 +1,114 @@
+//! Pushing: a replica sends fresh writes to a few members at once, without waiting for a session.
+
+use seedbed_contract::{Context, NodeId};
+
+use super::handover::BATCH_BYTES;
+use super::messages::{Message, Timer};
+use super::{Replica, SyncIndex};
+use crate::store::Change;
+use crate::{DocumentId, Name, Refusal};
+
+/// A replica pushes at once when this many documents wait.
+const FRESH_MAX: usize = 1_000;
+
+/// The maximum number of changes in one push.
+pub(super) const PUSHED_MAX: usize = 10_000;
+
+/// A document to push: the member that pushed it here (none if a client wrote it), its collection and its id.
+/// The replica looks up the document's state when it pushes.
+pub(super) type FreshWrite = (Option<NodeId>, Name, DocumentId);
+
+impl Replica {
+    /// Applies the changes that a member pushes, and pushes on those that were new. Returns whether this replica has all of
+    /// them.
+    pub(super) fn on_push(&mut self, from: NodeId, changes: Vec<Change>, cx: &mut Context<'_, Self>) -> bool {
+        if changes.len() > PUSHED_MAX {
+            self.note_refusal(from, format!("told of more than {PUSHED_MAX} changes"), cx);
+            return false;
+        }
+        let (mut collections, mut refused, mut is_whole) = (Vec::new(), None, true);
+        for change in changes {
+            match (self.apply(&change, cx), change) {
+                (Ok(true), Change::Document { collection, id, .. }) => {
+                    self.push_soon((Some(from), collection, id), cx);
+                }
+                (Ok(true), change) => collections.push(change),
+                // The collection will arrive with the next session.
+                (Err(Refusal::NoSuchCollection), _) => is_whole = false,
+                (Ok(false), _) => {}
+                (Err(refusal), _) => refused = Some(refusal),
+            }
+        }
+        if let Some(refusal) = refused {
+            self.note_refusal(from, refusal.to_string(), cx);
+            is_whole = false;
+        }
+        if !collections.is_empty() {
+            self.on_collections(from, collections, cx);
+        }
+        is_whole
+    }
+
+    /// Handles new and deleted collections. The member that pushed a new one may have its documents.
+    fn on_collections(&mut self, from: NodeId, collections: Vec<Change>, cx: &mut Context<'_, Self>) {
+        self.catalogue = self.fingerprint();
+        for change in &collections {
+            if let Change::Collection { name, state } = change
+                && state.created.is_some()
+            {
+                self.ask_soon(from, name.clone());
+            }
+        }
+        self.push(collections, Some(from), cx);
+        self.open_next(cx);
+    }
+
+    /// Pushes a document to a few members after `linger`, together with others.
+    pub(super) fn push_soon(&mut self, fresh: FreshWrite, cx: &mut Context<'_, Self>) {
+        if self.config.parameters.push == 0 || self.others.is_empty() {
+            return;
+        }
+        if self.fresh.is_empty() {
+            cx.set(Timer::Tell, self.config.parameters.linger);
+        }
+        self.fresh.insert(fresh);
+        if self.fresh.len() >= FRESH_MAX {
+            cx.cancel(Timer::Tell);
+            self.push_fresh(cx);
+        }
+    }
+
+    /// Pushes all waiting documents.
+    pub(super) fn push_fresh(&mut self, cx: &mut Context<'_, Self>) {
+        let (mut changes, mut bytes, mut sender) = (Vec::new(), 0, None);
+        for (from, collection, id) in std::mem::take(&mut self.fresh) {
+            let epoch = self.indexes.get(&collection).map(|SyncIndex { epoch, .. }| *epoch);
+            let state = self.store.state(collection.as_str(), id).cloned();
+            let (Some(epoch), Some(state)) = (epoch, state) else { continue };
+            if from != sender || bytes + state.as_bytes().len() > BATCH_BYTES {
+                self.push(std::mem::take(&mut changes), sender, cx);
+                (sender, bytes) = (from, 0);
+            }
+            bytes += state.as_bytes().len();
+            changes.push(Change::Document { collection, epoch, id, state });
+        }
+        self.push(changes, sender, cx);
+    }
+
+    /// Sends changes to a few members.
+    pub(super) fn push(&self, changes: Vec<Change>, except: Option<NodeId>, cx: &mut Context<'_, Self>) {
+        if changes.is_empty() {
+            return;
+        }
+        let mut members: Vec<NodeId> =
+            self.others.iter().copied().filter(|&other| Some(other) != except).collect();
+        let count = self.config.parameters.push as usize;
+        if count < members.len() {
+            cx.dice.shuffle(&mut members);
+            members.truncate(count);
+        }
+        for member in members {
+            cx.send(member, Message::Push { changes: changes.clone() });
+        }
+    }
+}

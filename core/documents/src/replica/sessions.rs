@@ -1,0 +1,470 @@
+//! Anti-entropy: sessions with other members, which find and transfer missing documents.
+//!
+//! Sessions start in rounds, and as soon as a connection is up. A session finds out what each side lacks.
+//! Each side then sends the missing documents in batches, one at a time, so that memory stays limited. A side
+//! that receives no answer repeats its message, gives up after three attempts, and leaves the rest to the
+//! next round. A peer that lies or stops can waste a session, but do no other harm.
+//!
+//! One peer takes at most half of a replica's sessions, whoever opened them. Neither the sessions that a
+//! replica opens nor those that it accepts ever fill every slot.
+
+use seedbed_contract::{Context, Duration, NodeId};
+
+use super::exchange::{Exchange, SessionStart};
+use super::messages::{Message, Notice, SessionId, Timer};
+use super::{Peers, Replica, SyncIndex};
+use crate::reconcile::{self, Method, Session, SessionOutcome, WRITERS_MAX};
+use crate::store::Change;
+use crate::{Name, Stamp, VersionVector};
+
+/// The maximum number of attempts to send a message, before the session is given up.
+const ATTEMPTS: u8 = 3;
+
+/// A replica that syncs with its neighbours chooses any member once in this many rounds.
+const FAR_EVERY: u64 = 5;
+
+/// A session may request up to twice as many documents as there are, plus this many.
+const GIVE_SLACK: usize = 1_000;
+
+const TOO_MANY_WRITERS: &str = "knows of more writers than there can be";
+
+/// The maximum size of collection states in one message, in bytes. A single larger one gets its own message.
+const CATALOGUE_BYTES: usize = 1 << 20;
+
+/// The content of the first message of a session.
+pub(super) struct OpenRequest<'a> {
+    pub(super) id: SessionId,
+    pub(super) collection: Name,
+    pub(super) epoch: Stamp,
+    pub(super) versions: VersionVector,
+    pub(super) body: &'a [u8],
+}
+
+impl Replica {
+    /// Starts a round: one session with one member for each collection.
+    pub(super) fn round(&mut self, cx: &mut Context<'_, Self>) {
+        self.collect(cx);
+        self.check_clock(cx);
+        self.check_first_sync(cx.now);
+        self.rest(cx);
+        if cx.now < self.holds_off_until {
+            return;
+        }
+        // A round with more collections than sessions may last longer than until the next round.
+        let partner = self.partner(cx);
+        partner.into_iter().for_each(|peer| self.tell_clock(peer, false, cx));
+        if let Some(peer) = partner.filter(|peer| !self.waiting.iter().any(|(waiting, _)| waiting == peer)) {
+            self.waiting.extend(self.store.collections().map(|(name, _)| (peer, name.clone())));
+        }
+        self.open_next(cx);
+    }
+
+    /// Sets the timer for the next round.
+    pub(super) fn rest(&self, cx: &mut Context<'_, Self>) {
+        let half = Duration::from_nanos(self.config.parameters.every.as_nanos() / 2);
+        cx.set_within(Timer::Round, half..Duration::from_nanos(half.as_nanos() * 3));
+    }
+
+    /// Whether there may be another session with this peer. It may have at most half of all sessions, whoever
+    /// opened them.
+    fn has_room_with(&self, peer: NodeId) -> bool {
+        let all = self.config.parameters.sessions as usize;
+        self.exchanges.values().filter(|exchange| exchange.peer == peer).count() < (all / 2).max(1)
+    }
+
+    /// Whether there may be another session with such an opener. Neither sessions that this replica opens nor
+    /// those that others open may take the last slot.
+    fn has_room(&self, is_one_of: impl Fn(NodeId) -> bool) -> bool {
+        let all = self.config.parameters.sessions as usize;
+        let same = self.exchanges.keys().filter(|id| is_one_of(id.opener)).count();
+        self.exchanges.len() < all && same < (all - 1).max(1)
+    }
+
+    /// Opens waiting sessions while there is room.
+    pub(super) fn open_next(&mut self, cx: &mut Context<'_, Self>) {
+        if self.config.parameters.flaw == super::Flaw::PushOnly {
+            return self.waiting.clear();
+        }
+        while self.has_room(|opener| opener == self.me) {
+            let next = self.waiting.iter().position(|(peer, _)| self.has_room_with(*peer));
+            let Some((peer, collection)) = next.and_then(|next| self.waiting.remove(next)) else { return };
+            let is_same = |exchange: &Exchange| exchange.peer == peer && exchange.collection == collection;
+            if !self.exchanges.values().any(is_same) {
+                self.open(peer, collection, cx);
+            }
+        }
+    }
+
+    /// Requests a session with a member, which starts as soon as there is room.
+    pub(super) fn ask_soon(&mut self, peer: NodeId, collection: Name) {
+        let asked = (peer, collection);
+        if !self.waiting.contains(&asked) {
+            self.waiting.push_back(asked);
+        }
+    }
+
+    /// Handles a connection that came up or went down. Its sessions are lost. When it is up again, new
+    /// sessions start at once, instead of in some later round.
+    pub(super) fn connected(&mut self, peer: NodeId, up: bool, cx: &mut Context<'_, Self>) {
+        if self.others.binary_search(&peer).is_err() {
+            return;
+        }
+        let me = self.me;
+        let is_lost = |id: &SessionId, exchange: &Exchange, _: &[NodeId]| {
+            exchange.peer == peer && (!up || exchange.is_fresh && id.opener == me)
+        };
+        self.drop_exchanges(is_lost, cx);
+        self.waiting.retain(|(waiting, _)| *waiting != peer);
+        if up {
+            self.tell_clock(peer, true, cx);
+        }
+        if up && cx.now >= self.holds_off_until {
+            self.waiting.extend(self.store.collections().map(|(name, _)| (peer, name.clone())));
+        }
+        self.open_next(cx);
+    }
+
+    fn partner(&mut self, cx: &mut Context<'_, Self>) -> Option<NodeId> {
+        if self.others.is_empty() {
+            return None;
+        }
+        self.rounds += 1;
+        let count = self.others.len() as u64;
+        let chosen = match self.config.parameters.peers {
+            Peers::Neighbours if !self.rounds.is_multiple_of(FAR_EVERY) => {
+                let after = self.others.partition_point(|&other| other < self.me) as u64;
+                // The next node in the ring of ids, then the previous one.
+                if self.rounds.is_multiple_of(2) { after % count } else { (after + count - 1) % count }
+            }
+            // A random member: to learn what every member has, a replica needs a session with each of them.
+            _ => cx.dice.below(count),
+        };
+        Some(self.others[chosen as usize])
+    }
+
+    pub(super) fn open(&mut self, peer: NodeId, collection: Name, cx: &mut Context<'_, Self>) {
+        let (number, salt) = drawn(cx);
+        let options = self.options(&collection, peer);
+        let Some(SyncIndex { epoch, key, set, .. }) = self.indexes.get(&collection) else { return };
+        let (session, body) = Session::open(self.config.parameters.method, *key, salt, set, options);
+        let id = SessionId { opener: self.me, number };
+        let start = SessionStart {
+            epoch: *epoch,
+            local_version: set.versions().clone(),
+            arrival: self.store.arrivals(),
+        };
+        self.exchanges.insert(id, Exchange::new(peer, collection, session, start));
+        self.say_open(id, body, cx);
+        cx.set(Timer::Answer(id), self.config.parameters.patience);
+    }
+
+    fn say_open(&self, id: SessionId, body: Vec<u8>, cx: &mut Context<'_, Self>) {
+        let Some(exchange) = self.exchanges.get(&id) else { return };
+        let versions = exchange.local_version.clone();
+        let (collection, epoch) = (exchange.collection.clone(), exchange.epoch);
+        let open =
+            Message::Open { session: id, collection, epoch, catalogue: self.catalogue, versions, body };
+        cx.send(exchange.peer, open);
+    }
+
+    /// Sends the states of all collections to a member whose fingerprint differs.
+    pub(super) fn send_catalogue(&mut self, peer: NodeId, catalogue: u64, cx: &mut Context<'_, Self>) {
+        if catalogue == self.catalogue {
+            return;
+        }
+        let (mut changes, mut bytes) = (Vec::new(), 0);
+        for (name, state) in self.store.collection_states() {
+            // Writing to memory fails only if there is none left.
+            let size = postcard::to_allocvec(&(name, state)).map_or(0, |bytes| bytes.len());
+            if !changes.is_empty() && bytes + size > CATALOGUE_BYTES {
+                cx.send(peer, Message::Push { changes: std::mem::take(&mut changes) });
+                bytes = 0;
+            }
+            bytes += size;
+            changes.push(Change::Collection { name: name.clone(), state: state.clone() });
+        }
+        cx.send(peer, Message::Push { changes });
+    }
+
+    /// A fingerprint of the states of all collections.
+    pub(super) fn fingerprint(&self) -> u64 {
+        let all: Vec<_> = self.store.collection_states().collect();
+        // Writing to memory fails only if there is none left.
+        let bytes = postcard::to_allocvec(&all).unwrap_or_default();
+        blake3::hash(&bytes).as_bytes().first_chunk().copied().map_or(0, u64::from_le_bytes)
+    }
+
+    /// Handles the first message of a session.
+    pub(super) fn accept(&mut self, from: NodeId, request: OpenRequest<'_>, cx: &mut Context<'_, Self>) {
+        let OpenRequest { id, collection, epoch, versions, body } = request;
+        if id.opener != from {
+            return;
+        }
+        if versions.replicas() > WRITERS_MAX {
+            self.refuse(from, id, TOO_MANY_WRITERS, cx);
+            return;
+        }
+        if let Some(exchange) = self.exchanges.get(&id) {
+            // The message is a repetition, because the answer was lost.
+            let body = exchange.session.last().to_vec();
+            let versions = exchange.answering();
+            cx.send(from, Message::Step { session: id, versions, body });
+            return;
+        }
+        let is_same = |(_, exchange): &(&SessionId, &Exchange)| {
+            exchange.peer == from && exchange.collection == collection
+        };
+        // If two replicas open sessions with each other at the same time, the one of the lower id continues.
+        // Of two sessions with the same opener, the later one continues.
+        let running = self.exchanges.iter().find(is_same).map(|(id, _)| *id);
+        // A peer that has answered and now opens another session has lost the first one.
+        let crosses = |id: &SessionId| self.exchanges.get(id).is_some_and(|exchange| exchange.is_fresh);
+        let is_mine = running.is_some_and(|id| id.opener == self.me && self.me < from && crosses(&id));
+        let index = self.indexes.get(&collection).filter(|index| index.epoch == epoch);
+        let has_room = self.has_room(|opener| opener != self.me) && self.has_room_with(from);
+        let is_crowded = running.is_none() && !has_room;
+        let (Some(index), false, false) = (index, is_mine, is_crowded) else {
+            self.decline(from, id, cx);
+            return;
+        };
+        let local_version = index.set.versions().clone();
+        let overwrites = self.config.parameters.method == Method::Overwrite;
+        match Session::accept(index.key, &index.set, self.options(&collection, from), body) {
+            Err(refusal) => self.refuse(from, id, &refusal.to_string(), cx),
+            Ok((session, _)) if session.overwrites() != overwrites => {
+                self.refuse(from, id, &reconcile::SessionError::Overwrites.to_string(), cx);
+            }
+            Ok((session, step)) => {
+                if let Some(running) = running {
+                    self.drop_exchange(running, cx);
+                }
+                let start = SessionStart { epoch, local_version, arrival: self.store.arrivals() };
+                let mut exchange = Exchange::new(from, collection, session, start);
+                exchange.peer_version = versions;
+                self.exchanges.insert(id, exchange);
+                self.follow(id, step, cx);
+            }
+        }
+    }
+
+    /// Handles the next message of a session.
+    pub(super) fn advance(
+        &mut self,
+        from: NodeId,
+        id: SessionId,
+        versions: VersionVector,
+        body: &[u8],
+        cx: &mut Context<'_, Self>,
+    ) {
+        let Some(exchange) = self.exchanges.get_mut(&id).filter(|exchange| exchange.peer == from) else {
+            self.decline(from, id, cx);
+            return;
+        };
+        let Some(index) =
+            self.indexes.get(&exchange.collection).filter(|index| index.epoch == exchange.epoch)
+        else {
+            self.drop_exchange(id, cx);
+            return;
+        };
+        if versions.replicas() > WRITERS_MAX {
+            self.refuse(from, id, TOO_MANY_WRITERS, cx);
+            return;
+        }
+        if !versions.is_empty() {
+            exchange.peer_version = versions;
+        }
+        match exchange.session.receive(&index.set, body) {
+            Err(refusal) => self.refuse(from, id, &refusal.to_string(), cx),
+            Ok(step) => self.follow(id, step, cx),
+        }
+    }
+
+    pub(super) fn refuse(&mut self, from: NodeId, id: SessionId, why: &str, cx: &mut Context<'_, Self>) {
+        self.note_refusal(from, why.to_owned(), cx);
+        self.decline(from, id, cx);
+        self.give_up(id, cx);
+    }
+
+    /// Sends the messages that a session step produced, and the documents that it found.
+    fn follow(&mut self, id: SessionId, mut step: reconcile::SessionStep, cx: &mut Context<'_, Self>) {
+        let Some(exchange) = self.exchanges.get_mut(&id) else { return };
+        exchange.note(&mut step);
+        // Limits the memory, in case a peer requests the same documents again and again.
+        let held = self.indexes.get(&exchange.collection).map_or(0, |index| index.set.len());
+        if exchange.give.len() > 2 * held + GIVE_SLACK {
+            let peer = exchange.peer;
+            self.refuse(peer, id, "asked for more documents than there are", cx);
+            return;
+        }
+        let is_first = exchange.is_fresh && id.opener != self.me;
+        exchange.is_fresh = false;
+        let (peer, mut versions) =
+            (exchange.peer, if is_first { exchange.answering() } else { VersionVector::default() });
+        for body in step.messages {
+            cx.send(peer, Message::Step { session: id, versions: std::mem::take(&mut versions), body });
+        }
+        cx.set(Timer::Answer(id), self.config.parameters.patience);
+        self.hand_over(id, cx);
+        self.finish_if_over(id, cx);
+    }
+
+    /// Repeats the last message after a timeout.
+    pub(super) fn ask_again(&mut self, id: SessionId, cx: &mut Context<'_, Self>) {
+        let Some(exchange) = self.exchanges.get_mut(&id) else { return };
+        if exchange.attempts >= ATTEMPTS {
+            // A peer that does not answer is not asked again in this round.
+            let silent = exchange.is_fresh.then_some(exchange.peer);
+            self.waiting.retain(|(peer, _)| Some(*peer) != silent);
+            self.give_up(id, cx);
+            return;
+        }
+        exchange.attempts += 1;
+        let (peer, body) = (exchange.peer, exchange.session.last().to_vec());
+        match exchange.session.ended() {
+            None if exchange.is_fresh => self.say_open(id, body, cx),
+            None => cx.send(peer, Message::Step { session: id, versions: VersionVector::default(), body }),
+            // The last message may have been lost. A peer that has it ignores the repetition.
+            Some(_) if exchange.awaited == 0 && !body.is_empty() => {
+                cx.send(peer, Message::Step { session: id, versions: VersionVector::default(), body });
+            }
+            Some(_) => {}
+        }
+        self.send_batch(id, cx);
+        cx.set(Timer::Answer(id), self.config.parameters.patience);
+    }
+
+    /// Tells a member that there is no such session here.
+    pub(super) fn decline(&self, to: NodeId, id: SessionId, cx: &mut Context<'_, Self>) {
+        cx.send_now(to, Message::Closed { session: id, catalogue: self.catalogue });
+    }
+
+    /// Handles the message that the peer has no such session. Perhaps it does not know the collection, and
+    /// would not open a session itself.
+    pub(super) fn close(&mut self, from: NodeId, id: SessionId, catalogue: u64, cx: &mut Context<'_, Self>) {
+        if self.exchanges.get(&id).is_some_and(|exchange| exchange.peer == from) {
+            self.send_catalogue(from, catalogue, cx);
+            self.give_up(id, cx);
+        }
+    }
+
+    pub(super) fn give_up(&mut self, id: SessionId, cx: &mut Context<'_, Self>) {
+        let Some(exchange) = self.drop_exchange(id, cx) else { return };
+        if id.opener == self.me {
+            self.notify_end(&exchange, None, cx);
+            self.open_next(cx);
+        }
+    }
+
+    pub(super) fn drop_exchange(&mut self, id: SessionId, cx: &mut Context<'_, Self>) -> Option<Exchange> {
+        cx.cancel(Timer::Answer(id));
+        self.exchanges.remove(&id)
+    }
+
+    /// Ends the sessions for which `is_lost` returns true. It also gets the list of members.
+    pub(super) fn drop_exchanges(
+        &mut self,
+        is_lost: impl Fn(&SessionId, &Exchange, &[NodeId]) -> bool,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let lost = self.exchanges.iter().filter(|(id, exchange)| is_lost(id, exchange, &self.others));
+        let lost: Vec<SessionId> = lost.map(|(id, _)| *id).collect();
+        for id in lost {
+            if let Some(exchange) = self.drop_exchange(id, cx)
+                && id.opener == self.me
+            {
+                self.notify_end(&exchange, None, cx);
+            }
+        }
+    }
+
+    pub(super) fn finish_if_over(&mut self, id: SessionId, cx: &mut Context<'_, Self>) {
+        if !self.exchanges.get(&id).is_some_and(Exchange::is_over) {
+            return;
+        }
+        let Some(exchange) = self.drop_exchange(id, cx) else { return };
+        let outcome = exchange.session.ended();
+        let key = (exchange.collection.clone(), exchange.peer);
+        let is_in_vain = outcome == Some(SessionOutcome::Unchecked) && exchange.documents == 0;
+        if is_in_vain {
+            self.doubted.insert(key.clone())
+        } else {
+            self.doubted.remove(&key)
+        };
+        let is_sure = matches!(
+            outcome,
+            Some(SessionOutcome::Equal | SessionOutcome::Converged | SessionOutcome::Unchecked)
+        );
+        // The method `overwrite` compares only versions, and learns nothing about documents.
+        if is_sure && !exchange.session.overwrites() && exchange.is_whole {
+            self.learn_durably(&exchange, cx);
+            self.synced.insert(exchange.peer, cx.now);
+            self.check_first_sync(cx.now);
+        }
+        if exchange.is_proof() && exchange.is_taken_whole {
+            let known = self.acknowledged.entry(key).or_default();
+            *known = exchange.arrival.max(*known);
+            self.due.insert(exchange.collection.clone());
+        }
+        if id.opener == self.me {
+            self.notify_end(&exchange, outcome, cx);
+            self.open_next(cx);
+        }
+        self.compact(cx);
+    }
+
+    /// Adopts the version vector of the peer: this replica now has all documents of the peer, so it also has
+    /// all writes that the peer had.
+    ///
+    /// It ignores claims about its own life, and about the future. A lying peer only makes later sessions more
+    /// expensive: for irreversible decisions, a replica believes only the writer itself, and only if the session
+    /// proved that nothing is missing. Unknown writers are added only if the store has writes of them, because a
+    /// lying peer could invent billions.
+    fn learn_durably(&mut self, exchange: &Exchange, cx: &mut Context<'_, Self>) {
+        let (latest, me) = (self.store.latest_allowed(self.accepting_clock(cx)), self.store.writer());
+        let Some(index) = self.indexes.get_mut(&exchange.collection) else { return };
+        let before = (index.set.versions().clone(), index.confirmed.clone());
+        // There is always room for members.
+        let mut room = WRITERS_MAX.saturating_sub(before.0.replicas() + self.others.len());
+        let is_credible = |upto: &Stamp| upto.writer != me && upto.time <= latest;
+        for upto in exchange.peer_version.iter().filter(is_credible) {
+            let node = upto.writer.node();
+            let is_known =
+                node == self.me || self.others.binary_search(&node).is_ok() || before.0.time(upto.writer) > 0;
+            if !is_known {
+                if room == 0 || !index.set.has_writes_of(upto.writer) {
+                    continue;
+                }
+                room -= 1;
+            }
+            index.set.learn(upto);
+            if node == exchange.peer && exchange.is_proof() {
+                index.confirmed.add(upto);
+            }
+        }
+        index.met.insert(exchange.peer);
+        if self.others.iter().all(|other| index.met.contains(other)) {
+            // What is left of the earlier lives of this replica is here.
+            let is_own = |upto: &Stamp| upto.writer.node() == self.me && !upto.writer.is_unlisted();
+            let known = index.set.versions().iter().filter(is_own);
+            let own: Vec<Stamp> = known.chain(index.set.latest_writes_of(self.me)).collect();
+            own.into_iter().for_each(|upto| index.claim(upto));
+            self.store.complete(&exchange.collection);
+        }
+        if before != (index.set.versions().clone(), index.confirmed.clone()) {
+            self.due.insert(exchange.collection.clone());
+            self.keep_knowledge(&exchange.collection, cx);
+        }
+    }
+
+    fn notify_end(&self, exchange: &Exchange, outcome: Option<SessionOutcome>, cx: &mut Context<'_, Self>) {
+        let Exchange { peer, documents, bytes, .. } = *exchange;
+        cx.notify(Notice::Reconciled { peer, outcome, cost: exchange.session.counters(), documents, bytes });
+    }
+}
+
+/// Two unpredictable random numbers.
+fn drawn(cx: &mut Context<'_, Replica>) -> (u64, u64) {
+    let secret = cx.dice.secret();
+    let word = |at: usize| secret[at..].first_chunk().copied().map_or(0, u64::from_le_bytes);
+    (word(0), word(8))
+}

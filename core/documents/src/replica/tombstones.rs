@@ -1,0 +1,133 @@
+//! The removal of tombstones.
+//!
+//! A tombstone informs members that still have the document about its deletion. Once every member has the
+//! tombstone, the document exists only in messages that are still in transit. So a replica removes only
+//! tombstones whose writes are all *confirmed*: it has every write of each of their writers up to that time.
+//! If such a document arrives later, the replica knows that it was deleted, and refuses it.
+//!
+//! Each replica decides on its own, and trusts a peer only for statements about the peer itself. A session
+//! with the peer must have proved that it has the tombstone. A session with a writer must have proved up to
+//! which time all writes of that writer are here.
+
+use seedbed_contract::{Context, NodeId, Time};
+
+use super::messages::Notice;
+use super::{Flaw, Replica, SyncIndex, Tombstones};
+use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
+
+/// The maximum number of tombstones that a round removes from one collection.
+const COLLECTED_MAX: usize = 1_000;
+
+impl Replica {
+    /// Removes the tombstones that are due.
+    pub(super) fn collect(&mut self, cx: &mut Context<'_, Self>) {
+        let names: Vec<Name> = self.store.collections().map(|(name, _)| name.clone()).collect();
+        for collection in names {
+            match self.config.parameters.tombstones {
+                Tombstones::Kept => {}
+                Tombstones::Ttl => self.collect_old(&collection, cx),
+                Tombstones::Acknowledged => {
+                    if self.due.remove(&collection) || self.others.is_empty() {
+                        self.collect_acknowledged(&collection, cx);
+                    }
+                }
+            }
+        }
+    }
+
+    fn collect_old(&mut self, collection: &Name, cx: &mut Context<'_, Self>) {
+        let ttl = self.config.parameters.ttl.as_millis();
+        let age = |stamp: Stamp, wall: Time| (wall.0 / 1_000_000).saturating_sub(stamp.millis());
+        let due = self.store.tombstones(collection.as_str()).take(COLLECTED_MAX);
+        let wall = self.wall(cx);
+        let due = due.take_while(|(stamp, _)| age(*stamp, wall) > ttl).map(|(_, id)| id).collect();
+        self.take_out(collection, due, cx);
+    }
+
+    fn collect_acknowledged(&mut self, collection: &Name, cx: &mut Context<'_, Self>) {
+        let known =
+            |member: &NodeId| self.acknowledged.get(&(collection.clone(), *member)).copied().unwrap_or(0);
+        let known = self.others.iter().map(known);
+        let by_all = match self.config.parameters.flaw {
+            Flaw::CollectEarly => known.max(),
+            _ => known.min(),
+        };
+        // A single replica has no members to inform.
+        let by_all = by_all.unwrap_or(u64::MAX);
+        let due: Vec<DocumentId> = self
+            .store
+            .tombstones(collection.as_str())
+            .map(|(_, id)| id)
+            .filter(|id| {
+                self.store.arrival(collection.as_str(), *id).is_some_and(|arrival| arrival <= by_all)
+            })
+            .filter(|id| self.may_go(collection, *id))
+            .take(COLLECTED_MAX)
+            .collect();
+        if due.len() == COLLECTED_MAX {
+            self.due.insert(collection.clone());
+        }
+        self.take_out(collection, due, cx);
+    }
+
+    /// Whether this replica would recognize the document's writes if they arrived again.
+    fn may_go(&self, collection: &Name, id: DocumentId) -> bool {
+        let state = self.store.state(collection.as_str(), id);
+        let is_confirmed = |state: &DocumentState| self.is_confirmed(collection, state);
+        self.config.parameters.flaw == Flaw::CollectEarly || state.is_some_and(is_confirmed)
+    }
+
+    fn is_confirmed(&self, collection: &Name, state: &DocumentState) -> bool {
+        let Some(SyncIndex { confirmed, .. }) = self.indexes.get(collection) else { return false };
+        let is_confirmed = |stamp: Stamp| match stamp.writer.is_unlisted() {
+            true => confirmed.latest_of(stamp.writer.node()) >= stamp.time,
+            false => confirmed.covers(stamp),
+        };
+        state.seen().iter().all(is_confirmed)
+    }
+
+    /// Whether a missing document was here, and its tombstone was removed.
+    pub(super) fn was_collected(&self, collection: &Name, state: &DocumentState) -> bool {
+        let Some(SyncIndex { confirmed, .. }) = self.indexes.get(collection) else { return false };
+        let is_remembered = self.config.parameters.tombstones == Tombstones::Acknowledged
+            && self.config.parameters.flaw != Flaw::CollectEarly;
+        // A new life of a replica is not listed yet. Its documents are new, even if its clock is behind.
+        let began = state.epoch();
+        is_remembered
+            && if began == Stamp::ZERO {
+                state.seen().writes().all(|stamp| confirmed.lists(stamp))
+            } else {
+                // If deletions win, no later write continues a deleted document.
+                confirmed.lists(began)
+            }
+    }
+
+    /// Deletes a document again that a member still has, although all members had its tombstone. So the member
+    /// has an old copy of its disk.
+    pub(super) fn delete_again(
+        &mut self,
+        (from, collection): (NodeId, &Name),
+        id: DocumentId,
+        state: &DocumentState,
+        cx: &mut Context<'_, Self>,
+    ) -> Result<(), Refusal> {
+        self.accept_write(cx)?;
+        // One clock decides whether the state is accepted, and stamps its deletion.
+        let wall = self.clock_after(state.version(), cx);
+        let deleted = self.store.delete_returned(collection.as_str(), id, state, wall)?;
+        self.note_refusal(from, format!("{id} was deleted everywhere: deleted it again"), cx);
+        self.log(deleted.record, cx);
+        Ok(())
+    }
+
+    fn take_out(&mut self, collection: &Name, due: Vec<DocumentId>, cx: &mut Context<'_, Self>) {
+        if due.is_empty() {
+            return;
+        }
+        if let Ok(Some(record)) = self.store.collect(collection.as_str(), &due) {
+            self.index(&record);
+            self.persist(record, cx);
+            cx.notify(Notice::Collected { tombstones: due.len() as u64 });
+        }
+    }
+}

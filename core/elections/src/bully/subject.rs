@@ -1,0 +1,102 @@
+//! The bully algorithm as a subject of experiments.
+
+use seedbed_contract::{Answer, Check, Dice, Duration, Metric, NodeId, Subject, Turn};
+
+use super::{Bully, Config, Message, Parameters, Phase};
+use crate::{
+    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, METRICS, PROMISES, ROLES, Reply,
+    leader_fact,
+};
+
+impl Subject for Bully {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = ElectionProbe<Self>;
+    const ABOUT: &'static str =
+        "the bully algorithm of Garcia-Molina: the highest node that is up becomes leader";
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Config::new(parameters, nodes)
+    }
+
+    fn metrics() -> Vec<Metric> {
+        METRICS.iter().copied().chain(Self::KINDS.iter().map(|kind| kind.metric)).collect()
+    }
+
+    fn checks() -> Vec<Check> {
+        PROMISES.to_vec()
+    }
+
+    fn conditions() -> Vec<Check> {
+        CONDITIONS.to_vec()
+    }
+
+    fn roles() -> &'static [&'static str] {
+        ROLES
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        vec![leader_fact(self)]
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &[
+            "Under a partition, each side elects its own leader: there are no terms and no majorities. After \
+             healing, detection by heartbeats makes the lower leader step down at the first heartbeat of the \
+             higher one. With pings, both stay until a node starts an election.",
+            "While a higher node takes over, the old leader believes that it leads until the announcement \
+             arrives. This takes one message delay, even in a perfect network.",
+            "A node whose answer is lost, or takes longer than answer_timeout, counts as down: then two \
+             nodes can lead.",
+            "If the highest node is slow or restarts often, it takes over again and again.",
+        ]
+    }
+
+    fn command(load: &Load, _: Turn, _: &mut Dice<'_>) -> Option<Command> {
+        Some(load.command())
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        reply.answer()
+    }
+}
+
+impl Elector for Bully {
+    const KINDS: &'static [Kind] = &[
+        Kind::new(Class::Ask, "sent_election", "requests to higher nodes"),
+        Kind::new(Class::Answer, "sent_answer", "answers of higher nodes"),
+        Kind::new(Class::Ask, "sent_coordinator", "announcements of a leader"),
+        Kind::new(Class::Heartbeat, "sent_heartbeat", "heartbeats of leaders"),
+        Kind::new(Class::Heartbeat, "sent_ping", "pings of followers"),
+        Kind::new(Class::Heartbeat, "sent_pong", "answers to pings"),
+    ];
+
+    fn kind(message: &Message) -> usize {
+        match message {
+            Message::Election => 0,
+            Message::Answer => 1,
+            Message::Coordinator => 2,
+            Message::Heartbeat => 3,
+            Message::Ping => 4,
+            Message::Pong => 5,
+        }
+    }
+
+    fn leader(&self) -> Option<NodeId> {
+        self.leader
+    }
+
+    fn leads(&self) -> bool {
+        self.phase == Phase::Leading
+    }
+
+    /// The candidate asks every higher node once, and announces itself to every lower one once. A leader that
+    /// is asked also answers with an announcement, or with two if the network duplicates the request.
+    fn asks_max(_: &Config, nodes: u64) -> u64 {
+        4 * nodes.saturating_sub(1)
+    }
+
+    fn campaign_gap(config: &Config) -> Duration {
+        config.campaign_gap()
+    }
+}

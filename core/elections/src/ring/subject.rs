@@ -1,0 +1,105 @@
+//! The ring election as a subject of experiments.
+
+use seedbed_contract::{Answer, Check, Dice, Duration, Metric, NodeId, Subject, Turn};
+
+use super::{Config, Leg, Message, Parameters, Phase, Ring};
+use crate::{
+    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, METRICS, PROMISES, ROLES, Reply,
+    leader_fact,
+};
+
+impl Subject for Ring {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = ElectionProbe<Self>;
+    const ABOUT: &'static str =
+        "the ring election of Chang and Roberts: node ids travel around a ring, and the highest wins";
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Config::new(parameters, nodes)
+    }
+
+    fn config_of_run(config: &Config, seed: u64) -> Option<Config> {
+        config.of_run(seed)
+    }
+
+    fn metrics() -> Vec<Metric> {
+        METRICS.iter().copied().chain(Self::KINDS.iter().map(|kind| kind.metric)).collect()
+    }
+
+    fn checks() -> Vec<Check> {
+        PROMISES.to_vec()
+    }
+
+    fn conditions() -> Vec<Check> {
+        CONDITIONS.to_vec()
+    }
+
+    fn roles() -> &'static [&'static str] {
+        ROLES
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        vec![leader_fact(self)]
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &[
+            "Under a partition, each side closes its own ring and elects a leader: there are no terms and no \
+             majorities. After healing, detection by heartbeats makes the lower leader step down at the \
+             first heartbeat of the higher one. With pings, both stay until a node campaigns.",
+            "While a higher node takes over, the old leader believes that it leads until the announcement \
+             reaches it: up to N hops.",
+            "The ring skips a node that is slow to acknowledge. So an election can miss the highest node, \
+             which then starts another.",
+        ]
+    }
+
+    fn command(load: &Load, _: Turn, _: &mut Dice<'_>) -> Option<Command> {
+        Some(load.command())
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        reply.answer()
+    }
+}
+
+impl Elector for Ring {
+    const KINDS: &'static [Kind] = &[
+        Kind::new(Class::Ask, "sent_election", "ids of candidates, counted at each hop"),
+        Kind::new(Class::Ask, "sent_elected", "announcements of a leader, counted at each hop"),
+        Kind::new(Class::Answer, "sent_ack", "acknowledgements of hops"),
+        Kind::new(Class::Heartbeat, "sent_heartbeat", "heartbeats of leaders"),
+        Kind::new(Class::Heartbeat, "sent_ping", "pings of followers"),
+        Kind::new(Class::Heartbeat, "sent_pong", "answers to pings"),
+    ];
+
+    fn kind(message: &Message) -> usize {
+        match message {
+            Message::Pass(token) if token.leg == Leg::Election => 0,
+            Message::Pass(_) => 1,
+            Message::Ack(_) => 2,
+            Message::Heartbeat => 3,
+            Message::Ping => 4,
+            Message::Pong => 5,
+        }
+    }
+
+    fn leader(&self) -> Option<NodeId> {
+        self.leader
+    }
+
+    fn leads(&self) -> bool {
+        self.phase == Phase::Leading
+    }
+
+    /// One tour of the candidate's id, and one announcement by each node that becomes leader or is asked
+    /// while it leads. Each node passes on each tour once, and tries every other node up to `attempts` times.
+    fn asks_max(config: &Config, nodes: u64) -> u64 {
+        (1 + nodes) * nodes * nodes.saturating_sub(1) * u64::from(config.parameters.attempts)
+    }
+
+    fn campaign_gap(config: &Config) -> Duration {
+        config.campaign_gap()
+    }
+}

@@ -1,0 +1,335 @@
+//! The probe of SWIM: how soon crashes are found, which live nodes are taken for dead, and what that costs.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{
+    Check, Duration, Findings, Metric, NodeId, Observation, Probe, Time, View, Wire, unknown_condition,
+};
+
+use super::{Body, Config, Message, News, Notice, Standing, Swim};
+
+pub(super) const METRICS: &[Metric] = &[
+    Metric::samples("suspicion_ms", "ms", "from the crash of a node until another one suspects it"),
+    Metric::samples("detection_ms", "ms", "from the crash of a node until another one takes it for dead"),
+    Metric::samples(
+        "dissemination_ms",
+        "ms",
+        "from the crash of a node until all that have been up since then take it for dead",
+    ),
+    Metric::number(
+        "false_positives",
+        "",
+        "how often a node took another one for dead that was up and answered pings in time",
+    ),
+    Metric::number(
+        "slow_positives",
+        "",
+        "how often a node took another one for dead that was up, but was paused, slow or out of reach",
+    ),
+    Metric::number("refutations", "", "how often a node refuted that it was suspected or dead"),
+    Metric::number("node_messages", "1/s", "messages that each node sends per second"),
+    Metric::number("node_bytes", "B/s", "bytes that each node sends per second"),
+];
+
+pub(super) const CHECKS: &[Check] = &[
+    Check {
+        name: "crashes-are-found",
+        about: "each node takes a crashed one for dead after a bounded number of its own periods, whatever messages \
+                get lost",
+    },
+    Check {
+        name: "incarnations-are-own",
+        about: "no message names a higher incarnation of a node than the node itself has reached",
+    },
+];
+
+pub(super) const CONDITIONS: &[Check] = &[Check {
+    name: "members-known",
+    about: "every live node takes exactly the nodes that are down for dead, and suspects nobody",
+}];
+
+/// Measures and checks the detection of failures.
+#[derive(Clone, Debug)]
+pub struct SwimProbe {
+    interval: Duration,
+    timeout: Duration,
+    /// The periods in which each node must find a crash.
+    periods_max: u64,
+    nodes: Vec<Watched>,
+    /// The opinions of live nodes that somebody is not alive: about whom, and whose.
+    opinions: OrderedMap<(NodeId, NodeId), Standing>,
+    crashes: OrderedMap<NodeId, Crash>,
+    /// The receiver and time of each ping that has no answer yet, by its sender and number.
+    pings: OrderedMap<(NodeId, u32), (NodeId, Time)>,
+    sent: (u64, u64),
+}
+
+/// A node as the others see it.
+#[derive(Clone, Copy, Debug)]
+struct Watched {
+    state: &'static str,
+    since: Time,
+    /// The highest incarnation in all its lives.
+    incarnation: u32,
+    /// When it was first pinged after its last answer.
+    asked: Option<Time>,
+    /// Whether its last answer took longer than the timeout.
+    was_late: bool,
+}
+
+/// A crashed node.
+#[derive(Clone, Debug)]
+struct Crash {
+    at: Time,
+    is_suspected: bool,
+    is_found: bool,
+    /// The nodes that have been up since the crash, and have not learned of it yet.
+    unaware: OrderedSet<NodeId>,
+    /// The live nodes that do not take it for dead, with the period in which they must. Among them are those that have started
+    /// since the crash, and those that old news have misled.
+    deadlines: OrderedMap<NodeId, u64>,
+}
+
+const DOWN: &str = "down";
+
+impl Probe<Swim> for SwimProbe {
+    fn new(config: &Config, nodes: u32) -> Self {
+        let unseen = Watched { state: DOWN, since: Time::ZERO, incarnation: 0, asked: None, was_late: false };
+        Self {
+            interval: config.parameters.interval,
+            timeout: config.parameters.timeout,
+            periods_max: config.detection_periods(),
+            nodes: vec![unseen; nodes as usize],
+            opinions: OrderedMap::new(),
+            crashes: OrderedMap::new(),
+            pings: OrderedMap::new(),
+            sent: (0, 0),
+        }
+    }
+
+    fn observe(&mut self, what: Observation<'_, Swim>, view: &dyn View<Swim>, findings: &mut Findings) {
+        match what {
+            Observation::Sent { from, to, message } => self.sent(from, to, message, view, findings),
+            Observation::Notice { node, notice: Notice::Changed { about, standing } } => {
+                self.changed(node, *about, *standing, view, findings);
+                self.look(*about, view, findings);
+            }
+            Observation::Notice { node, notice: Notice::Refuted { incarnation } } => {
+                findings.add("refutations", 1.0);
+                if let Some(watched) = self.nodes.get_mut(node.0 as usize) {
+                    watched.incarnation = watched.incarnation.max(*incarnation);
+                }
+            }
+            Observation::Up { node, .. } => {
+                if let Some(crash) = self.crashes.remove(&node) {
+                    crash.cut_off(view.now(), findings);
+                }
+                for crash in self.crashes.values_mut() {
+                    crash.deadlines.insert(node, self.periods_max);
+                }
+                if let Some(watched) = self.nodes.get_mut(node.0 as usize) {
+                    (watched.asked, watched.was_late) = (None, false);
+                }
+                self.look(node, view, findings);
+            }
+            Observation::Down { node } => self.down(node, view, findings),
+            Observation::End => self.finish(view, findings),
+            _ => {}
+        }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Swim>) -> bool {
+        match condition {
+            "members-known" => {
+                let live = (0..view.nodes()).filter(|node| view.is_up(NodeId(*node))).count();
+                let is_right = |(&(about, _), &standing): (&(NodeId, NodeId), &Standing)| {
+                    standing == Standing::Dead && !view.is_up(about)
+                };
+                let down = view.nodes() as usize - live;
+                self.opinions.len() == live * down && self.opinions.iter().all(is_right)
+            }
+            other => unknown_condition(other),
+        }
+    }
+}
+
+impl SwimProbe {
+    fn sent(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        message: &Message,
+        view: &dyn View<Swim>,
+        findings: &mut Findings,
+    ) {
+        let now = view.now();
+        self.sent = (self.sent.0 + 1, self.sent.1 + message.size());
+        match message.body {
+            Body::Ping { number } => {
+                self.pings.insert((from, number), (to, now));
+                if let Some(asked) = self.nodes.get_mut(to.0 as usize) {
+                    asked.asked.get_or_insert(now);
+                }
+                self.forget_lost_pings(now);
+                self.check_crashes(from, view, findings);
+            }
+            Body::Ack { number } => {
+                // A helper passes on the answer of another node.
+                if let Some(&(asked_node, asked)) = self.pings.get(&(to, number))
+                    && asked_node == from
+                    && let Some(watched) = self.nodes.get_mut(from.0 as usize)
+                {
+                    self.pings.remove(&(to, number));
+                    (watched.asked, watched.was_late) = (None, now.since(asked) > self.timeout);
+                }
+            }
+            Body::PingFor { .. } | Body::Nack { .. } | Body::Gossip => {}
+        }
+        for News { about, incarnation, .. } in &message.news {
+            if self.nodes.get(about.0 as usize).is_some_and(|about| about.incarnation < *incarnation) {
+                findings.violation("incarnations-are-own", now, || {
+                    format!("{from} tells of incarnation {incarnation} of {about}, which it has not reached")
+                });
+            }
+        }
+    }
+
+    /// Keeps the number of unanswered pings bounded.
+    fn forget_lost_pings(&mut self, now: Time) {
+        if self.pings.len() > 64 * (self.nodes.len() + 16) {
+            let memory = self.interval * 32;
+            self.pings.retain(|_, (_, sent)| now.since(*sent) < memory);
+        }
+    }
+
+    /// Checks whether a node that begins a period knows of all crashes that it must know of by now.
+    fn check_crashes(&mut self, node: NodeId, view: &dyn View<Swim>, findings: &mut Findings) {
+        let Some(state) = view.state(node) else { return };
+        for (crashed, crash) in self.crashes.iter_mut() {
+            if crash.deadlines.get(&node).is_some_and(|last| state.periods() > *last) {
+                crash.deadlines.remove(&node);
+                crash.unaware.remove(&node);
+                let periods = self.periods_max;
+                findings.violation("crashes-are-found", view.now(), || {
+                    format!("{node} does not know after {periods} periods that {crashed} has crashed")
+                });
+            }
+        }
+    }
+
+    fn changed(
+        &mut self,
+        node: NodeId,
+        about: NodeId,
+        standing: Standing,
+        view: &dyn View<Swim>,
+        findings: &mut Findings,
+    ) {
+        let now = view.now();
+        match standing {
+            Standing::Alive => self.opinions.remove(&(about, node)),
+            _ => self.opinions.insert((about, node), standing),
+        };
+        if let Some(crash) = self.crashes.get_mut(&about) {
+            let since = now.since(crash.at).as_millis_f64();
+            if standing != Standing::Alive && !std::mem::replace(&mut crash.is_suspected, true) {
+                findings.sample("suspicion_ms", since);
+            }
+            if standing == Standing::Dead {
+                if !std::mem::replace(&mut crash.is_found, true) {
+                    findings.sample("detection_ms", since);
+                }
+                crash.learned(node, now, findings);
+            } else if let Some(state) = view.state(node) {
+                crash.deadlines.entry(node).or_insert(state.periods() + self.periods_max);
+            }
+        } else if standing == Standing::Dead
+            && let Some(watched) = self.nodes.get(about.0 as usize)
+        {
+            // Somebody pings it about once an interval: a longer silence is its own.
+            let is_silent = watched.asked.is_some_and(|asked| now.since(asked) > self.interval * 2);
+            let is_slow = watched.was_late || is_silent;
+            findings.add(if is_slow { "slow_positives" } else { "false_positives" }, 1.0);
+        }
+    }
+
+    fn down(&mut self, node: NodeId, view: &dyn View<Swim>, findings: &mut Findings) {
+        let changed: Vec<NodeId> =
+            self.opinions.keys().filter(|(_, whose)| *whose == node).map(|(about, _)| *about).collect();
+        self.opinions.retain(|(_, whose), _| *whose != node);
+        for crash in self.crashes.values_mut() {
+            crash.learned(node, view.now(), findings);
+        }
+        let last = |state: &Swim| state.periods() + self.periods_max;
+        let deadlines = (0..view.nodes()).map(NodeId).filter_map(|other| {
+            let state = view.state(other).filter(|state| state.standing(node) != Standing::Dead)?;
+            Some((other, last(state)))
+        });
+        let deadlines: OrderedMap<_, _> = deadlines.collect();
+        let unaware = deadlines.keys().copied().collect();
+        // It may have been suspected or taken for dead before.
+        let worst = self.worst_opinion(node);
+        let (is_suspected, is_found) = (worst != Standing::Alive, worst == Standing::Dead);
+        self.crashes.insert(node, Crash { at: view.now(), is_suspected, is_found, unaware, deadlines });
+        changed.into_iter().chain([node]).for_each(|node| self.look(node, view, findings));
+    }
+
+    /// What the live node with the worst opinion of this one thinks of it.
+    fn worst_opinion(&self, node: NodeId) -> Standing {
+        let opinions = self.opinions.range((node, NodeId(0))..=(node, NodeId(u32::MAX)));
+        opinions.map(|(_, standing)| *standing).max().unwrap_or_default()
+    }
+
+    /// Updates the timeline of a node after an event that concerns it.
+    fn look(&mut self, node: NodeId, view: &dyn View<Swim>, findings: &mut Findings) {
+        let state = match self.worst_opinion(node) {
+            _ if !view.is_up(node) => DOWN,
+            Standing::Alive => "alive",
+            Standing::Suspect => "suspected",
+            Standing::Dead => "taken for dead",
+        };
+        if let Some(watched) = self.nodes.get_mut(node.0 as usize)
+            && watched.state != state
+        {
+            findings.span(node, watched.state, watched.since, view.now());
+            (watched.state, watched.since) = (state, view.now());
+        }
+    }
+
+    fn finish(&mut self, view: &dyn View<Swim>, findings: &mut Findings) {
+        let now = view.now();
+        for (node, watched) in (0..).map(NodeId).zip(&self.nodes) {
+            findings.span(node, watched.state, watched.since, now);
+        }
+        self.crashes.values().for_each(|crash| crash.cut_off(now, findings));
+        ["false_positives", "slow_positives", "refutations"]
+            .into_iter()
+            .for_each(|name| findings.add(name, 0.0));
+        let node_seconds = now.since(Time::ZERO).as_secs_f64() * self.nodes.len() as f64;
+        if node_seconds > 0.0 {
+            findings.number("node_messages", self.sent.0 as f64 / node_seconds);
+            findings.number("node_bytes", self.sent.1 as f64 / node_seconds);
+        }
+    }
+}
+
+impl Crash {
+    /// The node is back, or the run is over: what has not happened yet would have taken longer.
+    fn cut_off(&self, now: Time, findings: &mut Findings) {
+        let waits = [
+            ("suspicion_ms", !self.is_suspected),
+            ("detection_ms", !self.is_found),
+            ("dissemination_ms", !self.unaware.is_empty()),
+        ];
+        for (metric, _) in waits.into_iter().filter(|(_, is_open)| *is_open) {
+            findings.unfinished(metric, now.since(self.at).as_millis_f64());
+        }
+    }
+
+    /// A node knows of the crash, or is down itself.
+    fn learned(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
+        self.deadlines.remove(&node);
+        if self.unaware.remove(&node) && self.unaware.is_empty() && self.is_found {
+            findings.sample("dissemination_ms", now.since(self.at).as_millis_f64());
+        }
+    }
+}

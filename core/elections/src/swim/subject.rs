@@ -1,0 +1,49 @@
+//! SWIM as a subject of experiments.
+
+use seedbed_contract::{Check, Dice, Metric, Subject, Turn};
+
+use super::probe::{CHECKS, CONDITIONS, METRICS};
+use super::{Command, Config, Parameters, Standing, Swim, SwimProbe};
+
+impl Subject for Swim {
+    type Settings = Parameters;
+    type Load = ();
+    type Probe = SwimProbe;
+    const ABOUT: &'static str =
+        "failure detection by SWIM, with Lifeguard's switches: random probes, and news that travel with them";
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Config::new(parameters, nodes)
+    }
+
+    fn metrics() -> Vec<Metric> {
+        METRICS.to_vec()
+    }
+
+    fn checks() -> Vec<Check> {
+        CHECKS.to_vec()
+    }
+
+    fn conditions() -> Vec<Check> {
+        CONDITIONS.to_vec()
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let count = |standing| self.members.of(standing).count().to_string();
+        vec![("suspected", count(Standing::Suspect)), ("dead", count(Standing::Dead))]
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &[
+            "Nodes can disagree for a while about who is alive. SWIM elects no leader and decides nothing.",
+            "A node that is paused, slow or cut off for longer than the time for a refutation counts as dead, until \
+             it answers again.",
+            "A slow node can take healthy ones for dead, and all others believe it. Lifeguard's switches make that \
+             rare.",
+        ]
+    }
+
+    fn command(_: &(), _: Turn, _: &mut Dice<'_>) -> Option<Command> {
+        Some(Command::Members)
+    }
+}

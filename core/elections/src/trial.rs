@@ -1,0 +1,52 @@
+//! How an election ends after the first link failure.
+
+use seedbed_contract::{NodeId, Time};
+
+/// A leader and its term.
+pub(super) type Leader = (NodeId, u64);
+
+/// The effective leaders since the first link failure.
+#[derive(Clone, Debug)]
+pub(super) struct Trial {
+    pub(super) cut: Time,
+    pub(super) before: Option<Leader>,
+    pub(super) changes: Vec<(Time, Option<Leader>)>,
+    pub(super) is_over: bool,
+}
+
+impl Trial {
+    /// What follows the first link failure: `stable`, `live`, `stuck` or `unstable`. See the metric `outcome`.
+    pub(super) fn outcome(&self, end: Time) -> &'static str {
+        let half = Time(self.cut.0.midpoint(end.0));
+        let early = self.changes.iter().take_while(|(at, _)| *at <= half);
+        let settled = early.last().map_or(self.before, |&(_, leader)| leader);
+        let is_settled = self.changes.last().is_none_or(|(at, _)| *at <= half);
+        match (is_settled, settled) {
+            (true, Some(_)) if self.changes.is_empty() => "stable",
+            (true, Some(_)) => "live",
+            (true, None) => "stuck",
+            (false, _) => "unstable",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outcome(before: Option<Leader>, changes: &[(u64, Option<Leader>)]) -> &'static str {
+        let changes = changes.iter().map(|&(at, leader)| (Time(at), leader)).collect();
+        Trial { cut: Time(100), before, changes, is_over: false }.outcome(Time(200))
+    }
+
+    #[test]
+    fn outcomes_are_judged_by_the_second_half() {
+        let (a, b) = (Some((NodeId(0), 1)), Some((NodeId(1), 2)));
+        assert_eq!(outcome(a, &[]), "stable");
+        assert_eq!(outcome(None, &[]), "stuck");
+        assert_eq!(outcome(a, &[(110, None)]), "stuck");
+        assert_eq!(outcome(a, &[(110, None), (150, b)]), "live");
+        assert_eq!(outcome(a, &[(110, None), (151, b)]), "unstable");
+        assert_eq!(outcome(a, &[(110, b), (199, None)]), "unstable");
+    }
+}

@@ -1,0 +1,154 @@
+//! Which nodes hold which chunks.
+
+use seedbed_contract::ordered::{SharedMap, SharedSet};
+use seedbed_contract::{BlobId, NodeId, Time};
+use serde::{Deserialize, Serialize};
+
+use super::{FileError, NewChunk, Receipt, Report};
+use crate::layout::Nodes;
+use crate::{Flaw, Holdings, Layout};
+
+/// A chunk, and where it is.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Location {
+    /// Its hash.
+    pub id: BlobId,
+    /// Its length in bytes.
+    pub length: u32,
+    /// The nodes that have a copy, in ascending order.
+    pub holders: Nodes,
+}
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) struct Chunk {
+    length: u32,
+    pub(crate) holders: Nodes,
+    /// When it was uploaded, by the log's clock.
+    pub(crate) added: Time,
+}
+
+impl Chunk {
+    pub(crate) fn location(&self, id: BlobId) -> Location {
+        Location { id, length: self.length, holders: self.holders.clone() }
+    }
+}
+
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct Chunks {
+    pub(crate) layout: Layout,
+    pub(crate) all: SharedMap<BlobId, Chunk>,
+    /// The chunks by their holders. Health and repair look at these groups, which are few, and not at all chunks.
+    #[serde(skip)]
+    groups: SharedMap<Nodes, Holdings>,
+    #[serde(skip)]
+    members: SharedSet<(Nodes, BlobId)>,
+}
+
+impl Chunks {
+    pub(crate) fn location(&self, id: BlobId) -> Option<Location> {
+        Some(self.all.get(&id)?.location(id))
+    }
+
+    /// See [`Machine::shed`](seedbed_contract::Machine::shed).
+    pub(super) fn shed(&mut self) -> bool {
+        self.all.shed() && self.members.shed()
+    }
+
+    pub(crate) fn groups(&self) -> impl Iterator<Item = (&Nodes, &Holdings)> {
+        self.groups.iter()
+    }
+
+    /// The chunks that have just these holders.
+    pub(crate) fn group(&self, holders: &Nodes) -> impl Iterator<Item = BlobId> {
+        self.members
+            .range((holders.clone(), BlobId([0; 32]))..)
+            .map_while(move |(group, id)| (group == holders).then_some(*id))
+    }
+
+    /// Lists a new chunk, if enough of its receipts are valid.
+    pub(super) fn admit(&mut self, new: &NewChunk, now: Time) -> Result<(), FileError> {
+        let is_valid = |receipt: &&Receipt| {
+            self.layout
+                .nodes
+                .get(&receipt.node)
+                .is_some_and(|node| node.incarnation == receipt.incarnation && node.fence < receipt.at)
+        };
+        let mut holders: Nodes = new.receipts.iter().filter(is_valid).map(|receipt| receipt.node).collect();
+        holders.sort_unstable();
+        holders.dedup();
+        if holders.len() < self.layout.write_quorum.into() {
+            return Err(FileError::Stale);
+        }
+        // Each chunk belongs to one file, so there are no reference counts.
+        if self.all.get(&new.id).is_some() {
+            return Err(FileError::Invalid);
+        }
+        self.insert(new.id, Chunk { length: new.length, holders, added: now });
+        Ok(())
+    }
+
+    pub(super) fn insert(&mut self, id: BlobId, chunk: Chunk) {
+        self.count(&chunk.holders, |holdings| holdings.add(id, chunk.length));
+        self.members.insert((chunk.holders.clone(), id));
+        self.all.insert(id, chunk);
+    }
+
+    pub(super) fn remove(&mut self, id: BlobId) -> Option<Chunk> {
+        let chunk = self.all.remove(&id)?;
+        self.count(&chunk.holders, |holdings| holdings.remove(id, chunk.length));
+        self.members.remove(&(chunk.holders.clone(), id));
+        Some(chunk)
+    }
+
+    /// Changes the summaries of these nodes and of their group.
+    fn count(&mut self, holders: &Nodes, change: impl Fn(&mut Holdings)) {
+        for node in holders {
+            change(&mut self.layout.nodes.entry(*node).or_default().holdings);
+        }
+        let mut group = self.groups.get(holders).copied().unwrap_or_default();
+        change(&mut group);
+        if group.chunks == 0 {
+            self.groups.remove(holders)
+        } else {
+            self.groups.insert(holders.clone(), group)
+        };
+    }
+
+    /// Takes the report of a node. Returns the places of the chunks that it may delete.
+    pub(super) fn report(&mut self, report: &Report, flaw: Flaw) -> Result<Vec<u16>, FileError> {
+        let node = self.layout.nodes.get_mut(&report.node);
+        let node = node
+            .filter(|node| node.incarnation == report.incarnation && node.report < report.number)
+            .ok_or(FileError::Stale)?;
+        (node.report, node.fence, node.disk) = (report.number, node.fence.max(report.fence), report.disk);
+        node.is_verified |= report.is_verified;
+        let mut spare = Vec::new();
+        for (place, &(id, is_held)) in (0..=u16::MAX).zip(&report.chunks) {
+            self.set_holder(id, report.node, is_held);
+            if is_held && self.is_spare(id, report.node, flaw) {
+                self.set_holder(id, report.node, false);
+                spare.push(place);
+            }
+        }
+        Ok(spare)
+    }
+
+    fn is_spare(&self, id: BlobId, node: NodeId, flaw: Flaw) -> bool {
+        let Some(chunk) = self.location(id) else { return true };
+        let targets = self.layout.targets(&chunk, &|_| true);
+        !targets.contains(&node) && (self.layout.is_settled(&chunk, &targets) || flaw == Flaw::EarlyDelete)
+    }
+
+    fn set_holder(&mut self, id: BlobId, node: NodeId, is_held: bool) {
+        if let Some(place) = self.all.get(&id).map(|chunk| chunk.holders.binary_search(&node))
+            && place.is_ok() != is_held
+            && let Some(mut chunk) = self.remove(id)
+        {
+            match place {
+                Ok(at) => _ = chunk.holders.remove(at),
+                Err(at) => chunk.holders.insert(at, node),
+            }
+            self.insert(id, chunk);
+        }
+    }
+}

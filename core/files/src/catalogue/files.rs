@@ -1,0 +1,119 @@
+//! Files by their names.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::usage::folders;
+use super::{Answer, Catalogue, Condition, FileError, Metadata, NewChunk};
+use crate::{CHUNK, FILE_MAX};
+
+/// The longest name of a file, in bytes.
+pub const NAME_MAX: usize = 1024;
+/// The memory for a file beside its name and content, roughly.
+const OVERHEAD: usize = 320;
+
+/// A file.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct File {
+    /// The index of the entry that gave it its name.
+    pub version: u64,
+    /// The number under which the catalogue lists its parts.
+    pub object: u64,
+    /// Its description.
+    pub metadata: Metadata,
+    /// Its content, if it has no parts.
+    pub inline: Bytes,
+}
+
+/// Checks the name of a file.
+///
+/// # Errors
+/// If it is too long, or would not be a path below a folder.
+pub fn check_name(name: &str) -> Result<(), FileError> {
+    let is_valid = name.len() <= NAME_MAX
+        && !name.contains('\0')
+        && name.split('/').all(|part| !matches!(part, "" | "." | ".."));
+    if is_valid { Ok(()) } else { Err(FileError::Name) }
+}
+
+fn memory(name: &str, file: &File) -> u64 {
+    (OVERHEAD + 2 * name.len() + file.inline.len() + file.metadata.media_type.len()) as u64
+}
+
+impl Catalogue {
+    /// Checks a name and its condition. Returns the size of the file that is there.
+    pub(super) fn expect(&self, name: &str, condition: Condition) -> Result<u64, FileError> {
+        check_name(name)?;
+        let old = self.files.get(name);
+        condition.check(old.map(|old| old.version))?;
+        Ok(old.map_or(0, |old| old.metadata.size))
+    }
+
+    /// Checks that so many more bytes may be written under a name.
+    pub(super) fn allow(&self, name: &str, condition: Condition, size: u64) -> Result<(), FileError> {
+        if size > FILE_MAX {
+            return Err(FileError::Invalid);
+        }
+        self.usage.check(folders(name), size, self.expect(name, condition)?)
+    }
+
+    pub(super) fn put(
+        &mut self,
+        name: &str,
+        condition: Condition,
+        file: File,
+        chunk: Option<&NewChunk>,
+    ) -> Result<Answer, FileError> {
+        if file.metadata.size > CHUNK as u64 {
+            return Err(FileError::Invalid);
+        }
+        self.allow(name, condition, file.metadata.size)?;
+        if let Some(chunk) = chunk {
+            self.chunks.admit(chunk, self.now)?;
+            self.parts.insert((file.object, 0), (chunk.id, Bytes::new()));
+        }
+        Ok(self.link(name, file))
+    }
+
+    /// Gives a file a name, in the place of another file.
+    pub(super) fn link(&mut self, name: &str, file: File) -> Answer {
+        let written = Answer::Written(file.version, self.delete(name).is_err());
+        self.usage.add(name, file.metadata.size);
+        self.memory += memory(name, &file);
+        self.files.insert(name.into(), Arc::new(file));
+        written
+    }
+
+    fn unlink(&mut self, name: &str) -> Result<Arc<File>, FileError> {
+        let file = self.files.remove(name).ok_or(FileError::NoFile)?;
+        self.usage.remove(name, file.metadata.size);
+        self.memory -= memory(name, &file);
+        Ok(file)
+    }
+
+    pub(super) fn delete(&mut self, name: &str) -> Result<(), FileError> {
+        let object = self.unlink(name)?.object;
+        if self.parts.get(&(object, 0)).is_some() {
+            self.expiring.insert((self.now + self.rules.keep_deleted, object));
+        }
+        Ok(())
+    }
+
+    pub(super) fn rename(&mut self, from: &str, to: &str, condition: Condition) -> Result<Answer, FileError> {
+        let size = self.files.get(from).ok_or(FileError::NoFile)?.metadata.size;
+        let entered = folders(to).filter(|folder| !from.starts_with(folder));
+        self.usage.check(entered, size, self.expect(to, condition)?)?;
+        let file = File { version: self.index, ..Arc::unwrap_or_clone(self.unlink(from)?) };
+        Ok(self.link(to, file))
+    }
+
+    pub(super) fn rewrap(&mut self, envelopes: &[(String, u64, Bytes)]) {
+        for (name, version, envelope) in envelopes {
+            if let Some(file) = self.files.get_mut(name.as_str()).filter(|file| file.version == *version) {
+                Arc::make_mut(file).metadata.envelope = envelope.clone();
+            }
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! The catalogue: files, their chunks and the storage nodes, as a machine on the replicated log.
+
+mod chunks;
+mod contents;
+mod entry;
+mod error;
+mod files;
+mod pages;
+mod query;
+mod shares;
+mod uploads;
+mod usage;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::Serialize;
+
+pub(super) use chunks::Chunks;
+pub use chunks::Location;
+pub use entry::{Condition, Entry, Metadata, NewChunk, Receipt, Report, Rules};
+pub use error::FileError;
+pub use files::{File, NAME_MAX, check_name};
+pub use query::{Answer, Census, Listing, Part, Query};
+pub use shares::{Person, Share, VIEW_SECONDS, VIEWS_MAX, Viewer};
+pub use uploads::Upload;
+pub use usage::Quota;
+
+use super::{Assignment, Flaw, Holdings, NodeState, Parameters, WEIGHT_MAX, ZONE_MAX};
+use seedbed_contract::ordered::{SharedMap, SharedSet};
+use seedbed_contract::{BlobId, Machine, Moment, NodeId, Opening, Page, Time};
+
+/// The memory for a chunk, roughly.
+const CHUNK_MEMORY: u64 = 512;
+/// The layout of so many nodes fits into a frame.
+const NODES_MAX: usize = 1024;
+
+/// Files, their chunks and the storage nodes.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Catalogue {
+    #[serde(skip)]
+    parameters: Arc<Parameters>,
+    /// A random number. A node deletes no chunk at the word of another catalogue, such as an empty one.
+    identity: u64,
+    /// The index and the time of the latest entry.
+    index: u64,
+    now: Time,
+    rules: Rules,
+    pub(super) files: SharedMap<Arc<str>, Arc<File>>,
+    /// The memory that the files take, roughly.
+    memory: u64,
+    usage: usage::Usage,
+    uploads: SharedMap<u64, Upload>,
+    /// The chunk and the checksum of each part of each object: a file, an upload, or what is left of one.
+    parts: SharedMap<(u64, u32), (BlobId, Bytes)>,
+    /// The objects that are no files, by the time of their end.
+    pub(super) expiring: SharedSet<(Time, u64)>,
+    /// When parts were last freed.
+    freed: Time,
+    pub(super) chunks: Chunks,
+    shares: SharedMap<u64, shares::Shared>,
+}
+
+/// What follows from an entry.
+#[derive(Clone, Debug)]
+pub enum Output {
+    /// No file needs this chunk any more.
+    Freed(Location),
+    /// A node has a new state.
+    State(NodeId, NodeState),
+}
+
+impl Machine for Catalogue {
+    const VERSION: u16 = 1;
+    type Rules = Parameters;
+    type Entry = Arc<Entry>;
+    type Answer = Answer;
+    type Query = Query;
+    type Output = Output;
+
+    fn new(parameters: &Arc<Parameters>) -> Self {
+        Self { parameters: Arc::clone(parameters), ..Self::default() }
+    }
+
+    fn opening(parameters: &Parameters, _: Opening) -> Option<Arc<Entry>> {
+        Some(Arc::new(Entry::Rules(parameters.rules())))
+    }
+
+    fn refuse(&self, entry: &Arc<Entry>) -> Option<Answer> {
+        let grows = matches!(**entry, Entry::Put { .. } | Entry::Begin { .. } | Entry::Append { .. });
+        let memory = self.memory + self.parts.len() as u64 * CHUNK_MEMORY;
+        (grows && memory >= self.parameters.catalogue_max.0)
+            .then_some(Answer::Refused(FileError::CatalogueFull))
+    }
+
+    fn advance(&mut self, moment: Moment, outputs: &mut Vec<Output>) {
+        (self.index, self.now) = (moment.index, moment.now);
+        self.expire(outputs);
+    }
+
+    fn apply(&mut self, moment: Moment, entry: &Arc<Entry>, outputs: &mut Vec<Output>) -> Answer {
+        if self.identity == 0 {
+            self.identity = moment.draw.max(1);
+        }
+        self.change(entry, outputs).unwrap_or_else(Answer::Refused)
+    }
+
+    fn wake_at(&self) -> Option<Time> {
+        self.next_expiry()
+    }
+
+    fn query(&self, query: &Query, _: bool) -> Option<Answer> {
+        Some(self.answer(query).unwrap_or_else(Answer::Refused))
+    }
+
+    fn shed(&mut self) -> bool {
+        self.files.shed() && self.parts.shed() && self.shares.shed() && self.chunks.shed()
+    }
+
+    fn page(&mut self, place: &[u8]) -> Page {
+        self.encode_page(place)
+    }
+
+    fn load(&mut self, page: &[u8]) -> bool {
+        self.load_page(page).is_some()
+    }
+}
+
+impl Catalogue {
+    fn change(&mut self, entry: &Entry, outputs: &mut Vec<Output>) -> Result<Answer, FileError> {
+        let layout = &mut self.chunks.layout;
+        match entry {
+            Entry::Rules(rules) if rules.write_quorum == 0 || rules.copies == 0 => {
+                return Err(FileError::Invalid);
+            }
+            Entry::Rules(rules) => {
+                (self.rules, layout.copies, layout.write_quorum) = (*rules, rules.copies, rules.write_quorum)
+            }
+            Entry::Put { name, condition, metadata, inline, chunk } => {
+                let file = File {
+                    version: self.index,
+                    object: self.index,
+                    metadata: metadata.clone(),
+                    inline: inline.clone(),
+                };
+                return self.put(name, *condition, file, chunk.as_ref());
+            }
+            Entry::Begin { name, condition, metadata, tag } => {
+                return self.begin(name, *condition, metadata, *tag);
+            }
+            Entry::Append { upload, index, size, checksum, chunk } => {
+                self.append((*upload, *index), *size, checksum, chunk.as_ref().ok_or(FileError::Invalid)?)?;
+            }
+            Entry::Finish { upload, condition, metadata } => {
+                return self.finish(*upload, *condition, metadata);
+            }
+            Entry::Abort(upload) => self.abort(*upload)?,
+            Entry::Delete(name, condition) => {
+                self.expect(name, *condition).and_then(|_| self.delete(name))?
+            }
+            Entry::Move(from, to, condition) => return self.rename(from, to, *condition),
+            Entry::Rewrap(envelopes) => self.rewrap(envelopes),
+            Entry::Quota(folder, limit) => self.usage.set_quota(folder, *limit)?,
+            Entry::Assign(_, new) if new.weight > WEIGHT_MAX || new.zone.len() > ZONE_MAX => {
+                return Err(FileError::Invalid);
+            }
+            Entry::Assign(node, new) => {
+                layout.nodes.get_mut(node).ok_or(FileError::NoNode)?.assignment = new.clone()
+            }
+            Entry::Share(id, share) => self.share(*id, share)?,
+            Entry::Unshare(id) => _ = self.shares.remove(id).ok_or(FileError::NoShare)?,
+            Entry::View(id, view, now) => return self.view(*id, *view, *now),
+            Entry::Scrub => layout.scrubs += 1,
+            Entry::Register { catalogue: Some(other), .. } if *other != self.identity => {
+                return Err(FileError::Foreign);
+            }
+            Entry::Register { node, catalogue: None, holdings, .. }
+                if holdings.chunks > 0 && !layout.nodes.contains_key(node) =>
+            {
+                return Err(FileError::Foreign);
+            }
+            Entry::Register { node, assignment, holdings, .. } => {
+                self.register(*node, assignment, *holdings)?;
+                outputs.push(Output::State(*node, NodeState::Up));
+                return Ok(Answer::Registered(self.identity, self.index));
+            }
+            Entry::Report(report) => {
+                return Ok(Answer::Spare(self.index, self.chunks.report(report, self.parameters.flaw)?));
+            }
+            Entry::State(node, incarnation, state) => {
+                if let Some(known) = layout.nodes.get_mut(node)
+                    && known.incarnation == *incarnation
+                    && known.state != *state
+                {
+                    (known.state, known.since) = (*state, self.now);
+                    outputs.push(Output::State(*node, *state));
+                }
+            }
+        }
+        Ok(Answer::Done)
+    }
+
+    fn register(
+        &mut self,
+        node: NodeId,
+        assignment: &Assignment,
+        holdings: Holdings,
+    ) -> Result<(), FileError> {
+        let nodes = &mut self.chunks.layout.nodes;
+        if nodes.len() >= NODES_MAX && !nodes.contains_key(&node) {
+            return Err(FileError::Invalid);
+        }
+        let known = nodes.entry(node).or_default();
+        if known.configured != *assignment {
+            (known.assignment, known.configured) = (assignment.clone(), assignment.clone());
+        }
+        (known.state, known.since) = (NodeState::Up, self.now);
+        (known.incarnation, known.report, known.fence) = (self.index, 0, Time::ZERO);
+        known.is_verified = known.holdings == holdings || self.parameters.flaw == Flaw::TrustsDisk;
+        Ok(())
+    }
+}

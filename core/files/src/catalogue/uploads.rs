@@ -1,0 +1,185 @@
+//! Uploads of files with several parts, and the end of objects that no file needs.
+
+use bytes::Bytes;
+use seedbed_contract::{Duration, Time};
+use serde::{Deserialize, Serialize};
+
+use super::{Answer, Catalogue, Condition, File, FileError, Metadata, NewChunk, Output};
+use crate::{CHUNK, FILE_MAX, NodeState, StorageNode};
+
+/// With more unfinished uploads, a new one ends the one that has been idle for longest, an empty one first.
+const UPLOADS_MAX: usize = 4096;
+/// An upload that nobody can resume ends after this time without a part.
+const IDLE_MAX: Duration = Duration::from_secs(120);
+/// After this time without a part, an upload of other content under the same name ends it, and frees its quota.
+const REPLACED_AFTER: Duration = Duration::from_secs(10);
+/// The parts that one entry frees, so that no step takes long.
+const FREED_MAX: usize = 256;
+/// The least time between two such entries, because one step applies many entries.
+const FREE_EVERY: Duration = Duration::from_millis(20);
+
+/// A file that is being written.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Upload {
+    /// Its name.
+    pub name: String,
+    /// Its description so far.
+    pub metadata: Metadata,
+    /// Stands for the content, if the upload can be resumed.
+    pub tag: Option<[u8; 16]>,
+    /// The number of the first missing part.
+    pub next: u32,
+    /// The bytes in all its parts.
+    pub(super) bytes: u64,
+    touched: Time,
+    expires: Time,
+}
+
+impl Catalogue {
+    pub(super) fn begin(
+        &mut self,
+        name: &str,
+        condition: Condition,
+        metadata: &Metadata,
+        tag: Option<[u8; 16]>,
+    ) -> Result<Answer, FileError> {
+        self.expect(name, condition)?;
+        let mut resumable = self.uploads.iter().take_while(|_| tag.is_some());
+        if let Some((id, upload)) = resumable.find(|(_, upload)| upload.tag == tag && upload.name == name) {
+            return Ok(Answer::Upload(*id, Box::new(upload.clone())));
+        }
+        drop(resumable);
+        let is_replaced =
+            |upload: &Upload| upload.name == name && self.now.since(upload.touched) >= REPLACED_AFTER;
+        let replaced = self.uploads.iter().find(|(_, upload)| is_replaced(upload)).map(|(id, _)| *id);
+        replaced.map_or(Ok(()), |id| self.abort(id))?;
+        self.allow(name, condition, metadata.size)?;
+        if self.uploads.len() >= UPLOADS_MAX
+            && let Some((_, idle)) =
+                self.uploads.iter().map(|(id, upload)| ((upload.bytes > 0, upload.touched), *id)).min()
+        {
+            self.abort(idle)?;
+        }
+        let upload = Upload {
+            name: name.into(),
+            metadata: metadata.clone(),
+            tag,
+            next: 0,
+            bytes: 0,
+            touched: self.now,
+            expires: self.now,
+        };
+        self.keep(self.index, upload.clone());
+        Ok(Answer::Upload(self.index, Box::new(upload)))
+    }
+
+    /// Lists an upload, whose time begins anew.
+    fn keep(&mut self, id: u64, upload: Upload) {
+        let time = if upload.tag.is_some() {
+            self.rules.keep_uploads
+        } else {
+            self.rules.keep_uploads.min(IDLE_MAX)
+        };
+        self.usage.add(&upload.name, upload.bytes);
+        self.expiring.insert((self.now + time, id));
+        self.uploads.insert(id, Upload { touched: self.now, expires: self.now + time, ..upload });
+    }
+
+    fn take(&mut self, id: u64) -> Result<Upload, FileError> {
+        let upload = self.uploads.remove(&id).ok_or(FileError::NoUpload)?;
+        self.usage.remove(&upload.name, upload.bytes);
+        self.expiring.remove(&(upload.expires, id));
+        Ok(upload)
+    }
+
+    pub(super) fn append(
+        &mut self,
+        (id, index): (u64, u32),
+        size: u32,
+        checksum: &Bytes,
+        chunk: &NewChunk,
+    ) -> Result<(), FileError> {
+        let upload = self.uploads.get(&id).ok_or(FileError::NoUpload)?;
+        if !(1..=CHUNK).contains(&(size as usize)) || u64::from(index) >= FILE_MAX / CHUNK as u64 {
+            return Err(FileError::Invalid);
+        }
+        if self.parts.get(&(id, index)).is_some() {
+            return Ok(());
+        }
+        self.allow(&upload.name, Condition::None, size.into())?;
+        self.chunks.admit(chunk, self.now)?;
+        self.parts.insert((id, index), (chunk.id, checksum.clone()));
+        let mut upload = self.take(id)?;
+        upload.bytes += u64::from(size);
+        while self.parts.get(&(id, upload.next)).is_some() {
+            upload.next += 1;
+        }
+        self.keep(id, upload);
+        Ok(())
+    }
+
+    pub(super) fn finish(
+        &mut self,
+        id: u64,
+        condition: Condition,
+        metadata: &Metadata,
+    ) -> Result<Answer, FileError> {
+        let upload = self.uploads.get(&id).ok_or(FileError::NoUpload)?;
+        if upload.bytes != metadata.size || u64::from(upload.next) != metadata.size.div_ceil(CHUNK as u64) {
+            return Err(FileError::Incomplete);
+        }
+        self.expect(&upload.name, condition)?;
+        // A node may have lost a part while the upload was interrupted.
+        if self.lacks_part(id, |node| node.state != NodeState::Out) {
+            self.abort(id)?;
+            return Err(FileError::NoUpload);
+        }
+        if self.lacks_part(id, StorageNode::is_good) {
+            return Err(FileError::TooFewNodes);
+        }
+        let name = self.take(id)?.name;
+        Ok(self.link(
+            &name,
+            File { version: self.index, object: id, metadata: metadata.clone(), inline: Bytes::new() },
+        ))
+    }
+
+    /// Whether a part has no holder that counts.
+    fn lacks_part(&self, id: u64, counts: fn(&StorageNode) -> bool) -> bool {
+        let is_lost = |holders: &[_]| self.chunks.layout.count(holders, counts) == 0;
+        self.chunks.groups().any(|(holders, _)| is_lost(holders))
+            && self.parts(id, 0).any(|part| is_lost(&part.chunk.holders))
+    }
+
+    pub(super) fn abort(&mut self, id: u64) -> Result<(), FileError> {
+        self.take(id)?;
+        self.expiring.insert((self.now, id));
+        Ok(())
+    }
+
+    pub(super) fn next_expiry(&self) -> Option<Time> {
+        self.expiring.first().map(|(at, _)| (*at).max(self.freed + FREE_EVERY))
+    }
+
+    /// Frees some parts of deleted files and abandoned uploads.
+    pub(super) fn expire(&mut self, outputs: &mut Vec<Output>) {
+        if self.next_expiry().is_none_or(|at| self.now < at) {
+            return;
+        }
+        self.freed = self.now;
+        for _ in 0..FREED_MAX {
+            let Some(&(at, object)) = self.expiring.first().filter(|(at, _)| *at <= self.now) else { return };
+            if self.abort(object).is_ok() {
+                continue;
+            }
+            let first =
+                self.parts.range(&(object, 0)).map(|(key, _)| *key).next().filter(|key| key.0 == object);
+            match first.and_then(|key| self.parts.remove(&key)) {
+                Some((id, _)) => {
+                    outputs.extend(self.chunks.remove(id).map(|chunk| Output::Freed(chunk.location(id))))
+                }
+                None => _ = self.expiring.remove(&(at, object)),
+            }
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! Uploads and downloads of simulated files. They give the node the same commands as the HTTP API of a real node does.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use seedbed_contract::users::{Grant, Level};
+use seedbed_contract::{Blob, BlobId, CommandId, Dice};
+use serde::Serialize;
+
+use super::content::{Content, Keyed, NOTHING, chained};
+use super::node::Waiter;
+use super::{Answer, CHUNK, Command, Condition, Cx, Entry, FileError, Files, NAME, Part, Query, Reply};
+
+/// The chunks of an upload that are on their way at the same time.
+const WINDOW: u32 = 4;
+const UNREADABLE: Reply = Reply::Refused(FileError::Unreadable);
+
+/// An upload of several chunks, or a download.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Request {
+    file: Keyed,
+    object: u64,
+    /// The numbers of chunks that were begun, and that are done.
+    begun: u32,
+    done: u32,
+    /// Of a download: the next parts, and a hash of what it has read.
+    parts: VecDeque<Part>,
+    digest: Option<BlobId>,
+}
+
+impl Request {
+    /// Takes the reply to one of its commands. An error is the reply for the client.
+    fn take(&mut self, reply: Reply) -> Result<(), Reply> {
+        match reply {
+            Reply::Answer(Answer::Upload(id, _)) => self.object = id,
+            Reply::Answer(Answer::Done) => self.done += 1,
+            Reply::Answer(Answer::File(file, parts)) => {
+                self.file = Keyed::of(&file.metadata).ok_or(UNREADABLE)?;
+                (self.object, self.parts, self.digest) = (file.object, parts.into(), Some(NOTHING));
+                if self.file.content.chunks() == 0 {
+                    self.read(Blob::from_bytes(file.inline.clone()))?;
+                }
+            }
+            Reply::Answer(Answer::Parts(parts)) if parts.is_empty() => return Err(UNREADABLE),
+            Reply::Answer(Answer::Parts(parts)) => self.parts = parts.into(),
+            Reply::Chunk(chunk) => {
+                self.read(chunk)?;
+                self.done += 1;
+            }
+            reply => return Err(reply),
+        }
+        Ok(())
+    }
+
+    fn read(&mut self, sealed: Blob) -> Result<(), Reply> {
+        let part = self.file.open(self.done, sealed).ok_or(UNREADABLE)?;
+        self.digest = self.digest.map(|digest| chained(digest, &part));
+        Ok(())
+    }
+
+    /// The next commands, or the reply for the client.
+    fn advance(&mut self, dice: &mut Dice<'_>) -> Result<Vec<Command>, Reply> {
+        let (file, upload) = (self.file, self.object);
+        Ok(match (self.digest, self.done == file.content.chunks()) {
+            (Some(digest), true) => return Err(Reply::Downloaded(file.content.seed, digest)),
+            (Some(_), false) => vec![
+                self.parts
+                    .pop_front()
+                    .map_or(Query::Parts(self.object, self.done).into(), |part| Command::Read(part.chunk)),
+            ],
+            (None, true) => {
+                let metadata = file.metadata(dice);
+                vec![Entry::Finish { upload, condition: Condition::None, metadata }.into()]
+            }
+            (None, false) => {
+                let until = file.content.chunks().min(self.done + WINDOW);
+                let write = |index| {
+                    let blob = file.sealed(index, dice);
+                    let entry = Entry::Append {
+                        upload,
+                        index,
+                        size: blob.length() as u32,
+                        checksum: Bytes::new(),
+                        chunk: None,
+                    };
+                    Command::Write(Box::new(entry), blob)
+                };
+                (std::mem::replace(&mut self.begun, until)..until).map(write).collect()
+            }
+        })
+    }
+}
+
+impl Files {
+    pub(super) fn upload(&mut self, id: CommandId, name: String, seed: u64, size: u64, cx: &mut Cx<'_>) {
+        let file = Keyed::new(Content { seed, size }, self.config.parameters.flaw, &mut cx.dice);
+        let (condition, metadata) = (Condition::None, file.metadata(&mut cx.dice));
+        let command = if size > CHUNK as u64 {
+            Entry::Begin { name, condition, metadata, tag: None }.into()
+        } else {
+            let put = |inline| Entry::Put { name, condition, metadata, inline, chunk: None };
+            let blob = file.sealed(0, &mut cx.dice);
+            match file.content.chunks() {
+                0 => put(blob.into_bytes().unwrap_or_default()).into(),
+                _ => Command::Write(Box::new(put(Bytes::new())), blob),
+            }
+        };
+        self.requests.insert(id, Request { file, ..Request::default() });
+        self.run(Waiter::Request(id), command, cx);
+    }
+
+    /// Without a grant, the administrator asks.
+    pub(super) fn download(&mut self, id: CommandId, name: String, grant: Option<Grant>, cx: &mut Cx<'_>) {
+        if grant.is_some_and(|grant| !grant.allows(NAME, Level::Read, &name)) {
+            return cx.reply_now(id, Reply::Forbidden);
+        }
+        self.requests.insert(id, Request::default());
+        self.run(Waiter::Request(id), Query::Open(name).into(), cx);
+    }
+
+    pub(super) fn continue_request(&mut self, id: CommandId, reply: Reply, cx: &mut Cx<'_>) {
+        let Some(request) = self.requests.get_mut(&id) else { return };
+        match request.take(reply).and_then(|()| request.advance(&mut cx.dice)) {
+            Ok(commands) => {
+                commands.into_iter().for_each(|command| self.run(Waiter::Request(id), command, cx))
+            }
+            Err(reply) => {
+                self.requests.remove(&id);
+                cx.reply_now(id, reply);
+            }
+        }
+    }
+}

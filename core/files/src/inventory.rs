@@ -1,0 +1,242 @@
+//! The chunks on a node's own disk.
+
+use std::collections::VecDeque;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{Blob, BlobId, BlobInput, NodeId, Time};
+use serde::Serialize;
+
+use super::layout::Nodes;
+use super::node::Waiter;
+use super::{Cx, Files, Flaw, Holdings, Job, JobOutcome, Location, Message, Notice, Receipt, Reply};
+
+/// The heartbeats between two questions for the room on the disk.
+const ROOM_EVERY: u64 = 12;
+/// The chunks that a node copies at the same time, and the orders that wait.
+const COPYING_MAX: usize = 8;
+const ORDERS_MAX: usize = 2048;
+/// With more bytes on their way to the disk, the node refuses chunks.
+const STORING_MAX: u64 = 40 << 20;
+
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Inventory {
+    pub(super) chunks: OrderedMap<BlobId, Held>,
+    pub(super) holdings: Holdings,
+    /// Whether the disk has listed all its chunks in this life.
+    pub(super) is_complete: bool,
+    /// The bytes of chunks that the disk takes in all.
+    pub(super) disk: Option<u64>,
+    /// When the node last asked its disk.
+    asked: Time,
+    /// The chunks on their way to the disk with their lengths, those on their way from it, and the nodes that wait.
+    storing: OrderedMap<BlobId, (u32, Nodes)>,
+    storing_bytes: u64,
+    loading: OrderedMap<BlobId, Nodes>,
+    /// The chunks that the leader wants here, and those that are on their way.
+    orders: VecDeque<Location>,
+    copying: OrderedSet<BlobId>,
+    /// The damaged copies that this life has found.
+    pub(super) damaged: u64,
+    /// While the node finds out what its disk has lost since the last life: the chunks whose absence it has explained, because
+    /// it has deleted them or counted them as damaged.
+    #[serde(skip)]
+    explained: Option<OrderedSet<BlobId>>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Held {
+    pub(super) length: u32,
+    /// When the node last gave a receipt for it; zero if not in this life.
+    pub(super) promised: Time,
+}
+
+impl Inventory {
+    pub(super) fn has(&self, id: BlobId) -> bool {
+        self.chunks.contains_key(&id)
+    }
+
+    fn insert(&mut self, id: BlobId, length: u32) {
+        if !self.has(id) {
+            self.chunks.insert(id, Held { length, promised: Time::ZERO });
+            self.holdings.add(id, length);
+        }
+    }
+
+    /// Deletes a chunk. Returns false if it is not here.
+    pub(super) fn delete(&mut self, id: BlobId, cx: &mut Cx<'_>) -> bool {
+        let Some(held) = self.chunks.remove(&id) else { return false };
+        self.holdings.remove(id, held.length);
+        cx.drop_blob(id);
+        if let Some(explained) = &mut self.explained {
+            explained.insert(id);
+        }
+        true
+    }
+
+    /// Begins or ends the time in which chunks that only the catalogue lists count as damaged. The disk alone cannot tell
+    /// a damaged chunk from a write that a crash has torn, but the catalogue lists only chunks that were whole.
+    pub(super) fn count_losses(&mut self, is_counting: bool) {
+        self.explained = is_counting.then(OrderedSet::new);
+    }
+
+    /// The catalogue lists a chunk for this node, which is not here.
+    pub(super) fn note_absent(&mut self, id: BlobId) {
+        if self.explained.as_mut().is_some_and(|explained| explained.insert(id)) {
+            self.damaged += 1;
+        }
+    }
+
+    /// Reads and verifies a chunk, for a node or for the scrub.
+    pub(super) fn load(&mut self, to: Option<NodeId>, id: BlobId, cx: &mut Cx<'_>) {
+        if self.is_complete && !self.has(id) {
+            return to.into_iter().for_each(|to| cx.send_now(to, Message::Fetched(id)));
+        }
+        if !self.is_loading(id) {
+            cx.load(id);
+        }
+        let waiting = self.loading.entry(id).or_default();
+        waiting.extend(to.filter(|to| !waiting.contains(to)));
+    }
+
+    pub(super) fn is_loading(&self, id: BlobId) -> bool {
+        self.loading.contains_key(&id)
+    }
+}
+
+impl Files {
+    /// Stores a chunk, for a gateway or for repair.
+    pub(super) fn store(&mut self, gateway: Option<NodeId>, blob: Blob, cx: &mut Cx<'_>) {
+        let (id, length, inventory) = (blob.id(), blob.length(), &mut self.inventory);
+        if inventory.has(id) {
+            return self.confirm(id, gateway.as_slice(), cx);
+        }
+        let capacity = self.layout.nodes.get(&cx.me).and_then(|known| known.assignment.capacity);
+        let is_full = capacity.is_some_and(|capacity| {
+            (inventory.holdings.bytes + inventory.storing_bytes).saturating_add(length) > capacity.0
+        });
+        // The answer to a load of an earlier copy must not pass for one about the new copy.
+        let is_ready = self.reporting.incarnation.is_some()
+            && inventory.storing_bytes < STORING_MAX
+            && !inventory.is_loading(id);
+        if is_full || !is_ready {
+            return self.decline(id, gateway.as_slice(), is_full, cx);
+        }
+        if !inventory.storing.contains_key(&id) {
+            inventory.storing_bytes += u64::from(length as u32);
+            cx.store(blob);
+        }
+        let (_, waiting) = inventory.storing.entry(id).or_insert((length as u32, Nodes::new()));
+        waiting.extend(gateway.filter(|gateway| !waiting.contains(gateway)));
+        if self.config.parameters.flaw == Flaw::Unsynced {
+            self.confirm(id, gateway.as_slice(), cx);
+        }
+    }
+
+    /// Gives receipts for a chunk that is on disk.
+    fn confirm(&mut self, id: BlobId, gateways: &[NodeId], cx: &mut Cx<'_>) {
+        self.reporting.pending.insert(id);
+        let Some(incarnation) = self.reporting.incarnation else {
+            return self.decline(id, gateways, false, cx);
+        };
+        for gateway in gateways {
+            self.inventory.chunks.get_mut(&id).into_iter().for_each(|held| held.promised = cx.now);
+            cx.send_now(*gateway, Message::Stored(id, Receipt { node: cx.me, incarnation, at: cx.now }));
+        }
+        self.end_copy(id, cx);
+    }
+
+    fn decline(&mut self, id: BlobId, gateways: &[NodeId], is_full: bool, cx: &mut Cx<'_>) {
+        gateways.iter().for_each(|gateway| cx.send_now(*gateway, Message::NotStored(id, is_full)));
+        self.end_copy(id, cx);
+    }
+
+    pub(super) fn on_disk(&mut self, news: BlobInput, cx: &mut Cx<'_>) {
+        match news {
+            BlobInput::Stored { id, .. } | BlobInput::Refused { id, .. } => {
+                let Some((length, gateways)) = self.inventory.storing.remove(&id) else { return };
+                self.inventory.storing_bytes -= u64::from(length);
+                if matches!(news, BlobInput::Refused { .. }) {
+                    return self.decline(id, &gateways, true, cx);
+                }
+                self.inventory.insert(id, length);
+                cx.notify(Notice::Stored(id));
+                self.confirm(id, &gateways, cx);
+            }
+            BlobInput::Loaded { blob, .. } => {
+                for node in self.inventory.loading.remove(&blob.id()).unwrap_or_default() {
+                    cx.send_blob_now(node, Message::Fetched(blob.id()), blob.clone());
+                }
+            }
+            BlobInput::Missing { id, .. } | BlobInput::Damaged { id, .. } => {
+                for node in self.inventory.loading.remove(&id).unwrap_or_default() {
+                    cx.send_now(node, Message::Fetched(id));
+                }
+                if self.inventory.is_complete && self.inventory.delete(id, cx) {
+                    self.inventory.damaged += 1;
+                    cx.notify(Notice::Damaged(id));
+                    self.report_loss(id, cx);
+                }
+            }
+        }
+        self.scrub_next(cx);
+    }
+
+    /// Asks the disk for its next chunks, or for its room once it has listed all.
+    pub(super) fn ask_disk(&mut self, cx: &mut Cx<'_>) {
+        let inventory = &mut self.inventory;
+        inventory.asked = cx.now;
+        let last = inventory.chunks.last_key_value().map(|(id, _)| *id);
+        cx.run(if inventory.is_complete { Job::Room } else { Job::List(last) });
+    }
+
+    pub(super) fn tend_disk(&mut self, cx: &mut Cx<'_>) {
+        if cx.now.since(self.inventory.asked) >= self.config.parameters.heartbeat * ROOM_EVERY {
+            self.ask_disk(cx);
+        }
+        self.copy(Vec::new(), cx);
+    }
+
+    pub(super) fn on_job(&mut self, outcome: JobOutcome, cx: &mut Cx<'_>) {
+        let inventory = &mut self.inventory;
+        match outcome {
+            JobOutcome::Room(room) => {
+                inventory.disk = room.map(|room| room.saturating_add(inventory.holdings.bytes))
+            }
+            JobOutcome::Listed(_) if inventory.is_complete => {}
+            JobOutcome::Listed(chunks) => {
+                inventory.is_complete = chunks.is_empty();
+                chunks.into_iter().for_each(|(id, length)| inventory.insert(id, length as u32));
+                self.ask_disk(cx);
+                self.report(cx);
+            }
+        }
+    }
+
+    /// Takes orders of the leader, and begins the next ones.
+    pub(super) fn copy(&mut self, chunks: Vec<Location>, cx: &mut Cx<'_>) {
+        let room = ORDERS_MAX - self.inventory.orders.len();
+        self.inventory.orders.extend(chunks.into_iter().take(room));
+        while self.inventory.copying.len() < COPYING_MAX
+            && let Some(chunk) = self.inventory.orders.pop_front()
+        {
+            if self.inventory.has(chunk.id) {
+                self.reporting.pending.insert(chunk.id);
+            } else if !chunk.holders.is_empty() && self.inventory.copying.insert(chunk.id) {
+                self.read(Waiter::Copy(chunk.id), chunk, cx);
+            }
+        }
+    }
+
+    pub(super) fn on_copied(&mut self, id: BlobId, reply: Reply, cx: &mut Cx<'_>) {
+        let Reply::Chunk(blob) = reply else { return self.end_copy(id, cx) };
+        cx.notify(Notice::Copied(blob.length() as u32));
+        self.store(None, blob, cx);
+    }
+
+    fn end_copy(&mut self, id: BlobId, cx: &mut Cx<'_>) {
+        if self.inventory.copying.remove(&id) {
+            self.copy(Vec::new(), cx);
+            self.report(cx);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! What the probe remembers of the store beyond the present state of its nodes: the latest catalogue, and each copy.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{BlobId, BlobState, NodeId, View};
+
+use super::{Catalogue, Files};
+
+/// The catalogue and the copies, as far as the probe has seen them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Ledger {
+    latest: Option<Latest>,
+    /// The copies that were on disk, and that their nodes have not deleted as spare. Only faults can have destroyed them.
+    made: OrderedSet<(BlobId, NodeId)>,
+    /// Those that their nodes can know to be destroyed, each with the entry since which the catalogue does not list it.
+    destroyed: OrderedMap<(BlobId, NodeId), Option<u64>>,
+}
+
+/// The catalogue of the replica that has come furthest. Its disk has these entries, also while the node is down.
+#[derive(Clone, Debug)]
+struct Latest {
+    node: NodeId,
+    applied: u64,
+    catalogue: Catalogue,
+}
+
+impl Ledger {
+    /// The latest catalogue, if it has applied this entry.
+    pub(super) fn catalogue(&self, index: u64) -> Option<&Catalogue> {
+        self.latest.as_ref().filter(|latest| latest.applied >= index).map(|latest| &latest.catalogue)
+    }
+
+    /// Takes the catalogue of a node, if it is later than all before.
+    pub(super) fn look(&mut self, node: NodeId, view: &dyn View<Files>) {
+        let Some(state) = view.state(node) else { return };
+        let (applied, catalogue) = (state.log.applied(), state.log.machine());
+        if self.catalogue(applied).is_some() {
+            return;
+        }
+        self.destroyed.retain(|(id, holder), unlisted_since| {
+            let Some(chunk) = catalogue.chunks.all.get(id) else { return false };
+            if chunk.holders.contains(holder) {
+                *unlisted_since = None;
+            } else {
+                unlisted_since.get_or_insert(applied);
+            }
+            true
+        });
+        self.latest = Some(Latest { node, applied, catalogue: catalogue.clone() });
+    }
+
+    /// A node starts with an empty disk, or with an old copy.
+    pub(super) fn on_disk_replaced(&mut self, node: NodeId, view: &dyn View<Files>) {
+        for &(id, holder) in self.made.iter().filter(|(_, holder)| *holder == node) {
+            if view.blob(holder, id) == Some(BlobState::Absent) {
+                self.destroyed.entry((id, holder)).or_default();
+            }
+        }
+        self.latest.take_if(|latest| latest.node == node);
+        (0..view.nodes()).for_each(|other| self.look(NodeId(other), view));
+    }
+
+    /// The disk of a node has a good copy.
+    pub(super) fn on_stored(&mut self, id: BlobId, node: NodeId) {
+        self.made.insert((id, node));
+        self.destroyed.remove(&(id, node));
+    }
+
+    /// A node has found its copy damaged.
+    pub(super) fn on_damaged(&mut self, id: BlobId, node: NodeId) {
+        self.destroyed.entry((id, node)).or_default();
+    }
+
+    /// A node has deleted its copy as spare.
+    pub(super) fn on_deleted(&mut self, id: BlobId, node: NodeId) {
+        self.made.remove(&(id, node));
+    }
+
+    /// The number of copies of a chunk that exist, or that faults have destroyed.
+    pub(super) fn made(&self, id: BlobId) -> usize {
+        self.copies(id).count()
+    }
+
+    /// The same without those whose loss the catalogue knew at this entry.
+    pub(super) fn believed(&self, id: BlobId, index: u64) -> usize {
+        let is_written_off =
+            |copy| self.destroyed.get(copy).copied().flatten().is_some_and(|since| since <= index);
+        self.copies(id).filter(|copy| !is_written_off(*copy)).count()
+    }
+
+    fn copies(&self, id: BlobId) -> impl Iterator<Item = &(BlobId, NodeId)> {
+        self.made.range((id, NodeId(0))..=(id, NodeId(u32::MAX)))
+    }
+}

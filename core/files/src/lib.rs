@@ -1,0 +1,66 @@
+//! A store for files that repairs itself.
+//!
+//! A file is a list of chunks, each of which has copies on several nodes. The [`Catalogue`] is a machine on the replicated
+//! log. It lists the files, their chunks, and the holders of each chunk. Every node stores chunks, and is a gateway for
+//! clients. The leader of the log watches the nodes, and orders repair and migration. The protocol never looks into a chunk:
+//! the HTTP API or a simulated client [encrypts](cipher) it first.
+//!
+//! # How the catalogue and the disks stay in step
+//!
+//! - A node registers at each start, and gets a new *incarnation*. Its copies count once it has compared its disk with the
+//!   catalogue, by [set reconciliation](seedbed_core_documents::reconcile).
+//! - A node that has synced a chunk gives the gateway a [`Receipt`]. The catalogue takes the chunk with enough receipts.
+//! - All later changes of holders come from the holder itself, as a [`Report`]. The catalogue answers which of the reported
+//!   chunks the node may delete. So the log orders all deletions, and two nodes never both take their copy for the spare one.
+//! - A report carries a *fence*: the catalogue refuses the node's earlier receipts from then on. The node deletes only chunks
+//!   whose receipts are behind the fence. So a slow upload never commits a chunk that was deleted as an orphan.
+//!
+//! All else is a hint, which may get lost or come from a deposed leader. No promise depends on a clock.
+
+mod catalogue;
+pub mod cipher;
+mod client;
+mod comparison;
+mod content;
+mod health;
+mod inventory;
+mod layout;
+mod ledger;
+mod messages;
+mod node;
+mod parameters;
+mod probe;
+mod reading;
+mod repair;
+mod reporting;
+mod scrub;
+pub mod shared_metrics;
+mod subject;
+mod transfers;
+mod writing;
+
+pub use catalogue::{
+    Answer, Catalogue, Census, Condition, Entry, File, FileError, Listing, Location, Metadata, NAME_MAX,
+    NewChunk, Output, Part, Person, Query, Quota, Receipt, Report, Rules, Share, Upload, VIEW_SECONDS,
+    VIEWS_MAX, Viewer, check_name,
+};
+pub use health::{Health, NodeHealth, Progress};
+pub use layout::{Assignment, Holdings, Layout, NodeState, StorageNode, WEIGHT_MAX, ZONE_MAX};
+pub use messages::{Command, Job, JobOutcome, Message, Notice, Record, Reply, Timer};
+pub use node::Files;
+pub use parameters::{Config, Flaw, Load, Parameters};
+pub use probe::FilesProbe;
+use seedbed_contract::rendezvous::distance;
+
+/// The name of the protocol.
+pub const NAME: &str = "files";
+/// The name of the parameter that holds the cluster key.
+pub const CLUSTER_KEY: &str = "cluster_key";
+/// The bytes of a file in each of its chunks but the last.
+pub const CHUNK: usize = 1 << 20;
+/// The catalogue itself holds files up to this size.
+pub const INLINE_MAX: usize = 4 << 10;
+/// The size of the largest file.
+pub const FILE_MAX: u64 = 1 << 40;
+
+type Cx<'a> = seedbed_contract::Context<'a, Files>;

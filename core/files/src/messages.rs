@@ -1,0 +1,199 @@
+//! All that a node exchanges with its peers, its clients and its disk.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use seedbed_contract::users::Grant;
+use seedbed_contract::{Blob, BlobId, Lane, NodeId, Wire};
+use seedbed_core_log::{self as replication, GroupStatus, Outcome};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Answer, Entry, FileError, Health, Layout, Location, NodeHealth, NodeState, Progress, Query, Receipt,
+};
+
+/// A message between nodes.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Message {
+    /// Between the replicas of the catalogue.
+    Log(Box<replication::Message<Arc<Entry>, Query, Answer>>),
+    /// To the leader: this incarnation is alive.
+    Heartbeat(Option<u64>),
+    /// The leader's answer: the layout at an entry of the log, and the progress of repair.
+    Layout(u64, Arc<Layout>, Progress),
+    /// Store the chunk beside this message.
+    Store,
+    /// The chunk is on disk.
+    Stored(BlobId, Receipt),
+    /// The chunk is not stored, and whether that is for lack of room.
+    NotStored(BlobId, bool),
+    /// Send a chunk.
+    Fetch(BlobId),
+    /// The chunk is beside this message, if the sender has a good copy.
+    Fetched(BlobId),
+    /// From the leader: get copies of these chunks.
+    Copy(Vec<Location>),
+    /// From the leader: report these chunks, which may be spare.
+    Check(Vec<BlobId>),
+    /// To the leader: a turn in the comparison of a disk with the catalogue.
+    Compare {
+        /// The incarnation of the sender.
+        incarnation: u64,
+        /// A random number for this turn.
+        nonce: u64,
+        /// The first chunk of the compared range.
+        from: BlobId,
+        /// The number of the turn before, and the message of the reconciler; none at the start.
+        turn: Option<(u64, Bytes)>,
+    },
+    /// The leader's answer.
+    Compared {
+        /// The number of the turn.
+        nonce: u64,
+        /// The first chunk after the range.
+        until: Option<BlobId>,
+        /// The message of the reconciler, unless it has ended.
+        turn: Option<Bytes>,
+        /// Chunks that the catalogue lists for the node, and that it seems to lack.
+        listed: Vec<BlobId>,
+    },
+    /// A client asks for the health of the store.
+    Ping(u64),
+    /// The answer, with the same number.
+    Pong(u64, NodeHealth),
+}
+
+impl Wire for Message {
+    fn lane(&self) -> Lane {
+        match self {
+            Self::Log(message) => message.lane(),
+            Self::Store | Self::Fetched(_) => Lane::Bulk,
+            _ => Lane::Control,
+        }
+    }
+}
+
+/// The timers of a node.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Timer {
+    /// Those of the log.
+    Log(replication::Timer),
+    /// All periodic work.
+    Heartbeat,
+}
+
+/// What a client asks of any node.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Command {
+    /// A request for the catalogue or its log.
+    Log(replication::Command<Arc<Entry>, Query>),
+    /// Stores a chunk on enough nodes, then commits the entry with it.
+    Write(Box<Entry>, Blob),
+    /// Gets a chunk from any node.
+    Read(Location),
+    /// Counts the good copies.
+    Health,
+    /// For simulations: writes a file with this name, seed and size. Only short files have bytes.
+    Upload(String, u64, u64),
+    /// For simulations: reads all chunks of a file.
+    Download(String),
+    /// For simulations: the same for a user with this grant.
+    DownloadAs(String, Box<Grant>),
+}
+
+impl From<Entry> for Command {
+    fn from(entry: Entry) -> Self {
+        Self::Log(replication::Command::Change { entry: Arc::new(entry), key: None })
+    }
+}
+
+impl From<Query> for Command {
+    fn from(query: Query) -> Self {
+        Self::Log(replication::Command::Query(query))
+    }
+}
+
+/// The reply to a command.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Reply {
+    /// The answer of the catalogue, if it is no refusal.
+    Answer(Answer),
+    /// The members of the log.
+    Members(Box<GroupStatus>),
+    /// A chunk, whose hash is verified.
+    Chunk(Blob),
+    /// The health of the store.
+    Health(Box<Health>),
+    /// The seed of a simulated file, and a hash of what was read.
+    Downloaded(u64, BlobId),
+    /// The command has failed.
+    Refused(FileError),
+    /// The grant of a simulated user does not cover the file.
+    Forbidden,
+}
+
+impl From<Outcome<Answer>> for Reply {
+    fn from(outcome: Outcome<Answer>) -> Self {
+        match outcome {
+            Outcome::Done { answer: Answer::Refused(error), .. } => Self::Refused(error),
+            Outcome::Done { answer, .. } => Self::Answer(answer),
+            Outcome::Status(status) => Self::Members(status),
+            Outcome::Refused(refusal) => Self::Refused(refusal.into()),
+        }
+    }
+}
+
+/// What a node keeps beside its chunks.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Record {
+    /// The log of the catalogue.
+    Log(replication::Record<Arc<Entry>>),
+    /// The identity of the catalogue to which the chunks belong.
+    Catalogue(u64),
+}
+
+/// What a node tells observers.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Notice {
+    /// An event of the log.
+    Log(replication::Notice),
+    /// The catalogue has a new state for a node.
+    Storage {
+        /// The node.
+        node: NodeId,
+        /// Its state.
+        state: NodeState,
+    },
+    /// This node has found its copy of a chunk damaged or missing.
+    Damaged(BlobId),
+    /// It has synced a chunk.
+    Stored(BlobId),
+    /// It has deleted a copy that was spare at this entry of the log.
+    Deleted(BlobId, u64),
+    /// It has fetched a chunk of this length, for repair or migration.
+    Copied(u32),
+    /// The leader has ordered the first copies.
+    RepairBegan,
+    /// All chunks have enough copies again, in the right places.
+    RepairEnded,
+    /// This node has verified all its chunks.
+    Scrubbed,
+}
+
+/// A question to the disk.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Job {
+    /// Which chunks it has after this one.
+    List(Option<BlobId>),
+    /// How many more bytes it takes.
+    Room,
+}
+
+/// Its answer.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum JobOutcome {
+    /// Chunks with their lengths; none at the end.
+    Listed(Vec<(BlobId, u64)>),
+    /// The bytes, if there is a limit.
+    Room(Option<u64>),
+}

@@ -1,0 +1,360 @@
+//! A node: which of its parts handles which input.
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{
+    Blob, BlobId, CommandId, Context, Duration, Input, InputOf, NodeId, Occasion, Protocol, Tag, Time,
+};
+use seedbed_core_log::{
+    self as replication, Embedded, EmbedsLog, Group, MessageOf, Origin, Refusal, Stepped,
+};
+use serde::Serialize;
+
+use super::client::Request;
+use super::comparison::Comparisons;
+use super::health::Survey;
+use super::inventory::Inventory;
+use super::reading::Read;
+use super::repair::Coordinator;
+use super::reporting::Reporting;
+use super::scrub::Scrub;
+use super::transfers::Transfers;
+use super::writing::Write;
+use super::{
+    Catalogue, Command, Config, Cx, Entry, Job, JobOutcome, Layout, Message, Notice, Output, Progress,
+    Record, Reply, Timer,
+};
+
+type Log = Group<Catalogue>;
+
+/// The most commands of clients that a node works on, beside those for the log.
+const COMMANDS_MAX: usize = 4096;
+
+/// A node of the store: a gateway, a storage node and, if it votes, a replica of the catalogue.
+#[derive(Clone, Debug, Serialize)]
+pub struct Files {
+    #[serde(skip)]
+    pub(super) config: Arc<Config>,
+    pub(super) log: Embedded<Catalogue, Waiter>,
+    /// The number of this node's latest request to the log.
+    last_asked: u64,
+    /// The nodes that may lead.
+    peers: OrderedSet<NodeId>,
+    /// The leader that has last answered a heartbeat, and when.
+    pub(super) leader: Option<(NodeId, Time)>,
+    /// What it has said, and at which entry.
+    pub(super) layout: Arc<Layout>,
+    pub(super) progress: Progress,
+    layout_index: u64,
+    pub(super) inventory: Inventory,
+    pub(super) reporting: Reporting,
+    pub(super) comparisons: Comparisons,
+    pub(super) scrub: Scrub,
+    pub(super) transfers: Transfers,
+    pub(super) writes: OrderedMap<BlobId, Write>,
+    pub(super) reads: OrderedMap<BlobId, Read>,
+    pub(super) surveys: OrderedMap<u64, Survey>,
+    pub(super) requests: OrderedMap<CommandId, Request>,
+    /// As long as this node leads.
+    pub(super) coordinator: Option<Box<Coordinator>>,
+}
+
+/// Who waits for a reply: a client, or a part of this node.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) enum Waiter {
+    Client(CommandId),
+    Request(CommandId),
+    Write(BlobId),
+    Copy(BlobId),
+    Survey(u64),
+    Reporting,
+}
+
+impl EmbedsLog for Files {
+    type Machine = Catalogue;
+    const LAST_TAG: Tag = Tag(1);
+
+    fn embedded_log(&self) -> Option<&Embedded<Catalogue, impl Sized>> {
+        Some(&self.log)
+    }
+
+    fn wrap_message(message: MessageOf<Catalogue>) -> Message {
+        Message::Log(Box::new(message))
+    }
+
+    fn wrap_timer(timer: replication::Timer) -> Timer {
+        Timer::Log(timer)
+    }
+
+    fn wrap_record(record: replication::Record<Arc<Entry>>) -> Self::Record {
+        Record::Log(record)
+    }
+
+    fn wrap_notice(notice: replication::Notice) -> Notice {
+        Notice::Log(notice)
+    }
+
+    fn log_message(message: &Message) -> Option<&MessageOf<Catalogue>> {
+        if let Message::Log(message) = message { Some(message) } else { None }
+    }
+
+    fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
+        if let Notice::Log(notice) = notice { Some(notice) } else { None }
+    }
+}
+
+impl Protocol for Files {
+    const VERSION: u16 = 1;
+    type Config = Config;
+    type Message = Message;
+    type Timer = Timer;
+    type Command = Command;
+    type Reply = Reply;
+    type Record = Record;
+    type Notice = Notice;
+    type Job = Job;
+    type Outcome = JobOutcome;
+
+    fn boot(config: &Arc<Config>, me: NodeId) -> Self {
+        Self {
+            config: Arc::clone(config),
+            log: Embedded::boot(&config.log, me),
+            last_asked: 0,
+            peers: config.log.voters.iter().copied().collect(),
+            leader: None,
+            layout: Arc::default(),
+            progress: Progress::default(),
+            layout_index: 0,
+            inventory: Inventory::default(),
+            reporting: Reporting::default(),
+            comparisons: Comparisons::default(),
+            scrub: Scrub::default(),
+            transfers: Transfers::default(),
+            writes: OrderedMap::new(),
+            reads: OrderedMap::new(),
+            surveys: OrderedMap::new(),
+            requests: OrderedMap::new(),
+            coordinator: None,
+        }
+    }
+
+    fn step(&mut self, input: InputOf<Self>, cx: &mut Cx<'_>) {
+        let before = (self.log.last_checkpoint(), self.reporting.catalogue);
+        match input {
+            Input::Start { log } => return self.start(log, cx),
+            _ if self.log.halted().is_some() && is_for_storage(&input) => {}
+            Input::Command { id, .. } if self.is_busy() => {
+                cx.reply_now(id, Reply::Refused(Refusal::Busy.into()))
+            }
+            Input::Command { id, command } => self.run(Waiter::Client(id), command, cx),
+            Input::Message { from, message, blob } => self.receive(from, message, blob, cx),
+            Input::Timer { timer: Timer::Log(timer) } => self.step_log(Input::Timer { timer }, cx),
+            Input::Timer { timer: Timer::Heartbeat } => self.tend(cx),
+            Input::Members(members) => {
+                self.peers = members.voters.iter().chain(&*members.others).copied().collect();
+                self.step_log(Input::Members(members), cx);
+            }
+            Input::Link { peer, up } => self.on_link(peer, up, cx),
+            Input::Blob(news) => self.on_disk(news, cx),
+            Input::Ran { outcome, .. } => self.on_job(outcome, cx),
+            Input::Full { record: Record::Log(record) } => self.step_log(Input::Full { record }, cx),
+            Input::Full { .. } if self.log.members().contains(cx.me) => {
+                let stepped = self.log.on_other_record_refused(cx);
+                self.on_log(stepped, cx);
+            }
+            Input::Full { .. } => {}
+        }
+        if let Some(refusal) = self.log.halted() {
+            self.refuse_open_commands(refusal, cx);
+        }
+        // Anew after each checkpoint, so that the store can free the start of its log. It comes last in the step, because a
+        // full disk names only the first record that it refuses.
+        if let Some(identity) = self.reporting.catalogue
+            && before != (self.log.last_checkpoint(), Some(identity))
+        {
+            cx.checkpoint(vec![Record::Catalogue(identity)]);
+        }
+    }
+
+    fn role(&self) -> &'static str {
+        self.log.role()
+    }
+
+    fn is_lazy(record: &Self::Record) -> bool {
+        matches!(record, Record::Log(record) if record.is_note())
+    }
+
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        replication::Record::of_occasion(occasion).map(Record::Log)
+    }
+}
+
+/// Whether an input is for the node's work with chunks. A node whose log has halted ignores these inputs. So it deletes
+/// nothing, and the others take it for down and replace its copies.
+fn is_for_storage(input: &InputOf<Files>) -> bool {
+    match input {
+        Input::Message { message, .. } => !matches!(message, Message::Log(_)),
+        Input::Timer { timer } => !matches!(timer, Timer::Log(_)),
+        Input::Link { .. } | Input::Blob(_) | Input::Ran { .. } => true,
+        Input::Start { .. } | Input::Command { .. } | Input::Members(_) | Input::Full { .. } => false,
+    }
+}
+
+impl Files {
+    fn start(&mut self, records: Vec<Record>, cx: &mut Cx<'_>) {
+        let mut log = Vec::new();
+        for record in records {
+            match record {
+                Record::Log(record) => log.push(record),
+                Record::Catalogue(identity) => self.reporting.catalogue = Some(identity),
+            }
+        }
+        self.step_log(Input::Start { log }, cx);
+        // An empty disk is a new one, not a damaged one.
+        self.inventory.count_losses(self.reporting.catalogue.is_some());
+        self.scrub.schedule(&self.config.parameters, cx);
+        self.ask_disk(cx);
+        cx.set_within(Timer::Heartbeat, Duration::ZERO..self.config.parameters.heartbeat);
+    }
+
+    fn is_busy(&self) -> bool {
+        self.writes.len() + self.reads.len() + self.surveys.len() + self.requests.len() >= COMMANDS_MAX
+    }
+
+    /// Ends the commands that wait for other nodes. The log itself ends those that wait for it.
+    fn refuse_open_commands(&mut self, refusal: Refusal, cx: &mut Cx<'_>) {
+        let writes = std::mem::take(&mut self.writes).into_iter().filter_map(|(_, write)| write.waiter);
+        let reads = std::mem::take(&mut self.reads).into_iter().flat_map(|(_, read)| read.waiters);
+        let surveys = std::mem::take(&mut self.surveys).into_iter().map(|(_, survey)| survey.waiter);
+        for waiter in writes.chain(reads).chain(surveys) {
+            if matches!(waiter, Waiter::Client(_) | Waiter::Request(_)) {
+                self.reply(waiter, Reply::Refused(refusal.into()), cx);
+            }
+        }
+    }
+
+    /// Carries out a command, for a client or for a part of this node.
+    pub(super) fn run(&mut self, waiter: Waiter, command: Command, cx: &mut Cx<'_>) {
+        if let Some(refusal) = self.log.halted()
+            && !matches!(command, Command::Log(_))
+        {
+            return self.reply(waiter, Reply::Refused(refusal.into()), cx);
+        }
+        match (command, waiter) {
+            (Command::Log(command), _) => {
+                self.last_asked += 1;
+                let stepped = self.log.ask(self.last_asked, waiter, command, cx);
+                self.on_log(stepped, cx);
+            }
+            (Command::Write(entry, blob), _) => self.write(waiter, *entry, blob, cx),
+            (Command::Read(chunk), _) => self.read(waiter, chunk, cx),
+            (Command::Health, _) => self.survey(waiter, cx),
+            (Command::Upload(name, seed, size), Waiter::Client(id)) => self.upload(id, name, seed, size, cx),
+            (Command::Download(name), Waiter::Client(id)) => self.download(id, name, None, cx),
+            (Command::DownloadAs(name, grant), Waiter::Client(id)) => {
+                self.download(id, name, Some(*grant), cx)
+            }
+            (Command::Upload(..) | Command::Download(_) | Command::DownloadAs(..), _) => {}
+        }
+    }
+
+    pub(super) fn reply(&mut self, waiter: Waiter, reply: Reply, cx: &mut Cx<'_>) {
+        match waiter {
+            Waiter::Client(id) => cx.reply_now(id, reply),
+            Waiter::Request(id) => self.continue_request(id, reply, cx),
+            Waiter::Write(id) => self.on_committed(id, reply, cx),
+            Waiter::Copy(id) => self.on_copied(id, reply, cx),
+            Waiter::Survey(nonce) => self.on_census(nonce, reply, cx),
+            Waiter::Reporting => self.on_reported(reply, cx),
+        }
+    }
+
+    fn receive(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
+        match message {
+            Message::Log(message) => self.step_log(Input::Message { from, message: *message, blob }, cx),
+            Message::Heartbeat(incarnation) => self.on_heartbeat(from, incarnation, cx),
+            Message::Layout(index, ..) if index < self.layout_index => {}
+            Message::Layout(index, layout, progress) => {
+                (self.layout_index, self.layout, self.progress) = (index, layout, progress);
+                self.reporting.compare_with(index, self.layout.nodes.get(&cx.me));
+                self.leader = Some((from, cx.now));
+                self.with_log(|log, cx| log.suggest_leader(from, cx), cx);
+            }
+            Message::Store => blob.into_iter().for_each(|blob| self.store(Some(from), blob, cx)),
+            Message::Stored(id, receipt) => self.on_stored(from, id, Ok(receipt), cx),
+            Message::NotStored(id, is_full) => self.on_stored(from, id, Err(is_full), cx),
+            Message::Fetch(id) => self.inventory.load(Some(from), id, cx),
+            Message::Fetched(id) => self.on_fetched(from, id, blob.filter(|blob| blob.id() == id), cx),
+            Message::Copy(chunks) => self.copy(chunks, cx),
+            Message::Check(ids) => self.reporting.pending.extend(ids),
+            Message::Compare { incarnation, nonce, from: first, turn } => {
+                _ = self.on_compare((from, incarnation), nonce, first, turn, cx)
+            }
+            Message::Compared { nonce, until, turn, listed } => {
+                _ = self.on_compared(nonce, until, turn, listed, cx)
+            }
+            Message::Ping(nonce) => cx.send_now(from, Message::Pong(nonce, self.own_health())),
+            Message::Pong(nonce, health) => self.on_pong(from, nonce, health, cx),
+        }
+    }
+
+    /// Does all periodic work.
+    fn tend(&mut self, cx: &mut Cx<'_>) {
+        cx.set(Timer::Heartbeat, self.config.parameters.heartbeat);
+        self.beat(cx);
+        self.expire_transfers(cx);
+        self.retry_writes(cx);
+        self.retry_reads(cx);
+        self.end_surveys(cx);
+        self.tend_disk(cx);
+        self.tend_scrub(cx);
+        self.tend_comparison(cx);
+        self.report(cx);
+        self.coordinate(cx);
+    }
+
+    /// Sends a heartbeat to the leader, or to all nodes if it has not answered the last one.
+    pub(super) fn beat(&self, cx: &mut Cx<'_>) {
+        let message = Message::Heartbeat(self.reporting.incarnation);
+        let recent =
+            self.leader.filter(|(_, heard)| cx.now.since(*heard) < self.config.parameters.heartbeat * 2);
+        match recent {
+            Some((leader, _)) => cx.send_now(self.log.leader().unwrap_or(leader), message),
+            None => {
+                let others = self.layout.nodes.keys().filter(|node| !self.peers.contains(*node));
+                self.peers.iter().chain(others).for_each(|node| cx.send_now(*node, message.clone()));
+            }
+        }
+    }
+
+    fn step_log(&mut self, input: InputOf<Log>, cx: &mut Cx<'_>) {
+        let stepped = self.log.step(input, cx);
+        self.on_log(stepped, cx);
+    }
+
+    /// Calls a method of the log, and carries out what follows from it.
+    pub(super) fn with_log(&mut self, run: impl FnOnce(&mut Log, &mut Context<'_, Log>), cx: &mut Cx<'_>) {
+        let stepped = self.log.run(run, cx);
+        self.on_log(stepped, cx);
+    }
+
+    fn on_log(&mut self, stepped: Stepped<Catalogue, Waiter>, cx: &mut Cx<'_>) {
+        if self.log.leads() != self.coordinator.is_some() {
+            self.coordinator = self.log.leads().then(Box::default);
+        }
+        for (origin, output) in stepped.outputs {
+            if let Output::State(node, state) = output
+                && origin != Origin::Restored
+            {
+                cx.notify(Notice::Storage { node, state });
+            }
+            if let Some(coordinator) = self.coordinator.as_mut().filter(|_| origin == Origin::Own) {
+                coordinator.note(&output, cx.now);
+            }
+        }
+        for (waiter, outcome) in stepped.answers {
+            self.reply(waiter, outcome.into(), cx);
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! The parameters of the store, and the commands of its simulated clients.
+
+use std::fmt;
+use std::sync::Arc;
+
+use seedbed_contract::choice;
+use seedbed_contract::settings;
+use seedbed_contract::settings::{Bytes, Probability, Rate};
+use seedbed_contract::{Duration, NodeId};
+use seedbed_core_log as replication;
+
+use super::{Assignment, FILE_MAX, Rules};
+
+const TIMES: std::ops::RangeInclusive<Duration> =
+    Duration::from_millis(1)..=Duration::from_secs(3_650 * 86_400);
+/// The length of the shortest cluster key.
+const KEY_MIN: usize = 32;
+
+settings! {
+    /// Parameters of the store for files.
+    pub struct Parameters {
+        /// Copies of each chunk.
+        pub copies: u8 = 3, in 1..=9;
+        /// A write is acknowledged when so many copies are on disk, or all if `copies` is smaller.
+        pub write_quorum: u8 = 2, in 1..=9;
+        /// Zone, weight and capacity of node 0, node 1 and so on. Further nodes have the defaults.
+        pub node: Vec<Assignment> = Vec::new(), in 0..=1024;
+        /// Number of nodes that replicate the catalogue in a scenario, from node 0 on. In a cluster, its voters do.
+        pub voters: u32 = 3, in 1..=9;
+        /// Time between two heartbeats of a node. The leader marks a node down after six missing ones.
+        pub heartbeat: Duration = Duration::from_millis(250), in TIMES;
+        /// Time after which a node gives up the transfer of a chunk, and asks another node.
+        pub timeout: Duration = Duration::from_secs(2), in TIMES;
+        /// Bytes of chunks in flight to a peer, and from it. Keep it at half of `limits.outbox_max` or less.
+        pub window: Bytes = Bytes(3 << 20), in Bytes(1)..=Bytes(64 << 20);
+        /// Time after which the copies of a silent node are replaced.
+        pub repair_after: Duration = Duration::from_secs(60), in TIMES;
+        /// Bandwidth of repair and migration, in the whole cluster.
+        pub repair_rate: Rate = Rate(8 * (64 << 20)), in Rate(8_000)..=Rate::MAX;
+        /// Time between two scrubs, in which a node reads and verifies all its chunks.
+        pub scrub_every: Duration = Duration::from_secs(7 * 86_400), in TIMES;
+        /// Bandwidth of the scrub of each node.
+        pub scrub_rate: Rate = Rate(8 * (32 << 20)), in Rate(8_000)..=Rate::MAX;
+        /// Time for which the chunks of a deleted or replaced file stay, so that its downloads can end.
+        pub keep_deleted: Duration = Duration::from_secs(10), in TIMES;
+        /// Time for which an interrupted upload can be resumed.
+        pub keep_uploads: Duration = Duration::from_secs(86_400), in TIMES;
+        /// Memory for the catalogue on each voter. Beyond it, the store refuses new content.
+        pub catalogue_max: Bytes = Bytes(1 << 30), in Bytes(1 << 10)..=Bytes(1 << 40);
+        /// The key that encrypts the keys of files, then any earlier ones, with spaces between. `seedbed up` takes them from
+        /// the file `cluster-key` in the cluster's folder.
+        pub cluster_key: String = String::new(), in 0..=1024;
+        /// Parameters of the catalogue's log.
+        pub log: replication::Parameters = replication::Parameters::default();
+        /// A deliberate bug, to test that checks find it.
+        pub flaw: Flaw = Flaw::None;
+    }
+}
+
+choice! {
+    /// A deliberate bug.
+    pub enum Flaw {
+        /// No bug.
+        None,
+        /// A node gives the receipt for a chunk before it is on disk.
+        Unsynced,
+        /// A node deletes chunks that the catalogue does not know, although their upload may still commit.
+        NoFence,
+        /// The copies of a node count after its start, although its disk may be empty.
+        TrustsDisk,
+        /// A node deletes a chunk that belongs elsewhere before it has arrived there.
+        EarlyDelete,
+        /// Nobody verifies chunks that no client reads.
+        NoScrub,
+        /// A gateway stores simulated files in the clear. That shows for files of 16 B to 16 KiB.
+        Unencrypted,
+    }
+}
+
+settings! {
+    /// The commands of clients: first uploads, then a mix in which the rest are downloads.
+    pub struct Load {
+        /// Number of files. Clients upload each once before they do anything else.
+        pub files: u64 = 20, in 1..=1_000_000;
+        /// Sizes of the files, used in turn.
+        pub sizes: Vec<Bytes> = vec![Bytes(3_000_000)], in 1..=1000;
+        /// Share of uploads, each of which replaces a file.
+        pub uploads: Probability = Probability::NEVER;
+        /// If set, the downloads come from a user who may read only the names that begin with this. The names are
+        /// `file-0`, `file-1` and so on.
+        pub grant: Option<String> = None, in 0..=256;
+        /// Share of deletions among the other commands.
+        pub deletes: Probability = Probability::NEVER;
+        /// Share of questions for the health of the store among the remaining commands.
+        pub health: Probability = Probability::NEVER;
+        /// Share of changes of a node's zone and weight among the then remaining commands.
+        pub layouts: Probability = Probability::NEVER;
+        /// The nodes that such changes choose from.
+        pub nodes: Vec<u32> = vec![0], in 1..=1024;
+        /// Instead of all that, clients share files for so many views, and ask for three times as many, with retries.
+        pub views: Option<u32> = None, in 1..=super::VIEWS_MAX;
+    }
+    verify = Load::consistent;
+}
+
+impl Load {
+    fn consistent(&self) -> Result<(), (&'static str, String)> {
+        match self.sizes.iter().all(|size| size.0 <= FILE_MAX) {
+            true => Ok(()),
+            false => Err(("sizes", format!("must not exceed {}", Bytes(FILE_MAX)))),
+        }
+    }
+}
+
+/// The configuration that all nodes share.
+pub struct Config {
+    /// The parameters.
+    pub parameters: Parameters,
+    /// The cluster keys, the present one first.
+    pub keys: Vec<[u8; 32]>,
+    pub(super) log: Arc<replication::Config<Parameters>>,
+}
+
+impl fmt::Debug for Config {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Config").finish_non_exhaustive()
+    }
+}
+
+impl Config {
+    pub(super) fn new(parameters: &Parameters, nodes: u32) -> Result<Self, String> {
+        if u32::from(parameters.copies) > nodes {
+            return Err(format!(
+                "`copies` = {} needs as many nodes, and there are {nodes}",
+                parameters.copies
+            ));
+        }
+        if parameters.cluster_key.split_whitespace().any(|key| key.len() < KEY_MIN) {
+            return Err(format!("each `cluster_key` needs at least {KEY_MIN} random characters"));
+        }
+        let keys = super::cipher::cluster_keys(&parameters.cluster_key);
+        let parameters = Parameters { cluster_key: String::new(), ..parameters.clone() };
+        let log =
+            replication::Config::new(&parameters.log, parameters.voters.min(nodes), parameters.clone())?;
+        Ok(Self { parameters, keys, log: Arc::new(log) })
+    }
+}
+
+impl Parameters {
+    pub(super) fn rules(&self) -> Rules {
+        let Self { copies, keep_deleted, keep_uploads, .. } = *self;
+        Rules { copies, write_quorum: self.write_quorum.min(copies), keep_deleted, keep_uploads }
+    }
+
+    pub(super) fn assignment(&self, node: NodeId) -> Assignment {
+        self.node.get(node.0 as usize).cloned().unwrap_or_default()
+    }
+
+    /// The bytes that a bandwidth allows between two heartbeats.
+    pub(super) fn per_heartbeat(&self, rate: Rate) -> i64 {
+        (u128::from(rate.0) * u128::from(self.heartbeat.as_nanos()) / 8_000_000_000).clamp(1, 1 << 50) as i64
+    }
+}

@@ -1,0 +1,247 @@
+//! What the leader does at each heartbeat: it judges the nodes, then orders repair, then migration.
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{BlobId, Duration, NodeId, Time};
+use serde::Serialize;
+
+use super::catalogue::Chunks;
+use super::{
+    Cx, Entry, Files, Location, Message, NodeState, Notice, Output, Parameters, Progress, StorageNode,
+};
+
+/// A node is down after so many heartbeats without one from it.
+const SILENCE: u64 = 6;
+/// The chunks that repair looks at in a step, and those that the search for misplaced ones does.
+const EXAMINED_MAX: usize = 2048;
+/// The most copies that are ordered and not made yet. Their bytes are at most those of so many heartbeats.
+const ORDERED_MAX: usize = 1024;
+const BACKLOG: i64 = 8;
+/// The most misplaced chunks that the leader remembers, and the most chunks in a hint.
+const REMEMBERED_MAX: usize = 4096;
+
+/// The state of a leader. The next leader begins without it.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Coordinator {
+    heard: OrderedMap<NodeId, Time>,
+    /// The copies that are ordered: the node that makes it, the length, and when the leader orders it anew.
+    ordered: OrderedMap<BlobId, (NodeId, u32, Time)>,
+    /// The bytes that it may still order in this heartbeat.
+    credit: i64,
+    /// The messages for each node at the end of this heartbeat.
+    copies: OrderedMap<NodeId, Vec<Location>>,
+    checks: OrderedMap<NodeId, Vec<BlobId>>,
+    search: Option<Search>,
+    misplaced: OrderedSet<BlobId>,
+    progress: Progress,
+    is_repairing: bool,
+}
+
+/// A way through all chunks, in search of misplaced ones.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Search {
+    index: u64,
+    next: BlobId,
+    chunks: u64,
+    bytes: u64,
+}
+
+impl Files {
+    pub(super) fn on_heartbeat(&mut self, from: NodeId, incarnation: Option<u64>, cx: &mut Cx<'_>) {
+        let Some(coordinator) = &mut self.coordinator else { return };
+        let layout = &self.log.machine().chunks.layout;
+        if layout.nodes.get(&from).is_some_and(|known| Some(known.incarnation) == incarnation) {
+            coordinator.heard.insert(from, cx.now);
+        }
+        cx.send_now(
+            from,
+            Message::Layout(self.log.applied(), Arc::new(layout.clone()), coordinator.progress),
+        );
+    }
+
+    pub(super) fn coordinate(&mut self, cx: &mut Cx<'_>) {
+        let Some(coordinator) = self.coordinator.as_mut().filter(|_| self.log.is_followed(cx.now)) else {
+            return;
+        };
+        let (chunks, parameters, clock) =
+            (&self.log.machine().chunks, &self.config.parameters, self.log.clock(cx.now));
+        let verdicts = coordinator.judge(chunks, parameters, cx.now, clock);
+        coordinator.settle(chunks, parameters, cx.now);
+        let deadline = cx.now + parameters.timeout * 2 + parameters.heartbeat * BACKLOG as u64;
+        // The last copy of a younger chunk is probably on its way from the gateway.
+        let settled = Time(clock.0.saturating_sub(parameters.timeout.as_nanos()));
+        let is_degraded = coordinator.repair(chunks, settled, deadline);
+        coordinator.search(chunks, self.log.applied());
+        coordinator.migrate(chunks, deadline);
+        coordinator.send(is_degraded, cx);
+        for verdict in verdicts {
+            self.with_log(|log, cx| log.change(Arc::new(verdict), cx), cx);
+        }
+    }
+}
+
+fn is_present(node: &StorageNode) -> bool {
+    node.state != NodeState::Out
+}
+
+impl Coordinator {
+    pub(super) fn note(&mut self, output: &Output, now: Time) {
+        match output {
+            Output::Freed(chunk) => chunk.holders.iter().for_each(|node| self.check(*node, chunk.id)),
+            Output::State(node, NodeState::Up) => _ = self.heard.insert(*node, now),
+            Output::State(..) => {}
+        }
+    }
+
+    fn check(&mut self, node: NodeId, id: BlobId) {
+        let ids = self.checks.entry(node).or_default();
+        if ids.len() < REMEMBERED_MAX {
+            ids.push(id);
+        }
+    }
+
+    /// The entries for nodes whose state has changed.
+    fn judge(&mut self, chunks: &Chunks, parameters: &Parameters, now: Time, clock: Time) -> Vec<Entry> {
+        let silence = parameters.heartbeat * SILENCE;
+        let mut verdicts = Vec::new();
+        self.progress.delay = Duration::ZERO;
+        for (node, known) in &chunks.layout.nodes {
+            if known.state == NodeState::Up {
+                self.heard.entry(*node).or_insert(now);
+            }
+            let delay = parameters.repair_after.saturating_sub(silence + clock.since(known.since));
+            let state = match known.state {
+                _ if self.heard.get(node).is_some_and(|heard| now.since(*heard) < silence) => NodeState::Up,
+                NodeState::Up if parameters.repair_after > silence => NodeState::Down,
+                NodeState::Down if !delay.is_zero() => {
+                    self.progress.delay = self.progress.delay.max(delay);
+                    NodeState::Down
+                }
+                _ => NodeState::Out,
+            };
+            verdicts.extend((state != known.state).then_some(Entry::State(*node, known.incarnation, state)));
+        }
+        verdicts
+    }
+
+    /// Forgets the orders that are carried out or have failed, and renews the credit.
+    fn settle(&mut self, chunks: &Chunks, parameters: &Parameters, now: Time) {
+        if !self.ordered.is_empty() {
+            self.progress.busy += parameters.heartbeat;
+        }
+        self.ordered.retain(|id, (node, length, deadline)| {
+            let is_done = chunks.all.get(id).is_none_or(|chunk| chunk.holders.contains(node));
+            self.progress.copied += if is_done { u64::from(*length) } else { 0 };
+            !is_done
+                && now < *deadline
+                && chunks.layout.count(&[*node], |known| known.state == NodeState::Up) == 1
+        });
+        let backlog: i64 = self.ordered.values().map(|(_, length, _)| i64::from(*length)).sum();
+        let allowed = parameters.per_heartbeat(parameters.repair_rate);
+        self.credit = self.credit.min(0) + allowed.min(BACKLOG * allowed - backlog).max(0);
+    }
+
+    fn may_order(&self) -> bool {
+        self.credit > 0 && self.ordered.len() < ORDERED_MAX
+    }
+
+    /// Orders one more copy of a chunk, if a node should have one.
+    fn order(&mut self, chunks: &Chunks, chunk: Location, deadline: Time) {
+        if !self.ordered.contains_key(&chunk.id)
+            && chunks.layout.count(&chunk.holders, |known| known.state == NodeState::Up) > 0
+            && let Some(node) = chunks
+                .layout
+                .targets(&chunk, &|_| true)
+                .into_iter()
+                .find(|node| !chunk.holders.contains(node))
+        {
+            self.credit -= i64::from(chunk.length);
+            self.ordered.insert(chunk.id, (node, chunk.length, deadline));
+            self.copies.entry(node).or_default().push(chunk);
+        }
+    }
+
+    /// Orders the missing copies, first for the chunks that have the fewest. Returns whether any are missing.
+    fn repair(&mut self, chunks: &Chunks, settled: Time, deadline: Time) -> bool {
+        let layout = &chunks.layout;
+        let mut groups: Vec<_> = chunks
+            .groups()
+            .filter(|(holders, _)| layout.count(holders, is_present) < layout.copies.into())
+            .collect();
+        let count = groups.len();
+        groups.retain(|(holders, group)| {
+            let length = (group.bytes / group.chunks) as u32;
+            layout.count(holders, |known| known.state == NodeState::Up) > 0
+                && layout.nodes.iter().any(|(node, known)| known.accepts(length) && !holders.contains(node))
+        });
+        groups.sort_by_cached_key(|(holders, _)| layout.count(holders, StorageNode::is_good));
+        let mut is_degraded = groups.len() < count;
+        for id in groups.iter().flat_map(|(holders, _)| chunks.group(holders)).take(EXAMINED_MAX) {
+            let Some(chunk) = chunks.all.get(&id).filter(|chunk| chunk.added <= settled) else { continue };
+            is_degraded = true;
+            if !self.may_order() {
+                break;
+            }
+            self.order(chunks, chunk.location(id), deadline);
+        }
+        is_degraded
+    }
+
+    /// Looks at the next chunks, unless the last search has found nothing and nothing has changed since.
+    fn search(&mut self, chunks: &Chunks, index: u64) {
+        let is_due = self.progress.searched != index || self.progress.misplaced > 0;
+        let new = is_due.then_some(Search { index, next: BlobId([0; 32]), chunks: 0, bytes: 0 });
+        let Some(mut search) = self.search.take().or(new) else { return };
+        let (layout, mut rest) = (&chunks.layout, chunks.all.range(&search.next));
+        for chunk in rest.by_ref().take(EXAMINED_MAX).map(|(id, chunk)| chunk.location(*id)) {
+            if layout.count(&chunk.holders, is_present) < layout.copies.into() {
+                continue;
+            }
+            let targets = layout.targets(&chunk, &|_| true);
+            let missing = targets.iter().filter(|node| !chunk.holders.contains(node)).count() as u64;
+            let mut is_misplaced = missing > 0;
+            if is_misplaced && self.misplaced.len() < REMEMBERED_MAX {
+                self.misplaced.insert(chunk.id);
+            }
+            for node in chunk.holders.iter().filter(|node| !targets.contains(node)) {
+                if layout.is_settled(&chunk, &targets) && layout.count(&[*node], StorageNode::is_good) == 1 {
+                    self.check(*node, chunk.id);
+                    is_misplaced = true;
+                }
+            }
+            search.chunks += u64::from(is_misplaced);
+            search.bytes += missing * u64::from(chunk.length);
+        }
+        self.search = rest.next().map(|(id, _)| Search { next: *id, ..search });
+        let progress = &mut self.progress;
+        if self.search.is_none() || search.chunks > progress.misplaced {
+            (progress.misplaced, progress.misplaced_bytes, progress.searched) =
+                (search.chunks, search.bytes, search.index);
+        }
+    }
+
+    fn migrate(&mut self, chunks: &Chunks, deadline: Time) {
+        while self.may_order()
+            && let Some(id) = self.misplaced.pop_first()
+        {
+            chunks.location(id).into_iter().for_each(|chunk| self.order(chunks, chunk, deadline));
+        }
+    }
+
+    fn send(&mut self, is_degraded: bool, cx: &mut Cx<'_>) {
+        for (node, chunks) in std::mem::take(&mut self.copies) {
+            cx.send_now(node, Message::Copy(chunks));
+        }
+        for (node, ids) in std::mem::take(&mut self.checks) {
+            cx.send_now(node, Message::Check(ids));
+        }
+        self.progress.copying = self.ordered.len() as u64;
+        let is_repairing =
+            !self.ordered.is_empty() || self.is_repairing && (is_degraded || self.progress.misplaced > 0);
+        if is_repairing != self.is_repairing {
+            (self.is_repairing, self.progress.copied, self.progress.busy) = (is_repairing, 0, Duration::ZERO);
+            cx.notify(if is_repairing { Notice::RepairBegan } else { Notice::RepairEnded });
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! The store as a subject of experiments and clusters.
+
+use seedbed_contract::history::{Action, Operation, Outcome, Value};
+use seedbed_contract::users::{Grant, Level};
+use seedbed_contract::{self as contract, Check, Dice, Gauge, Metric, NodeId, Store, Subject, Turn};
+use seedbed_core_log as replication;
+
+use super::{
+    Answer, Assignment, CLUSTER_KEY, Command, Condition, Config, Entry, FileError, Files, FilesProbe, Job,
+    JobOutcome, Load, NodeState, Notice, Parameters, Reply, probe,
+};
+
+/// The chunks that one job lists.
+const LISTED_MAX: usize = 8192;
+
+const CATALOGUE_IS_BEHIND: &str = "the catalogue has lost changes that it had confirmed, so this node deletes no chunks: \
+    put the voters' latest data back, or restart this node to accept the loss";
+
+/// Clients move on to new shares, so that some have views left at each fault.
+fn sharing(views: u32, number: u64, dice: &mut Dice<'_>) -> Entry {
+    let id = number / (8 * u64::from(views)) + dice.below(3);
+    if dice.chance(3, 4) {
+        return Entry::View(id, dice.below(3 * u64::from(views)), 0);
+    }
+    let viewer = super::Viewer::Link([0; 32]);
+    Entry::Share(
+        id,
+        super::Share {
+            file: format!("file-{id}"),
+            object: 0,
+            owner: None,
+            viewer,
+            views,
+            since: 0,
+            until: 1,
+        }
+        .into(),
+    )
+}
+
+impl Subject for Files {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = FilesProbe;
+
+    const ABOUT: &'static str =
+        "files in replicated chunks, with repair, scrub and migration; the catalogue is on Raft";
+    const SECRET: Option<&'static str> = Some(CLUSTER_KEY);
+    const TELLS_RECORDS: bool = false;
+    const HAS_SHORT_STEPS: bool = true;
+    const PACKS_BLOBS: bool = true;
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Config::new(parameters, nodes)
+    }
+
+    fn metrics() -> Vec<Metric> {
+        probe::METRICS.to_vec()
+    }
+
+    fn checks() -> Vec<Check> {
+        [probe::PROMISES, replication::PROMISES].concat()
+    }
+
+    fn conditions() -> Vec<Check> {
+        [probe::CONDITIONS, replication::CONDITIONS].concat()
+    }
+
+    fn roles() -> &'static [&'static str] {
+        replication::ROLES
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &[
+            "Reads and writes need a majority of the voters, each of which holds the whole catalogue in memory.",
+            "A damaged copy counts as good until a read or a scrub finds it.",
+        ]
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let mut facts = self.log.group_facts();
+        facts.push(("chunks", self.inventory.holdings.chunks.to_string()));
+        facts
+    }
+
+    fn unready(&self) -> Option<String> {
+        if self.reporting.is_foreign {
+            return Some(FileError::Foreign.to_string());
+        }
+        if self.reporting.is_catalogue_behind() && self.log.halted().is_none() {
+            return Some(CATALOGUE_IS_BEHIND.into());
+        }
+        self.log.unready().or_else(|| {
+            self.reporting
+                .incarnation
+                .is_none()
+                .then(|| "the node has not registered with the catalogue yet".into())
+        })
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        let (own, chunks) = (&self.inventory, &self.log.machine().chunks);
+        let mut gauges = vec![
+            Gauge::number("seedbed_files_chunks", "Chunks on this node.", own.holdings.chunks),
+            Gauge::number(
+                "seedbed_files_chunk_bytes",
+                "Bytes of the chunks on this node.",
+                own.holdings.bytes,
+            ),
+            Gauge::number(
+                "seedbed_files_damaged_total",
+                "Damaged or lost copies that this node has found.",
+                own.damaged,
+            ),
+        ];
+        gauges.extend(self.log.group_gauges());
+        if self.log.leads() {
+            let below = |copies: u8| {
+                let groups = chunks.groups().filter(|(holders, _)| {
+                    chunks.layout.count(holders, |node| node.state == NodeState::Up) < copies.into()
+                });
+                groups.map(|(_, group)| group.chunks).sum()
+            };
+            gauges.push(Gauge::number(
+                "seedbed_files_degraded_chunks",
+                "Chunks with too few copies.",
+                below(chunks.layout.copies),
+            ));
+            gauges.push(Gauge::number(
+                "seedbed_files_unavailable_chunks",
+                "Chunks on no node that is up.",
+                below(1),
+            ));
+        }
+        gauges
+    }
+
+    fn is_routine(notice: &Notice) -> bool {
+        matches!(
+            notice,
+            Notice::Stored(_)
+                | Notice::Deleted(..)
+                | Notice::Copied(_)
+                | Notice::Log(replication::Notice::Checkpoint { .. })
+        )
+    }
+
+    fn command(load: &Load, Turn { number, .. }: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        if let Some(views) = load.views {
+            return Some(sharing(views, number, dice).into());
+        }
+        let is_first = number < load.files;
+        let name = format!("file-{}", if is_first { number } else { dice.below(load.files) });
+        let shares = [load.uploads, load.deletes, load.health, load.layouts];
+        Some(match shares.iter().position(|share| is_first || share.happens(dice.below(u64::MAX))) {
+            Some(0) => Command::Upload(
+                name,
+                dice.below(1 << 53),
+                load.sizes.get(number as usize % load.sizes.len().max(1))?.0,
+            ),
+            Some(1) => Entry::Delete(name, Condition::None).into(),
+            Some(2) => Command::Health,
+            Some(_) => {
+                let node = NodeId(*load.nodes.get(dice.below(load.nodes.len() as u64) as usize)?);
+                Entry::Assign(
+                    node,
+                    Assignment {
+                        zone: format!("zone-{}", dice.below(3)),
+                        weight: dice.below(4) as u32,
+                        capacity: None,
+                    },
+                )
+                .into()
+            }
+            None => match load.grant.clone() {
+                Some(prefix) => Command::DownloadAs(
+                    name,
+                    Grant { service: super::NAME.into(), level: Level::Read, prefix }.into(),
+                ),
+                None => Command::Download(name),
+            },
+        })
+    }
+
+    fn unreal(_: &Load) -> Option<(&'static str, String)> {
+        Some(("sizes", "most simulated files have no bytes: `seedbed up files` stores real ones".into()))
+    }
+
+    fn answer(reply: &Reply) -> contract::Answer {
+        match reply {
+            Reply::Refused(error) if *error != FileError::NoFile => contract::Answer::Failed,
+            _ => contract::Answer::Done,
+        }
+    }
+
+    fn operation(command: &Command, reply: Option<&Reply>) -> Option<Operation> {
+        let (name, action) = match command {
+            Command::Upload(name, seed, _) => (name, Action::Write((*seed).into())),
+            Command::Download(name) | Command::DownloadAs(name, _) => (name, Action::Read),
+            Command::Log(replication::Command::Change { entry, .. }) => match &**entry {
+                Entry::Delete(name, Condition::None) => (name, Action::Delete),
+                _ => return None,
+            },
+            _ => return None,
+        };
+        let outcome = match reply {
+            Some(Reply::Downloaded(seed, _)) => Outcome::value(*seed),
+            Some(Reply::Refused(FileError::NoFile)) if action == Action::Read => {
+                Outcome::value(Value::Absent)
+            }
+            Some(Reply::Answer(Answer::Written(..) | Answer::Done) | Reply::Refused(FileError::NoFile)) => {
+                Outcome::DONE
+            }
+            Some(Reply::Refused(FileError::Log(refusal))) if !refusal.is_certain() => Outcome::Unknown,
+            Some(_) => Outcome::Failed,
+            None => Outcome::Unknown,
+        };
+        Some(Operation::new(name.as_str(), action).with(outcome))
+    }
+
+    fn perform(_: &Config, job: &Job, store: &dyn Store) -> Option<JobOutcome> {
+        match job {
+            Job::List(after) => store.list(*after, LISTED_MAX).map(JobOutcome::Listed),
+            Job::Room => Some(JobOutcome::Room(store.room())),
+        }
+    }
+}

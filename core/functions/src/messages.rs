@@ -1,0 +1,162 @@
+use bytes::Bytes;
+use seedbed_contract::{Blob, BlobId, Lane, NodeId, Wire};
+use seedbed_core_log::mesh::Packet;
+use seedbed_core_log::{self as replication, Outcome, Refusal};
+use serde::{Deserialize, Serialize};
+
+use super::directory::{FUNCTIONS_MAX, MODULES_MAX};
+use super::{Answer, Entry, Function, Query, TIME_MAX};
+
+/// Between nodes.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Message {
+    /// Of the directory's log.
+    Log(Box<replication::Message<Entry, Query, Answer>>),
+    /// Heartbeats, calls and results.
+    Mesh(Box<Packet<Status, Header>>),
+}
+
+impl From<Packet<Status, Header>> for Message {
+    fn from(packet: Packet<Status, Header>) -> Self {
+        Self::Mesh(Box::new(packet))
+    }
+}
+
+impl Wire for Message {
+    fn lane(&self) -> Lane {
+        match self {
+            Self::Log(message) => message.lane(),
+            Self::Mesh(packet) => packet.lane(),
+        }
+    }
+}
+
+/// What a blob between two nodes is.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Header {
+    /// The input of the call with this number.
+    Input(u64, Call, Function),
+    /// Its output, unless it has failed; and the sender's status after it.
+    Output(u64, Option<CallError>, Status),
+}
+
+/// A call, without its input.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Call {
+    /// The function.
+    pub name: String,
+    /// Its parameters, as the query of a URL.
+    pub parameters: String,
+}
+
+/// The load of a node, and counts since its start.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Status {
+    /// Calls that run or wait here.
+    pub load: u64,
+    /// Calls that it has received.
+    pub accepted: u64,
+    /// Those with an output.
+    pub completed: u64,
+    /// Those without one.
+    pub failed: u64,
+    /// The time from arrival to output, for all completed calls together.
+    pub total_us: u64,
+}
+
+/// Timers.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Timer {
+    /// Of the directory's log.
+    Log(replication::Timer),
+    /// Heartbeats are due, and late calls end.
+    Heartbeat,
+}
+
+/// From clients.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Command {
+    /// For the directory.
+    Log(replication::Command<Entry, Query>),
+    /// A call with its input.
+    Call(Call, Blob),
+    /// Asks for the load of all nodes.
+    Status,
+}
+
+/// Answers to commands.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Reply {
+    /// Of the directory. A list has the functions of the program, too.
+    Log(Outcome<Answer>),
+    /// The node that has run a call, and the output.
+    Output(NodeId, Blob),
+    /// The nodes that this one hears.
+    Status(Vec<(NodeId, Status)>),
+    /// Why not.
+    Refused(CallError),
+}
+
+/// Why a call or a change has failed.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum CallError {
+    #[error("there is no such function: see `seedbed service list`")]
+    Unknown,
+    #[error(
+        "a name begins with a letter or digit, and has at most 64 ASCII letters, digits, `-`, `_` and `.`"
+    )]
+    Name,
+    #[error("a function of the program has this name")]
+    BuiltIn,
+    #[error("a function may take at most {TIME_MAX} and 1 GiB, and no limit may be 0")]
+    Limits,
+    #[error("there can be {FUNCTIONS_MAX} functions with {} MiB of modules: remove some first", MODULES_MAX >> 20)]
+    Full,
+    #[error("the nodes are too busy: try again later")]
+    Busy,
+    #[error("the node that had the call did not answer: the function may have run")]
+    Lost,
+    #[error("{0}")]
+    Failed(String),
+    #[error(transparent)]
+    Log(Refusal),
+}
+
+/// Work beside the steps.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Job {
+    /// Lists the functions of the program.
+    List,
+    /// Runs a function.
+    Run {
+        /// The node's number for this run.
+        number: u64,
+        /// The name and the parameters.
+        call: Call,
+        /// The limits.
+        function: Box<Function>,
+        /// The pieces of the module.
+        module: Vec<Bytes>,
+        /// The input.
+        input: Blob,
+    },
+}
+
+/// The result of a job.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum JobOutcome {
+    /// Each name, and whether its function is repeatable.
+    Listed(Vec<(String, bool)>),
+    /// The output, or why there is none.
+    Ran(Result<Blob, String>),
+}
+
+/// Events.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Notice {
+    /// Of the directory's log.
+    Log(replication::Notice),
+    /// A function begins to run on the input with this hash; whether it is repeatable.
+    Began(BlobId, bool),
+}

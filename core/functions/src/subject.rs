@@ -1,0 +1,206 @@
+//! Functions as a subject of experiments and clusters, and their probe.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{
+    Answer, Blob, BlobId, Check, CommandId, Dice, Duration, Findings, Gauge, Metric, NodeId, Observation,
+    Probe, Store, Subject, Time, Turn, View,
+};
+use seedbed_core_log::{self as replication, LogProbe};
+
+use super::gateway::ATTEMPTS_MAX;
+use super::{
+    Call, CallError, Command, Config, Directory, Job, JobOutcome, Load, Notice, Parameters, Reply, Services,
+};
+
+/// The functions of simulated nodes.
+const MODELS: [(&str, bool); 2] = [("once", false), ("repeatable", true)];
+
+impl Subject for Services {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = ServicesProbe;
+    const ABOUT: &'static str =
+        "functions that run on the less loaded of two nodes; their directory is on Raft";
+    const TELLS_RECORDS: bool = false;
+    const HAS_SHORT_STEPS: bool = true;
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Ok(Config {
+            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.into(),
+            parameters: parameters.clone(),
+            nodes,
+        })
+    }
+
+    fn metrics() -> Vec<Metric> {
+        vec![
+            Metric::total("repeated", "", "runs of a call after its first"),
+            Metric::samples("server_completed", "", "requests that each server has completed"),
+        ]
+    }
+
+    fn checks() -> Vec<Check> {
+        let own = Check {
+            name: "at-most-once",
+            about: "no call runs twice, or although it is safe to call again; a repeatable one runs at most three times",
+        };
+        [[own].as_slice(), replication::PROMISES].concat()
+    }
+
+    fn conditions() -> Vec<Check> {
+        replication::CONDITIONS.to_vec()
+    }
+
+    fn roles() -> &'static [&'static str] {
+        replication::ROLES
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &["A call ends with its gateway: nothing of it is on disk."]
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let status = self.worker.status;
+        let own = [("load", status.load), ("completed", status.completed), ("failed", status.failed)];
+        self.log.group_facts().into_iter().chain(own.map(|(name, count)| (name, count.to_string()))).collect()
+    }
+
+    fn unready(&self) -> Option<String> {
+        self.log.unready()
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        let status = self.worker.status;
+        let mut gauges = vec![
+            Gauge::number("seedbed_calls_open", "Calls that run or wait on this node.", status.load),
+            Gauge::number(
+                "seedbed_calls_completed_total",
+                "Calls that have ended with an output.",
+                status.completed,
+            ),
+            Gauge::number("seedbed_calls_failed_total", "Calls that have ended without one.", status.failed),
+        ];
+        gauges.extend(self.log.group_gauges());
+        gauges
+    }
+
+    fn is_routine(notice: &Notice) -> bool {
+        matches!(notice, Notice::Began(..))
+    }
+
+    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        let call = Call { name: MODELS[usize::from(load.repeatable)].0.into(), parameters: String::new() };
+        let input = Blob::synthetic(Blob::new(dice.below(u64::MAX).to_le_bytes()).id(), load.input.0);
+        load.calls.is_none_or(|calls| turn.nth < calls).then_some(Command::Call(call, input))
+    }
+
+    fn unreal(_: &Load) -> Option<(&'static str, String)> {
+        Some(("input", "simulated calls have no bytes: `seedbed up cloud` runs real ones".into()))
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        if matches!(reply, Reply::Refused(_)) { Answer::Failed } else { Answer::Done }
+    }
+
+    fn cost(config: &Config, job: &Job) -> Duration {
+        if *job == Job::List { Duration::ZERO } else { config.parameters.work }
+    }
+
+    fn perform(config: &Config, job: &Job, _: &dyn Store) -> Option<JobOutcome> {
+        Some(match job {
+            Job::List => {
+                JobOutcome::Listed(MODELS.map(|(name, repeatable)| (name.into(), repeatable)).into())
+            }
+            Job::Run { input, .. } => {
+                JobOutcome::Ran(Ok(Blob::synthetic(input.id(), config.parameters.output.0)))
+            }
+        })
+    }
+}
+
+/// Counts the runs of each call, which has an input of its own.
+#[derive(Clone, Debug, Default)]
+pub struct ServicesProbe {
+    /// The calls, by their inputs.
+    calls: OrderedMap<BlobId, Runs>,
+    /// The inputs of the calls without an answer.
+    open: OrderedMap<CommandId, BlobId>,
+    log: LogProbe<Directory>,
+}
+
+/// What has become of a call.
+#[derive(Clone, Copy, Debug, Default)]
+struct Runs {
+    count: u32,
+    is_repeatable: bool,
+    /// Whether the client was told that it is safe to call again.
+    is_refused: bool,
+}
+
+impl Runs {
+    fn check(self, input: BlobId, now: Time, findings: &mut Findings) {
+        let allowed = if self.is_repeatable {
+            ATTEMPTS_MAX.into()
+        } else if self.is_refused {
+            0
+        } else {
+            1
+        };
+        if self.count > allowed {
+            findings.violation("at-most-once", now, || {
+                format!("the call {input:?} has had run {}, and may have {allowed}", self.count)
+            });
+        }
+    }
+}
+
+impl Probe<Services> for ServicesProbe {
+    fn new(_: &Config, _: u32) -> Self {
+        Self::default()
+    }
+
+    fn observe(
+        &mut self,
+        what: Observation<'_, Services>,
+        view: &dyn View<Services>,
+        findings: &mut Findings,
+    ) {
+        self.log.observe(&what, view, findings);
+        match what {
+            Observation::Command { id, command: Command::Call(_, input), .. } => {
+                self.open.insert(id, input.id());
+                // The client may call again after a refusal.
+                self.calls.entry(input.id()).or_default().is_refused = false;
+            }
+            Observation::Notice { notice: &Notice::Began(input, is_repeatable), .. } => {
+                let runs = self.calls.entry(input).or_default();
+                runs.count += 1;
+                runs.is_repeatable = is_repeatable;
+                if runs.count > 1 {
+                    findings.add("repeated", 1.0);
+                }
+                runs.check(input, view.now(), findings);
+            }
+            Observation::Reply { id, reply, .. } => {
+                if let Some(input) = self.open.remove(&id)
+                    && matches!(reply, Reply::Refused(CallError::Busy | CallError::Log(_)))
+                {
+                    let runs = self.calls.entry(input).or_default();
+                    runs.is_refused = true;
+                    runs.check(input, view.now(), findings);
+                }
+            }
+            Observation::End => {
+                findings.add("repeated", 0.0);
+                for state in (0..view.nodes()).filter_map(|node| view.state(NodeId(node))) {
+                    findings.sample("server_completed", state.worker.status.completed as f64);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Services>) -> bool {
+        self.log.holds(condition, view)
+    }
+}

@@ -1,0 +1,263 @@
+//! Commitment, and what follows from it: the machine changes, and clients get their answers.
+
+use std::collections::VecDeque;
+
+use seedbed_contract::refusal::Refusal;
+use seedbed_contract::{Duration, Machine, Time};
+use seedbed_core_elections::Elector;
+use seedbed_core_elections::raft::Raft;
+use serde::Serialize;
+
+use super::entry::{Asker, Entry, Payload, Shared};
+use super::group::{Cx, Group, Origin};
+use super::messages::{Message, Outcome, Timer};
+use super::parameters::Flaw;
+
+/// The entries that one step applies, so that no step takes long.
+const APPLIED_MAX: u32 = 64;
+/// After so many bytes, it applies no further entry.
+const APPLIED_BYTES: usize = 4 << 10;
+/// Nor after so many outputs.
+const OUTPUTS_MAX: usize = 128;
+/// The questions that wait for an answer of the machine.
+const LOCAL_READS_MAX: usize = 10_000;
+/// A question that waits is answered in any case after this time.
+const LOCAL_READ_TIME: Duration = Duration::from_secs(5);
+/// The shortest time between two entries that only let time pass.
+const TICK_MIN: Duration = Duration::from_millis(10);
+
+/// A question that needs a confirmed leader.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Read<Q> {
+    pub(super) asker: Asker,
+    pub(super) query: Q,
+    /// When it came.
+    pub(super) asked: Time,
+    /// The last committed entry at that time.
+    pub(super) index: u64,
+}
+
+/// The questions that wait until the machine has an answer.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct LocalReads<M: Machine>(VecDeque<(Time, Asker, M::Query)>);
+
+impl<M: Machine> Default for LocalReads<M> {
+    fn default() -> Self {
+        Self(VecDeque::new())
+    }
+}
+
+impl<M: Machine> LocalReads<M> {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl<M: Machine> Group<M> {
+    /// The entries up to this one are committed.
+    pub(super) fn commit(&mut self, index: u64, cx: &mut Cx<'_, M>) {
+        let index = index.min(self.log.last().index);
+        if index > self.committed {
+            self.committed = index;
+            self.floor = self.floor.max(self.committed_position());
+            self.note_commit(cx);
+            // A checkpoint writes entries, and these must not follow on a vote in the same step: see `on_disk_full`.
+            match self.disk.has_voted {
+                true => cx.send_now(cx.me, Message::Apply),
+                false => self.apply(cx),
+            }
+        }
+    }
+
+    /// Applies committed entries, and answers those who wait for them.
+    pub(super) fn apply(&mut self, cx: &mut Cx<'_, M>) {
+        let (before, outputs) = (self.state.at.index, self.outputs.len());
+        for _ in 0..APPLIED_MAX {
+            if self.log.bytes_between(before, self.state.at.index) >= APPLIED_BYTES
+                || self.outputs.len() - outputs >= OUTPUTS_MAX
+            {
+                break;
+            }
+            let Some((index, entry)) = self.next_entry() else { break };
+            let Some(mut entry) = entry else { return self.halt(Refusal::Unreadable, cx) };
+            if self.has(Flaw::LeaderApplies) && !self.leads() {
+                entry = Entry { term: entry.term, at: entry.at, payload: Payload::Begin }.into();
+            }
+            if self.has(Flaw::Repeats) {
+                self.state.forget_requests();
+            }
+            let (origin, is_continued) = (self.origin(index), self.is_applying());
+            let mut outputs = Vec::new();
+            let outcome = self.state.apply(index, &entry, &mut outputs);
+            self.outputs.extend(outputs.into_iter().map(|output| (origin, output)));
+            if self.is_applying() {
+                break;
+            }
+            self.lineage.extend(self.state.at);
+            match entry.payload {
+                Payload::Checkpoint => self.save_state(cx),
+                Payload::Members(_) if self.has(Flaw::LateMembers) => self.adopt_members(cx),
+                _ => {}
+            }
+            let asker = self
+                .leading
+                .as_mut()
+                .and_then(|leading| leading.askers.pop_front_if(|(asked, _)| *asked == index));
+            if let (Some((_, asker)), Some(outcome)) = (asker, outcome) {
+                self.answer(asker, outcome, cx);
+            }
+            // Questions must get their turn between two long entries.
+            if is_continued {
+                break;
+            }
+        }
+        if self.is_applying() || self.state.at.index < self.committed && self.state.at.index > before {
+            cx.send_now(cx.me, Message::Apply);
+        }
+        if self.state.at.index > before {
+            self.answer_local_reads(false, cx);
+            self.answer_reads(cx);
+            self.set_wake(cx);
+            self.forget_entries(self.log.bytes_between(before, self.state.at.index));
+            self.ask_for_checkpoint(cx);
+        }
+    }
+
+    /// Whether the machine is in the middle of an entry: see [`Machine::apply_part`].
+    #[must_use]
+    pub const fn is_applying(&self) -> bool {
+        self.state.unfinished.is_some()
+    }
+
+    /// The next committed entry with its index. A change in several parts becomes one entry again, with the index of its last
+    /// part, or nothing if it cannot be read.
+    fn next_entry(&self) -> Option<(u64, Option<Shared<M::Entry>>)> {
+        if let Some((index, entry)) = &self.state.unfinished {
+            return Some((*index, Some(entry.clone())));
+        }
+        let committed = |index: u64| self.log.get(index).filter(|_| index <= self.committed).cloned();
+        let mut bytes = Vec::new();
+        for index in self.state.at.index + 1.. {
+            let entry = committed(index)?;
+            match &entry.payload {
+                Payload::Part(part) => bytes.extend_from_slice(part),
+                Payload::LastPart { request, draw, rest } => {
+                    bytes.extend_from_slice(rest);
+                    let change = postcard::from_bytes(&bytes).ok();
+                    let whole = change.map(|change| {
+                        let payload = Payload::Change { request: *request, draw: *draw, entry: change };
+                        Entry { term: entry.term, at: entry.at, payload }.into()
+                    });
+                    return Some((index, whole));
+                }
+                // If parts came before, their leader was deposed, and the last part is missing.
+                _ => return Some((index, Some(entry))),
+            }
+        }
+        None
+    }
+
+    /// From which leader an entry is.
+    fn origin(&self, index: u64) -> Origin {
+        match &self.leading {
+            _ if index <= self.restored => Origin::Restored,
+            Some(leading) if index >= leading.began => Origin::Own,
+            _ => Origin::Other,
+        }
+    }
+
+    /// A question whose answer must hold everything that was answered before.
+    pub(super) fn read(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
+        let index = self.committed;
+        if let Some(leading) = &mut self.leading {
+            leading.reads.push_back(Read { asker, query, asked: cx.now, index: index.max(leading.began) });
+        }
+        self.answer_reads(cx);
+    }
+
+    /// Answers the questions since which a majority has confirmed that this node leads.
+    pub(super) fn answer_reads(&mut self, cx: &mut Cx<'_, M>) {
+        let is_sure = self.has(Flaw::StaleReads) || self.raft.holds_lease(cx.now);
+        let followed = if is_sure { Some(cx.now) } else { self.raft.followed_at() };
+        let applied = self.state.at.index;
+        let stale = self.has(Flaw::StaleReads);
+        while !self.is_applying()
+            && let Some(leading) = &mut self.leading
+            && let Some(read) = leading.reads.pop_front_if(|read| {
+                followed.is_some_and(|followed| read.asked <= followed) && (read.index <= applied || stale)
+            })
+        {
+            self.tell(read.asker, &read.query, true, cx);
+        }
+        self.confirm(followed, cx);
+    }
+
+    /// Begins a round of heartbeats for the questions that still wait, unless one is under way.
+    fn confirm(&mut self, followed: Option<Time>, cx: &mut Cx<'_, M>) {
+        let Some(leading) = &mut self.leading else { return };
+        let Some(last) = leading.reads.back().map(|read| read.asked) else { return };
+        let is_under_way = leading.confirming.is_some_and(|began| followed.is_none_or(|at| at < began));
+        if !is_under_way && followed.is_none_or(|at| at < last) {
+            leading.confirming = Some(cx.now);
+            self.elect(Raft::confirm, cx);
+            // The only voter needs nobody's answer.
+            if self.raft.followed_at() == Some(cx.now) {
+                self.answer_reads(cx);
+            }
+        }
+    }
+
+    /// Answers a question from the present state. Returns false if it must wait.
+    fn tell(&mut self, asker: Asker, query: &M::Query, is_last: bool, cx: &mut Cx<'_, M>) -> bool {
+        let answer = if self.is_applying() { None } else { self.state.machine.query(query, is_last) };
+        let Some(answer) = answer else { return false };
+        let index = self.applied();
+        self.answer(asker, Outcome::Done { index, answer }, cx);
+        true
+    }
+
+    /// A question that any replica may answer.
+    pub(super) fn read_local(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
+        if self.tell(asker, &query, false, cx) {
+            return;
+        }
+        if self.local_reads.0.len() >= LOCAL_READS_MAX {
+            return self.answer(asker, Outcome::Refused(Refusal::Busy), cx);
+        }
+        self.local_reads.0.push_back((cx.now, asker, query));
+        self.set_retry(cx);
+    }
+
+    /// Asks the machine again for those who wait. With `only_old`, those who have waited long enough get an answer.
+    pub(super) fn answer_local_reads(&mut self, only_old: bool, cx: &mut Cx<'_, M>) {
+        for _ in 0..self.local_reads.0.len() {
+            let Some((since, asker, query)) = self.local_reads.0.pop_front() else { return };
+            let is_old = cx.now.since(since) >= LOCAL_READ_TIME;
+            if only_old && !is_old || !self.tell(asker, &query, is_old, cx) {
+                self.local_reads.0.push_back((since, asker, query));
+            }
+        }
+    }
+
+    /// Sets the timer for what the machine has to do next. A timer that runs out too early does no harm.
+    fn set_wake(&mut self, cx: &mut Cx<'_, M>) {
+        if self.leading.is_some()
+            && let Some(at) = self.state.machine.wake_at()
+        {
+            let after = at.since(self.clock.read(cx.now)).max(TICK_MIN);
+            if self.wakes.is_none_or(|wakes| cx.now + after < wakes) {
+                cx.set(Timer::Wake, after);
+                self.wakes = Some(cx.now + after);
+            }
+        }
+    }
+
+    pub(super) fn wake(&mut self, cx: &mut Cx<'_, M>) {
+        let now = self.clock.read(cx.now);
+        match self.state.machine.wake_at() {
+            Some(at) if self.leading.is_some() && at <= now => self.write(Payload::Tick, cx),
+            _ => self.set_wake(cx),
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! The last defence: a replica never gives up an entry that it knows as committed.
+//!
+//! Raft never asks that of a replica, unless voters have forgotten what they promised: an old copy of a disk was put back by
+//! hand, or empty disks have founded a second log. The replica then halts, and leaves its data as they are. It does not
+//! record the halt: after a restart, it takes part again if the other history is gone.
+
+use seedbed_contract::refusal::Refusal;
+use seedbed_contract::{Machine, NodeId, Protocol};
+use seedbed_core_elections::raft::{self, Position};
+
+use super::entry::Shared;
+use super::group::{Cx, Group};
+use super::lineage::{Lineage, Mark};
+use super::messages::{Message, Notice};
+use super::stamp::Stamp;
+
+impl<M: Machine> Group<M> {
+    /// The last entry in this node's log that it knows as committed, also from an earlier life.
+    pub(super) fn known_commit(&self) -> Position {
+        self.committed_position().max(self.remembered_commit)
+    }
+
+    /// Whether the sender of a stamp and this node have committed entries of different logs.
+    pub(super) fn is_foreign(&self, stamp: &Stamp) -> bool {
+        let identities = self.lineage.identity.zip(stamp.identity);
+        identities.is_some_and(|(own, other)| own != other)
+            && stamp.is_established
+            && self.known_commit().index > 0
+    }
+
+    /// A node of another log has sent a message. Its terms and positions mean nothing here. A log with a leader goes on, so
+    /// that one node with a wrong folder cannot stop a cluster.
+    pub(super) fn on_foreign(
+        &mut self,
+        from: NodeId,
+        message: &<Self as Protocol>::Message,
+        cx: &mut Cx<'_, M>,
+    ) {
+        let is_from_leader = matches!(
+            message,
+            Message::Append { .. }
+                | Message::Offer { .. }
+                | Message::Election { message: raft::Message::Heartbeat { .. }, .. }
+        );
+        // A single voter elects itself, also after it has lost the log that gave it company.
+        if self.leader().is_some() && self.raft.voters().ids() != [self.me] {
+            return;
+        }
+        self.foreigner = Some(from);
+        if is_from_leader {
+            self.keep_data(from, Refusal::OtherLog, cx);
+        }
+    }
+
+    /// Whether the node may take these entries of its leader, which follow on `after`. If not, it has halted.
+    pub(super) fn admits_entries(
+        &mut self,
+        leader: NodeId,
+        after: Position,
+        entries: &[Shared<M::Entry>],
+        cx: &mut Cx<'_, M>,
+    ) -> bool {
+        let known = self.known_commit().index;
+        let positions = (after.index + 1..=known).zip(entries);
+        let mut positions = positions.map(|(index, entry)| Position { term: entry.term, index });
+        let is_contradicted = self.contradicts(after) || positions.any(|entry| self.contradicts(entry));
+        self.halt_if(is_contradicted, leader, cx)
+    }
+
+    /// Whether the node may take the state of its leader, which ends with the entry `at`. If not, it has halted.
+    pub(super) fn admits_state(
+        &mut self,
+        leader: NodeId,
+        at: Position,
+        lineage: Option<&Lineage>,
+        cx: &mut Cx<'_, M>,
+    ) -> bool {
+        let known = self.known_commit();
+        let is_lacking = lineage.is_some_and(|lineage| lineage.lacks(known, self.lineage.mark(known.term)));
+        // In one log, the terms never fall.
+        let has_earlier_term = at.index >= known.index && at.term < known.term;
+        self.halt_if(is_lacking || has_earlier_term || self.contradicts(at), leader, cx)
+    }
+
+    /// Whether the node may follow a leader with this stamp. If so, it adopts the leader's identity and marks. If not, it has
+    /// halted.
+    pub(super) fn admits_leader(
+        &mut self,
+        leader: NodeId,
+        stamp: Option<&Stamp>,
+        cx: &mut Cx<'_, M>,
+    ) -> bool {
+        let Some(stamp) = stamp.filter(|_| self.is_careful()) else { return true };
+        let known = self.known_commit();
+        let other_leaders = stamp.marks.iter().filter(|mark| self.lineage.rejects(**mark));
+        if let Some(term) = other_leaders.map(|mark| mark.term).min() {
+            // This node's entries from that term on are not those of the leader, although their positions may be the same.
+            if !self.halt_if(known.index > 0 && known.term >= term, leader, cx) {
+                return false;
+            }
+            let shared = self.log.common(Position { term: term.saturating_sub(1), index: u64::MAX });
+            self.truncate(shared.index + 1, cx);
+            self.store_truncation(shared.index + 1, cx);
+        }
+        let mut is_changed = false;
+        for mark in &stamp.marks {
+            is_changed |= self.lineage.set_mark(*mark);
+        }
+        if known.index == 0 || self.lineage.identity.is_none() {
+            is_changed |= std::mem::replace(&mut self.lineage.identity, stamp.identity) != stamp.identity;
+        }
+        if is_changed {
+            self.note_lineage(cx);
+        }
+        true
+    }
+
+    /// Draws the mark of this node's term as a leader. The first leader of a log draws its identity, too.
+    pub(super) fn mark_term(&mut self, cx: &mut Cx<'_, M>) {
+        // The number of this life is a random draw. The clock tells lives apart where a scenario has fixed all draws.
+        let number = self.requests.life_number() ^ cx.wall.0;
+        self.lineage.set_mark(Mark { term: self.term(), number });
+        if self.log.last().index == 0 {
+            self.lineage.identity = Some(number);
+        }
+        self.note_lineage(cx);
+    }
+
+    /// Whether an entry of the leader is another than the one that this node knows as committed at the same index.
+    fn contradicts(&self, entry: Position) -> bool {
+        let known = self.known_commit();
+        if entry.index > known.index {
+            return false;
+        }
+        let own_term = self.log.term(entry.index).or_else(|| self.lineage.term_at(entry.index));
+        entry.term > known.term || own_term.is_some_and(|term| term != entry.term)
+    }
+
+    /// Returns whether the node goes on.
+    fn halt_if(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
+        let halts = is_contradicted && self.is_careful();
+        if halts {
+            self.keep_data(leader, Refusal::Contradicted, cx);
+        }
+        !halts
+    }
+
+    fn keep_data(&mut self, leader: NodeId, refusal: Refusal, cx: &mut Cx<'_, M>) {
+        cx.notify(Notice::Conflict { leader, committed: self.known_commit().index });
+        self.halt(refusal, cx);
+    }
+}

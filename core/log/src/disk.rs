@@ -1,0 +1,499 @@
+//! What a node writes to its disk, and what it finds there when it starts.
+//!
+//! Term and vote have a part of the log for themselves. Entries and checkpoints come in generations, each with a part of its
+//! own. A checkpoint begins a generation, copies the entries after it there, and adds the pages of the state one by one. Each
+//! page waits until the disk has the one before, so that entries of clients come in between. At the end, the earlier
+//! generations are superfluous.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use seedbed_contract::refusal::Refusal;
+use seedbed_contract::{Duration, Input, Machine, Protocol, Tag, Time};
+use seedbed_core_elections::raft::{self, Position, Raft};
+use serde::Serialize;
+
+use super::entry::Payload;
+use super::group::{Cx, Group, VOTES};
+use super::log::Log;
+use super::members::{Membership, Memberships};
+use super::messages::{Message, Notice, Outcome, Record};
+use super::notes::{History, Notes};
+use super::parameters::Flaw;
+use super::retired::FORGOTTEN_BYTES;
+use super::state::State;
+
+/// The most records with entries of a leader that wait for its disk.
+const WRITING_MAX: usize = 2;
+/// The most bytes of entries in one record.
+const RECORD_BYTES: usize = 1 << 20;
+/// After a checkpoint, so many bytes of the entries that it covers stay in memory for followers that lack them.
+const KEPT_BYTES: usize = 1 << 20;
+/// The log grows to this size before a checkpoint, however large the state is.
+const LOG_MAX: usize = 64 << 20;
+
+/// What a node has asked its disk to keep.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct Disk<M: Machine> {
+    /// The last entry that the disk was asked to keep.
+    saved: u64,
+    /// The present generation, and the first one that is not superfluous.
+    generation: u32,
+    oldest: u32,
+    /// The pages in this generation, and their bytes.
+    pages: u32,
+    bytes: usize,
+    /// The last record of term and vote that the node knows of.
+    vote: Option<raft::Record>,
+    /// Whether this step has written term and vote.
+    pub(super) has_voted: bool,
+    /// When the leader wrote the entries that its disk has not confirmed yet.
+    waits: VecDeque<Time>,
+    /// Whether the disk has refused something, and nothing has been stored since.
+    pub(super) is_full: bool,
+    saving: Option<Box<Saving<M>>>,
+    /// The last checkpoint, and the size of its state.
+    checkpoint: (u64, usize),
+    /// The hash of the state at the last checkpoint.
+    checked: Option<(u64, [u8; 32])>,
+}
+
+/// A state that is being saved.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+struct Saving<M: Machine> {
+    state: State<M>,
+    members: Membership,
+    /// The place of the next page; none if all pages are written.
+    place: Option<Bytes>,
+    #[serde(skip)]
+    hash: blake3::Hasher,
+}
+
+impl<M: Machine> Default for Disk<M> {
+    fn default() -> Self {
+        Self {
+            saved: 0,
+            generation: 0,
+            oldest: 0,
+            pages: 0,
+            bytes: 0,
+            vote: Some(raft::Record::default()),
+            has_voted: false,
+            waits: VecDeque::new(),
+            is_full: false,
+            saving: None,
+            checkpoint: (0, 0),
+            checked: None,
+        }
+    }
+}
+
+/// The part of the log that holds a generation.
+pub(super) const fn part(generation: u32) -> Tag {
+    Tag(2 + generation)
+}
+
+impl<M: Machine> Disk<M> {
+    /// The record of term and vote, if it is another than before.
+    pub(super) fn news_of(&mut self, vote: Option<raft::Record>) -> Option<raft::Record> {
+        if self.vote == vote {
+            return None;
+        }
+        self.vote = vote;
+        self.has_voted |= vote.is_some();
+        vote
+    }
+
+    pub(super) fn truncate(&mut self, from: u64) {
+        self.saved = self.saved.min(from - 1);
+    }
+
+    pub(super) fn restart_after(&mut self, index: u64) {
+        self.saved = index;
+        self.checkpoint = (index, self.bytes);
+    }
+
+    pub(super) fn await_nothing(&mut self) {
+        self.waits.clear();
+    }
+
+    pub(super) fn has_stored(&mut self) {
+        self.waits.pop_front();
+    }
+
+    pub(super) const fn generation(&self) -> u32 {
+        self.generation
+    }
+
+    /// Whether the disk has not answered for so long.
+    pub(super) fn is_hanging(&self, now: Time, patience: Duration) -> bool {
+        self.waits.front().is_some_and(|since| now.since(*since) >= patience)
+    }
+
+    pub(super) fn begin_generation(&mut self) {
+        self.generation += 1;
+        (self.pages, self.bytes) = (0, 0);
+        self.saving = None;
+    }
+
+    pub(super) fn write_page(&mut self, bytes: Bytes, cx: &mut Cx<'_, M>) {
+        self.pages += 1;
+        self.bytes += bytes.len();
+        let generation = self.generation;
+        cx.persist_in(part(generation), Record::Page { generation, bytes });
+    }
+
+    /// All pages are written.
+    pub(super) fn end_checkpoint(&self, at: Position, members: &Membership, cx: &mut Cx<'_, M>) {
+        let (generation, pages) = (self.generation, self.pages);
+        let members = Box::new(members.clone());
+        cx.persist_in(part(generation), Record::Checkpoint { generation, at, pages, members });
+    }
+
+    /// The disk has a whole checkpoint: earlier generations are superfluous.
+    pub(super) fn drop_earlier(&mut self, cx: &mut Cx<'_, M>) {
+        let generation = self.generation;
+        for old in self.oldest..generation {
+            cx.checkpoint_in(part(old), Vec::new());
+        }
+        // A full disk can only refuse records: this one stands for the removals.
+        cx.persist_in(part(generation), Record::Superfluous { generation: self.oldest });
+        if let Some(vote) = self.vote {
+            // Then nothing before this generation counts, and the store frees that room without rewriting the state.
+            cx.checkpoint_in(VOTES, vec![Record::Vote(vote)]);
+        }
+        self.oldest = generation;
+    }
+}
+
+impl<M: Machine> Group<M> {
+    /// The last entry in the latest checkpoint.
+    #[must_use]
+    pub const fn last_checkpoint(&self) -> u64 {
+        self.disk.checkpoint.0
+    }
+
+    /// Writes the entries that the disk does not have yet.
+    pub(super) fn store_all(&mut self, cx: &mut Cx<'_, M>) {
+        let last = self.log.last().index;
+        while self.disk.saved < last {
+            let (generation, first) = (self.disk.generation, self.disk.saved + 1);
+            let entries = self.log.batch(first, usize::MAX, RECORD_BYTES);
+            if entries.is_empty() {
+                return;
+            }
+            self.disk.saved += entries.len() as u64;
+            cx.persist_in(part(generation), Record::Entries { generation, first, entries });
+        }
+    }
+
+    /// Records that the entries from this index on are gone, although no others take their place yet.
+    pub(super) fn store_truncation(&self, first: u64, cx: &mut Cx<'_, M>) {
+        let generation = self.disk.generation;
+        cx.persist_in(part(generation), Record::Entries { generation, first, entries: Vec::new() });
+    }
+
+    /// Writes the leader's new entries, unless enough are on their way to the disk: then they go together later.
+    pub(super) fn store_own(&mut self, cx: &mut Cx<'_, M>) {
+        if self.config.is_volatile {
+            return self.take_as_stored(cx);
+        }
+        if self.disk.waits.len() < WRITING_MAX && self.disk.saved < self.log.last().index {
+            self.store_all(cx);
+            self.disk.waits.push_back(cx.now);
+            cx.send(cx.me, Message::Stored { term: self.term(), last: self.disk.saved });
+            if self.has(Flaw::Unsynced) {
+                self.count(cx);
+            }
+        }
+    }
+
+    /// The leader asks for a checkpoint, if the log has become long enough.
+    pub(super) fn ask_for_checkpoint(&mut self, cx: &mut Cx<'_, M>) {
+        let (checkpoint, size) = self.disk.checkpoint;
+        let Some(leading) = &mut self.leading else { return };
+        let limit = (self.config.parameters.checkpoint.0 as usize).max((2 * size).min(LOG_MAX));
+        let is_free = self.disk.saving.is_none() && leading.checkpoint <= self.state.at.index;
+        if is_free && self.log.bytes_after(checkpoint) > limit {
+            leading.checkpoint = self.log.last().index + 1;
+            self.write(Payload::Checkpoint, cx);
+        }
+    }
+
+    /// Begins to save the state. A node that is still busy with an earlier checkpoint leaves this one out.
+    pub(super) fn save_state(&mut self, cx: &mut Cx<'_, M>) {
+        if self.config.is_volatile {
+            self.disk.checkpoint = (self.state.at.index, 0);
+            return self.forget_entries(0);
+        }
+        if self.disk.saving.is_some() || self.installing.is_some() {
+            return;
+        }
+        // Until the checkpoint is whole, the earlier generations count: they must have everything up to here.
+        self.store_all(cx);
+        self.disk.begin_generation();
+        self.disk.saved = self.state.at.index;
+        self.store_all(cx);
+        self.disk.saving = Some(Box::new(Saving {
+            state: self.state.clone(),
+            members: self.members.at(self.state.at.index).clone(),
+            place: Some(Bytes::new()),
+            hash: blake3::Hasher::new(),
+        }));
+        // Not in this step, which may still write entries: see `on_disk_full`.
+        cx.send(cx.me, Message::Save);
+    }
+
+    /// Saves the next page of the state. The disk has all pages before it.
+    pub(super) fn save_page(&mut self, cx: &mut Cx<'_, M>) {
+        let Some(mut saving) = self.disk.saving.take() else { return };
+        let Some(place) = saving.place else { return self.end_saving(*saving, cx) };
+        let Some(page) = saving.state.page(&place) else { return };
+        saving.hash.update(&page.bytes);
+        self.disk.write_page(page.bytes, cx);
+        if page.next.is_none() {
+            let at = if self.has(Flaw::EarlyIndex) { self.state.at } else { saving.state.at };
+            self.disk.end_checkpoint(at, &saving.members, cx);
+        }
+        saving.place = page.next;
+        self.disk.saving = Some(saving);
+        cx.send(cx.me, Message::Save);
+    }
+
+    /// The disk has the whole checkpoint.
+    fn end_saving(&mut self, saving: Saving<M>, cx: &mut Cx<'_, M>) {
+        let (at, hash) = (saving.state.at, *saving.hash.finalize().as_bytes());
+        self.retired.add(Some(saving.state));
+        self.note_all(cx);
+        self.disk.drop_earlier(cx);
+        self.disk.checkpoint = (at.index, self.disk.bytes);
+        self.disk.checked = Some((at.index, hash));
+        self.forget_entries(0);
+        cx.notify(Notice::Checkpoint { index: at.index, pages: self.disk.pages });
+        if let Some(leader) = self.leader() {
+            cx.send_now(leader, Message::Checked { index: at.index, hash });
+        }
+    }
+
+    /// Frees some more of the entries that the last checkpoint covers: more bytes than the step has `applied`.
+    pub(super) fn forget_entries(&mut self, applied: usize) {
+        let keep = if self.config.is_volatile { 0 } else { KEPT_BYTES };
+        self.log.forget(self.disk.checkpoint.0, keep, FORGOTTEN_BYTES + applied);
+        self.members.forget(self.log.base().index);
+    }
+
+    /// Most replicas have another state than this one.
+    pub(super) fn on_diverged(&mut self, index: u64, hash: [u8; 32], cx: &mut Cx<'_, M>) {
+        if self.disk.checked.is_some_and(|(checked, own)| checked == index && own != hash) {
+            let generation = self.disk.generation;
+            cx.persist_in(part(generation), Record::Diverged { index });
+            cx.notify(Notice::Diverged { index });
+            self.halt(Refusal::Diverged, cx);
+        }
+    }
+
+    /// Stops for good, and tells everybody who waits.
+    pub(super) fn halt(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
+        self.elect(Raft::resign, cx);
+        self.raft.bar(true);
+        self.halted = Some(refusal);
+        self.refuse_all(refusal, cx);
+    }
+
+    /// The disk has stored something.
+    pub(super) fn on_disk_has_room(&mut self, cx: &mut Cx<'_, M>) {
+        if std::mem::take(&mut self.disk.is_full) {
+            self.note_all(cx);
+        }
+    }
+
+    /// The disk has refused a record, and everything that the same step wrote after it. No step writes entries after term
+    /// and vote, so the record tells which entries are missing.
+    pub(super) fn on_disk_full(&mut self, record: Record<M::Entry>, cx: &mut Cx<'_, M>) {
+        if let Record::Entries { first, .. } = &record {
+            let first = *first;
+            self.disk.saved = self.disk.saved.min(first - 1);
+            if self.has(Flaw::ReusedIndex) && self.leading.is_some() {
+                self.log.truncate(first.max(self.committed + 1));
+                self.disk.waits.clear();
+                return;
+            }
+        } else if record.is_note() {
+            // The protocol around the log does not call notes lazy. Any entries may have followed on this one.
+            self.disk.saved = self.disk.saved.min(self.log.base().index.max(self.disk.checkpoint.0));
+        } else if let Some(leading) = &self.leading {
+            // The protocol around a leader may have added entries in the same step.
+            self.disk.saved = self.disk.saved.min(leading.stored.max(self.disk.checkpoint.0));
+        }
+        if let Record::Superfluous { generation } = record {
+            self.disk.oldest = self.disk.oldest.min(generation);
+        }
+        if !self.disk.is_full {
+            cx.notify(Notice::Full);
+        }
+        self.disk.is_full = true;
+        (self.disk.saving, self.installing) = (None, None);
+        self.disk.waits.clear();
+        let record = raft::Record::default();
+        self.elect(|raft, cx| raft.step(Input::Full { record }, cx), cx);
+    }
+
+    /// A life begins, with what the disk has.
+    pub(super) fn start(&mut self, mut log: Vec<Record<M::Entry>>, cx: &mut Cx<'_, M>) {
+        self.requests.open(cx.dice.below(u64::MAX));
+        self.led = cx.now;
+        let votes: Vec<raft::Record> = log.iter().filter_map(Record::vote).collect();
+        let vote = votes.last().copied();
+        let notes = Notes::take(&mut log);
+        let is_empty = log.is_empty();
+        match (self.recover(log), notes) {
+            (Some(()), Some(notes)) => self.recall(notes, is_empty, cx),
+            _ => self.halted = Some(Refusal::Unreadable),
+        }
+        let latest = self.log.get(self.log.last().index).map_or(self.state.now, |entry| entry.at);
+        self.clock.hear(latest.max(self.state.now), cx.now);
+        if let Some(vote) = vote {
+            self.disk.vote = Some(vote);
+            self.raft.keep(vote);
+        }
+        self.elect(|raft, cx| raft.step(Input::Start { log: votes }, cx), cx);
+        if let Some(refusal) = self.halted {
+            if refusal == Refusal::Unreadable {
+                cx.notify(Notice::Unreadable);
+            }
+            return self.raft.bar(true);
+        }
+        self.adopt_members(cx);
+        self.ask_what_was(cx);
+    }
+
+    /// Takes over what earlier lives have noted. `is_empty` tells whether the disk holds nothing else.
+    fn recall(&mut self, notes: Notes, is_empty: bool, cx: &mut Cx<'_, M>) {
+        self.disk.oldest = notes.oldest.map_or(self.disk.oldest, |oldest| oldest.min(self.disk.oldest));
+        if !self.is_careful() {
+            return;
+        }
+        self.remembered_commit =
+            notes.committed.into_iter().rfind(|entry| self.log.has(*entry)).unwrap_or_default();
+        self.floor = self.floor.max(self.remembered_commit);
+        self.lineage = notes.lineage;
+        self.occasion = notes.occasion;
+        self.history = History::at_start(notes.history, is_empty, self.log.last(), notes.occasion);
+        if self.history != notes.history.unwrap_or_default() {
+            // Before any other record, or the next life would take this disk for whole.
+            self.note_history(cx);
+        }
+        if self.is_recovering() {
+            cx.notify(Notice::Recovering);
+        }
+    }
+
+    /// Takes over the last complete checkpoint and the entries after it. Returns `None` if this program cannot read them.
+    fn recover(&mut self, mut log: Vec<Record<M::Entry>>) -> Option<()> {
+        log.sort_by_key(Record::generation);
+        let generations = || log.iter().filter(|record| record.vote().is_none()).map(Record::generation);
+        self.disk.generation = generations().max().unwrap_or_default();
+        let mut from = 0;
+        let complete = log.iter().rev().find_map(|record| match record {
+            Record::Checkpoint { generation, at, pages, members } => {
+                Some((*generation, *at, *pages, members))
+            }
+            _ => None,
+        });
+        if let Some((generation, at, pages, members)) = complete {
+            self.load(&log, generation, at, pages)?;
+            self.log = Log::after(at);
+            self.members = Memberships::of(at.index, (**members).clone());
+            (self.committed, self.verified, self.floor) = (at.index, at.index, at);
+            from = generation;
+        }
+        let is_there =
+            |record: &&Record<M::Entry>| !matches!(record, Record::Vote(_) | Record::Diverged { .. });
+        self.disk.oldest = log.iter().filter(is_there).map(Record::generation).min().unwrap_or(from);
+        for record in log {
+            match record {
+                Record::Entries { generation, first, entries } if generation >= from => {
+                    self.take_back(first, entries)?;
+                }
+                Record::Diverged { .. } => self.halted = Some(Refusal::Diverged),
+                _ => {}
+            }
+        }
+        self.disk.saved = self.log.last().index;
+        self.restored = self.disk.saved;
+        Some(())
+    }
+
+    fn load(&mut self, log: &[Record<M::Entry>], from: u32, at: Position, pages: u32) -> Option<()> {
+        self.state = State::new(&self.config.rules);
+        let mut found = 0;
+        for record in log {
+            if let Record::Page { generation, bytes } = record
+                && *generation == from
+            {
+                found += 1;
+                self.disk.bytes += bytes.len();
+                self.state.load(bytes).then_some(())?;
+            }
+        }
+        self.state.at = at;
+        self.disk.checkpoint = (at.index, self.disk.bytes);
+        (found == pages).then_some(())
+    }
+
+    /// Entries of an earlier life, in the order in which they were written.
+    fn take_back(&mut self, first: u64, entries: Vec<Arc<super::Entry<M::Entry>>>) -> Option<()> {
+        if entries.is_empty() && first > self.log.base().index {
+            self.log.truncate(first);
+            self.members.truncate(first);
+        }
+        for (index, entry) in (first..).zip(entries) {
+            if index <= self.log.base().index {
+                continue;
+            }
+            // A checkpoint copies entries, and a crash may have cut the copy short.
+            let is_same = |held: &Arc<_>| *held == entry || !self.is_careful();
+            if self.log.term(index) == Some(entry.term) && self.log.get(index).is_some_and(is_same) {
+                continue;
+            }
+            self.log.truncate(index);
+            self.members.truncate(index);
+            (index == self.log.last().index + 1).then_some(())?;
+            if let Payload::Members(members) = &entry.payload {
+                self.members.push(index, (**members).clone());
+            }
+            self.log.push(entry);
+        }
+        Some(())
+    }
+
+    /// Gives all own clients the same refusal, except those whose change may have reached a leader.
+    fn refuse_all(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
+        for number in self.requests.numbers() {
+            let refusal = if self.requests.may_take_effect(number) { Refusal::Unknown } else { refusal };
+            self.finish(number, Outcome::Refused(refusal), cx);
+        }
+    }
+}
+
+impl<E> Record<E> {
+    const fn vote(&self) -> Option<raft::Record> {
+        match self {
+            Self::Vote(vote) => Some(*vote),
+            _ => None,
+        }
+    }
+
+    const fn generation(&self) -> u32 {
+        match self {
+            Self::Entries { generation, .. }
+            | Self::Page { generation, .. }
+            | Self::Checkpoint { generation, .. }
+            | Self::Superfluous { generation } => *generation,
+            Self::Vote(_) | Self::Diverged { .. } => 0,
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! A follower: it takes entries or a whole state from its leader.
+
+use bytes::Bytes;
+use seedbed_contract::refusal::Refusal;
+use seedbed_contract::{Machine, NodeId, Page};
+use seedbed_core_elections::raft::{Position, Raft};
+use serde::Serialize;
+
+use super::entry::Shared;
+use super::group::{Cx, Group};
+use super::lineage::Lineage;
+use super::log::Log;
+use super::members::{Membership, Memberships};
+use super::messages::{Message, Notice};
+use super::parameters::Flaw;
+use super::stamp::{Detail, Stamp};
+use super::standing::Standing;
+use super::state::State;
+
+/// The content of [`Message::Append`].
+pub(super) struct Append<E> {
+    pub(super) term: u64,
+    pub(super) after: Position,
+    pub(super) entries: Vec<Shared<E>>,
+    pub(super) committed: Position,
+}
+
+/// A state that a follower receives page by page.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct Installing<M: Machine> {
+    leader: NodeId,
+    at: Position,
+    members: Membership,
+    lineage: Option<Box<Lineage>>,
+    state: State<M>,
+    /// The place of the next page; none if all have arrived.
+    place: Option<Bytes>,
+}
+
+impl<M: Machine> Group<M> {
+    pub(super) fn on_append(
+        &mut self,
+        from: NodeId,
+        Append { term, after, entries, committed }: Append<M::Entry>,
+        stamp: Option<&Stamp>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        let mut follows = false;
+        self.elect(|raft, cx| follows = raft.follow(from, term, cx), cx);
+        if !follows && self.has(Flaw::Unfenced) && self.verified_by == from && after == self.log.last() {
+            return self.take_unfenced(from, term, entries, cx);
+        }
+        if !follows {
+            return self.acknowledge(from, 0, cx);
+        }
+        if !self.admits_entries(from, after, &entries, cx) || !self.admits_leader(from, stamp, cx) {
+            return;
+        }
+        self.floor = self.floor.max(committed);
+        let base = self.log.base();
+        if after.index >= base.index && !self.log.has(after) {
+            let common = self.log.common(after);
+            return cx.send_now(from, Message::Lacking { term, after: after.index, common });
+        }
+        // Entries that a checkpoint covers are committed, and so the same everywhere.
+        let covered = usize::try_from(base.index.saturating_sub(after.index)).unwrap_or(usize::MAX);
+        let last = after.index + entries.len() as u64;
+        let first = after.index.max(base.index) + 1;
+        for (index, entry) in (first..).zip(entries.into_iter().skip(covered)) {
+            match self.log.term(index) {
+                Some(term) if term == entry.term => continue,
+                Some(_) if index <= self.committed => return self.halt(Refusal::Diverged, cx),
+                Some(_) => self.truncate(index, cx),
+                None => {}
+            }
+            self.take(index, entry, cx);
+        }
+        self.verify(last);
+        self.acknowledge(from, last, cx);
+        self.commit(committed.index.min(self.verified), cx);
+        self.advance_recovery(cx);
+    }
+
+    /// A deliberate bug: see [`Flaw::Unfenced`].
+    fn take_unfenced(&mut self, from: NodeId, term: u64, entries: Vec<Shared<M::Entry>>, cx: &mut Cx<'_, M>) {
+        entries.into_iter().for_each(|entry| self.take(self.log.last().index + 1, entry, cx));
+        self.store_all(cx);
+        cx.send(from, Message::Appended { term, matched: self.log.last().index, counts: true });
+    }
+
+    /// The log is the same as that of the present leader up to this entry.
+    fn verify(&mut self, upto: u64) {
+        self.verified = self.verified.max(upto);
+        (self.verified_in, self.verified_by) = (self.term(), self.leader().unwrap_or(self.me));
+    }
+
+    /// Tells the leader which entries this node has on disk, in its latest term.
+    pub(super) fn acknowledge(&mut self, leader: NodeId, matched: u64, cx: &mut Cx<'_, M>) {
+        // A full disk may have refused them before.
+        self.store_all(cx);
+        self.elect(Raft::save_term, cx);
+        let counts = matches!(self.standing, Standing::Sound);
+        if self.disk.is_full {
+            // It comes back if the disk has room again.
+            cx.send(cx.me, Message::Stored { term: self.term(), last: 0 });
+        }
+        let message = Message::Appended { term: self.term(), matched, counts };
+        if self.has(Flaw::Unsynced) { cx.send_now(leader, message) } else { cx.send(leader, message) }
+    }
+
+    fn take(&mut self, index: u64, entry: Shared<M::Entry>, cx: &mut Cx<'_, M>) {
+        self.clock.hear(entry.at, cx.now);
+        let members = match &entry.payload {
+            super::Payload::Members(members) => Some((**members).clone()),
+            _ => None,
+        };
+        self.log.push(entry);
+        if let Some(members) = members {
+            self.note_members(index, members, cx);
+        }
+    }
+
+    /// An entry says who the members are, from now on.
+    pub(super) fn note_members(&mut self, index: u64, members: Membership, cx: &mut Cx<'_, M>) {
+        cx.notify(Notice::Members { index, voters: members.voters.iter().copied().collect() });
+        self.members.push(index, members);
+        self.adopt_members(cx);
+    }
+
+    /// Removes entries that the leader does not have.
+    pub(super) fn truncate(&mut self, from: u64, cx: &mut Cx<'_, M>) {
+        self.log.truncate(from);
+        self.disk.truncate(from);
+        self.restored = self.restored.min(from - 1);
+        self.verified = self.verified.min(from - 1);
+        if self.members.since() >= from {
+            self.members.truncate(from);
+            self.adopt_members(cx);
+        }
+    }
+
+    /// The leader has forgotten entries that this node lacks, and offers its state.
+    pub(super) fn on_offer(
+        &mut self,
+        from: NodeId,
+        term: u64,
+        at: Position,
+        members: Membership,
+        stamp: Option<Stamp>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        let mut follows = false;
+        self.elect(|raft, cx| follows = raft.follow(from, term, cx), cx);
+        if !follows {
+            return self.acknowledge(from, 0, cx);
+        }
+        let lineage = match stamp.as_ref().map(|stamp| &stamp.detail) {
+            Some(Detail::Lineage(lineage)) => Some(lineage.clone()),
+            _ => None,
+        };
+        if !self.admits_state(from, at, lineage.as_deref(), cx)
+            || !self.admits_leader(from, stamp.as_ref(), cx)
+        {
+            return;
+        }
+        if at.index <= self.committed || self.log.has(at) {
+            // The state is committed, so this log is the leader's up to there.
+            self.verify(at.index.max(self.committed));
+            self.acknowledge(from, self.verified, cx);
+            return self.commit(at.index, cx);
+        }
+        // One that is on its way to the disk comes first.
+        let is_other = |installing: &Installing<M>| {
+            installing.place.is_some() && (installing.leader, installing.at) != (from, at)
+        };
+        if self.installing.as_deref().is_none_or(is_other) {
+            let state = State::new(&self.config.rules);
+            self.disk.begin_generation();
+            let installing =
+                Installing { leader: from, at, members, lineage, state, place: Some(Bytes::new()) };
+            self.retired.add(self.installing.replace(Box::new(installing)).map(|before| before.state));
+        }
+        self.fetch(cx);
+    }
+
+    fn fetch(&self, cx: &mut Cx<'_, M>) {
+        if let Some(installing) = &self.installing
+            && let Some(place) = installing.place.clone()
+        {
+            cx.send_now(installing.leader, Message::Fetch { at: installing.at, place });
+        }
+    }
+
+    pub(super) fn on_page(
+        &mut self,
+        from: NodeId,
+        at: Position,
+        place: &Bytes,
+        page: Page,
+        cx: &mut Cx<'_, M>,
+    ) {
+        let Some(installing) = &mut self.installing else { return };
+        if (installing.leader, installing.at, installing.place.as_ref()) != (from, at, Some(place)) {
+            return;
+        }
+        if !installing.state.load(&page.bytes) {
+            return self.halt(Refusal::Unreadable, cx);
+        }
+        self.disk.write_page(page.bytes, cx);
+        installing.place = page.next;
+        if installing.place.is_some() {
+            return self.fetch(cx);
+        }
+        self.disk.end_checkpoint(at, &installing.members, cx);
+        cx.send(cx.me, Message::Install(at));
+    }
+
+    /// Takes over the state that has arrived. The disk has it.
+    pub(super) fn install(&mut self, at: Position, cx: &mut Cx<'_, M>) {
+        let is_meant =
+            |installing: &mut Box<Installing<M>>| installing.at == at && installing.place.is_none();
+        let Some(installing) = self.installing.take_if(is_meant) else { return };
+        let Installing { leader, members, lineage, mut state, .. } = *installing;
+        let is_superfluous = at.index <= self.committed || self.log.has(at);
+        if let Some(lineage) = lineage.filter(|_| !is_superfluous) {
+            self.lineage.adopt(*lineage);
+        }
+        self.note_all(cx);
+        self.disk.drop_earlier(cx);
+        if is_superfluous {
+            return self.retired.add(Some(state));
+        }
+        state.at = at;
+        self.clock.hear(state.now, cx.now);
+        self.disk.restart_after(at.index);
+        self.restored = self.restored.min(at.index);
+        self.retired.add(Some(std::mem::replace(&mut self.state, state)));
+        self.retired.log = Some(Box::new(std::mem::replace(&mut self.log, Log::after(at))));
+        (self.committed, self.verified) = (at.index, at.index);
+        self.floor = self.floor.max(at);
+        self.members = Memberships::of(at.index, members);
+        self.adopt_members(cx);
+        cx.notify(Notice::Installed { index: at.index });
+        self.acknowledge(leader, at.index, cx);
+        self.answer_local_reads(false, cx);
+        self.advance_recovery(cx);
+    }
+}

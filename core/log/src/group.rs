@@ -1,0 +1,522 @@
+//! A replica: how it starts, and who handles which input.
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::refusal::Refusal;
+use seedbed_contract::{
+    Context, Embeds, Input, InputOf, Lifted, Machine, Members, Never, NodeId, Occasion, Protocol, Tag, Time,
+};
+use seedbed_core_elections as election;
+use seedbed_core_elections::Elector;
+use seedbed_core_elections::raft::{self, Position, Raft};
+use serde::Serialize;
+
+use super::apply::LocalReads;
+use super::disk::Disk;
+use super::follower::{Append, Installing};
+use super::leader::Leading;
+use super::lineage::Lineage;
+use super::log::Log;
+use super::members::{Membership, Memberships};
+use super::messages::{Command, Message, Notice, Outcome, Record, Timer, Tip};
+use super::notes::History;
+use super::parameters::{Config, Flaw};
+use super::requests::Requests;
+use super::retired::Retired;
+use super::stamp::{Encoded, Stamp};
+use super::standing::{Seen, Standing};
+use super::state::State;
+
+/// A node that replicates a machine, or forwards the requests of its clients to those that do.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub struct Group<M: Machine> {
+    #[serde(skip)]
+    pub(super) config: Arc<Config<M::Rules>>,
+    pub(super) me: NodeId,
+    pub(super) raft: Raft,
+    pub(super) log: Log<M::Entry>,
+    pub(super) members: Memberships,
+    /// The nodes of the cluster, if the driver has named them. Only these can become members.
+    pub(super) nodes: OrderedSet<NodeId>,
+    /// The last entry that this node knows to be committed, and has.
+    pub(super) committed: u64,
+    /// The same as an earlier life has noted it. The node applies these entries only when a leader has confirmed them.
+    pub(super) remembered_commit: Position,
+    /// The last entry that the node knows to be committed, whether it has it or not.
+    pub(super) floor: Position,
+    /// A committed entry that no voter holds any more. Up to here, `floor` keeps nobody from leading.
+    pub(super) lost_commit: Position,
+    /// The state after the last entry that this node has applied.
+    pub(super) state: State<M>,
+    pub(super) clock: LogClock,
+    /// The latest time at which this node knew a leader, or led.
+    pub(super) led: Time,
+    pub(super) disk: Disk<M>,
+    /// The last entry that is the same in the log of the latest leader, with the leader's term, and that leader.
+    pub(super) verified: u64,
+    pub(super) verified_in: u64,
+    pub(super) verified_by: NodeId,
+    /// The last entry that this node may have had before its disk was replaced by an older copy, and until when it helps
+    /// only candidates that have it.
+    pub(super) had: (Position, Time),
+    pub(super) standing: Standing,
+    pub(super) history: History,
+    /// The circumstances in which this life began.
+    pub(super) occasion: Occasion,
+    pub(super) lineage: Lineage,
+    /// A node of another log that has written to this one since it last had a leader.
+    pub(super) foreigner: Option<NodeId>,
+    #[serde(skip)]
+    pub(super) last_stamp: Option<Encoded>,
+    pub(super) leading: Option<Box<Leading<M>>>,
+    pub(super) installing: Option<Box<Installing<M>>>,
+    pub(super) requests: Requests<M>,
+    pub(super) local_reads: LocalReads<M>,
+    /// Why the node does nothing any more.
+    pub(super) halted: Option<Refusal>,
+    #[serde(skip)]
+    pub(super) retired: Retired<M>,
+    /// What the protocol around this one must do, as long as this node leads.
+    #[serde(skip)]
+    pub(super) outputs: Vec<(Origin, M::Output)>,
+    /// The last entry that the disk had when this life began.
+    pub(super) restored: u64,
+    /// When the timer for the machine runs out.
+    pub(super) wakes: Option<Time>,
+}
+
+/// From which entry an output of the machine is.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Origin {
+    /// This node leads, and has written the entry in its term. So it acts on the output.
+    Own,
+    /// Another leader has written the entry.
+    Other,
+    /// An earlier life of this node had the entry, and may have reported the output.
+    Restored,
+}
+
+pub(super) type Cx<'a, M> = Context<'a, Group<M>>;
+
+/// The log's clock, as this node continues it.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(super) struct LogClock {
+    base: Time,
+    since: Time,
+}
+
+impl LogClock {
+    /// The log's time, when the node's steady clock shows `now`.
+    pub(super) fn read(self, now: Time) -> Time {
+        self.base + now.since(self.since)
+    }
+
+    /// Leaves out the time since `from`, in which nobody led: what ends by this clock could not be renewed.
+    pub(super) fn skip(&mut self, from: Time, now: Time) {
+        self.since = (self.since + now.since(from)).min(now);
+    }
+
+    /// An entry has been written at this time.
+    pub(super) fn hear(&mut self, at: Time, now: Time) {
+        *self = Self { base: at, since: now };
+    }
+}
+
+impl<M: Machine> Protocol for Group<M> {
+    const VERSION: u16 = M::VERSION;
+    const OLDEST: u16 = M::OLDEST;
+    type Config = Config<M::Rules>;
+    type Message = Message<M::Entry, M::Query, M::Answer>;
+    type Timer = Timer;
+    type Command = Command<M::Entry, M::Query>;
+    type Reply = Outcome<M::Answer>;
+    type Record = Record<M::Entry>;
+    type Notice = Notice;
+    type Job = Never;
+    type Outcome = Never;
+
+    fn boot(config: &Arc<Self::Config>, me: NodeId) -> Self {
+        Self {
+            config: Arc::clone(config),
+            me,
+            raft: Raft::boot(&config.election, me),
+            log: Log::after(Position::default()),
+            members: Memberships::of(0, Membership::of(config.voters.iter().copied())),
+            nodes: OrderedSet::new(),
+            committed: 0,
+            remembered_commit: Position::default(),
+            floor: Position::default(),
+            lost_commit: Position::default(),
+            state: State::new(&config.rules),
+            clock: LogClock::default(),
+            led: Time::ZERO,
+            disk: Disk::default(),
+            verified: 0,
+            verified_in: 0,
+            verified_by: me,
+            had: (Position::default(), Time::ZERO),
+            standing: Standing::Sound,
+            history: History::default(),
+            occasion: Occasion::default(),
+            lineage: Lineage::default(),
+            foreigner: None,
+            last_stamp: None,
+            leading: None,
+            installing: None,
+            requests: Requests::default(),
+            local_reads: LocalReads::default(),
+            halted: None,
+            retired: Retired::new(),
+            outputs: Vec::new(),
+            restored: 0,
+            wakes: None,
+        }
+    }
+
+    fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+        self.disk.has_voted = false;
+        self.retired.shed();
+        match input {
+            Input::Start { log } => self.start(log, cx),
+            Input::Command { id, .. } if self.halted.is_some() => self.refuse(id, cx),
+            Input::Command { id, command } => self.command(id, command, cx),
+            _ if self.halted.is_some() => {}
+            Input::Members(members) => self.first_members(&members, cx),
+            Input::Message { from, message, blob } => {
+                self.receive(from, message, blob.as_ref().and_then(Stamp::read), cx);
+            }
+            Input::Timer { timer: Timer::Election(timer) } => {
+                self.elect(|raft, cx| raft.step(Input::Timer { timer }, cx), cx);
+                if timer == raft::Timer::Heartbeat {
+                    self.tend(cx);
+                }
+            }
+            Input::Timer { timer: Timer::Retry } => self.retry(cx),
+            Input::Timer { timer: Timer::Linger } if self.leads() => self.replicate(cx),
+            Input::Timer { timer: Timer::Linger } => {}
+            Input::Timer { timer: Timer::Wake } => {
+                self.wakes = None;
+                self.wake(cx);
+            }
+            Input::Full { record } => self.on_disk_full(record, cx),
+            Input::Link { .. } | Input::Blob(_) | Input::Ran { .. } => {}
+        }
+    }
+
+    fn role(&self) -> &'static str {
+        match self.raft.role() {
+            _ if self.halted.is_some() => "halted",
+            _ if !self.members.current().is_voter(self.me) => "observer",
+            role => role,
+        }
+    }
+
+    fn is_lazy(record: &Self::Record) -> bool {
+        record.is_note()
+    }
+
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        Record::of_occasion(occasion)
+    }
+}
+
+/// The roles of a node in every group.
+pub const ROLES: &[&str] = &["leader", "candidate", "follower", "observer", "halted"];
+
+/// Term and vote have a part of the disk for themselves.
+pub(super) const VOTES: Tag = Tag(1);
+
+impl<M: Machine> Embeds<Raft> for Group<M> {
+    type Slot = Tip;
+    fn message(tip: Tip, message: raft::Message) -> Self::Message {
+        Message::Election { message, tip }
+    }
+    fn timer(_: Tip, timer: raft::Timer) -> Timer {
+        Timer::Election(timer)
+    }
+    fn record(_: Tip, record: raft::Record) -> Self::Record {
+        Record::Vote(record)
+    }
+    fn job(_: Tip, job: Never) -> Never {
+        job
+    }
+    fn tag(_: Tip, _: Tag) -> Tag {
+        VOTES
+    }
+}
+
+impl<M: Machine> Group<M> {
+    #[cfg(test)]
+    pub(super) fn role_name(&self) -> &'static str {
+        self.role()
+    }
+
+    /// The machine, as this replica knows it.
+    #[must_use]
+    pub const fn machine(&self) -> &M {
+        &self.state.machine
+    }
+
+    /// The leader that this node knows.
+    #[must_use]
+    pub fn leader(&self) -> Option<NodeId> {
+        self.raft.leader()
+    }
+
+    /// Whether this node leads.
+    #[must_use]
+    pub fn leads(&self) -> bool {
+        self.leading.is_some()
+    }
+
+    /// The latest term that this node knows.
+    #[must_use]
+    pub fn term(&self) -> u64 {
+        self.raft.term()
+    }
+
+    /// The members that count for this node.
+    #[must_use]
+    pub fn members(&self) -> &Membership {
+        self.members.current()
+    }
+
+    /// The last committed entry that this node has, as the machine numbers it: see [`Moment::index`](seedbed_contract::Moment).
+    #[must_use]
+    pub const fn committed(&self) -> u64 {
+        self.state.version_of(self.committed)
+    }
+
+    /// The last entry that this node has applied, as the machine numbers it.
+    #[must_use]
+    pub const fn applied(&self) -> u64 {
+        self.state.version_of(self.state.at.index)
+    }
+
+    /// Names and values for the status of the node.
+    #[must_use]
+    pub fn group_facts(&self) -> Vec<(&'static str, String)> {
+        let voters: Vec<String> = self.members().voters.iter().map(ToString::to_string).collect();
+        vec![
+            ("leader", self.leader().map_or_else(|| "none".into(), |leader| leader.to_string())),
+            ("term", self.term().to_string()),
+            ("committed", self.committed().to_string()),
+            ("voters", voters.join(" ")),
+        ]
+    }
+
+    /// Why the node should get no requests.
+    #[must_use]
+    pub fn unready(&self) -> Option<String> {
+        if let Some(refusal) = self.halted {
+            return Some(refusal.to_string());
+        }
+        if self.disk.is_full {
+            return Some("the disk is full".into());
+        }
+        if let Some(status) = self.recovery_status() {
+            return Some(status);
+        }
+        if self.leader().is_some() || !self.members().contains(self.me) {
+            return None;
+        }
+        Some(match self.foreigner {
+            Some(node) => format!(
+                "there is no leader, and {node} holds a log of another identity: see \"Two histories\" in docs/cloud/lost-disks.md"
+            ),
+            None => "there is no leader: no majority of the voters can be reached".into(),
+        })
+    }
+
+    /// What the machine wants to be done. The protocol around this one takes it after each step.
+    pub fn take_outputs(&mut self) -> Vec<(Origin, M::Output)> {
+        std::mem::take(&mut self.outputs)
+    }
+
+    /// Whether a majority has followed this leader just now. A node that was paused may have been replaced.
+    #[must_use]
+    pub fn is_followed(&self, now: Time) -> bool {
+        self.raft.is_followed(now)
+    }
+
+    /// Whether the disk refuses records.
+    #[must_use]
+    pub const fn is_full(&self) -> bool {
+        self.disk.is_full
+    }
+
+    /// Why the node does nothing any more, if it has stopped.
+    #[must_use]
+    pub const fn halted(&self) -> Option<Refusal> {
+        self.halted
+    }
+
+    /// The log's clock.
+    #[must_use]
+    pub fn clock(&self, now: Time) -> Time {
+        self.clock.read(now).max(self.state.now)
+    }
+
+    /// Whether a node belongs to the cluster, as far as this one knows.
+    pub(super) fn is_known(&self, node: NodeId) -> bool {
+        self.nodes.is_empty() || self.nodes.contains(&node)
+    }
+
+    pub(super) fn has(&self, flaw: Flaw) -> bool {
+        self.config.parameters.flaw == flaw
+    }
+
+    /// Whether the node recovers from lost disks, and defends its committed entries. These precautions would hide planted bugs,
+    /// and a volatile log has no disk to lose.
+    pub(super) fn is_careful(&self) -> bool {
+        self.has(Flaw::None) && !self.config.is_volatile
+    }
+
+    /// Runs a step of the election, and reacts to what it reports.
+    pub(super) fn elect(&mut self, run: impl FnOnce(&mut Raft, &mut Context<'_, Raft>), cx: &mut Cx<'_, M>) {
+        let last = self.log.last();
+        let (had, until) = self.had;
+        let floor = match cx.now < until {
+            // What is known to be committed would hide this bug.
+            _ if self.has(Flaw::OldTerms) || self.has(Flaw::SingleChanges) => Position::default(),
+            true => self.floor.max(had),
+            false => self.floor,
+        };
+        let floor = if floor <= self.lost_commit { Position::default() } else { floor };
+        let target = match &self.standing {
+            Standing::Recovering(recovery) => recovery.target,
+            Standing::Sound | Standing::Returned(..) => Position::default(),
+        };
+        self.raft.set_log(last, floor.max(target));
+        let term = self.log.term(self.committed).unwrap_or_default();
+        let tip = Tip { last, committed: Position { term, index: self.committed } };
+        let (raft, effects_before) = (&mut self.raft, cx.effect_count());
+        let Lifted { notices, .. } = cx.embed(tip, |cx| run(raft, cx));
+        self.stamp_election(effects_before, cx);
+        if let Some(record) = self.disk.news_of(self.raft.saved()) {
+            cx.send(cx.me, Message::Kept(record));
+        }
+        for notice in notices {
+            cx.notify(Notice::Election(notice));
+            match notice {
+                election::Notice::Leading { .. } => self.lead(cx),
+                election::Notice::Following { leader, .. } => {
+                    self.foreigner = None;
+                    self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
+                    self.led = cx.now;
+                    // After an old copy was put back, a term may have two leaders.
+                    if self.verified_in != self.term() || self.is_careful() && self.verified_by != leader {
+                        self.verified = self.committed;
+                    }
+                    self.send_again(cx);
+                }
+                election::Notice::SteppedDown { .. } if self.leading.is_some() => {
+                    self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
+                    self.led = cx.now;
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// The driver names the first members. Once the log names members, only the log does.
+    fn first_members(&mut self, members: &Members, cx: &mut Cx<'_, M>) {
+        self.nodes = members.voters.iter().chain(&*members.others).copied().collect();
+        if self.members.since() == 0 && !members.voters.is_empty() {
+            self.members = Memberships::of(0, Membership::of(members.voters.iter().copied()));
+            self.adopt_members(cx);
+            self.ask_what_was(cx);
+        }
+    }
+
+    /// The members in the log have changed.
+    pub(super) fn adopt_members(&mut self, cx: &mut Cx<'_, M>) {
+        let members = match self.has(Flaw::LateMembers) {
+            true => self.members.at(self.state.at.index),
+            false => self.members.current(),
+        };
+        let electorate = members.electorate();
+        self.elect(|raft, cx| raft.set_voters(electorate, cx), cx);
+    }
+
+    fn receive(
+        &mut self,
+        from: NodeId,
+        message: <Self as Protocol>::Message,
+        stamp: Option<Stamp>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        if let Some(stamp) = &stamp {
+            if self.is_foreign(stamp) {
+                return self.on_foreign(from, &message, cx);
+            }
+            self.raise_version_floor(stamp.version_floor, cx);
+            self.lost_commit = self.lost_commit.max(stamp.lost_commit);
+        }
+        match message {
+            Message::Election { message, tip } => self.on_election(from, message, tip, stamp.as_ref(), cx),
+            Message::Append { term, after, entries, committed } => {
+                self.on_append(from, Append { term, after, entries, committed }, stamp.as_ref(), cx);
+            }
+            Message::Appended { term, matched, counts } => self.on_appended(from, term, matched, counts, cx),
+            Message::Lacking { term, after, common } => self.on_lacking(from, term, after, common, cx),
+            Message::Stored { term, last } if from == cx.me => self.on_stored(term, last, cx),
+            Message::Kept(record) if from == cx.me => {
+                self.raft.keep(record);
+                self.on_disk_has_room(cx);
+            }
+            Message::Apply if from == cx.me => self.apply(cx),
+            Message::Save if from == cx.me => self.save_page(cx),
+            Message::Install(at) if from == cx.me => self.install(at, cx),
+            Message::TakeOver { term } if term == self.term() => self.elect(Raft::take_over, cx),
+            Message::Request { number, ask } => self.on_request(from, number, ask, cx),
+            Message::Answer { number, outcome } => self.finish(number, outcome, cx),
+            Message::Elsewhere { number, leader } => self.on_elsewhere(from, number, leader, cx),
+            Message::Offer { term, at, members } => self.on_offer(from, term, at, members, stamp, cx),
+            Message::Fetch { at, place } => self.on_fetch(from, at, &place, cx),
+            Message::Page { at, place, page } => self.on_page(from, at, &place, page, cx),
+            Message::Checked { index, hash } => self.on_checked(from, index, hash, cx),
+            Message::Diverged { index, hash } => self.on_diverged(index, hash, cx),
+            Message::Returned => self.on_returned(from, stamp.as_ref(), cx),
+            Message::Seen { term, committed, had, members } => {
+                self.on_seen(from, Seen { term, committed, had, members }, stamp, cx);
+            }
+            Message::Stored { .. }
+            | Message::Kept(_)
+            | Message::Apply
+            | Message::Save
+            | Message::Install(_)
+            | Message::TakeOver { .. } => {}
+        }
+    }
+
+    fn on_election(
+        &mut self,
+        from: NodeId,
+        message: raft::Message,
+        tip: Tip,
+        stamp: Option<&Stamp>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        self.floor = self.floor.max(tip.committed);
+        if let Standing::Recovering(recovery) = &mut self.standing {
+            recovery.contact = Some(from);
+        }
+        let is_heartbeat = matches!(message, raft::Message::Heartbeat { .. });
+        self.elect(|raft, cx| raft.step(Input::Message { from, message, blob: None }, cx), cx);
+        if is_heartbeat && self.leader() == Some(from) {
+            let is_current = matches!(message, raft::Message::Heartbeat { term, .. } if term == self.term());
+            if is_current && !self.admits_leader(from, stamp, cx) {
+                return;
+            }
+            self.led = cx.now;
+            self.commit(tip.committed.index.min(self.verified), cx);
+        }
+        if matches!(message, raft::Message::HeartbeatAck { .. }) {
+            self.repair(from, tip, cx);
+            self.answer_reads(cx);
+        }
+    }
+}

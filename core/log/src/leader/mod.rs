@@ -1,0 +1,476 @@
+//! The leader: it writes entries, brings them to the followers, and counts who has them.
+
+mod reconfiguration;
+
+use std::collections::VecDeque;
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Duration, Machine, NodeId, Opening, Time};
+use seedbed_core_elections::raft::{Position, Raft};
+use serde::Serialize;
+use smallvec::SmallVec;
+
+use super::apply::Read;
+use super::entry::{Asker, Entry, Payload};
+use super::group::{Cx, Group};
+use super::members::{MemberChange, Membership};
+use super::messages::{Message, Timer, Tip};
+use super::parameters::Flaw;
+use super::stamp::Detail;
+use super::state::State;
+
+/// Entries of one message: so many, and so many bytes.
+const BATCH: (usize, usize) = (1024, 64 << 10);
+/// The most messages with entries on their way to one follower. What is proposed meanwhile goes together into the next one.
+const WINDOW: u32 = 2;
+/// The shortest wait for a batch. A timer may run out a moment early, and must not be set again for no time at all.
+const LINGER_MIN: Duration = Duration::from_micros(10);
+/// A disk that does not answer for so many election timeouts hangs. Now and then, a store takes long to tidy up.
+const DISK_PATIENCE: u64 = 10;
+/// The checkpoints of which a leader compares the hashes.
+const CHECKS_MAX: usize = 4;
+
+/// What a leader knows, from its election until it steps down.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct Leading<M: Machine> {
+    /// Its first entry. Once that is committed, so are all before it.
+    pub(super) began: u64,
+    followers: OrderedMap<NodeId, Progress>,
+    /// The last entry that its own disk has.
+    pub(super) stored: u64,
+    /// Who waits for an entry, in the order of the entries.
+    pub(super) askers: VecDeque<(u64, Asker)>,
+    /// The questions that wait until a majority has confirmed that this node leads.
+    pub(super) reads: VecDeque<Read<M::Query>>,
+    /// When the round of heartbeats began that is to confirm them.
+    pub(super) confirming: Option<Time>,
+    /// Who waits for which change of members.
+    changing: Vec<(Asker, MemberChange)>,
+    /// The voter that is to lead, and since when.
+    transfer: Option<(NodeId, Time)>,
+    /// A state for followers that lack forgotten entries, with the members at that time.
+    offer: Option<(State<M>, Membership)>,
+    /// Of the last checkpoints, the hash of each replica.
+    checks: OrderedMap<u64, OrderedMap<NodeId, [u8; 32]>>,
+    /// The last entry that asks for a checkpoint.
+    pub(super) checkpoint: u64,
+}
+
+/// What a leader knows of a follower.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Progress {
+    /// The last entry that the follower has on disk.
+    matched: u64,
+    /// Whether that is a promise.
+    counts: bool,
+    /// The last entry that the follower has ever acknowledged.
+    promised: u64,
+    /// The next entry to send.
+    next: u64,
+    /// Messages with entries that have no answer yet.
+    on_their_way: u32,
+    /// When the last of them left, or the last page.
+    sent: Time,
+    /// Whether it is unknown where the logs agree. Then one message at a time finds out.
+    is_probing: bool,
+    /// Whether the follower gets the leader's state.
+    is_installing: bool,
+    /// Whether its last acknowledgement came when the entries were committed already: the quorum is faster without it.
+    is_spare: bool,
+}
+
+impl Progress {
+    const fn new(next: u64, now: Time) -> Self {
+        Self {
+            matched: 0,
+            counts: false,
+            promised: 0,
+            next,
+            on_their_way: 0,
+            sent: now,
+            is_probing: true,
+            is_installing: false,
+            is_spare: false,
+        }
+    }
+
+    /// Starts anew after the last entry that both have.
+    const fn probe(&mut self) {
+        (self.next, self.on_their_way) = (self.matched + 1, 0);
+        (self.is_probing, self.is_installing) = (true, false);
+    }
+}
+
+impl<M: Machine> Leading<M> {
+    /// The state that this leader has kept for followers.
+    pub(super) fn into_offer(self) -> Option<State<M>> {
+        self.offer.map(|(state, _)| state)
+    }
+}
+
+impl<M: Machine> Group<M> {
+    /// The node has won an election.
+    pub(super) fn lead(&mut self, cx: &mut Cx<'_, M>) {
+        self.installing = None;
+        self.foreigner = None;
+        self.mark_term(cx);
+        self.disk.await_nothing();
+        let began = self.log.last().index + 1;
+        self.clock.skip(self.led, cx.now);
+        self.leading = Some(Box::new(Leading {
+            began,
+            followers: OrderedMap::new(),
+            stored: 0,
+            askers: VecDeque::new(),
+            reads: VecDeque::new(),
+            confirming: None,
+            changing: Vec::new(),
+            transfer: None,
+            offer: None,
+            checks: OrderedMap::new(),
+            checkpoint: 0,
+        }));
+        self.follow_members(cx.now);
+        // The first entry of all names the members, so that the log alone says who they are.
+        let first = match self.members.since() {
+            // Who has this bug also lacks the entry, which hides it.
+            _ if self.has(Flaw::OldTerms) && began > 1 => return self.replicate(cx),
+            0 => Payload::Members(Box::new(self.members.current().clone())),
+            _ => Payload::Begin,
+        };
+        let opening = Opening { now: self.clock(cx.now), wall: cx.wall, is_first: began == 1 };
+        self.write(first, cx);
+        if self.applied() < self.history.version_floor {
+            self.write(Payload::Raise { floor: self.history.version_floor }, cx);
+        }
+        if let Some(entry) = M::opening(&self.config.rules, opening) {
+            self.change(entry, cx);
+        }
+        self.send_again(cx);
+    }
+
+    /// Keeps a record of each member, and of nobody else.
+    fn follow_members(&mut self, now: Time) {
+        let next = self.log.last().index + 1;
+        let Some(leading) = &mut self.leading else { return };
+        let members = self.members.current().all();
+        leading.followers.retain(|node, _| members.contains(node));
+        for node in members.into_iter().filter(|node| *node != self.me) {
+            if !leading.followers.contains_key(&node) {
+                leading.followers.insert(node, Progress::new(next, now));
+            }
+        }
+    }
+
+    /// Appends an entry to the log, and begins to replicate it.
+    pub(super) fn write(&mut self, payload: Payload<M::Entry>, cx: &mut Cx<'_, M>) {
+        let at = self.clock.read(cx.now);
+        self.append(Entry { term: self.term(), at, payload }, cx);
+        self.replicate(cx);
+    }
+
+    fn append(&mut self, entry: Entry<M::Entry>, cx: &mut Cx<'_, M>) {
+        let index = self.log.last().index + 1;
+        let members = match &entry.payload {
+            Payload::Members(members) => Some((**members).clone()),
+            _ => None,
+        };
+        self.log.push(entry.into());
+        if let Some(members) = members {
+            self.note_members(index, members, cx);
+            self.follow_members(cx.now);
+        }
+    }
+
+    /// Brings new entries to the disk and to all followers that can take them.
+    pub(super) fn replicate(&mut self, cx: &mut Cx<'_, M>) {
+        self.store_own(cx);
+        let Some(leading) = &self.leading else { return };
+        let last = self.log.last().index;
+        let mut ready = SmallVec::<[NodeId; 4]>::new();
+        let mut next_batch = Time::MAX;
+        for (node, progress) in &leading.followers {
+            let has_room = progress.on_their_way < if progress.is_probing { 1 } else { WINDOW };
+            if progress.next > last || !has_room || progress.is_installing {
+                continue;
+            }
+            let due = progress.sent + self.config.parameters.linger;
+            let lingers = progress.is_spare && !progress.is_probing && cx.now < due;
+            match lingers && self.log.bytes_after(progress.next - 1) < BATCH.1 {
+                true => next_batch = next_batch.min(due),
+                false => ready.push(*node),
+            }
+        }
+        if next_batch < Time::MAX {
+            cx.set(Timer::Linger, next_batch.since(cx.now).max(LINGER_MIN));
+        }
+        for node in ready {
+            self.send_entries(node, cx);
+        }
+    }
+
+    /// Sends a follower its next entries, or none to find out where the logs agree.
+    fn send_entries(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
+        let (term, mut committed) = (self.term(), self.committed_position());
+        let Some(leading) = &mut self.leading else { return };
+        let Some(progress) = leading.followers.get_mut(&node) else { return };
+        if progress.is_probing && self.config.parameters.flaw == Flaw::SyncCommits {
+            committed = self.log.last();
+        }
+        let after = progress.next - 1;
+        let Some(before) = self.log.term(after) else { return self.offer(node, cx) };
+        let entries = self.log.batch(progress.next, BATCH.0, BATCH.1);
+        if !progress.is_probing {
+            progress.next += entries.len() as u64;
+        }
+        progress.on_their_way += 1;
+        progress.sent = cx.now;
+        let after = Position { term: before, index: after };
+        let mut terms = SmallVec::<[u64; 4]>::from_slice(&[before]);
+        for entry in &entries {
+            if terms.last() != Some(&entry.term) {
+                terms.push(entry.term);
+            }
+        }
+        self.send_stamped(
+            node,
+            Message::Append { term, after, entries, committed },
+            &terms,
+            Detail::None,
+            cx,
+        );
+    }
+
+    /// The last entry that a follower has promised to keep, as far as this leader knows.
+    pub(super) fn has_promised(&self, node: NodeId) -> Option<Position> {
+        let index = self.leading.as_ref()?.followers.get(&node)?.promised;
+        Some(Position { term: self.log.term(index)?, index })
+    }
+
+    pub(super) fn committed_position(&self) -> Position {
+        Position { term: self.log.term(self.committed).unwrap_or_default(), index: self.committed }
+    }
+
+    /// Offers the leader's state to a follower that lacks forgotten entries.
+    fn offer(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
+        let term = self.term();
+        let Some(leading) = &mut self.leading else { return };
+        // An older state is good enough as long as the log follows on it.
+        if leading.offer.as_ref().is_none_or(|(state, _)| state.at.index < self.log.base().index) {
+            if self.state.unfinished.is_some() {
+                return;
+            }
+            let members = self.members.at(self.state.at.index).clone();
+            self.retired.add(leading.offer.replace((self.state.clone(), members)).map(|(state, _)| state));
+        }
+        if let Some(progress) = leading.followers.get_mut(&node)
+            && let Some((state, members)) = &leading.offer
+        {
+            (progress.is_installing, progress.sent) = (true, cx.now);
+            let (at, members) = (state.at, members.clone());
+            let lineage = Detail::Lineage(Box::new(self.lineage.clone()));
+            self.send_stamped(node, Message::Offer { term, at, members }, &[at.term], lineage, cx);
+        }
+    }
+
+    /// A follower asks for a page of the offered state.
+    pub(super) fn on_fetch(&mut self, from: NodeId, at: Position, place: &bytes::Bytes, cx: &mut Cx<'_, M>) {
+        let Some(leading) = &mut self.leading else { return };
+        if let Some((state, _)) = leading.offer.as_mut().filter(|(state, _)| state.at == at)
+            && let Some(page) = state.page(place)
+        {
+            if let Some(progress) = leading.followers.get_mut(&from) {
+                progress.sent = cx.now;
+            }
+            cx.send_now(from, Message::Page { at, place: place.clone(), page });
+        }
+    }
+
+    pub(super) fn on_appended(
+        &mut self,
+        from: NodeId,
+        term: u64,
+        matched: u64,
+        counts: bool,
+        cx: &mut Cx<'_, M>,
+    ) {
+        self.elect(|raft, cx| raft.hear_term(term, cx), cx);
+        let (is_current, last) = (term == self.term(), self.log.last().index);
+        let Some(leading) = self.leading.as_mut().filter(|_| is_current) else { return };
+        let Some(progress) = leading.followers.get_mut(&from) else { return };
+        if matched > last {
+            return;
+        }
+        progress.on_their_way = progress.on_their_way.saturating_sub(1);
+        progress.matched = progress.matched.max(matched);
+        progress.promised = progress.promised.max(matched);
+        progress.counts = counts;
+        progress.is_spare = matched <= self.committed;
+        progress.next = progress.next.max(progress.matched + 1);
+        (progress.is_probing, progress.is_installing) = (false, false);
+        if !leading.followers.values().any(|progress| progress.is_installing) {
+            self.retired.add(leading.offer.take().map(|(state, _)| state));
+        }
+        self.count(cx);
+        self.replicate(cx);
+    }
+
+    /// A follower lacks the entry on which others should follow.
+    pub(super) fn on_lacking(
+        &mut self,
+        from: NodeId,
+        term: u64,
+        after: u64,
+        common: Position,
+        cx: &mut Cx<'_, M>,
+    ) {
+        self.elect(|raft, cx| raft.hear_term(term, cx), cx);
+        let is_current = term == self.term();
+        let common = self.log.common(common).index;
+        let Some(leading) = self.leading.as_mut().filter(|_| is_current) else { return };
+        let Some(progress) = leading.followers.get_mut(&from) else { return };
+        // An answer to an earlier message tells nothing new.
+        if after < progress.matched || after >= progress.next + u64::from(progress.is_probing) {
+            return;
+        }
+        // A follower that lacks what it has acknowledged has lost it with its disk.
+        progress.matched = progress.matched.min(common);
+        progress.probe();
+        progress.next = (common + 1).min(after.max(1));
+        self.send_entries(from, cx);
+    }
+
+    /// A heartbeat was answered. Whoever lacks entries although nothing is on its way gets them again.
+    pub(super) fn repair(&mut self, node: NodeId, tip: Tip, cx: &mut Cx<'_, M>) {
+        let (last, patience) = (self.log.last().index, self.config.parameters.timeout_min);
+        let committed = self.committed;
+        let Some(leading) = &mut self.leading else { return };
+        let Some(progress) = leading.followers.get_mut(&node) else { return };
+        // A follower that has started again does not know that its log is right, and commits nothing.
+        let is_unsure = tip.committed.index < committed && cx.now.since(progress.sent) >= patience;
+        if progress.on_their_way > 0 || progress.is_installing {
+            return;
+        }
+        if tip.last.index < progress.matched {
+            // The follower has lost entries with its disk.
+            progress.matched = tip.last.index;
+            progress.probe();
+        } else if progress.matched >= last && progress.counts && !is_unsure {
+            return;
+        }
+        self.send_entries(node, cx);
+    }
+
+    /// Sends again what got no answer.
+    fn repeat(&mut self, cx: &mut Cx<'_, M>) {
+        let patience = self.config.parameters.timeout_min;
+        let Some(leading) = &mut self.leading else { return };
+        let mut late = Vec::new();
+        for (node, progress) in leading.followers.iter_mut() {
+            let waits = progress.on_their_way > 0 || progress.is_installing;
+            if waits && cx.now.since(progress.sent) >= patience {
+                progress.probe();
+                late.push(*node);
+            }
+        }
+        for node in late {
+            self.send_entries(node, cx);
+        }
+    }
+
+    /// A follower has started again: what was on its way is lost, and what it promised does not count yet.
+    pub(super) fn has_returned(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
+        let Some(leading) = &mut self.leading else { return };
+        let Some(progress) = leading.followers.get_mut(&node) else { return };
+        progress.counts = false;
+        progress.probe();
+        self.send_entries(node, cx);
+    }
+
+    /// The leader's own disk has its entries up to this one.
+    pub(super) fn on_stored(&mut self, term: u64, last: u64, cx: &mut Cx<'_, M>) {
+        self.disk.has_stored();
+        self.on_disk_has_room(cx);
+        let is_current = term == self.term();
+        if let Some(leading) = self.leading.as_mut().filter(|_| is_current) {
+            leading.stored = leading.stored.max(last);
+            self.count(cx);
+            self.store_own(cx);
+        }
+    }
+
+    /// A leader without a disk has its entries as soon as it has written them.
+    pub(super) fn take_as_stored(&mut self, cx: &mut Cx<'_, M>) {
+        let last = self.log.last().index;
+        if let Some(leading) = self.leading.as_mut().filter(|leading| leading.stored < last) {
+            leading.stored = last;
+            self.count(cx);
+        }
+    }
+
+    /// The last entry that a quorum has on disk.
+    fn replicated(&self) -> Option<u64> {
+        let leading = self.leading.as_ref()?;
+        let own = if self.has(Flaw::Unsynced) { self.log.last().index } else { leading.stored };
+        let matched = |node: NodeId| match leading.followers.get(&node) {
+            _ if node == self.me => Some(own),
+            Some(progress) if progress.counts => Some(progress.matched),
+            _ => Some(0),
+        };
+        match self.has(Flaw::LateMembers) {
+            true => self.members.at(self.state.at.index).electorate().reached(matched),
+            false => self.raft.voters().reached(matched),
+        }
+    }
+
+    /// Commits what a quorum has, if the last entry of it is of this term (paper 5.4.2).
+    pub(super) fn count(&mut self, cx: &mut Cx<'_, M>) {
+        let Some(index) = self.replicated() else { return };
+        if self.log.term(index) == Some(self.term()) || self.has(Flaw::OldTerms) {
+            self.commit(index, cx);
+        }
+        self.tend_members(cx);
+        self.hand_over(cx);
+    }
+
+    /// Goes on with everything that takes long, at each heartbeat.
+    pub(super) fn tend(&mut self, cx: &mut Cx<'_, M>) {
+        let patience = self.config.parameters.timeout_max;
+        if self.leading.is_some()
+            && self
+                .disk
+                .is_hanging(cx.now, Duration::from_nanos(patience.as_nanos().saturating_mul(DISK_PATIENCE)))
+        {
+            // Its heartbeats would keep the others from electing a leader that can write.
+            return self.elect(Raft::resign, cx);
+        }
+        if let Some(leading) = &mut self.leading
+            && leading.transfer.is_some_and(|(_, since)| cx.now.since(since) >= patience)
+        {
+            leading.transfer = None;
+        }
+        self.repeat(cx);
+        self.tend_members(cx);
+    }
+
+    /// A replica has saved its state at a checkpoint. Whoever differs from a majority must stop.
+    pub(super) fn on_checked(&mut self, from: NodeId, index: u64, hash: [u8; 32], cx: &mut Cx<'_, M>) {
+        let Some(leading) = &mut self.leading else { return };
+        if !leading.checks.contains_key(&index) && leading.checks.len() >= CHECKS_MAX {
+            leading.checks.pop_first();
+        }
+        let hashes = leading.checks.entry(index).or_default();
+        hashes.insert(from, hash);
+        let is_agreed =
+            |hash: &[u8; 32]| self.raft.voters().is_quorum(|node| hashes.get(&node) == Some(hash));
+        if let Some(agreed) = hashes.values().find(|hash| is_agreed(hash)).copied() {
+            let odd: Vec<NodeId> =
+                hashes.iter().filter(|(_, hash)| **hash != agreed).map(|(node, _)| *node).collect();
+            for node in odd {
+                hashes.remove(&node);
+                cx.send_now(node, Message::Diverged { index, hash: agreed });
+            }
+        }
+    }
+}

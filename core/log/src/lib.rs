@@ -1,0 +1,81 @@
+//! A replicated log: a [`Machine`](seedbed_contract::Machine) runs on several nodes, and goes on while a majority is up.
+//!
+//! [`Group`] is Raft whole. It contains the election of [`raft`](seedbed_core_elections::raft), and adds the log, commitment,
+//! checkpoints, changes of members, reads and the memory of requests. A group of one node runs the same code. A protocol
+//! is a group, like `kv`, or contains one: see [`Embedded`].
+//!
+//! Sources: D. Ongaro and J. Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("paper"), and
+//! D. Ongaro, "Consensus: Bridging Theory and Practice", 2014 ("thesis").
+//!
+//! # The way of a request
+//!
+//! ```text
+//! client --> any node --Request--> leader --Append--> followers
+//!                                  leader <--Appended-- a majority has it on disk: committed, applied
+//! client <-- the node <--Answer--- leader
+//! ```
+//!
+//! A request has an identity, and the group remembers its answer until the client has it. So the node of the client can
+//! repeat it at the next leader, and it still has one effect (thesis 6.3).
+//!
+//! # Deviations from the papers
+//!
+//! - A leader sends entries before its own disk has them (thesis 10.2.1). It counts itself only afterwards. If the disk is
+//!   full or does not answer, the leader steps down. Entries stay in memory and are written again, so no index gets two
+//!   entries of the same term.
+//! - A change of more than 64 KiB takes several consecutive entries. It counts once the last of them is committed.
+//! - At most two messages with entries are on their way to each follower. What is proposed in the meantime goes together
+//!   into the next one.
+//! - A follower whose acknowledgement the quorum did not need gets the next entries in a batch: see [`Parameters::linger`].
+//! - Every message of the election says where the sender's log ends and what is committed. So heartbeats show who lacks
+//!   entries, and no node votes for one that lacks a committed entry, even if it lacks that entry itself.
+//! - A node that starts first asks the other voters what it must have had: its folder may have been replaced by an older
+//!   copy. Until it knows, it neither votes nor acknowledges. Then it votes only for a candidate that has all of it.
+//! - A node with an empty or restored disk recovers: it waits until it holds what enough other voters tell it of.
+//! - A node halts if a leader lacks entries that it knows as committed, or has a log of another identity.
+//! - The log has a clock of its own, which the leader's steady clock drives. It does not depend on anybody's time of day.
+//! - All replicas save their state at the same entries, and compare its hash. One that differs from the majority stops.
+
+mod apply;
+mod blocks;
+mod defence;
+mod disk;
+mod embedded;
+mod embedding;
+mod entry;
+mod follower;
+mod group;
+mod leader;
+mod lineage;
+mod log;
+mod log_probe;
+mod losses;
+mod members;
+pub mod mesh;
+mod messages;
+mod notes;
+mod parameters;
+mod probe;
+mod recovery;
+mod requests;
+mod retired;
+mod sessions;
+mod stamp;
+mod standing;
+mod state;
+mod stored;
+mod subject;
+#[cfg(test)]
+mod tests;
+
+pub use embedding::{CommandOf, Embedded, EmbedsLog, MessageOf, Stepped};
+pub use entry::{Asker, Entry, Payload, Request};
+pub use group::{Group, Origin, ROLES};
+pub use log_probe::LogProbe;
+pub use members::{MemberChange, Membership};
+pub use messages::{Ask, Command, GroupStatus, Message, Notice, Outcome, Record, Timer, Tip};
+pub use parameters::{Config, Flaw, Parameters};
+pub use probe::{CONDITIONS, GroupProbe, METRICS, PROMISES};
+pub use seedbed_contract::refusal::{ENTRY_MAX, MemberError, Refusal};
+pub use stored::StoredLog;
+pub use subject::MachineSubject;

@@ -1,0 +1,91 @@
+//! What tells one history from another: the identity of the log, and a random mark for each term.
+//!
+//! Raft takes two entries of the same index and term for the same entry. That holds only while no voter forgets a vote. After
+//! an old copy of a disk was put back, or a second log was founded, two leaders may have had the same term. Their marks
+//! differ.
+
+use seedbed_core_elections::raft::Position;
+use serde::{Deserialize, Serialize};
+
+/// The most terms that a lineage remembers. It can say nothing of earlier ones.
+const TERMS_MAX: usize = 256;
+
+/// Where the entries of a log come from. A part is unknown if a program without lineages has written or sent it.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Lineage {
+    /// A random number, which the first leader of the log has drawn.
+    pub(super) identity: Option<u64>,
+    /// In the order of their terms.
+    marks: Vec<Mark>,
+    /// The committed entries, in order. They outlast the checkpoints that replace the entries.
+    spans: Vec<Span>,
+}
+
+/// The random number of the leader of a term.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Mark {
+    pub(super) term: u64,
+    pub(super) number: u64,
+}
+
+/// Consecutive committed entries of one term.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+struct Span {
+    term: u64,
+    first: u64,
+    last: u64,
+}
+
+impl Lineage {
+    pub(super) fn mark(&self, term: u64) -> Option<Mark> {
+        self.marks.iter().rfind(|mark| mark.term == term).copied()
+    }
+
+    /// Whether this lineage knows of another leader in the same term.
+    pub(super) fn rejects(&self, mark: Mark) -> bool {
+        self.mark(mark.term).is_some_and(|own| own != mark)
+    }
+
+    /// Remembers a mark, in the place of another one of its term. Returns whether it is new.
+    pub(super) fn set_mark(&mut self, mark: Mark) -> bool {
+        match self.marks.binary_search_by_key(&mark.term, |known| known.term) {
+            Ok(place) => std::mem::replace(&mut self.marks[place], mark) != mark,
+            Err(place) => {
+                self.marks.insert(place, mark);
+                self.marks.drain(..self.marks.len().saturating_sub(TERMS_MAX));
+                true
+            }
+        }
+    }
+
+    /// Remembers that an entry is committed. Entries come in order, and come again after a restart.
+    pub(super) fn extend(&mut self, entry: Position) {
+        match self.spans.last_mut() {
+            Some(span) if entry.index <= span.last => {}
+            Some(span) if entry.term == span.term => span.last = entry.index,
+            _ => {
+                self.spans.push(Span { term: entry.term, first: entry.index, last: entry.index });
+                self.spans.drain(..self.spans.len().saturating_sub(TERMS_MAX));
+            }
+        }
+    }
+
+    /// Takes over the past of a leader whose state replaces the entries of this node.
+    pub(super) fn adopt(&mut self, leader: Self) {
+        for mark in leader.marks {
+            self.set_mark(mark);
+        }
+        self.spans = leader.spans;
+    }
+
+    /// The term of the committed entry at an index, if it is known.
+    pub(super) fn term_at(&self, index: u64) -> Option<u64> {
+        self.spans.iter().rfind(|span| (span.first..=span.last).contains(&index)).map(|span| span.term)
+    }
+
+    /// Whether this history is known to have another entry at this place. `mark` is that of the entry's term.
+    pub(super) fn lacks(&self, entry: Position, mark: Option<Mark>) -> bool {
+        self.term_at(entry.index)
+            .is_some_and(|term| term != entry.term || mark.is_some_and(|mark| self.rejects(mark)))
+    }
+}

@@ -1,0 +1,199 @@
+//! Checks the promises of Raft for a log inside another protocol.
+
+use seedbed_contract::{Findings, Machine, NodeId, Observation, Time, View};
+use seedbed_core_elections as election;
+
+use super::embedding::EmbedsLog;
+use super::group::Group;
+use super::messages::Notice;
+use super::probe::GroupProbe;
+
+/// Watches the [`Embedded`](super::Embedded) log of a protocol, as a part of that protocol's probe.
+///
+/// The protocol declares [`PROMISES`](super::PROMISES) among its checks and [`CONDITIONS`](super::CONDITIONS) among its
+/// conditions. Its probe passes on every observation, and every condition that it does not know. The metrics of the log are
+/// left out, because the protocol has its own.
+///
+/// A [volatile](super::Config::volatile) log is not checked: it has neither a second replica nor a disk.
+#[derive(Clone, Debug)]
+pub struct LogProbe<M: Machine> {
+    /// None until the first node with a log is seen.
+    watched: Option<Watched<M>>,
+}
+
+#[derive(Clone, Debug)]
+struct Watched<M: Machine> {
+    probe: GroupProbe<M>,
+    /// The nodes below this number have a log.
+    hosts: u32,
+    /// For each of them, the latest entry that its answers have named in this life.
+    answered: Vec<u64>,
+    /// For each of them, the term in which the probe knows it to lead.
+    leading: Vec<Option<u64>>,
+    /// What the probe finds. Only the violations are passed on.
+    findings: Findings,
+}
+
+impl<M: Machine> Default for LogProbe<M> {
+    fn default() -> Self {
+        Self { watched: None }
+    }
+}
+
+impl<M: Machine> LogProbe<M> {
+    /// See [`Probe::observe`](seedbed_contract::Probe::observe).
+    pub fn observe<P: EmbedsLog<Machine = M>>(
+        &mut self,
+        what: &Observation<'_, P>,
+        view: &dyn View<P>,
+        findings: &mut Findings,
+    ) {
+        if self.watched.is_none() {
+            self.watched = actor(what).and_then(|node| Watched::of(node, view));
+        }
+        if let Some(watched) = &mut self.watched {
+            watched.observe(what, view);
+            watched.pass_violations(findings);
+        }
+    }
+
+    /// See [`Probe::holds`](seedbed_contract::Probe::holds).
+    #[must_use]
+    pub fn holds<P: EmbedsLog<Machine = M>>(&self, condition: &str, view: &dyn View<P>) -> bool {
+        GroupProbe::<M>::is_met(condition, &Logs { view, hosts: view.nodes() })
+    }
+}
+
+impl<M: Machine> Watched<M> {
+    /// Begins to watch, if this node has a log that can be checked.
+    fn of<P: EmbedsLog<Machine = M>>(node: NodeId, view: &dyn View<P>) -> Option<Self> {
+        let config = &view.state(node)?.embedded_log()?.group().config;
+        if config.is_volatile {
+            return None;
+        }
+        let hosts = match config.hosts.ids().len() {
+            0 => view.nodes(),
+            hosts => hosts as u32,
+        };
+        Some(Self {
+            probe: GroupProbe::of(config, hosts),
+            hosts,
+            answered: vec![0; hosts as usize],
+            leading: vec![None; hosts as usize],
+            findings: Findings::default(),
+        })
+    }
+
+    fn observe<P: EmbedsLog<Machine = M>>(&mut self, what: &Observation<'_, P>, view: &dyn View<P>) {
+        let node = actor(what);
+        if node.is_some_and(|node| node.0 >= self.hosts) {
+            return;
+        }
+        let logs = Logs { view, hosts: self.hosts };
+        if let Some(node) = node {
+            self.announce_leader(node, &logs);
+        }
+        match of_log(what) {
+            Some(Observation::Notice {
+                node,
+                notice: Notice::Election(election::Notice::Leading { term }),
+            }) if self.leading[node.0 as usize] == Some(*term) => {}
+            Some(of_log) => self.probe.watch(of_log, &logs, &mut self.findings),
+            None => {}
+        }
+        // The log answers the protocol, not the client. So its answers are no events of the run, and the node's state tells them.
+        let Some(node) = node else { return };
+        let answered =
+            view.state(node).and_then(|state| state.embedded_log()).map_or(0, |log| log.answered());
+        let before = std::mem::replace(&mut self.answered[node.0 as usize], answered);
+        if answered > before {
+            self.probe.answered(node, answered, &logs, &mut self.findings);
+        }
+    }
+
+    /// The notices of an embedded log come after the messages of the same step. But the probe must judge a new leader before
+    /// it sees what that leader stores, so it gets this notice at the step's first event, in the place of the node's own.
+    fn announce_leader(&mut self, node: NodeId, logs: &dyn View<Group<M>>) {
+        let term = logs.state(node).filter(|group| group.leads()).map(Group::term);
+        let before = std::mem::replace(&mut self.leading[node.0 as usize], term);
+        if let Some(term) = term.filter(|term| Some(*term) != before) {
+            let notice = Notice::Election(election::Notice::Leading { term });
+            self.probe.watch(Observation::Notice { node, notice: &notice }, logs, &mut self.findings);
+        }
+    }
+
+    fn pass_violations(&mut self, findings: &mut Findings) {
+        if self.findings.violations.is_empty() {
+            return;
+        }
+        self.findings.violated.clear();
+        for violation in self.findings.violations.drain(..) {
+            findings.violation(violation.check, violation.at, || violation.message);
+        }
+    }
+}
+
+/// The node at which something has happened.
+const fn actor<P: EmbedsLog>(what: &Observation<'_, P>) -> Option<NodeId> {
+    match *what {
+        Observation::Sent { from: node, .. }
+        | Observation::Notice { node, .. }
+        | Observation::Command { node, .. }
+        | Observation::Reply { node, .. }
+        | Observation::Up { node, .. }
+        | Observation::Down { node } => Some(node),
+        Observation::Links | Observation::Healed | Observation::End => None,
+    }
+}
+
+/// An event of the protocol as an event of its log, if it is one.
+fn of_log<'a, P: EmbedsLog>(what: &Observation<'a, P>) -> Option<Observation<'a, Group<P::Machine>>> {
+    Some(match *what {
+        Observation::Sent { from, to, message } => {
+            Observation::Sent { from, to, message: P::log_message(message)? }
+        }
+        Observation::Notice { node, notice } => Observation::Notice { node, notice: P::log_notice(notice)? },
+        Observation::Command { .. } | Observation::Reply { .. } => return None,
+        Observation::Up { node, life } => Observation::Up { node, life },
+        Observation::Down { node } => Observation::Down { node },
+        Observation::Links => Observation::Links,
+        Observation::Healed => Observation::Healed,
+        Observation::End => Observation::End,
+    })
+}
+
+/// Shows only the logs of a system.
+struct Logs<'a, P: EmbedsLog> {
+    view: &'a dyn View<P>,
+    hosts: u32,
+}
+
+impl<P: EmbedsLog> View<Group<P::Machine>> for Logs<'_, P> {
+    fn now(&self) -> Time {
+        self.view.now()
+    }
+
+    fn nodes(&self) -> u32 {
+        self.hosts
+    }
+
+    fn state(&self, node: NodeId) -> Option<&Group<P::Machine>> {
+        Some(self.view.state(node)?.embedded_log()?.group())
+    }
+
+    fn clock(&self, node: NodeId) -> Time {
+        self.view.clock(node)
+    }
+
+    fn linked(&self, from: NodeId, to: NodeId) -> bool {
+        self.view.linked(from, to)
+    }
+
+    fn lost_data(&self, node: NodeId) -> bool {
+        self.view.lost_data(node)
+    }
+
+    fn has_old_copy(&self, node: NodeId) -> bool {
+        self.view.has_old_copy(node)
+    }
+}

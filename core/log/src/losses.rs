@@ -1,0 +1,163 @@
+//! What a probe knows of lost disks, and so of what a group still promises.
+//!
+//! An entry that a voter still has on an intact disk must survive any wipe or restore. Only two cases may fork the history,
+//! because no node can recognise them: an old copy that was put back by hand while other nodes fail, and a majority of empty
+//! disks that founds a new log.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Machine, NodeId, Time, View};
+use seedbed_core_elections::raft::Position;
+
+use super::group::Group;
+use super::members::Membership;
+use super::standing::{HAD_TIME, Standing};
+
+/// The disks of a group.
+#[derive(Clone, Debug)]
+pub(super) struct Losses {
+    disks: Vec<Durable>,
+    /// The members of the latest leader.
+    members: Membership,
+    /// The nodes that have lost data, and have not stored as much again.
+    lagging: OrderedMap<NodeId, Loss>,
+    /// Whether one of the two cases has forked the history. Raft promises nothing across a fork.
+    is_forked: bool,
+}
+
+/// What a disk is known to hold.
+#[derive(Clone, Copy, Debug, Default)]
+struct Durable {
+    last: Position,
+    term: u64,
+}
+
+/// A node that has lost data.
+#[derive(Clone, Copy, Debug)]
+struct Loss {
+    /// What its disk held before.
+    before: Durable,
+    is_old_copy: bool,
+    /// Whether another node or a link has failed before the node has heard from the others.
+    is_disturbed: bool,
+    /// Whether a majority of the disks has been empty since.
+    is_among_empty: bool,
+    /// Whether the node has taken part without having heard of a log.
+    is_founder: bool,
+    /// When it began to take part.
+    back_at: Option<Time>,
+}
+
+impl Loss {
+    /// Whether the node may break a promise of its earlier life without a fault of the protocol.
+    fn is_excused(&self, now: Time) -> bool {
+        let has_waited = self.back_at.is_some_and(|back_at| now.since(back_at) >= HAD_TIME);
+        self.is_old_copy && (self.is_disturbed || has_waited) || self.is_founder && self.is_among_empty
+    }
+}
+
+impl Losses {
+    pub(super) fn new(nodes: u32, members: Membership) -> Self {
+        let disks = vec![Durable::default(); nodes as usize];
+        Self { disks, members, lagging: OrderedMap::new(), is_forked: false }
+    }
+
+    /// Whether a broken promise of Raft is the result of a fork that the group cannot prevent.
+    pub(super) fn excuses(&mut self, now: Time) -> bool {
+        self.is_forked |= self.lagging.values().any(|loss| loss.is_excused(now));
+        self.is_forked
+    }
+
+    /// Whether a leader may still count on entries that this node has lost.
+    pub(super) fn lags(&self, node: NodeId) -> bool {
+        self.lagging.contains_key(&node)
+    }
+
+    pub(super) fn set_members(&mut self, members: &Membership) {
+        if self.members != *members {
+            self.members = members.clone();
+        }
+    }
+
+    /// The disk of a node holds this term, and its log reaches this position.
+    pub(super) fn stored(&mut self, node: NodeId, term: u64, last: Position) {
+        let Some(disk) = self.disks.get_mut(node.0 as usize) else { return };
+        *disk = Durable { last: disk.last.max(last), term: disk.term.max(term) };
+        let has_all = |loss: &Loss| disk.last >= loss.before.last && disk.term >= loss.before.term;
+        if self.lagging.get(&node).is_some_and(has_all) {
+            self.lagging.remove(&node);
+        }
+    }
+
+    /// A node starts with an empty disk, a backup or an old copy.
+    pub(super) fn lose<M: Machine>(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
+        // Nodes that are down may have lost their disks, too.
+        for other in (0..view.nodes()).map(NodeId).filter(|other| view.lost_data(*other)) {
+            let Some(disk) = self.disks.get_mut(other.0 as usize) else { continue };
+            let mut before = std::mem::take(disk);
+            if let Some(earlier) = self.lagging.get(&other) {
+                before = Durable {
+                    last: before.last.max(earlier.before.last),
+                    term: before.term.max(earlier.before.term),
+                };
+            }
+            let is_old_copy = view.has_old_copy(other);
+            let loss = Loss {
+                before,
+                is_old_copy,
+                is_disturbed: false,
+                is_among_empty: false,
+                is_founder: false,
+                back_at: None,
+            };
+            self.lagging.insert(other, loss);
+        }
+        let is_well = |other: NodeId| {
+            let takes_part = view.state(other).is_some_and(|state| matches!(state.standing, Standing::Sound));
+            other == node || takes_part && view.linked(node, other) && view.linked(other, node)
+        };
+        if !self.members.electorate().ids().iter().copied().all(is_well) {
+            self.disturb(None);
+        }
+        let is_empty =
+            |voter: NodeId| self.disks.get(voter.0 as usize).is_none_or(|disk| disk.last.index == 0);
+        if self.members.electorate().is_quorum(is_empty) {
+            self.lagging.values_mut().for_each(|loss| loss.is_among_empty = true);
+        }
+    }
+
+    /// This node has stopped, or links have changed.
+    pub(super) fn disturb(&mut self, stopped: Option<NodeId>) {
+        let is_voter = stopped.is_none_or(|stopped| self.members.is_voter(stopped));
+        for (node, loss) in self.lagging.iter_mut() {
+            // A node that stops itself forgets what the others have told it, and asks them again.
+            if Some(*node) == stopped {
+                loss.is_disturbed |= loss.back_at.is_some();
+            } else {
+                loss.is_disturbed |= is_voter && loss.back_at.is_none();
+            }
+        }
+    }
+
+    /// A node takes part again.
+    pub(super) fn back(&mut self, node: NodeId, has_seen_log: bool, now: Time) {
+        if let Some(loss) = self.lagging.get_mut(&node) {
+            loss.is_founder |= !has_seen_log;
+            loss.back_at.get_or_insert(now);
+        }
+    }
+
+    /// Whether a voter has a committed entry on its disk.
+    pub(super) fn keeps(&self, entry: Position) -> bool {
+        self.of_voters().any(|disk| disk.last.index >= entry.index && disk.last.term >= entry.term)
+    }
+
+    /// The latest term on the disk of a voter.
+    pub(super) fn latest_term(&self) -> u64 {
+        self.of_voters().map(|disk| disk.term).max().unwrap_or_default()
+    }
+
+    fn of_voters(&self) -> impl Iterator<Item = &Durable> {
+        let disks = (0..).map(NodeId).zip(&self.disks);
+        disks.filter(|(node, _)| self.members.is_voter(*node)).map(|(_, disk)| disk)
+    }
+}

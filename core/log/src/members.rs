@@ -1,0 +1,195 @@
+//! The members of a group, and how they change: joint consensus (Raft paper, section 6; thesis, chapter 4).
+//!
+//! A change takes two entries. From the first one on, decisions need a majority of the old voters and one of the new voters.
+//! Once it is committed, the second one leaves the new voters alone. Both count as soon as a node has them in its log,
+//! whether they are committed or not.
+
+use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::refusal::MemberError;
+use seedbed_core_elections::Voters;
+use serde::{Deserialize, Serialize};
+
+/// The members of a group at one entry of its log.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Membership {
+    /// The voters; during a change, the new ones.
+    pub voters: OrderedSet<NodeId>,
+    /// During a change, the old voters. Otherwise empty.
+    pub outgoing: OrderedSet<NodeId>,
+    /// The members that get the log and have no vote.
+    pub learners: OrderedSet<NodeId>,
+    /// During a change, the old voters that become learners at its end.
+    pub learners_next: OrderedSet<NodeId>,
+    /// The learners that get a vote once they have caught up.
+    pub joining: OrderedSet<NodeId>,
+}
+
+/// A change of one member.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum MemberChange {
+    /// The node gets the log and, once it has caught up, a vote.
+    Add(NodeId),
+    /// The node gets the log, but no vote.
+    AddLearner(NodeId),
+    /// The node is no member any more.
+    Remove(NodeId),
+}
+
+impl Membership {
+    /// A group of these voters.
+    #[must_use]
+    pub fn of(voters: impl IntoIterator<Item = NodeId>) -> Self {
+        Self { voters: voters.into_iter().collect(), ..Self::default() }
+    }
+
+    /// Whether a change is under way.
+    #[must_use]
+    pub fn is_joint(&self) -> bool {
+        !self.outgoing.is_empty()
+    }
+
+    /// Whether the node gets the log.
+    #[must_use]
+    pub fn contains(&self, node: NodeId) -> bool {
+        self.is_voter(node) || self.learners.contains(&node)
+    }
+
+    /// Whether the node has a vote.
+    #[must_use]
+    pub fn is_voter(&self, node: NodeId) -> bool {
+        self.voters.contains(&node) || self.outgoing.contains(&node)
+    }
+
+    /// All members.
+    pub fn all(&self) -> OrderedSet<NodeId> {
+        self.voters.iter().chain(&self.outgoing).chain(&self.learners).copied().collect()
+    }
+
+    /// The members as an election takes them.
+    #[must_use]
+    pub fn electorate(&self) -> Voters {
+        let list = |ids: &OrderedSet<NodeId>| ids.iter().copied().collect::<Vec<_>>();
+        Voters::joint(&list(&self.voters), &list(&self.outgoing), &list(&self.learners))
+    }
+
+    /// Applies changes to the new voters.
+    fn apply(&mut self, changes: &[MemberChange]) -> Result<(), MemberError> {
+        for change in changes {
+            match *change {
+                MemberChange::Add(node) => {
+                    self.voters.insert(node);
+                    self.learners.remove(&node);
+                    self.learners_next.remove(&node);
+                    self.joining.remove(&node);
+                }
+                MemberChange::AddLearner(node) => {
+                    self.voters.remove(&node);
+                    self.joining.remove(&node);
+                    // An old voter keeps its vote until the change ends, and becomes a learner only then.
+                    match self.outgoing.contains(&node) {
+                        true => self.learners_next.insert(node),
+                        false => self.learners.insert(node),
+                    };
+                }
+                MemberChange::Remove(node) => {
+                    self.voters.remove(&node);
+                    self.learners.remove(&node);
+                    self.learners_next.remove(&node);
+                    self.joining.remove(&node);
+                }
+            }
+        }
+        if self.voters.is_empty() { Err(MemberError::NoVoters) } else { Ok(()) }
+    }
+
+    /// The members while these changes are under way.
+    ///
+    /// # Errors
+    /// If another change is under way, or nobody could vote.
+    pub fn enter(&self, changes: &[MemberChange]) -> Result<Self, MemberError> {
+        if self.is_joint() {
+            return Err(MemberError::Changing);
+        }
+        if self.voters.is_empty() {
+            return Err(MemberError::NoVoters);
+        }
+        let mut next = Self { outgoing: self.voters.clone(), ..self.clone() };
+        next.apply(changes)?;
+        Ok(next)
+    }
+
+    /// The members after the change that is under way.
+    ///
+    /// # Errors
+    /// If there is none.
+    pub fn leave(&self) -> Result<Self, MemberError> {
+        if !self.is_joint() {
+            return Err(MemberError::NotChanging);
+        }
+        let mut next = Self { outgoing: OrderedSet::new(), learners_next: OrderedSet::new(), ..self.clone() };
+        next.learners.extend(self.learners_next.iter().copied());
+        Ok(next)
+    }
+
+    /// The members after changes that need no joint step, because at most one voter differs.
+    ///
+    /// # Errors
+    /// If more voters differ, another change is under way, or nobody could vote.
+    pub fn simple(&self, changes: &[MemberChange]) -> Result<Self, MemberError> {
+        if self.is_joint() {
+            return Err(MemberError::Changing);
+        }
+        let mut next = self.clone();
+        next.apply(changes)?;
+        let differ =
+            |one: &Self, other: &Self| one.voters.iter().filter(|node| !other.voters.contains(node)).count();
+        if differ(self, &next) + differ(&next, self) > 1 {
+            return Err(MemberError::TooMany);
+        }
+        Ok(next)
+    }
+}
+
+/// The memberships in a log, each with the index of its entry. The last one counts.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Memberships(Vec<(u64, Membership)>);
+
+impl Memberships {
+    pub(super) fn of(index: u64, first: Membership) -> Self {
+        Self(vec![(index, first)])
+    }
+
+    /// The members that count.
+    pub(super) fn current(&self) -> &Membership {
+        &self.0[self.0.len() - 1].1
+    }
+
+    /// The index of the entry that says who they are.
+    pub(super) fn since(&self) -> u64 {
+        self.0[self.0.len() - 1].0
+    }
+
+    /// The members at an entry.
+    pub(super) fn at(&self, index: u64) -> &Membership {
+        let after = self.0.partition_point(|(since, _)| *since <= index);
+        &self.0[after.saturating_sub(1)].1
+    }
+
+    pub(super) fn push(&mut self, index: u64, members: Membership) {
+        self.0.push((index, members));
+    }
+
+    /// Entries from this index on are gone.
+    pub(super) fn truncate(&mut self, from: u64) {
+        while self.0.len() > 1 && self.since() >= from {
+            self.0.pop();
+        }
+    }
+
+    /// Entries up to this index are part of a checkpoint.
+    pub(super) fn forget(&mut self, upto: u64) {
+        let after = self.0.partition_point(|(since, _)| *since <= upto);
+        self.0.drain(..after.saturating_sub(1));
+    }
+}

@@ -1,0 +1,359 @@
+//! The messages, commands, replies, records, timers and notices of a group.
+
+use bytes::Bytes;
+use seedbed_contract::refusal::Refusal;
+use seedbed_contract::{Data, Lane, NodeId, Page, Wire};
+use seedbed_core_elections::raft::{self, Position};
+use serde::{Deserialize, Serialize};
+
+use super::entry::{Request, Shared};
+use super::members::{MemberChange, Membership};
+
+/// Where the sender's log ends, and up to where it is committed. Each message of the election carries it, so that heartbeats
+/// show who lacks entries.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Tip {
+    /// The last entry.
+    pub last: Position,
+    /// The last entry that is known to be committed.
+    pub committed: Position,
+}
+
+/// A request of a client, or of another node for its client.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Ask<E, Q> {
+    /// Appends an entry.
+    Change {
+        /// Identifies the request, so that it counts once.
+        request: Request,
+        /// The entry.
+        entry: E,
+    },
+    /// Answers a question from a state that holds everything that was answered before.
+    Query(Q),
+    /// Answers a question from the state of any replica, which may be older.
+    ReadLocal(Q),
+    /// Changes the members.
+    Members(MemberChange),
+    /// Lists the members.
+    Status,
+    /// Lets another voter lead.
+    Transfer(NodeId),
+}
+
+/// The result of an [`Ask`].
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Outcome<A> {
+    /// The answer.
+    Done {
+        /// The entry that the request became, or the last entry that a question has seen.
+        index: u64,
+        /// The answer of the machine.
+        answer: A,
+    },
+    /// The members.
+    Status(Box<GroupStatus>),
+    /// The request got no answer.
+    Refused(Refusal),
+}
+
+/// A group as its leader sees it.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct GroupStatus {
+    /// The leader.
+    pub leader: NodeId,
+    /// Its term.
+    pub term: u64,
+    /// The last committed entry.
+    pub committed: u64,
+    /// The members.
+    pub members: Membership,
+    /// For each member, the last entry that it is known to have on disk.
+    pub matched: Vec<(NodeId, u64)>,
+}
+
+/// A command of a client to a node.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Command<E, Q> {
+    /// Appends an entry, and answers once it is committed and applied.
+    Change {
+        /// The entry.
+        entry: E,
+        /// A random number that the client repeats with the command, so that it has one effect even if the client sends it
+        /// to several nodes.
+        key: Option<u64>,
+    },
+    /// Answers a question from a state that holds everything that was answered before.
+    Query(Q),
+    /// Answers a question from the state of the node that is asked, which may be older.
+    ReadLocal(Q),
+    /// Changes the members.
+    Members(MemberChange),
+    /// Lists the members.
+    Status,
+    /// Lets another voter lead.
+    Transfer(NodeId),
+}
+
+/// A message between two nodes.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Message<E, Q, A> {
+    /// A message of the election.
+    Election {
+        /// The message.
+        message: raft::Message,
+        /// The sender's log.
+        tip: Tip,
+    },
+    /// To a follower: entries, which follow on `after`.
+    Append {
+        /// The leader's term.
+        term: u64,
+        /// The entry before them.
+        after: Position,
+        /// The entries.
+        entries: Vec<Shared<E>>,
+        /// The last committed entry.
+        committed: Position,
+    },
+    /// To the leader: the follower has all entries up to this one on disk.
+    Appended {
+        /// The follower's term.
+        term: u64,
+        /// The last entry that both have.
+        matched: u64,
+        /// Whether this is a promise. It is none as long as the follower may have forgotten earlier promises.
+        counts: bool,
+    },
+    /// To the leader: the follower lacks the entry on which the others should follow.
+    Lacking {
+        /// The follower's term.
+        term: u64,
+        /// The index of the missing entry.
+        after: u64,
+        /// The last entry that both may have.
+        common: Position,
+    },
+    /// From a node to itself: the disk has its entries.
+    Stored {
+        /// The term in which the node wrote them.
+        term: u64,
+        /// The last of them.
+        last: u64,
+    },
+    /// From a node to itself: the disk has its term and vote.
+    Kept(raft::Record),
+    /// From a node to itself: there are more entries to apply.
+    Apply,
+    /// From a node to itself: the disk has the last page of a checkpoint, and waits for the next.
+    Save,
+    /// From a node to itself: the disk has the state of the leader, up to this entry.
+    Install(Position),
+    /// To a voter: the leader asks it to lead.
+    TakeOver {
+        /// The leader's term.
+        term: u64,
+    },
+    /// To the leader: a request for a client of the sender.
+    Request {
+        /// The sender's number for it.
+        number: u64,
+        /// The request.
+        ask: Ask<E, Q>,
+    },
+    /// To the node of a client: the outcome of a request.
+    Answer {
+        /// The number of the request.
+        number: u64,
+        /// The outcome.
+        outcome: Outcome<A>,
+    },
+    /// To the node of a client: the sender does not lead.
+    Elsewhere {
+        /// The number of the request.
+        number: u64,
+        /// The leader, if the sender knows it.
+        leader: Option<NodeId>,
+    },
+    /// To a follower: the entries that it needs are gone, and the leader's state takes their place.
+    Offer {
+        /// The leader's term.
+        term: u64,
+        /// The last entry in the state.
+        at: Position,
+        /// The members at that entry.
+        members: Membership,
+    },
+    /// To the leader: the follower wants a page of an offered state.
+    Fetch {
+        /// The last entry in the state.
+        at: Position,
+        /// The place of the page.
+        place: Bytes,
+    },
+    /// To a follower: a page.
+    Page {
+        /// The last entry in the state.
+        at: Position,
+        /// The place of the page.
+        place: Bytes,
+        /// The page.
+        page: Page,
+    },
+    /// To the leader: the hash of the sender's state at a checkpoint.
+    Checked {
+        /// The checkpoint's entry.
+        index: u64,
+        /// The hash.
+        hash: [u8; 32],
+    },
+    /// To a replica: its state differs from that of the others.
+    Diverged {
+        /// The checkpoint's entry.
+        index: u64,
+        /// The hash that most replicas have.
+        hash: [u8; 32],
+    },
+    /// To all voters: the sender has started, and may hold an old copy of its disk.
+    Returned,
+    /// Answers [`Returned`](Self::Returned).
+    Seen {
+        /// The sender's term.
+        term: u64,
+        /// The last entry that is committed.
+        committed: Position,
+        /// The last entry that the receiver may have had.
+        had: Position,
+        /// The members, if the sender has a vote.
+        members: Option<Box<Membership>>,
+    },
+}
+
+/// A longer request or answer would delay the heartbeats behind it.
+const LONG: u64 = 64 << 10;
+
+impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
+    /// Pages are long, and may wait.
+    fn lane(&self) -> Lane {
+        match self {
+            Self::Page { .. } | Self::Fetch { .. } => Lane::Bulk,
+            Self::Answer { .. } | Self::Request { .. } if self.size() > LONG => Lane::Bulk,
+            _ => Lane::Control,
+        }
+    }
+}
+
+/// The timers of a node.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Timer {
+    /// A timer of the election.
+    Election(raft::Timer),
+    /// Send again what has got no answer.
+    Retry,
+    /// The machine has something to do.
+    Wake,
+    /// A batch of entries is due for a follower that the quorum does not need.
+    Linger,
+}
+
+/// A record in the log of a node.
+///
+/// A node writes its records in generations. Each checkpoint begins one, and its end makes the earlier ones superfluous.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Record<E> {
+    /// Term and vote.
+    Vote(raft::Record),
+    /// Entries. They take the place of all earlier ones from `first` on.
+    Entries {
+        /// The generation.
+        generation: u32,
+        /// The index of the first entry.
+        first: u64,
+        /// The entries.
+        entries: Vec<Shared<E>>,
+    },
+    /// A page of a checkpoint, or in generation 0 a [note](Record::is_note).
+    Page {
+        /// The generation.
+        generation: u32,
+        /// The page.
+        bytes: Bytes,
+    },
+    /// The end of a checkpoint, after all its pages.
+    Checkpoint {
+        /// The generation.
+        generation: u32,
+        /// The last entry in the state.
+        at: Position,
+        /// The number of pages.
+        pages: u32,
+        /// The members at that entry.
+        members: Box<Membership>,
+    },
+    /// The state of this replica differs from that of the others.
+    Diverged {
+        /// The checkpoint's entry.
+        index: u64,
+    },
+    /// The records of the earlier generations from this one on were removed.
+    Superfluous {
+        /// The generation.
+        generation: u32,
+    },
+}
+
+/// An event that a node reports to observers.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Notice {
+    /// An event of the election.
+    Election(seedbed_core_elections::Notice),
+    /// The members are others from an entry on.
+    Members {
+        /// The index of the entry.
+        index: u64,
+        /// The voters; during a change, the new ones.
+        voters: Vec<NodeId>,
+    },
+    /// The node takes part again.
+    Back,
+    /// The node has saved its state.
+    Checkpoint {
+        /// The last entry in it.
+        index: u64,
+        /// The number of pages.
+        pages: u32,
+    },
+    /// The node has received the state of its leader, because it lacked entries that the leader has forgotten.
+    Installed {
+        /// The last entry in it.
+        index: u64,
+    },
+    /// The disk is full.
+    Full,
+    /// The node cannot read its own log, and has stopped.
+    Unreadable,
+    /// The state differs from that of the other replicas, so the node has stopped.
+    Diverged {
+        /// The checkpoint at which that was found.
+        index: u64,
+    },
+    /// The disk was empty or restored, so the node neither votes nor acknowledges until it has caught up.
+    Recovering,
+    /// As the operator has allowed, the node ends its recovery without some voters. Writes that only they hold are lost.
+    WentOnAlone {
+        /// The voters that have not answered.
+        without: Vec<NodeId>,
+    },
+    /// Every disk that held a committed entry is lost. The group goes on with what the voters still have.
+    CommitLost {
+        /// That entry.
+        committed: u64,
+    },
+    /// A leader lacks entries that this node knows as committed. The node has stopped, and keeps them.
+    Conflict {
+        /// That leader.
+        leader: NodeId,
+        /// The last entry that the node knows as committed.
+        committed: u64,
+    },
+}

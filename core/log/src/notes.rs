@@ -1,0 +1,147 @@
+//! Notes: what a replica remembers beside its entries and votes. They are [lazy](seedbed_contract::Protocol::is_lazy) records, so
+//! no client waits for them.
+//!
+//! On disk, a note is a [`Record::Page`] of generation 0. No checkpoint has that generation, so release 231e01b skips it, and
+//! a node can go back to that release in the middle of an upgrade.
+
+use seedbed_contract::{Machine, Occasion};
+use seedbed_core_elections::raft::Position;
+use serde::{Deserialize, Serialize};
+
+use super::disk::part;
+use super::group::{Cx, Group};
+use super::lineage::Lineage;
+use super::messages::Record;
+
+/// The generation in the record of a note.
+const NOTE_GENERATION: u32 = 0;
+
+#[derive(Deserialize, Serialize)]
+enum Note {
+    /// This entry is committed.
+    Committed(Position),
+    Lineage(Lineage),
+    History(History),
+    /// From the driver, for one start.
+    Occasion(Occasion),
+}
+
+/// A note, and the generation whose part of the log holds it.
+#[derive(Deserialize, Serialize)]
+struct Filed {
+    generation: u32,
+    note: Note,
+}
+
+/// What has happened to the disk of a node.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct History {
+    pub(super) trust: Trust,
+    /// The latest restore that the node has heard of.
+    pub(super) restore_id: Option<u64>,
+    /// Versions up to this number may have been handed out for writes that are lost.
+    pub(super) version_floor: u64,
+}
+
+/// Whether a disk holds all that its node has promised.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) enum Trust {
+    /// It does, if its log reaches this position.
+    Whole { from: Position },
+    /// It was empty or restored, and the node has not caught up yet.
+    Recovering { has_seen_log: bool },
+}
+
+impl Default for Trust {
+    fn default() -> Self {
+        Self::Whole { from: Position::default() }
+    }
+}
+
+/// The notes that a node finds when it starts.
+#[derive(Debug, Default)]
+pub(super) struct Notes {
+    /// In ascending order. A leader may know an entry as committed that has not reached its own disk.
+    pub(super) committed: Vec<Position>,
+    pub(super) lineage: Lineage,
+    pub(super) history: Option<History>,
+    pub(super) occasion: Occasion,
+    /// The first generation whose part holds a note.
+    pub(super) oldest: Option<u32>,
+}
+
+impl Notes {
+    /// Takes the notes out of a log. Returns `None` if this program cannot read one of them.
+    pub(super) fn take<E>(log: &mut Vec<Record<E>>) -> Option<Self> {
+        let mut notes = Self::default();
+        for record in log.extract_if(.., |record| record.is_note()) {
+            let Record::Page { bytes, .. } = record else { continue };
+            let Filed { generation, note } = postcard::from_bytes(&bytes).ok()?;
+            match note {
+                Note::Committed(position) => notes.committed.push(position),
+                Note::Lineage(lineage) => notes.lineage = lineage,
+                Note::History(history) => notes.history = Some(history),
+                Note::Occasion(occasion) => {
+                    notes.occasion = occasion;
+                    continue;
+                }
+            }
+            notes.oldest.get_or_insert(generation);
+        }
+        Some(notes)
+    }
+}
+
+impl<E> Record<E> {
+    /// Whether this record is a note. A protocol that embeds a log returns this from
+    /// [`Protocol::is_lazy`](seedbed_contract::Protocol::is_lazy).
+    #[must_use]
+    pub const fn is_note(&self) -> bool {
+        matches!(self, Self::Page { generation: NOTE_GENERATION, .. })
+    }
+
+    /// The record that tells a log of the circumstances of its start. A protocol that embeds a log returns it from
+    /// [`Protocol::start_record`](seedbed_contract::Protocol::start_record).
+    #[must_use]
+    pub fn of_occasion(occasion: Occasion) -> Option<Self> {
+        Self::of_note(Filed { generation: 0, note: Note::Occasion(occasion) })
+    }
+
+    fn of_note(filed: Filed) -> Option<Self> {
+        let bytes = postcard::to_allocvec(&filed).ok()?.into();
+        Some(Self::Page { generation: NOTE_GENERATION, bytes })
+    }
+}
+
+impl<M: Machine> Group<M> {
+    pub(super) fn note_commit(&self, cx: &mut Cx<'_, M>) {
+        // They would pile up in front of a full disk. All notes are written anew when it has room.
+        if !self.disk.is_full {
+            self.note(Note::Committed(self.known_commit()), cx);
+        }
+    }
+
+    pub(super) fn note_lineage(&self, cx: &mut Cx<'_, M>) {
+        self.note(Note::Lineage(self.lineage.clone()), cx);
+    }
+
+    pub(super) fn note_history(&self, cx: &mut Cx<'_, M>) {
+        self.note(Note::History(self.history), cx);
+    }
+
+    /// Writes all notes anew, because the earlier ones are about to be removed, or a full disk may have dropped them.
+    pub(super) fn note_all(&self, cx: &mut Cx<'_, M>) {
+        self.note_history(cx);
+        self.note_lineage(cx);
+        self.note(Note::Committed(self.known_commit()), cx);
+    }
+
+    fn note(&self, note: Note, cx: &mut Cx<'_, M>) {
+        let generation = self.disk.generation();
+        if self.is_careful()
+            && let Some(record) = Record::of_note(Filed { generation, note })
+        {
+            cx.persist_in(part(generation), record);
+        }
+    }
+}

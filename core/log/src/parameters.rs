@@ -1,0 +1,152 @@
+//! The parameters of a group.
+
+use std::sync::Arc;
+
+use seedbed_contract::choice;
+use seedbed_contract::settings;
+use seedbed_contract::settings::Bytes;
+use seedbed_contract::{Duration, NodeId};
+use seedbed_core_elections::{Voters, raft};
+
+settings! {
+    /// How the replicas of a group replicate their log.
+    pub struct Parameters {
+        /// Time between two heartbeats of the leader.
+        pub heartbeat: Duration = Duration::from_millis(50), in Duration::from_micros(1)..=Duration::from_secs(3_600);
+        /// Lower end of the election timeout: after this time without a heartbeat, a follower campaigns.
+        pub timeout_min: Duration = Duration::from_millis(180), in Duration::from_micros(1)..=Duration::from_secs(3_600);
+        /// Upper end of the election timeout.
+        pub timeout_max: Duration = Duration::from_millis(300), in Duration::from_micros(1)..=Duration::from_secs(3_600);
+        /// If true, the leader answers reads for a while after each round of heartbeats without asking the others. That is
+        /// faster, and right only while all clocks run at nearly the same rate.
+        pub lease: bool = false;
+        /// Maximum error of a clock's rate, in parts per million. Leases are shorter by this margin.
+        pub drift_ppm: u32 = 200, in 0..=400_000;
+        /// A follower that is slower than the quorum gets its entries in batches, at most this much later. That saves it most
+        /// syncs. If a faster one stalls, a write takes this much longer, once. With 0, all get each entry at once.
+        pub linger: Duration = Duration::from_millis(3), in Duration::ZERO..=Duration::from_secs(1);
+        /// After so many bytes of new entries, the replicas save their state and forget the entries. If the state is large, they
+        /// wait for twice as many bytes as it has, up to 64 MiB.
+        pub checkpoint: Bytes = Bytes(4 << 20), in Bytes(1 << 10)..=Bytes(1 << 30);
+        /// Time after which a client learns that there is no answer.
+        pub patience: Duration = Duration::from_secs(8), in Duration::from_millis(1)..=Duration::from_secs(3_600);
+        /// A deliberate bug, to test that checks find it.
+        pub flaw: Flaw = Flaw::None;
+    }
+    verify = Parameters::consistent;
+}
+
+choice! {
+    /// A deliberate bug.
+    pub enum Flaw {
+        /// No bug.
+        None,
+        /// A leader commits entries of earlier terms by counting their replicas (Raft paper, figure 8).
+        OldTerms,
+        /// A node sends its vote before the vote is on disk.
+        VoteBeforeDisk,
+        /// New members count only when their entry is applied, not as soon as it is in the log.
+        LateMembers,
+        /// A leader answers reads without asking whether it still leads.
+        StaleReads,
+        /// A node acknowledges entries before they are on disk.
+        Unsynced,
+        /// A leader whose disk refuses entries removes them, and goes on with others at the same index in the same term.
+        ReusedIndex,
+        /// A repeated request is carried out again.
+        Repeats,
+        /// A node that starts takes part at once, although its disk may hold an old copy.
+        TrustsDisk,
+        /// Voters change one at a time without a joint step, also before the leader has committed an entry of its own.
+        SingleChanges,
+        /// A leader goes on taking entries while it transfers the lead, and does not wait until its successor has them.
+        BusyTransfer,
+        /// A leader that brings a follower up to date tells it that all these entries are committed.
+        SyncCommits,
+        /// A checkpoint names the last applied entry, although its state is from an earlier one.
+        EarlyIndex,
+        /// A node that has voted in a later term still takes the entries of its old leader.
+        Unfenced,
+        /// Only the leader applies changes to its machine.
+        LeaderApplies,
+        /// In `kv`, a replica that is behind a reader tells it to go on from the replica's own version.
+        FeedRewinds,
+        /// In `kv`, a replica that is behind a reader sends it changes that it has seen.
+        FeedRepeats,
+        /// A voter with an empty or restored disk takes part as soon as a majority has answered, of which it is one itself.
+        HastyRecovery,
+    }
+}
+
+impl Parameters {
+    fn consistent(&self) -> Result<(), (&'static str, String)> {
+        seedbed_core_elections::check_timing(self.heartbeat, self.timeout_min, self.timeout_max)
+    }
+
+    /// The parameters of the election: everything that a log needs is on.
+    fn election(&self) -> raft::Parameters {
+        // The other precautions would hide these bugs.
+        let is_careful = !matches!(self.flaw, Flaw::VoteBeforeDisk | Flaw::Unfenced | Flaw::SingleChanges);
+        let is_early = self.flaw == Flaw::VoteBeforeDisk;
+        raft::Parameters {
+            heartbeat: self.heartbeat,
+            timeout_min: self.timeout_min,
+            timeout_max: self.timeout_max,
+            pre_vote: is_careful,
+            check_quorum: true,
+            stickiness: is_careful,
+            lease: self.lease && is_careful,
+            log_lag: 0,
+            drift_ppm: self.drift_ppm,
+            flaw: if is_early { raft::Flaw::VoteBeforeDisk } else { raft::Flaw::None },
+        }
+    }
+}
+
+/// The configuration that all nodes of a group share.
+#[derive(Debug)]
+pub struct Config<R> {
+    /// The parameters.
+    pub parameters: Parameters,
+    /// The first voters, unless the driver names others.
+    pub voters: Arc<[NodeId]>,
+    /// All nodes that may become voters, if the log begins with one alone. When that one starts, it asks them first: the group
+    /// may have gone on without it.
+    pub(super) hosts: Voters,
+    pub(super) election: Arc<raft::Config>,
+    /// What the machine needs to know.
+    pub rules: Arc<R>,
+    /// Whether the only voter keeps nothing on disk: it forgets everything when it stops.
+    pub(super) is_volatile: bool,
+}
+
+impl<R> Config<R> {
+    /// The configuration of a group whose first voters are the nodes from 0 on.
+    ///
+    /// # Errors
+    /// The parameter that is wrong, and the reason.
+    pub fn new(parameters: &Parameters, voters: u32, rules: R) -> Result<Self, String> {
+        parameters.consistent().map_err(|(key, problem)| format!("{key} {problem}"))?;
+        let election = raft::Config::new(&parameters.election(), voters)?;
+        Ok(Self {
+            parameters: parameters.clone(),
+            voters: election.voters.clone(),
+            election: Arc::new(election),
+            hosts: Voters::of(Arc::new([])),
+            rules: Arc::new(rules),
+            is_volatile: false,
+        })
+    }
+
+    /// The same for a log that begins with one voter, and later has those from node 0 on.
+    #[must_use]
+    pub fn growing_to(self, voters: u32) -> Self {
+        Self { hosts: Voters::first(voters), ..self }
+    }
+
+    /// The same for a group of one node that keeps nothing on disk.
+    #[must_use]
+    pub fn volatile(self) -> Self {
+        Self { is_volatile: true, ..self }
+    }
+}

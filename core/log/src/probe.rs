@@ -1,0 +1,558 @@
+//! Watches a group from outside: the promises of Raft (paper, figure 3), and how long it cannot write.
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{
+    Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, Time, View, unknown_condition,
+};
+use seedbed_core_elections as election;
+use seedbed_core_elections::raft::{self, Position};
+
+use super::embedding::MessageOf;
+use super::entry::Shared;
+use super::group::Group;
+use super::lineage::Mark;
+use super::log::Log;
+use super::losses::Losses;
+use super::members::Membership;
+use super::messages::{Command, Message, Notice, Outcome};
+use super::subject::MachineSubject;
+
+/// The entries that the probe remembers, to compare them.
+const ENTRIES_MAX: usize = 100_000;
+
+/// The metrics of every group.
+pub const METRICS: &[Metric] = &[
+    Metric::samples("election_ms", "ms", "from the crash of a leader until the next node becomes leader"),
+    Metric::samples(
+        "unavailable_ms",
+        "ms",
+        "each interval without a leader, the one before the first leader included",
+    ),
+    Metric::total("elections", "", "campaigns that nodes started"),
+    Metric::total("leader_changes", "", "how often a node became leader, not counting the first time"),
+    Metric::total("messages", "", "messages sent between nodes"),
+    Metric::number("committed", "", "entries of the log that are committed at the end"),
+    Metric::total("checkpoints", "", "checkpoints that nodes have written"),
+    Metric::total("installed", "", "how often a node got the state of its leader instead of entries"),
+];
+
+const fn check(name: &'static str, about: &'static str) -> Check {
+    Check { name, about }
+}
+
+/// The promises of every group.
+pub const PROMISES: &[Check] = &[
+    check("election-safety", "in each term, at most one node becomes leader"),
+    check("one-vote", "no node votes for two candidates in the same term, even if it crashes in between"),
+    check("append-only", "a leader never changes or removes entries of its log"),
+    check(
+        "log-matching",
+        "if two logs have an entry of the same index and term, they are the same up to there",
+    ),
+    check("leader-completeness", "each leader has all committed entries in its log"),
+    check("state-machine-safety", "no two nodes apply different entries at the same index"),
+    check(
+        "nothing-lost",
+        "what a client was told is committed, and no node drops what it knows as committed",
+    ),
+    check("successor-caught-up", "a leader hands the lead only to a node that has all its entries"),
+];
+
+/// The conditions of every group.
+pub const CONDITIONS: &[Check] = &[
+    check("has-leader", "a node leads, and all live members that can reach it follow it"),
+    check("caught-up", "all live members have applied the same entries"),
+];
+
+/// Measures and checks a group.
+#[derive(Clone, Debug)]
+pub struct GroupProbe<M: Machine> {
+    nodes: Vec<Seen>,
+    leaders: OrderedMap<u64, NodeId>,
+    /// The candidate that each node has voted for, by term.
+    votes: OrderedMap<(u64, NodeId), NodeId>,
+    /// All entries in any log, by index and term, each with the term of the entry before it.
+    entries: OrderedMap<(u64, u64), Known<M::Entry>>,
+    /// The terms of committed entries, by index, each with the term of the node that was the first to commit it.
+    committed: OrderedMap<u64, (u64, u64)>,
+    /// The last entry that a client knows of.
+    told: u64,
+    /// The last entry that was ever committed. It may have been lost with all its disks.
+    ever_committed: u64,
+    /// What answers add to the index of an entry, at most.
+    offset: u64,
+    losses: Losses,
+    /// For each node, the last entry that it knows as committed in this life.
+    kept: Vec<Option<Kept<M::Entry>>>,
+    /// For each node, what it must still know after a restart.
+    noted: Vec<Noted<M::Entry>>,
+    /// The questions that have no answer yet, if the machine makes promises about its answers.
+    queries: OrderedMap<CommandId, M::Query>,
+    leader: Option<NodeId>,
+    lost_leader: Option<Time>,
+    bereft: Option<Time>,
+}
+
+/// An entry, and the term of the one before it.
+type Known<E> = (Shared<E>, u64);
+
+/// An entry that a node must keep.
+#[derive(Clone, Debug)]
+struct Kept<E> {
+    position: Position,
+    /// None if a checkpoint has replaced it.
+    entry: Option<Shared<E>>,
+    mark: Option<Mark>,
+}
+
+/// A note of a commit is on disk when a later entry is.
+#[derive(Clone, Debug)]
+struct Noted<E> {
+    durable: Option<Kept<E>>,
+    /// A commit that the node has noted, and the end of its log at that time.
+    underway: Option<(Kept<E>, u64)>,
+}
+
+/// What the probe last saw of a node.
+#[derive(Clone, Copy, Debug, Default)]
+struct Seen {
+    last: Position,
+    committed: u64,
+    /// The term in which the node leads.
+    leads: Option<u64>,
+}
+
+impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
+    fn new(config: &super::Config<M::Rules>, nodes: u32) -> Self {
+        Self::of(config, nodes)
+    }
+
+    fn observe(
+        &mut self,
+        what: Observation<'_, Group<M>>,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        match what {
+            Observation::Command {
+                id, command: Command::Query(query) | Command::ReadLocal(query), ..
+            } if !M::PROMISES.is_empty() && self.queries.len() < ENTRIES_MAX => {
+                self.queries.insert(id, query.clone());
+            }
+            Observation::Reply { node, id, reply } => {
+                let query = self.queries.remove(&id);
+                let Outcome::Done { index, answer } = reply else { return self.look(node, view, findings) };
+                self.answered(node, *index, view, findings);
+                if let Some((check, wrong)) = query.and_then(|query| M::judge(&query, answer)) {
+                    findings.violation(check, view.now(), || format!("{node} {wrong}"));
+                }
+            }
+            other => self.watch(other, view, findings),
+        }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Group<M>>) -> bool {
+        Self::is_met(condition, view)
+    }
+}
+
+/// What holds for any machine. [`LogProbe`](super::LogProbe) calls these methods for a log inside another protocol.
+impl<M: Machine> GroupProbe<M> {
+    pub(super) fn of(config: &super::Config<M::Rules>, nodes: u32) -> Self {
+        Self {
+            nodes: vec![Seen::default(); nodes as usize],
+            leaders: OrderedMap::new(),
+            votes: OrderedMap::new(),
+            entries: OrderedMap::new(),
+            committed: OrderedMap::new(),
+            told: 0,
+            ever_committed: 0,
+            offset: 0,
+            losses: Losses::new(nodes, Membership::of(config.voters.iter().copied())),
+            kept: vec![None; nodes as usize],
+            noted: vec![Noted { durable: None, underway: None }; nodes as usize],
+            queries: OrderedMap::new(),
+            leader: None,
+            lost_leader: Some(Time::ZERO),
+            bereft: None,
+        }
+    }
+
+    /// Handles all events but commands and replies.
+    pub(super) fn watch(
+        &mut self,
+        what: Observation<'_, Group<M>>,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        match what {
+            Observation::Sent { from, to, message } => {
+                if from != to {
+                    findings.add("messages", 1.0);
+                }
+                self.note_durable(from, message, view);
+                match message {
+                    Message::Election { message: raft::Message::Vote { term, granted: true }, .. } => {
+                        self.vote(*term, from, to, view.now(), findings);
+                    }
+                    Message::Election { .. } => {}
+                    Message::TakeOver { term } => self.hand_over(from, to, *term, view, findings),
+                    _ => self.look(from, view, findings),
+                }
+            }
+            Observation::Notice { node, notice } => {
+                self.notice(node, notice, view, findings);
+                self.look(node, view, findings);
+            }
+            Observation::Up { node, .. } => self.up(node, view),
+            Observation::Down { node } => self.down(node, view.now()),
+            Observation::Links => self.losses.disturb(None),
+            Observation::End => self.finish(view, findings),
+            Observation::Command { .. } | Observation::Reply { .. } | Observation::Healed => {}
+        }
+    }
+
+    /// A node has given an answer that names this entry.
+    pub(super) fn answered(
+        &mut self,
+        node: NodeId,
+        index: u64,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        self.look(node, view, findings);
+        self.reply(index, view, findings);
+    }
+
+    /// Whether one of the [`CONDITIONS`] holds.
+    pub(super) fn is_met(condition: &str, view: &dyn View<Group<M>>) -> bool {
+        match condition {
+            "has-leader" => has_leader(view),
+            "caught-up" => latest_leader(view).is_some_and(|(_, leading)| {
+                live(view)
+                    .filter(|(node, _)| leading.members().contains(*node))
+                    .all(|(_, state)| state.applied() == leading.applied())
+            }),
+            other => unknown_condition(other),
+        }
+    }
+}
+
+impl<M: Machine> GroupProbe<M> {
+    fn notice(&mut self, node: NodeId, notice: &Notice, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        match notice {
+            Notice::Election(election::Notice::Leading { term }) => self.lead(node, *term, view, findings),
+            Notice::Election(election::Notice::SteppedDown { .. }) => self.lose(node, view.now()),
+            Notice::Election(election::Notice::Campaigning { .. }) => findings.add("elections", 1.0),
+            Notice::Checkpoint { .. } => findings.add("checkpoints", 1.0),
+            Notice::Installed { .. } => findings.add("installed", 1.0),
+            // The disk may have dropped notes.
+            Notice::Full => self.noted[node.0 as usize].underway = None,
+            Notice::Back => {
+                let has_seen_log = view.state(node).is_some_and(Group::has_seen_log);
+                self.losses.back(node, has_seen_log, view.now());
+            }
+            _ => {}
+        }
+    }
+
+    fn lead(&mut self, node: NodeId, term: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        let now = view.now();
+        if let Some(other) = self.leaders.insert(term, node)
+            && !self.losses.excuses(now)
+        {
+            findings.violation("election-safety", now, || {
+                format!("{node} becomes leader in term {term}, as {other} did")
+            });
+        }
+        if self.leaders.len() > 1 {
+            findings.add("leader_changes", 1.0);
+        }
+        if let Some(since) = self.lost_leader.take() {
+            findings.sample("unavailable_ms", now.since(since).as_millis_f64());
+        }
+        if let Some(since) = self.bereft.take() {
+            findings.sample("election_ms", now.since(since).as_millis_f64());
+        }
+        self.leader = Some(node);
+        let Some(state) = view.state(node) else { return };
+        // A leader of an earlier term, whose votes arrive late, need not have them.
+        let is_earlier = |(_, (_, in_term)): &(&u64, &(u64, u64))| *in_term < term;
+        let earlier = self.committed.iter().rfind(is_earlier).map(|(index, (of_term, _))| (*index, *of_term));
+        if let Some((index, committed)) = earlier
+            && index > state.log.base().index
+            && state.log.term(index) != Some(committed)
+            && !self.losses.excuses(now)
+        {
+            findings.violation("leader-completeness", now, || {
+                format!("{node} leads in term {term} without the committed entry {index} of term {committed}")
+            });
+        }
+    }
+
+    fn vote(&mut self, term: u64, node: NodeId, to: NodeId, now: Time, findings: &mut Findings) {
+        let first = *self.votes.entry((term, node)).or_insert(to);
+        if first != to && !self.losses.excuses(now) {
+            findings
+                .violation("one-vote", now, || format!("{node} votes for {first} and {to} in term {term}"));
+        }
+        if self.votes.len() > ENTRIES_MAX {
+            self.votes.pop_first();
+        }
+    }
+
+    /// A successor that lacks entries loses its election, and the group is without a leader for a timeout.
+    fn hand_over(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        term: u64,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        if let (Some(leader), Some(successor)) = (view.state(from), view.state(to))
+            && let (last, has) = (leader.log.last(), successor.log.last())
+            && successor.term() == term
+            && has < last
+            && !self.losses.lags(to)
+            && !self.losses.excuses(view.now())
+        {
+            findings.violation("successor-caught-up", view.now(), || {
+                format!(
+                    "{from} hands the lead to {to}, which has {} of its {} entries",
+                    has.index, last.index
+                )
+            });
+        }
+    }
+
+    fn lose(&mut self, node: NodeId, now: Time) {
+        if self.leader == Some(node) {
+            self.leader = None;
+            self.lost_leader.get_or_insert(now);
+        }
+    }
+
+    fn up(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
+        if let Some(seen) = self.nodes.get_mut(node.0 as usize) {
+            *seen = Seen::default();
+        }
+        if let Some(noted) = self.noted.get_mut(node.0 as usize) {
+            noted.underway = None;
+            noted.durable.take_if(|_| view.lost_data(node));
+            self.kept[node.0 as usize] = noted.durable.clone();
+        }
+        if view.lost_data(node) {
+            self.losses.lose(node, view);
+            self.forget_what_no_disk_holds();
+        }
+    }
+
+    /// No protocol can keep an entry or a vote whose disks are all lost. Everything else is promised as before.
+    fn forget_what_no_disk_holds(&mut self) {
+        while let Some((&index, &(term, _))) = self.committed.last_key_value()
+            && !self.losses.keeps(Position { term, index })
+        {
+            self.committed.remove(&index);
+            self.told = self.told.min(index - 1);
+        }
+        let latest = self.losses.latest_term();
+        self.leaders.retain(|term, _| *term <= latest);
+        self.votes.retain(|(term, _), _| *term <= latest);
+        self.entries.retain(|(_, term), _| *term <= latest);
+    }
+
+    /// Some messages leave a node only after its disk has what they speak of.
+    fn note_durable(&mut self, node: NodeId, message: &MessageOf<M>, view: &dyn View<Group<M>>) {
+        let (term, index) = match *message {
+            Message::Appended { term, matched: index, .. } | Message::Stored { term, last: index } => {
+                (term, index)
+            }
+            Message::Kept(record) => (record.term, 0),
+            _ => return,
+        };
+        let Some(state) = view.state(node) else { return };
+        // In a later term, the node may have other entries at that index.
+        let of_entry = state.log.term(index).filter(|_| state.term() == term);
+        let last = of_entry.map_or_else(Position::default, |term| Position { term, index });
+        self.losses.stored(node, term, last);
+        if let Some(noted) = self.noted.get_mut(node.0 as usize)
+            && let Some((kept, _)) = noted.underway.take_if(|(_, end)| last.index > *end)
+        {
+            noted.durable = Some(kept);
+        }
+    }
+
+    fn down(&mut self, node: NodeId, now: Time) {
+        self.losses.disturb(Some(node));
+        if self.leader == Some(node) {
+            self.bereft = Some(now);
+        }
+        self.lose(node, now);
+    }
+
+    /// Compares the log of a node with all others, as far as it has changed.
+    fn look(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        let Some(state) = view.state(node) else { return };
+        let Some(&seen) = self.nodes.get(node.0 as usize) else { return };
+        self.offset = self.offset.max(state.state.version_of(0));
+        self.check_kept(node, state, view.now(), findings);
+        let now = Seen {
+            last: state.log.last(),
+            committed: state.committed,
+            leads: state.leads().then(|| state.term()),
+        };
+        if seen.last == now.last && seen.committed == now.committed && seen.leads == now.leads {
+            return;
+        }
+        if now.leads.is_some() && now.leads == self.leaders.last_key_value().map(|(term, _)| *term) {
+            self.losses.set_members(state.members.at(state.committed));
+        }
+        let keeps = state.log.has(seen.last) || seen.last.index <= state.log.base().index;
+        if now.leads.is_some() && seen.leads == now.leads && !keeps {
+            findings.violation("append-only", view.now(), || {
+                format!(
+                    "{node} leads and no longer has its entry {} of term {}",
+                    seen.last.index, seen.last.term
+                )
+            });
+        }
+        self.match_entries(node, if keeps { seen.last.index } else { 0 }, state, view, findings);
+        self.match_committed(node, seen.committed, state, view, findings);
+        self.nodes[node.0 as usize] = now;
+    }
+
+    /// A node keeps what it knows as committed, also across a fork: it halts instead of following the other history.
+    fn check_kept(&mut self, node: NodeId, state: &Group<M>, now: Time, findings: &mut Findings) {
+        let kept = &mut self.kept[node.0 as usize];
+        if let Some(Kept { position, entry, mark }) = kept {
+            let is_kept = match state.log.get(position.index) {
+                Some(held) => entry.as_ref().is_none_or(|entry| Arc::ptr_eq(entry, held) || entry == held),
+                None => position.index <= state.log.base().index && !state.lineage.lacks(*position, *mark),
+            };
+            if !is_kept {
+                let Position { term, index } = *position;
+                findings.violation("nothing-lost", now, || {
+                    format!("{node} has dropped the entry {index} of term {term}, which it knew as committed")
+                });
+            } else if *position >= state.known_commit() {
+                return;
+            }
+        }
+        let position = state.known_commit();
+        let (entry, mark) = (state.log.get(position.index).cloned(), state.lineage.mark(position.term));
+        let known = Kept { position, entry, mark };
+        // The step that commits may store entries before its note, so only those after the present end of the log count.
+        if state.is_careful() && !state.is_full() {
+            self.noted[node.0 as usize]
+                .underway
+                .get_or_insert_with(|| (known.clone(), state.log.last().index));
+        }
+        *kept = Some(known);
+    }
+
+    /// Compares the entries after `from` with those of the same index and term in other logs.
+    fn match_entries(
+        &mut self,
+        node: NodeId,
+        from: u64,
+        state: &Group<M>,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        let log: &Log<M::Entry> = &state.log;
+        for index in from.max(log.base().index) + 1..=log.last().index {
+            let (Some(entry), Some(before)) = (log.get(index), log.term(index - 1)) else { continue };
+            let known = self.entries.entry((index, entry.term)).or_insert_with(|| (entry.clone(), before));
+            let is_same = Arc::ptr_eq(&known.0, entry) || known.0 == *entry;
+            if !(is_same && known.1 == before || self.losses.excuses(view.now())) {
+                findings.violation("log-matching", view.now(), || {
+                    format!("the entry {index} of term {} at {node} differs from that of another node, or the one before it", entry.term)
+                });
+            }
+            if self.entries.len() > ENTRIES_MAX {
+                self.entries.pop_first();
+            }
+        }
+    }
+
+    fn match_committed(
+        &mut self,
+        node: NodeId,
+        from: u64,
+        state: &Group<M>,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        for index in from.max(state.log.base().index) + 1..=state.committed {
+            let Some(term) = state.log.term(index) else { continue };
+            let (known, _) = *self.committed.entry(index).or_insert((term, state.term()));
+            self.ever_committed = self.ever_committed.max(index);
+            if known != term && !self.losses.excuses(view.now()) {
+                findings.violation("state-machine-safety", view.now(), || {
+                    format!(
+                        "{node} commits an entry of term {term} at index {index}, others one of term {known}"
+                    )
+                });
+            }
+            if self.committed.len() > ENTRIES_MAX {
+                self.committed.pop_first();
+            }
+        }
+    }
+
+    /// A client was told of an entry: it must be committed.
+    fn reply(&mut self, version: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        let index = version.saturating_sub(self.offset);
+        // An answer may still be on its way when the last disk with its entry is lost.
+        self.told = self.told.max(index.min(self.committed.last_key_value().map_or(0, |(index, _)| *index)));
+        let committed = self.ever_committed;
+        if index > committed && !self.losses.excuses(view.now()) {
+            findings.violation("nothing-lost", view.now(), || {
+                format!("a client was told of entry {index}, but only {committed} are committed")
+            });
+        }
+    }
+
+    fn finish(&mut self, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        let committed = self.committed.last_key_value().map_or(0, |(index, _)| *index);
+        findings.number("committed", committed as f64);
+        if let Some(since) = self.bereft {
+            findings.unfinished("election_ms", view.now().since(since).as_millis_f64());
+        }
+        if let Some(since) = self.lost_leader {
+            findings.unfinished("unavailable_ms", view.now().since(since).as_millis_f64());
+        }
+        // A leader of an earlier term, whose votes have arrived late, need not have them.
+        let latest = self.leaders.last_key_value().and_then(|(term, node)| Some((*term, view.state(*node)?)));
+        if let Some((_, leader)) = latest.filter(|(term, it)| it.leads() && it.term() == *term)
+            && leader.log.last().index < self.told
+            && !self.losses.excuses(view.now())
+        {
+            let (last, told) = (leader.log.last().index, self.told);
+            findings.violation("nothing-lost", view.now(), || {
+                format!("a client was told of entry {told}, but the log of the leader ends at {last}")
+            });
+        }
+    }
+}
+
+fn live<M: Machine>(view: &dyn View<Group<M>>) -> impl Iterator<Item = (NodeId, &Group<M>)> {
+    (0..view.nodes()).map(NodeId).filter_map(|node| view.state(node).map(|state| (node, state)))
+}
+
+fn latest_leader<M: Machine>(view: &dyn View<Group<M>>) -> Option<(NodeId, &Group<M>)> {
+    live(view).filter(|(_, state)| state.leads()).max_by_key(|(_, state)| state.term())
+}
+
+fn has_leader<M: Machine>(view: &dyn View<Group<M>>) -> bool {
+    latest_leader(view).is_some_and(|(leader, leading)| {
+        live(view)
+            .filter(|(node, _)| {
+                leading.members().contains(*node) && view.linked(leader, *node) && view.linked(*node, leader)
+            })
+            .all(|(_, state)| state.leader() == Some(leader) && state.term() == leading.term())
+    })
+}

@@ -1,0 +1,300 @@
+//! A replica whose disk was empty or restored *recovers*: it may have forgotten votes and entries, so it neither votes nor
+//! acknowledges until it holds what the other voters tell it of. No timer ends that.
+//!
+//! Whatever a majority has promised is on one of any n - majority + 1 other voters, unless that one recovers, too. So the
+//! node needs answers from that many voters that do not recover, or from all voters. It also needs the answer of the leader,
+//! which may still count on a promise of the node for an entry that no other voter has yet. Viewstamped Replication recovers
+//! in the same way (B. Liskov and J. Cowling, "Viewstamped Replication Revisited", 2012, section 4.3).
+//!
+//! Two cases deviate. If no majority of the voters is whole, as after the restore of a cluster, nobody could lead and hand
+//! out the entries. A node that has its answers then votes, but only for a candidate that holds all that it was told of. And
+//! a first start looks like a lost disk, so a majority founds a new log if none of it has ever seen one.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{Machine, NodeId, Occasion, Restore, Time};
+use seedbed_core_elections::Voters;
+use seedbed_core_elections::raft::Position;
+use serde::{Deserialize, Serialize};
+
+use super::group::{Cx, Group};
+use super::members::Membership;
+use super::messages::Notice;
+use super::notes::{History, Trust};
+use super::standing::Standing;
+
+/// The nodes of a real cluster wait so many election timeouts for each other before they found a log. Their processes do not
+/// start at the same moment, and one with a large log takes longest.
+const FOUNDING_PATIENCE: u64 = 10;
+
+/// What a recovering node has learnt in this life.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Recovery {
+    /// When it began to ask.
+    pub(super) since: Time,
+    /// The wall clock at that time.
+    pub(super) wall: Time,
+    /// The latest answer of each node.
+    pub(super) answers: OrderedMap<NodeId, Report>,
+    /// The last candidate or leader that has written to it. That node may know voters which this one does not.
+    pub(super) contact: Option<NodeId>,
+    /// The end of the latest log that a voter has told it of.
+    pub(super) target: Position,
+}
+
+/// What a node tells one that recovers.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Report {
+    /// Whether it recovers, too.
+    pub(super) is_recovering: bool,
+    /// Whether it holds a log, or has heard of one.
+    pub(super) has_seen_log: bool,
+    /// The end of its log.
+    pub(super) last: Position,
+    /// The members in its log.
+    pub(super) members: Option<Membership>,
+    /// The floor of its latest restore, or 0. None if its program cannot raise versions.
+    pub(super) restore_floor: Option<u64>,
+}
+
+/// What the answers so far amount to.
+struct Tally {
+    /// All voters have answered, and the other nodes have had time to do so.
+    is_complete: bool,
+    /// A majority has answered, and the others have had time to do so.
+    has_majority: bool,
+    /// The whole voters that have answered have a member in every majority.
+    covers_majorities: bool,
+    /// These voters are a majority themselves, so they can elect a leader without this node.
+    has_whole_majority: bool,
+}
+
+impl History {
+    /// The history of a disk at a start. `noted` is what the disk says itself, and `last` is the end of its log.
+    pub(super) fn at_start(noted: Option<Self>, is_empty: bool, last: Position, occasion: Occasion) -> Self {
+        let mut history = noted.unwrap_or_default();
+        let restore_id = occasion.restore.map(|restore| restore.id);
+        let is_restored = restore_id.is_some() && restore_id != history.restore_id;
+        let is_cut_short = matches!(history.trust, Trust::Whole { from } if last < from);
+        if is_restored || is_cut_short {
+            history.trust = Trust::Recovering { has_seen_log: true };
+        } else if noted.is_none() && is_empty {
+            history.trust = Trust::Recovering { has_seen_log: false };
+        }
+        history.restore_id = restore_id.or(history.restore_id);
+        history
+    }
+}
+
+impl<M: Machine> Group<M> {
+    /// Whether the node has lost its disk or was restored, and has not caught up yet. Its machine may then lack anything. A
+    /// node that has never heard of a log does not count: it may be at its first start.
+    #[must_use]
+    pub fn is_recovering(&self) -> bool {
+        self.history.trust == Trust::Recovering { has_seen_log: true }
+    }
+
+    pub(super) fn has_seen_log(&self) -> bool {
+        self.is_recovering() || self.log.last().index > 0 || self.floor.index > 0
+    }
+
+    pub(super) fn report(&self) -> Report {
+        Report {
+            is_recovering: matches!(self.standing, Standing::Recovering(_)),
+            has_seen_log: self.has_seen_log(),
+            last: self.log.last(),
+            members: Some(self.members.current().clone()),
+            restore_floor: Some(self.occasion.restore.map_or(0, |restore| restore.version_floor)),
+        }
+    }
+
+    /// The nodes that a recovering node asks now.
+    pub(super) fn nodes_to_ask(&self, recovery: &Recovery) -> Vec<NodeId> {
+        let members = self.latest_members(recovery);
+        let mut nodes: OrderedSet<NodeId> = self.witnesses_of(members).others(self.me).collect();
+        nodes.extend(self.bystanders());
+        let is_waiting = self.is_recovering();
+        if is_waiting {
+            nodes.extend(self.leader().into_iter().chain(recovery.contact).filter(|node| *node != self.me));
+        }
+        // Answers grow stale: a voter ends its own recovery, or loses the disk with the entries that it has told of. A leader
+        // is not asked twice, because it begins its transfer anew at each question.
+        let is_stale = |report: &Report| is_waiting && (report.is_recovering || self.leader().is_none());
+        nodes.into_iter().filter(|node| recovery.answers.get(node).is_none_or(is_stale)).collect()
+    }
+
+    /// The other nodes of the cluster. They may have become voters since this disk was lost or copied.
+    pub(super) fn bystanders(&self) -> impl Iterator<Item = NodeId> {
+        self.config.voters.iter().chain(&self.nodes).copied().filter(|node| *node != self.me)
+    }
+
+    /// Takes part as far as the answers and the node's own log allow it.
+    pub(super) fn advance_recovery(&mut self, cx: &mut Cx<'_, M>) {
+        let Standing::Recovering(recovery) = &self.standing else { return };
+        let members = self.latest_members(recovery);
+        let (is_member, is_voter) = (members.contains(self.me), members.is_voter(self.me));
+        let tally = self.tally(recovery, members, cx.now);
+        let of_voters = recovery.answers.iter().filter(|(node, _)| members.is_voter(**node));
+        let target = of_voters.map(|(_, report)| report.last).max().unwrap_or_default();
+        let leader_has_answered =
+            self.leader().map(|leader| leader == self.me || recovery.answers.contains_key(&leader));
+
+        if !self.is_log_known(recovery) {
+            if tally.is_complete || tally.has_majority {
+                self.end_recovery(Position::default(), cx);
+            }
+            return;
+        }
+        if !is_member && (tally.is_complete || tally.has_majority && tally.has_whole_majority) {
+            // Nobody counts on a node without a replica.
+            return self.end_recovery(Position::default(), cx);
+        }
+        if !self.is_recovering() {
+            self.history.trust = Trust::Recovering { has_seen_log: true };
+            self.note_history(cx);
+            cx.notify(Notice::Recovering);
+        }
+        let holds_target = self.log.last() >= target;
+        if !is_voter {
+            self.await_target(target, false);
+            if is_member && holds_target && leader_has_answered == Some(true) {
+                self.end_recovery(target, cx);
+            }
+            return;
+        }
+        let goes_alone = self.occasion.is_alone && tally.has_majority && !tally.is_complete;
+        let is_told = tally.is_complete || tally.covers_majorities || goes_alone;
+        let must_vote = is_told && !tally.has_whole_majority;
+        let skips_voters = goes_alone && !tally.covers_majorities;
+        if is_told && !tally.covers_majorities {
+            // Somebody has heard that an entry is committed, and nobody has it. To wait for it would stop the group for ever.
+            if self.leader().is_none() && self.floor > target.max(self.log.last()).max(self.lost_commit) {
+                self.lost_commit = self.floor;
+                cx.notify(Notice::CommitLost { committed: self.floor.index });
+            }
+            self.expect_lost_versions(cx);
+        }
+        self.await_target(target, must_vote);
+        if is_told && holds_target && leader_has_answered.unwrap_or(tally.is_complete || must_vote) {
+            if skips_voters {
+                cx.notify(Notice::WentOnAlone { without: self.silent_voters() });
+            }
+            self.end_recovery(target, cx);
+        }
+    }
+
+    /// Why a recovering member is not ready, and whom it waits for.
+    pub(super) fn recovery_status(&self) -> Option<String> {
+        let Standing::Recovering(recovery) = &self.standing else { return None };
+        let members = self.latest_members(recovery);
+        if !members.contains(self.me) {
+            return None;
+        }
+        let silent: Vec<String> = self.silent_voters().iter().map(ToString::to_string).collect();
+        let silent = if silent.is_empty() { "the other nodes".into() } else { silent.join(", ") };
+        if !self.is_recovering() {
+            return Some(format!(
+                "there is no leader: no majority of the voters can be reached. The disk is empty, and the node waits for {silent}"
+            ));
+        }
+        let tally = self.tally(recovery, members, Time::MAX);
+        Some(match self.leader() {
+            _ if !tally.is_complete && !tally.covers_majorities && members.is_voter(self.me) => format!(
+                "the node is recovering from an empty or restored disk, and waits for {silent}. If they are gone for good, \
+                 start it with `seedbed node --alone`: writes that only they hold are then lost"
+            ),
+            Some(leader) => {
+                format!(
+                    "the node is recovering from an empty or restored disk, and waits for the entries of {leader}"
+                )
+            }
+            None => "the node is recovering from an empty or restored disk, and waits for a leader".into(),
+        })
+    }
+
+    fn is_log_known(&self, recovery: &Recovery) -> bool {
+        self.has_seen_log() || recovery.answers.values().any(|report| report.has_seen_log)
+    }
+
+    /// The voters that have not answered.
+    fn silent_voters(&self) -> Vec<NodeId> {
+        let Standing::Recovering(recovery) = &self.standing else { return Vec::new() };
+        let voters = self.witnesses_of(self.latest_members(recovery));
+        voters.others(self.me).filter(|voter| !recovery.answers.contains_key(voter)).collect()
+    }
+
+    /// The members in the latest log that the node knows of. Its own log may be empty, or name members of long ago.
+    fn latest_members<'a>(&'a self, recovery: &'a Recovery) -> &'a Membership {
+        let later = recovery.answers.values().filter(|report| report.last > self.log.last());
+        let told = later.filter_map(|report| Some((report.last, report.members.as_ref()?)));
+        told.max_by_key(|(last, _)| *last).map_or_else(|| self.members.current(), |(_, members)| members)
+    }
+
+    fn tally(&self, recovery: &Recovery, members: &Membership, now: Time) -> Tally {
+        let voters = self.witnesses_of(members);
+        // An answer from before the log was founded does not tell whether that voter has lost anything. It is asked again.
+        let is_log_known = self.is_log_known(recovery);
+        let is_outdated = |report: &Report| {
+            let is_of_first_start =
+                report.is_recovering && !report.has_seen_log && report.restore_floor.is_some();
+            is_of_first_start && is_log_known && members.is_voter(self.me)
+        };
+        let has_answered = |node: NodeId| {
+            node == self.me || recovery.answers.get(&node).is_some_and(|report| !is_outdated(report))
+        };
+        let is_whole = |node: NodeId| recovery.answers.get(&node).is_some_and(|report| !report.is_recovering);
+        let is_covered = |voters: &Voters| !voters.is_quorum(|node| !is_whole(node));
+        // During a change of members, a majority of the old voters or one of the new voters may have decided alone.
+        let half = |ids: &OrderedSet<NodeId>| Voters::of(ids.iter().copied().collect());
+        let covers_majorities = match members.is_joint() {
+            true => is_covered(&half(&members.voters)) && is_covered(&half(&members.outgoing)),
+            false => is_covered(&voters),
+        };
+        let is_real_founding = !is_log_known && !self.nodes.is_empty();
+        let timeouts = if is_real_founding { FOUNDING_PATIENCE } else { 1 };
+        let patience = self.config.parameters.timeout_max.as_nanos().saturating_mul(timeouts);
+        let is_late = now.since(recovery.since).as_nanos() >= patience;
+        let has_heard_bystanders =
+            is_late || self.bystanders().all(|node| recovery.answers.contains_key(&node));
+        Tally {
+            is_complete: has_heard_bystanders && voters.ids().iter().all(|voter| has_answered(*voter)),
+            has_majority: is_late && voters.is_quorum(has_answered),
+            covers_majorities,
+            has_whole_majority: voters.is_quorum(is_whole),
+        }
+    }
+
+    /// From now on, the node helps no candidate whose log ends before `target`.
+    fn await_target(&mut self, target: Position, votes: bool) {
+        if let Standing::Recovering(recovery) = &mut self.standing {
+            recovery.target = target;
+        }
+        self.raft.bar(!votes);
+    }
+
+    /// Too few whole voters have answered to rule out lost writes. Their versions must not be handed out again.
+    fn expect_lost_versions(&mut self, cx: &mut Cx<'_, M>) {
+        let Standing::Recovering(recovery) = &self.standing else { return };
+        let floors = recovery.answers.values().map(|report| report.restore_floor);
+        let floors: Option<Vec<u64>> = floors.chain([self.report().restore_floor]).collect();
+        let Some(floors) = floors else { return };
+        // As a restore does, the node takes the time in microseconds.
+        let by_clock = recovery.wall.0 / 1_000;
+        self.raise_version_floor(floors.into_iter().fold(by_clock, u64::max), cx);
+    }
+
+    /// The next leader that hears from this node raises the versions above this number.
+    pub(super) fn raise_version_floor(&mut self, floor: u64, cx: &mut Cx<'_, M>) {
+        let floor = floor.min(Restore::FLOOR_MAX);
+        if floor > self.history.version_floor {
+            self.history.version_floor = floor;
+            self.note_history(cx);
+        }
+    }
+
+    /// The node holds all that it was told of, which ends at `target`.
+    fn end_recovery(&mut self, target: Position, cx: &mut Cx<'_, M>) {
+        self.history.trust = Trust::Whole { from: target };
+        self.note_history(cx);
+        self.come_back(cx);
+    }
+}

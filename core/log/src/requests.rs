@@ -1,0 +1,371 @@
+//! The requests of a node's own clients, and those that other nodes send to the leader.
+//!
+//! The node that a client asks keeps the request until it has an answer. It sends the request to the leader, and again to the
+//! next one if the leader changes. A repeated request has one effect, because its identity stays the same.
+
+use bytes::Bytes;
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::refusal::Refusal;
+use seedbed_contract::{CommandId, Duration, Machine, NodeId, Time};
+use seedbed_core_elections::Elector;
+use serde::Serialize;
+
+use super::entry::{Asker, Entry, Payload, Request};
+use super::group::{Cx, Group};
+use super::messages::{Ask, Command, Message, Outcome, Timer};
+use super::standing::Standing;
+
+/// How often a node checks what has got no answer.
+const RETRY: Duration = Duration::from_millis(50);
+/// A request that got no answer for so long is sent again, although the leader is the same.
+const REPEAT: Duration = Duration::from_secs(1);
+/// A life numbers its requests from a random number below this.
+const FIRST_MAX: u64 = 1 << 40;
+/// The most requests of a node's clients that wait.
+const WAITING_MAX: usize = 65_536;
+/// The most bytes of a change in one entry, if it takes several.
+const PART: usize = 60 << 10;
+/// If more bytes of entries are not committed, clients must wait.
+const UNCOMMITTED_MAX: usize = 4 << 20;
+
+/// The requests of a node's own clients.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct Requests<M: Machine> {
+    /// The identity of this life of the node.
+    client: u64,
+    /// The number of the last request.
+    last: u64,
+    waiting: OrderedMap<u64, Waiting<M>>,
+    /// For a node that gets no heartbeats: the leader, as somebody else has said.
+    hint: Option<NodeId>,
+}
+
+/// A request without an answer.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+struct Waiting<M: Machine> {
+    command: CommandId,
+    ask: Ask<M::Entry, M::Query>,
+    since: Time,
+    /// To whom it was sent last, and when.
+    sent: Option<(NodeId, Time)>,
+    /// How often it was sent without an answer that it was not taken.
+    tries: u32,
+}
+
+impl<M: Machine> Default for Requests<M> {
+    fn default() -> Self {
+        Self { client: 0, last: 0, waiting: OrderedMap::new(), hint: None }
+    }
+}
+
+impl<M: Machine> Requests<M> {
+    pub(super) fn open(&mut self, client: u64) {
+        // The default request has no client.
+        self.client = client.max(1);
+        // An answer to an earlier life must not pass for one to this life.
+        self.last = client % FIRST_MAX;
+    }
+
+    /// A random number, which differs from life to life.
+    pub(super) const fn life_number(&self) -> u64 {
+        self.client
+    }
+
+    /// Whether a request changes something, and may have reached a leader.
+    pub(super) fn may_take_effect(&self, number: u64) -> bool {
+        self.waiting.get(&number).is_some_and(|waiting| {
+            waiting.tries > 0
+                && matches!(waiting.ask, Ask::Change { .. } | Ask::Members(_) | Ask::Transfer(_))
+        })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
+    pub(super) fn numbers(&self) -> Vec<u64> {
+        self.waiting.keys().copied().collect()
+    }
+
+    /// A request as a member of the group takes it.
+    fn ask(&self, number: u64, command: Command<M::Entry, M::Query>) -> Ask<M::Entry, M::Query> {
+        match command {
+            Command::Change { entry, key: Some(client) } => {
+                Ask::Change { request: Request { client, number: 1, answered: 0 }, entry }
+            }
+            Command::Change { entry, key: None } => {
+                let is_change =
+                    |(_, waiting): &(&u64, &Waiting<M>)| matches!(waiting.ask, Ask::Change { .. });
+                let answered = self.waiting.iter().find(is_change).map_or(number, |(first, _)| *first);
+                Ask::Change { request: Request { client: self.client, number, answered }, entry }
+            }
+            Command::Query(query) => Ask::Query(query),
+            Command::ReadLocal(query) => Ask::ReadLocal(query),
+            Command::Members(change) => Ask::Members(change),
+            Command::Status => Ask::Status,
+            Command::Transfer(to) => Ask::Transfer(to),
+        }
+    }
+}
+
+impl<M: Machine> Group<M> {
+    /// A client asks this node.
+    pub(super) fn command(
+        &mut self,
+        id: CommandId,
+        command: Command<M::Entry, M::Query>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        if self.requests.waiting.len() >= WAITING_MAX {
+            return cx.reply_now(id, Outcome::Refused(Refusal::Busy));
+        }
+        let version = match &command {
+            Command::Change { entry, .. } => M::entry_version(entry),
+            Command::Query(query) | Command::ReadLocal(query) => M::query_version(query),
+            Command::Members(_) | Command::Status | Command::Transfer(_) => M::OLDEST,
+        };
+        if version > cx.version {
+            return cx.reply_now(id, Outcome::Refused(Refusal::TooNew));
+        }
+        self.requests.last += 1;
+        let number = self.requests.last;
+        let ask = self.requests.ask(number, command);
+        if self.requests.is_empty() {
+            self.set_retry(cx);
+        }
+        self.requests
+            .waiting
+            .insert(number, Waiting { command: id, ask, since: cx.now, sent: None, tries: 0 });
+        self.send_on(number, cx);
+    }
+
+    pub(super) fn refuse(&self, id: CommandId, cx: &mut Cx<'_, M>) {
+        if let Some(refusal) = self.halted {
+            cx.reply_now(id, Outcome::Refused(refusal));
+        }
+    }
+
+    /// Whether the node answers from its own state if that may be old. One that recovers may lack what it has shown before.
+    fn is_replica(&self) -> bool {
+        self.members.current().contains(self.me) && !matches!(self.standing, Standing::Recovering(_))
+    }
+
+    /// Gives a request to whoever can answer it.
+    fn send_on(&mut self, number: u64, cx: &mut Cx<'_, M>) {
+        let is_replica = self.is_replica();
+        let me = cx.me;
+        let own = self.leader();
+        let Some(waiting) = self.requests.waiting.get_mut(&number) else { return };
+        // A replica that hears of no leader for long may have been removed: others know.
+        let asks_others = !is_replica || cx.now.since(waiting.since) >= REPEAT;
+        let leader = own.or(self.requests.hint.filter(|_| asks_others));
+        let asker = Asker { node: me, number };
+        if let Ask::ReadLocal(query) = &waiting.ask
+            && is_replica
+        {
+            let query = query.clone();
+            if waiting.sent.replace((me, cx.now)).is_none_or(|(to, _)| to != me) {
+                self.read_local(asker, query, cx);
+            }
+            return;
+        }
+        let to = match leader {
+            Some(leader) => leader,
+            None if !asks_others => return,
+            // Any voter knows the leader. Each try asks the next one.
+            None => {
+                let voters = &self.members.current().voters;
+                let turn = (number + cx.now.0 / REPEAT.as_nanos()) as usize % voters.len().max(1);
+                let Some(voter) = voters.iter().nth(turn).filter(|voter| **voter != me) else { return };
+                *voter
+            }
+        };
+        let ask = waiting.ask.clone();
+        waiting.sent = Some((to, cx.now));
+        waiting.tries += 1;
+        if to == me { self.admit(asker, ask, cx) } else { cx.send_now(to, Message::Request { number, ask }) }
+    }
+
+    /// Names the leader to a node that has no replica, and so gets no heartbeats of the log.
+    pub fn suggest_leader(&mut self, leader: NodeId, cx: &mut Cx<'_, M>) {
+        if leader != self.me
+            && !self.members().contains(self.me)
+            && self.requests.hint.replace(leader) != Some(leader)
+        {
+            self.send_again(cx);
+        }
+    }
+
+    /// There is another leader: it gets everything that has no answer.
+    pub(super) fn send_again(&mut self, cx: &mut Cx<'_, M>) {
+        for number in self.requests.numbers() {
+            self.send_on(number, cx);
+        }
+    }
+
+    pub(super) fn set_retry(&self, cx: &mut Cx<'_, M>) {
+        cx.set(Timer::Retry, RETRY);
+    }
+
+    /// Repeats what may have got lost, and gives up what has waited too long.
+    pub(super) fn retry(&mut self, cx: &mut Cx<'_, M>) {
+        self.repeat_returned(cx);
+        self.answer_local_reads(true, cx);
+        let (leader, patience) = (self.leader(), self.config.parameters.patience);
+        let (mut late, mut again) = (Vec::new(), Vec::new());
+        for (number, waiting) in &self.requests.waiting {
+            let is_current = |(to, at): (NodeId, Time)| {
+                leader.is_none_or(|leader| leader == to) && cx.now.since(at) < REPEAT
+            };
+            if cx.now.since(waiting.since) >= patience {
+                late.push(*number);
+            } else if !waiting.sent.is_some_and(is_current) {
+                // The node that was named as the leader may be down.
+                self.requests.hint.take_if(|hint| waiting.sent.is_some_and(|(to, _)| to == *hint));
+                again.push(*number);
+            }
+        }
+        for number in late {
+            let refusal =
+                if self.requests.may_take_effect(number) { Refusal::Unknown } else { Refusal::NoLeader };
+            self.finish(number, Outcome::Refused(refusal), cx);
+        }
+        for number in again {
+            self.send_on(number, cx);
+        }
+        let is_returning = !matches!(self.standing, Standing::Sound);
+        if !self.requests.is_empty() || !self.local_reads.is_empty() || is_returning {
+            self.set_retry(cx);
+        }
+    }
+
+    /// The outcome of a request of an own client.
+    pub(super) fn finish(&mut self, number: u64, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
+        // An earlier try may still be carried out.
+        let is_unsure = |waiting: &Waiting<M>| waiting.tries > 1 && matches!(waiting.ask, Ask::Change { .. });
+        if outcome == Outcome::Refused(Refusal::Busy)
+            && self.requests.waiting.get(&number).is_some_and(is_unsure)
+        {
+            return;
+        }
+        if let Some(waiting) = self.requests.waiting.remove(&number) {
+            cx.reply_now(waiting.command, outcome);
+        }
+    }
+
+    /// Tells the outcome of a request to the node that has it from a client.
+    pub(super) fn answer(&mut self, asker: Asker, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
+        if asker.node == cx.me {
+            self.finish(asker.number, outcome, cx);
+        } else {
+            cx.send_now(asker.node, Message::Answer { number: asker.number, outcome });
+        }
+    }
+
+    /// Another node asks for its client.
+    pub(super) fn on_request(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        ask: Ask<M::Entry, M::Query>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        let asker = Asker { node: from, number };
+        match ask {
+            Ask::ReadLocal(query) if self.is_replica() => self.read_local(asker, query, cx),
+            ask if self.leading.is_some() => self.admit(asker, ask, cx),
+            _ => cx.send_now(from, Message::Elsewhere { number, leader: self.leader() }),
+        }
+    }
+
+    /// The node that was asked does not lead.
+    pub(super) fn on_elsewhere(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        leader: Option<NodeId>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        let is_news = leader.is_some_and(|leader| leader != from) && self.requests.hint != leader;
+        self.requests.hint = leader.filter(|leader| *leader != from && *leader != self.me);
+        if let Some(waiting) = self.requests.waiting.get_mut(&number)
+            && waiting.sent.is_some_and(|(to, _)| to == from)
+        {
+            waiting.tries = waiting.tries.saturating_sub(1);
+            // Who is asked again at once must be somebody else. Otherwise, the next retry is soon enough.
+            let is_own = self.raft.leader() == Some(from);
+            waiting.sent = waiting.sent.filter(|_| is_own);
+            if is_news && !is_own {
+                self.send_on(number, cx);
+            }
+        }
+    }
+
+    /// The leader takes a request.
+    fn admit(&mut self, asker: Asker, ask: Ask<M::Entry, M::Query>, cx: &mut Cx<'_, M>) {
+        if self.leading.is_none() {
+            return;
+        }
+        match ask {
+            Ask::Change { request, entry } => self.propose(asker, request, entry, cx),
+            Ask::Query(query) | Ask::ReadLocal(query) => self.read(asker, query, cx),
+            Ask::Members(change) => self.change_members(asker, change, cx),
+            Ask::Status => self.answer(asker, self.status(), cx),
+            Ask::Transfer(to) => self.transfer(asker, to, cx),
+        }
+    }
+
+    fn propose(&mut self, asker: Asker, request: Request, entry: M::Entry, cx: &mut Cx<'_, M>) {
+        if let Some(known) = self.state.answer(request) {
+            return self.answer(asker, known, cx);
+        }
+        if self.is_leaving() {
+            // The successor gets it in a moment.
+            return;
+        }
+        if let Some(answer) = self.state.machine.refuse(&entry) {
+            let index = self.applied();
+            return self.answer(asker, Outcome::Done { index, answer }, cx);
+        }
+        let is_busy = self.log.bytes_after(self.committed) > UNCOMMITTED_MAX;
+        let taken = if is_busy { Err(Refusal::Busy) } else { self.append_change(request, entry, cx) };
+        if let Err(refusal) = taken {
+            return self.answer(asker, Outcome::Refused(refusal), cx);
+        }
+        let index = self.log.last().index;
+        if let Some(leading) = &mut self.leading {
+            leading.askers.push_back((index, asker));
+        }
+        self.replicate(cx);
+    }
+
+    /// Appends a change to the log of this leader, in parts if it is long.
+    pub(super) fn append_change(
+        &mut self,
+        request: Request,
+        entry: M::Entry,
+        cx: &mut Cx<'_, M>,
+    ) -> Result<(), Refusal> {
+        let (term, at, draw) = (self.term(), self.clock.read(cx.now), cx.dice.below(u64::MAX));
+        let whole = Entry { term, at, payload: Payload::Change { request, draw, entry } };
+        let size = whole.size();
+        if size > M::CHANGE_MAX {
+            return Err(Refusal::TooLarge);
+        }
+        // A log that is never sent or stored needs no parts.
+        if size <= super::ENTRY_MAX || self.config.is_volatile {
+            self.log.push_sized(whole.into(), size);
+            return Ok(());
+        }
+        let Payload::Change { entry, .. } = whole.payload else { return Ok(()) };
+        let mut rest = Bytes::from(postcard::to_allocvec(&entry).map_err(|_| Refusal::TooLarge)?);
+        while rest.len() > PART {
+            let part = rest.split_to(PART);
+            self.log.push(Entry { term, at, payload: Payload::Part(part) }.into());
+        }
+        self.log.push(Entry { term, at, payload: Payload::LastPart { request, draw, rest } }.into());
+        Ok(())
+    }
+}

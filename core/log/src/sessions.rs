@@ -1,0 +1,170 @@
+//! The answers that a group remembers, so that a repeated request has no second effect (thesis, section 6.3).
+
+use std::collections::VecDeque;
+
+use seedbed_contract::ordered::SharedMap;
+use seedbed_contract::{Duration, Time};
+use serde::{Deserialize, Serialize};
+
+use super::entry::Request;
+
+/// The most clients that a group remembers.
+const CLIENTS_MAX: usize = 100_000;
+/// A client that has sent nothing for so long is forgotten when there is no room.
+const REMEMBERED: Duration = Duration::from_secs(600);
+
+/// The clients that a request looks at, to free those that are forgotten.
+const SWEPT: usize = 16;
+
+/// The clients of a group, with the answers that they may not have received.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Sessions<A: Clone> {
+    clients: SharedMap<u64, Session<A>>,
+    /// If there was no room at this time, there is none until something can be forgotten.
+    pub(super) full_until: Time,
+    /// Clients that were last used before this time are forgotten. Later requests free them, a few at a time.
+    #[serde(skip)]
+    horizon: Time,
+    /// The number of clients that are forgotten and not freed yet, and the client at which the search for them goes on.
+    #[serde(skip)]
+    forgotten: usize,
+    #[serde(skip)]
+    swept: u64,
+}
+
+/// A client, and its requests whose answers may have got lost.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Session<A> {
+    /// When the client last sent something, by the log's clock.
+    pub(super) used: Time,
+    /// All requests below this number are answered.
+    pub(super) answered: u64,
+    /// The answers by the number of the request, each with the index of its entry, in ascending order.
+    pub(super) answers: VecDeque<(u64, u64, A)>,
+}
+
+/// What is known of a request.
+pub(super) enum Known<'a, A> {
+    /// Nothing: it can be carried out.
+    New,
+    /// It was carried out, with this answer at this index.
+    Answered(u64, &'a A),
+    /// It was carried out, and the client has the answer.
+    Over,
+    /// It is new, and there is no room to remember another client.
+    Full,
+}
+
+impl<A: Clone> Default for Sessions<A> {
+    fn default() -> Self {
+        Self {
+            clients: SharedMap::new(),
+            full_until: Time::ZERO,
+            horizon: Time::ZERO,
+            forgotten: 0,
+            swept: 0,
+        }
+    }
+}
+
+impl<A: Clone> Sessions<A> {
+    fn get(&self, client: u64) -> Option<&Session<A>> {
+        self.clients.get(&client).filter(|session| session.used >= self.horizon)
+    }
+
+    fn has_room(&self) -> bool {
+        self.clients.len() - self.forgotten < CLIENTS_MAX
+    }
+
+    pub(super) fn find(&self, request: Request, now: Time) -> Known<'_, A> {
+        let Some(session) = self.get(request.client) else {
+            return if !self.has_room() && now < self.full_until { Known::Full } else { Known::New };
+        };
+        match session.answers.binary_search_by_key(&request.number, |(number, ..)| *number) {
+            Ok(at) => Known::Answered(session.answers[at].1, &session.answers[at].2),
+            Err(_) if request.number < session.answered => Known::Over,
+            Err(_) => Known::New,
+        }
+    }
+
+    /// Remembers the answer to a new request. Returns false if there was no room: then the request must not be carried out.
+    pub(super) fn make_room(&mut self, client: u64, now: Time) -> bool {
+        if self.has_room() || self.get(client).is_some() {
+            return true;
+        }
+        if now < self.full_until {
+            return false;
+        }
+        self.horizon = Time((now.0 + 1).saturating_sub(REMEMBERED.as_nanos()));
+        self.forgotten = self.clients.iter().filter(|(_, session)| session.used < self.horizon).count();
+        if !self.has_room() {
+            self.full_until = now + Duration::from_secs(1);
+        }
+        self.has_room()
+    }
+
+    /// Frees some of the forgotten clients.
+    fn sweep(&mut self) {
+        let mut next = self.clients.range(&self.swept);
+        let some = next.by_ref().take(SWEPT).filter(|(_, session)| session.used < self.horizon);
+        let old: Vec<u64> = some.map(|(client, _)| *client).collect();
+        self.swept = next.map(|(client, _)| *client).next().unwrap_or_default();
+        self.forgotten -= old.len();
+        for client in old {
+            self.clients.remove(&client);
+        }
+    }
+
+    pub(super) fn remember(&mut self, request: Request, now: Time, index: u64, answer: A) {
+        if self.forgotten > 0 {
+            self.sweep();
+        }
+        if self.get(request.client).is_none() {
+            let new = Session { used: now, answered: 0, answers: VecDeque::new() };
+            self.forgotten -= usize::from(self.clients.insert(request.client, new).is_some());
+        }
+        let Some(session) = self.clients.get_mut(&request.client) else { return };
+        session.used = now;
+        session.answered = session.answered.max(request.answered);
+        let answered = session.answered;
+        while session.answers.pop_front_if(|(number, ..)| *number < answered).is_some() {}
+        if let Err(place) = session.answers.binary_search_by_key(&request.number, |(number, ..)| *number) {
+            session.answers.insert(place, (request.number, index, answer));
+        }
+    }
+
+    /// The clients from this one on.
+    pub(super) fn from(&self, client: u64) -> impl Iterator<Item = (&u64, &Session<A>)> {
+        self.clients.range(&client).filter(|(_, session)| session.used >= self.horizon)
+    }
+
+    pub(super) fn shed(&mut self) -> bool {
+        self.clients.shed()
+    }
+
+    pub(super) fn restore(&mut self, client: u64, session: Session<A>) {
+        self.clients.insert(client, session);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn old_clients_are_forgotten_at_once_and_freed_a_few_at_a_time() {
+        let mut sessions = Sessions::default();
+        let request = |client| Request { client, number: 1, answered: 0 };
+        let full = CLIENTS_MAX as u64;
+        (0..full).for_each(|client| sessions.remember(request(client), Time(u64::from(client == 7)), 1, ()));
+        assert!(!sessions.make_room(full, Time(5)));
+        let later = Time::ZERO + REMEMBERED;
+        assert!(sessions.make_room(full, later));
+        sessions.remember(request(900), later, 2, ());
+        assert_eq!(sessions.from(0).map(|(client, _)| *client).collect::<Vec<_>>(), [7, 900]);
+        assert!(matches!(sessions.find(request(901), later), Known::New));
+        assert!(sessions.clients.len() >= CLIENTS_MAX - SWEPT);
+        (0..CLIENTS_MAX / SWEPT).for_each(|_| sessions.remember(request(7), later, 3, ()));
+        assert_eq!((sessions.clients.len(), sessions.forgotten), (2, 0));
+    }
+}

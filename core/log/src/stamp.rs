@@ -1,0 +1,113 @@
+//! Stamps: what a replica says about its history, in a small blob beside a message.
+//!
+//! Replicas of release 231e01b ignore such a blob, and send none. So both kinds work in one group, whatever the version of
+//! their machine is.
+
+use seedbed_contract::{Blob, Machine, NodeId, Protocol};
+use seedbed_core_elections::raft::{self, Position};
+use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+use super::group::{Cx, Group};
+use super::lineage::{Lineage, Mark};
+use super::messages::Message;
+use super::recovery::Report;
+
+/// What the sender of a message says about its history.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Stamp {
+    /// The identity of its log.
+    pub(super) identity: Option<u64>,
+    /// Whether it knows a committed entry. Until then, the log of another first leader may replace its own.
+    pub(super) is_established: bool,
+    /// The next leader must raise the versions above this number.
+    pub(super) version_floor: u64,
+    /// A committed entry that no voter holds any more.
+    pub(super) lost_commit: Position,
+    /// From a leader: the marks of its own term, and of the entries that the message names.
+    pub(super) marks: Vec<Mark>,
+    pub(super) detail: Detail,
+}
+
+/// What only some messages need.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) enum Detail {
+    None,
+    /// With `Returned`: a number that tells this life of the sender from earlier ones.
+    Question(u64),
+    /// With `Seen`: the number of the question, and what a recovering node needs to know.
+    Answer {
+        question: u64,
+        report: Box<Report>,
+    },
+    /// With `Offer`: the lineage of the state.
+    Lineage(Box<Lineage>),
+}
+
+/// The last stamp without a detail, encoded. Nearly every message gets the same one.
+#[derive(Clone, Debug)]
+pub(super) struct Encoded {
+    stamp: Stamp,
+    blob: Blob,
+}
+
+impl Stamp {
+    pub(super) fn read(blob: &Blob) -> Option<Self> {
+        postcard::from_bytes(blob.bytes()?).ok()
+    }
+
+    fn encode(&self) -> Option<Blob> {
+        postcard::to_allocvec(self).ok().map(Blob::new)
+    }
+}
+
+impl<M: Machine> Group<M> {
+    /// Sends a message with a stamp, without waiting for the disk. `terms` are those of the entries that it names, in order.
+    pub(super) fn send_stamped(
+        &mut self,
+        to: NodeId,
+        message: <Self as Protocol>::Message,
+        terms: &[u64],
+        detail: Detail,
+        cx: &mut Cx<'_, M>,
+    ) {
+        match self.stamp(terms, detail) {
+            Some(blob) => cx.send_blob_now(to, message, blob),
+            None => cx.send_now(to, message),
+        }
+    }
+
+    /// Stamps the messages of the election among the effects after the first `count`. The answer to a heartbeat needs no
+    /// stamp, because only a node of the same log answers.
+    pub(super) fn stamp_election(&mut self, count: usize, cx: &mut Cx<'_, M>) {
+        for (message, blob) in cx.messages_since(count) {
+            if !matches!(message, Message::Election { message: raft::Message::HeartbeatAck { .. }, .. }) {
+                *blob = self.stamp(&[], Detail::None);
+            }
+        }
+    }
+
+    fn stamp(&mut self, terms: &[u64], detail: Detail) -> Option<Blob> {
+        if !self.is_careful() {
+            return None;
+        }
+        let mut terms = SmallVec::<[u64; 4]>::from_slice(terms);
+        terms.extend(self.leads().then(|| self.term()));
+        terms.dedup();
+        let stamp = Stamp {
+            identity: self.lineage.identity,
+            is_established: self.known_commit().index > 0,
+            version_floor: self.history.version_floor,
+            lost_commit: self.lost_commit,
+            marks: terms.into_iter().filter_map(|term| self.lineage.mark(term)).collect(),
+            detail,
+        };
+        if stamp.detail != Detail::None {
+            return stamp.encode();
+        }
+        if self.last_stamp.as_ref().is_none_or(|last| last.stamp != stamp) {
+            self.last_stamp = Some(Encoded { blob: stamp.encode()?, stamp });
+        }
+        self.last_stamp.as_ref().map(|last| last.blob.clone())
+    }
+}

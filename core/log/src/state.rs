@@ -1,0 +1,192 @@
+//! What all replicas have in common at an entry: the machine, the answers that are remembered, and the log's clock.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use seedbed_contract::refusal::Refusal;
+use seedbed_contract::{Machine, Moment, Page, Time};
+use seedbed_core_elections::raft::Position;
+use serde::{Deserialize, Serialize};
+
+use super::entry::{Payload, Request, Shared};
+use super::messages::Outcome;
+use super::sessions::{Known, Session, Sessions};
+
+/// The state of a group after an entry of its log.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct State<M: Machine> {
+    /// The entry.
+    pub(super) at: Position,
+    /// The log's clock at that entry.
+    pub(super) now: Time,
+    /// What the machine adds to the index of an entry: see [`Payload::Raise`].
+    offset: u64,
+    pub(super) machine: M,
+    sessions: Sessions<M::Answer>,
+    /// The next entry with its index, if the machine has applied a part of it.
+    #[serde(skip)]
+    pub(super) unfinished: Option<(u64, Shared<M::Entry>)>,
+    /// Whether the machine has done all that was due before that entry.
+    #[serde(skip)]
+    is_advanced: bool,
+}
+
+/// The clients on one page.
+const CLIENTS_ON_A_PAGE: usize = 256;
+
+/// What a page holds. The first page is a head.
+#[derive(Deserialize, Serialize)]
+enum Part<A> {
+    Head {
+        now: Time,
+        full_until: Time,
+    },
+    Sessions(Vec<(u64, Session<A>)>),
+    Machine(Bytes),
+    /// The head of a state whose versions were raised.
+    RaisedHead {
+        now: Time,
+        full_until: Time,
+        offset: u64,
+    },
+}
+
+/// The place of a page.
+#[derive(Deserialize, Serialize)]
+enum Place {
+    Sessions(u64),
+    Machine(Bytes),
+}
+
+impl<M: Machine> State<M> {
+    pub(super) fn new(rules: &Arc<M::Rules>) -> Self {
+        Self::begun(M::new(rules), Position::default(), Time::ZERO)
+    }
+
+    /// The state of a machine that has a past, after a first entry that stands for it.
+    pub(super) fn begun(machine: M, at: Position, now: Time) -> Self {
+        Self {
+            at,
+            now,
+            offset: 0,
+            machine,
+            sessions: Sessions::default(),
+            unfinished: None,
+            is_advanced: false,
+        }
+    }
+
+    /// The number by which the machine and the clients know the entry at this index.
+    pub(super) const fn version_of(&self, index: u64) -> u64 {
+        index.saturating_add(self.offset)
+    }
+
+    /// The answer to a request that was carried out before.
+    pub(super) fn answer(&self, request: Request) -> Option<Outcome<M::Answer>> {
+        match self.sessions.find(request, self.now) {
+            Known::New => None,
+            Known::Answered(index, answer) => Some(Outcome::Done { index, answer: answer.clone() }),
+            // The client repeats nothing that was answered. Whoever does has made a mistake.
+            Known::Over => Some(Outcome::Refused(Refusal::Repeated)),
+            Known::Full => Some(Outcome::Refused(Refusal::Busy)),
+        }
+    }
+
+    /// Applies the next entry, which ends at this index, or a part of it. Returns the answer to its request, if there is one.
+    pub(super) fn apply(
+        &mut self,
+        index: u64,
+        entry: &Shared<M::Entry>,
+        outputs: &mut Vec<M::Output>,
+    ) -> Option<Outcome<M::Answer>> {
+        let before = std::mem::replace(&mut self.at, Position { term: entry.term, index });
+        self.now = self.now.max(entry.at);
+        if let Payload::Raise { floor } = entry.payload {
+            self.offset = self.offset.max(floor.saturating_sub(index));
+        }
+        let version = self.version_of(index);
+        let moment = Moment { index: version, now: self.now, draw: 0 };
+        self.is_advanced = self.unfinished.take().is_some() && self.is_advanced
+            || self.machine.advance_part(moment, outputs);
+        if !self.is_advanced {
+            (self.at, self.unfinished) = (before, Some((index, Arc::clone(entry))));
+            return None;
+        }
+        let Payload::Change { request, draw, entry: change } = &entry.payload else { return None };
+        let request = Some(*request).filter(|request| *request != Request::default());
+        if let Some(known) = request.and_then(|request| self.answer(request)) {
+            return Some(known);
+        }
+        if request.is_some_and(|request| !self.sessions.make_room(request.client, self.now)) {
+            return Some(Outcome::Refused(Refusal::Busy));
+        }
+        let Some(answer) = self.machine.apply_part(Moment { draw: *draw, ..moment }, change, outputs) else {
+            (self.at, self.unfinished) = (before, Some((index, Arc::clone(entry))));
+            return None;
+        };
+        self.sessions.remember(request?, self.now, version, answer.clone());
+        Some(Outcome::Done { index: version, answer })
+    }
+
+    /// A deliberate bug: see [`Flaw::Repeats`](super::Flaw::Repeats).
+    pub(super) fn forget_requests(&mut self) {
+        self.sessions = Sessions::default();
+    }
+
+    /// Encodes a part of the state: see [`Machine::page`].
+    pub(super) fn page(&mut self, place: &[u8]) -> Option<Page> {
+        let encode = |part: &Part<M::Answer>| postcard::to_allocvec(part).ok().map(Bytes::from);
+        let next = |place: &Place| postcard::to_allocvec(place).ok().map(Bytes::from);
+        if place.is_empty() {
+            let (now, full_until) = (self.now, self.sessions.full_until);
+            let head = match self.offset {
+                0 => Part::Head { now, full_until },
+                offset => Part::RaisedHead { now, full_until, offset },
+            };
+            return Some(Page { bytes: encode(&head)?, next: next(&Place::Sessions(0)) });
+        }
+        match postcard::from_bytes(place).ok()? {
+            Place::Sessions(from) => {
+                let mut clients = self.sessions.from(from);
+                let some = clients
+                    .by_ref()
+                    .take(CLIENTS_ON_A_PAGE)
+                    .map(|(client, session)| (*client, session.clone()));
+                let some = Part::Sessions(some.collect());
+                let after = clients
+                    .next()
+                    .map_or(Place::Machine(Bytes::new()), |(client, _)| Place::Sessions(*client));
+                Some(Page { bytes: encode(&some)?, next: next(&after) })
+            }
+            Place::Machine(place) => {
+                let page = self.machine.page(&place);
+                let next = page.next.and_then(|place| next(&Place::Machine(place)));
+                Some(Page { bytes: encode(&Part::Machine(page.bytes))?, next })
+            }
+        }
+    }
+
+    /// See [`Machine::shed`].
+    pub(super) fn shed(&mut self) -> bool {
+        self.sessions.shed() && self.machine.shed()
+    }
+
+    /// Adds a page to a new state. Returns false if this program cannot read it.
+    pub(super) fn load(&mut self, page: &[u8]) -> bool {
+        match postcard::from_bytes::<Part<M::Answer>>(page) {
+            Ok(Part::Head { now, full_until }) => {
+                (self.now, self.sessions.full_until) = (now, full_until);
+            }
+            Ok(Part::RaisedHead { now, full_until, offset }) => {
+                (self.now, self.sessions.full_until, self.offset) = (now, full_until, offset);
+            }
+            Ok(Part::Sessions(clients)) => {
+                clients.into_iter().for_each(|(client, session)| self.sessions.restore(client, session));
+            }
+            Ok(Part::Machine(page)) => return self.machine.load(&page),
+            Err(_) => return false,
+        }
+        true
+    }
+}

@@ -1,0 +1,144 @@
+//! A replicated machine as a subject of experiments and clusters.
+
+use seedbed_contract::history::Operation;
+use seedbed_contract::settings::Setting;
+use seedbed_contract::{Answer, Check, Dice, Gauge, Machine, Metric, Never, Subject, Turn};
+
+use super::{
+    CONDITIONS, Command, Config, Group, GroupProbe, METRICS, Notice, Outcome, PROMISES, Parameters, ROLES,
+};
+
+/// Describes a machine to Seedbed. [`Group<Self>`](Group) is then a [`Subject`] with the promises, metrics and roles of the
+/// log, which scenarios and clusters can name. Items with the name of one of [`Subject`] mean the same.
+///
+/// The machine has no outputs, because no protocol is around it that could act on them.
+pub trait MachineSubject: Machine<Output = Never> {
+    /// The parameters in `[params]`: [`Parameters`], or settings that contain them.
+    type Settings: Setting + Default + Clone + Send + Sync + 'static;
+    /// The kind of commands that clients send, or `()`.
+    type Load: Setting + Default + Clone + Send + Sync + 'static;
+    /// One line about the machine.
+    const ABOUT: &'static str;
+    /// Its known limits, in whole sentences.
+    const CAVEATS: &'static [&'static str] = &[];
+    /// Its promises about the answers to questions: see [`judge`](Self::judge).
+    const PROMISES: &'static [Check] = &[];
+    /// The name of the parameter that holds a secret of the members.
+    const SECRET: Option<&'static str> = None;
+
+    /// The parameters of the log, and the rules of the machine.
+    fn rules(settings: &Self::Settings) -> (&Parameters, Self::Rules);
+
+    /// Names and values for the status of a node, beside those of the log.
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        Vec::new()
+    }
+
+    /// Metrics of a node, beside those of the log.
+    fn gauges(&self) -> Vec<Gauge> {
+        Vec::new()
+    }
+
+    /// Makes the next command of a client. By default, clients send none.
+    fn command(
+        load: &Self::Load,
+        turn: Turn,
+        dice: &mut Dice<'_>,
+    ) -> Option<Command<Self::Entry, Self::Query>> {
+        let _ = (load, turn, dice);
+        None
+    }
+
+    /// Names the operation that a command is, for the check `linearizable`.
+    fn operation(
+        command: &Command<Self::Entry, Self::Query>,
+        reply: Option<&Outcome<Self::Answer>>,
+    ) -> Option<Operation> {
+        let _ = (command, reply);
+        None
+    }
+
+    /// The name of the promise that this answer violates, if any, and what the node does wrong.
+    fn judge(query: &Self::Query, answer: &Self::Answer) -> Option<(&'static str, String)> {
+        let _ = (query, answer);
+        None
+    }
+
+    /// Whether an answer means failure to the client. By default, none does.
+    fn is_failure(answer: &Self::Answer) -> bool {
+        let _ = answer;
+        false
+    }
+}
+
+impl<M: MachineSubject> Subject for Group<M> {
+    type Settings = M::Settings;
+    type Load = M::Load;
+    type Probe = GroupProbe<M>;
+
+    const ABOUT: &'static str = M::ABOUT;
+    const SECRET: Option<&'static str> = M::SECRET;
+    const TELLS_RECORDS: bool = false;
+    const HAS_SHORT_STEPS: bool = true;
+
+    fn config(settings: &M::Settings, nodes: u32) -> Result<Self::Config, String> {
+        let (parameters, rules) = M::rules(settings);
+        Config::new(parameters, nodes, rules)
+    }
+
+    fn metrics() -> Vec<Metric> {
+        METRICS.to_vec()
+    }
+
+    fn checks() -> Vec<Check> {
+        [PROMISES, M::PROMISES].concat()
+    }
+
+    fn conditions() -> Vec<Check> {
+        CONDITIONS.to_vec()
+    }
+
+    fn roles() -> &'static [&'static str] {
+        ROLES
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let mut facts = self.group_facts();
+        facts.extend(self.machine().facts());
+        facts
+    }
+
+    fn unready(&self) -> Option<String> {
+        Self::unready(self)
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        let mut gauges = self.group_gauges();
+        gauges.extend(self.machine().gauges());
+        gauges
+    }
+
+    fn is_routine(notice: &Notice) -> bool {
+        matches!(notice, Notice::Checkpoint { .. })
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        M::CAVEATS
+    }
+
+    fn command(load: &M::Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Self::Command> {
+        M::command(load, turn, dice)
+    }
+
+    fn operation(command: &Self::Command, reply: Option<&Self::Reply>) -> Option<Operation> {
+        M::operation(command, reply)
+    }
+
+    fn answer(reply: &Self::Reply) -> Answer {
+        match reply {
+            Outcome::Refused(_) => Answer::Failed,
+            Outcome::Done { answer, .. } if M::is_failure(answer) => Answer::Failed,
+            _ => Answer::Done,
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! The probe of the store.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{
+    Blob, BlobId, CommandId, Findings, NodeId, Observation, Probe, Time, View, unknown_condition,
+};
+use seedbed_core_files::shared_metrics::{STORED_BYTES, reveals};
+
+use super::{
+    Chunks, Command, Config, File, GATEWAY, Gateway, Notice, Placed, Refusal, Reply, Storage, blobs, digest,
+};
+
+/// Measures availability, losses and failure detection. It compares the states of all nodes, which no node
+/// can see.
+#[derive(Clone, Debug)]
+pub struct ChunksProbe {
+    uneven_split: bool,
+    asked: OrderedMap<CommandId, Command>,
+    /// The digests of the stored files, by name.
+    digests: OrderedMap<String, BlobId>,
+    /// When each node went down. A node is removed when the gateway marks it offline.
+    down: OrderedMap<NodeId, Time>,
+    lost: OrderedSet<(NodeId, BlobId)>,
+    samples: Samples,
+}
+
+/// Samples taken at each download. If downloads arrive as a Poisson process, the samples give time averages.
+#[derive(Clone, Debug, Default)]
+struct Samples {
+    whole: u64,
+    nodes_up: u64,
+    nodes: u64,
+    /// How many of these files are spread over each number of nodes.
+    spread: OrderedMap<usize, u64>,
+}
+
+type WorldView<'a> = &'a dyn View<Chunks>;
+
+impl Probe<Chunks> for ChunksProbe {
+    fn new(config: &Config, _nodes: u32) -> Self {
+        Self {
+            uneven_split: config.parameters.uneven_split,
+            asked: OrderedMap::new(),
+            digests: OrderedMap::new(),
+            down: OrderedMap::new(),
+            lost: OrderedSet::new(),
+            samples: Samples::default(),
+        }
+    }
+
+    fn observe(&mut self, what: Observation<'_, Chunks>, view: WorldView<'_>, findings: &mut Findings) {
+        match what {
+            Observation::Command { node: GATEWAY, id, command } => {
+                if let Command::Download { name } | Command::DownloadAs { name, .. } = command {
+                    self.samples.take(name, view);
+                }
+                self.asked.insert(id, command.clone());
+            }
+            Observation::Reply { node: GATEWAY, id, reply } => {
+                if let Some(command) = self.asked.remove(&id) {
+                    self.answered(&command, reply, view, findings);
+                }
+            }
+            Observation::Down { node } => {
+                self.down.insert(node, view.now());
+            }
+            Observation::Up { node, .. } => {
+                self.down.remove(&node);
+            }
+            Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
+            Observation::End => self.finish(view, findings),
+            _ => {}
+        }
+    }
+
+    fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
+        match condition {
+            "all-files-whole" => gateway(view).is_some_and(|gateway| {
+                gateway.catalogue().files().all(|(_, filed)| is_whole(&filed.file, view))
+            }),
+            other => unknown_condition(other),
+        }
+    }
+}
+
+impl ChunksProbe {
+    fn answered(&mut self, command: &Command, reply: &Reply, view: WorldView<'_>, findings: &mut Findings) {
+        match (command, reply) {
+            (Command::Upload { name, seed, length }, Reply::Uploaded { .. }) => {
+                findings.add("uploads", 1.0);
+                let blobs = blobs(*seed, *length, self.uneven_split);
+                self.digests.insert(name.clone(), digest(&blobs));
+                let first = gateway(view).and_then(|it| it.catalogue().file(name)?.file.chunks.first());
+                let stored = first.and_then(|chunk| view.bytes(chunk.node, chunk.id));
+                if let Some((stored, content)) = stored.zip(blobs.first().and_then(Blob::bytes))
+                    && let Some(is_readable) = reveals([stored].into_iter(), content)
+                {
+                    findings.add("readable_files", is_readable.into());
+                }
+            }
+            (Command::DownloadAs { name, grant }, _) => {
+                let is_served = matches!(reply, Reply::Downloaded { .. });
+                findings.add("forbidden_downloads", (is_served && !name.starts_with(grant)).into());
+                self.answered(&Command::Download { name: name.clone() }, reply, view, findings);
+            }
+            (Command::Upload { .. }, Reply::Refused(_)) => findings.add("upload_failed", 1.0),
+            (Command::Download { name }, Reply::Downloaded { digest, .. }) => {
+                findings.add("downloads", 1.0);
+                // A file can exist although its upload was never confirmed.
+                if self.digests.get(name).is_some_and(|stored| stored != digest) {
+                    findings.violation("downloads-are-right", view.now(), || {
+                        format!("{name} was downloaded with the wrong content {digest:?}")
+                    });
+                }
+            }
+            (Command::Download { .. }, Reply::Refused(Refusal::NotFound)) => {}
+            (Command::Download { .. }, Reply::Refused(_)) => findings.add("download_failed", 1.0),
+            _ => {}
+        }
+    }
+
+    fn noticed(&mut self, node: NodeId, notice: &Notice, view: WorldView<'_>, findings: &mut Findings) {
+        match notice {
+            Notice::Offline { node, silence } => {
+                findings.sample("silence_ms", silence.as_millis_f64());
+                if let Some(down) = self.down.remove(node) {
+                    findings.sample("detection_ms", view.now().since(down).as_millis_f64());
+                }
+            }
+            Notice::Started { .. } => self.look_for_losses(Some(node), view, findings),
+            Notice::Ignored { .. } => findings.add("ignored", 1.0),
+            Notice::Online { .. } => {}
+        }
+    }
+
+    /// Compares the gateway's catalogue with the chunks of one node, or of all nodes that are up.
+    fn look_for_losses(&mut self, only: Option<NodeId>, view: WorldView<'_>, findings: &mut Findings) {
+        let Some(gateway) = gateway(view) else { return };
+        let mut losses: OrderedMap<NodeId, u64> = OrderedMap::new();
+        for Placed { node, id, .. } in
+            placed(gateway).filter(|placed| only.is_none_or(|node| node == placed.node))
+        {
+            let lost = storage(view, *node).is_some_and(|storage| !storage.has(*id));
+            if lost && self.lost.insert((*node, *id)) {
+                *losses.entry(*node).or_default() += 1;
+            }
+        }
+        for (node, count) in losses {
+            findings.add("silent_losses", count as f64);
+            findings.violation("no-silent-loss", view.now(), || {
+                format!("{node} no longer has {count} chunks that the gateway still lists")
+            });
+        }
+    }
+
+    fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        self.look_for_losses(None, view, findings);
+        let counts = ["uploads", "upload_failed", "downloads", "download_failed", "silent_losses", "ignored"];
+        counts.into_iter().for_each(|metric| findings.add(metric, 0.0));
+        if let Some(gateway) = gateway(view) {
+            findings.number("orphans", orphans(gateway, view) as f64);
+        }
+        let held = (1..view.nodes()).filter_map(|node| Some(storage(view, NodeId(node))?.chunks().len()));
+        let fullest = held.clone().max().unwrap_or_default();
+        findings.ratio("imbalance", (fullest * held.clone().count()) as f64, held.sum::<usize>() as f64);
+        let bytes = (1..view.nodes()).filter_map(|node| Some(storage(view, NodeId(node))?.bytes()));
+        findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
+        self.samples.finish(findings);
+    }
+}
+
+impl Samples {
+    fn take(&mut self, name: &str, view: WorldView<'_>) {
+        let Some(filed) = gateway(view).and_then(|gateway| gateway.catalogue().file(name)) else { return };
+        let file = &filed.file;
+        self.whole += u64::from(is_whole(file, view));
+        let storage = 1..view.nodes();
+        self.nodes += storage.len() as u64;
+        self.nodes_up += storage.filter(|&node| view.is_up(NodeId(node))).count() as u64;
+        let spread = file.chunks.iter().map(|placed| placed.node).collect::<OrderedSet<_>>().len();
+        *self.spread.entry(spread).or_default() += 1;
+    }
+
+    fn finish(&self, findings: &mut Findings) {
+        let taken: u64 = self.spread.values().sum();
+        if taken == 0 {
+            return;
+        }
+        let p = self.nodes_up as f64 / self.nodes as f64;
+        let there =
+            |(&nodes, &count): (&usize, &u64)| (0..nodes).fold(count as f64, |product, _| product * p);
+        findings.ratio("available", self.whole as f64, taken as f64);
+        findings.ratio("node_availability", self.nodes_up as f64, self.nodes as f64);
+        findings.number("availability_formula", self.spread.iter().map(there).sum::<f64>() / taken as f64);
+    }
+}
+
+fn gateway<'a>(view: WorldView<'a>) -> Option<&'a Gateway> {
+    view.state(GATEWAY)?.gateway()
+}
+
+fn storage<'a>(view: WorldView<'a>, node: NodeId) -> Option<&'a Storage> {
+    view.state(node)?.storage()
+}
+
+fn placed(gateway: &Gateway) -> impl Iterator<Item = &Placed> {
+    gateway.catalogue().files().flat_map(|(_, filed)| &filed.file.chunks)
+}
+
+/// Whether the node of each chunk is up and has the chunk.
+fn is_whole(file: &File, view: WorldView<'_>) -> bool {
+    file.chunks.iter().all(|placed| storage(view, placed.node).is_some_and(|storage| storage.has(placed.id)))
+}
+
+/// The number of chunks on live nodes that belong to no file and to no upload in progress.
+fn orphans(gateway: &Gateway, view: WorldView<'_>) -> usize {
+    let wanted: OrderedSet<_> = placed(gateway).map(|placed| (placed.node, placed.id)).collect();
+    let nodes = (1..view.nodes()).map(NodeId).filter_map(|node| Some((node, storage(view, node)?)));
+    let held = nodes.flat_map(|(node, storage)| storage.chunks().map(move |id| (node, id)));
+    held.filter(|&(node, id)| !wanted.contains(&(node, id)) && !gateway.awaits(node, id)).count()
+}

@@ -1,0 +1,143 @@
+//! Distri's database as a subject of experiments.
+
+use seedbed_contract::{Answer, Check, Dice, Duration, Metric, Store, Subject, Turn};
+
+use super::{Command, Config, Distri, DistriProbe, Load, Parameters, Reply};
+
+impl Subject for Distri {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = DistriProbe;
+    const ABOUT: &'static str =
+        "replicated documents that servers sync by overwriting; all clients run on the last node";
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        if nodes < 2 {
+            return Err("needs at least 2 nodes: a server, and the node of the clients".into());
+        }
+        Ok(Config { parameters: parameters.clone(), nodes })
+    }
+
+    fn metrics() -> Vec<Metric> {
+        let metric = Metric::number;
+        vec![
+            metric("documents", "", "documents at the end, on the server with the highest version"),
+            metric("acknowledged", "", "requests whose clients were told that the document is saved"),
+            metric(
+                "lost",
+                "",
+                "documents that no server has at the end, although clients were told that they are saved",
+            ),
+            metric("diverged", "", "documents that differ between servers at the end"),
+            metric("converged", "", "1 if all servers hold the same documents at the end, else 0"),
+            metric("syncs", "", "states that servers adopted from others"),
+            metric(
+                "overwritten",
+                "",
+                "documents, or later revisions of them, that servers lost when they adopted another state",
+            ),
+            metric("no_answer", "", "requests that failed because no server answered OK in time"),
+            metric("not_taken", "", "requests that failed because no server acknowledged the document"),
+            metric("no_result", "", "requests that failed because the result did not arrive completely"),
+            metric(
+                "wrong_sender",
+                "",
+                "requests that failed because the result of another server arrived first",
+            ),
+            metric("nameless", "", "requests that failed because the client's first request had failed"),
+            metric("overflowed", "", "datagrams lost because the buffer of a public socket was full"),
+            metric("expired", "", "requests that servers dropped because they were too old"),
+            metric("waited_in_vain", "", "how often a worker waited for data that never arrived"),
+            Metric::samples("response_ms", "ms", "time that all requests of a client took together"),
+            Metric::samples("request_s", "s", "time until a request to `encrypt` was answered or failed"),
+            metric(
+                "published_request_s",
+                "s",
+                "its mean in the published run with as many servers and clients",
+            ),
+            Metric::samples("server_received", "", "requests that have reached each server"),
+            Metric::samples("server_accepted", "", "requests whose data each server has got"),
+            Metric::samples("server_completed", "", "requests that each server has completed"),
+            Metric::samples(
+                "server_time_s",
+                "s",
+                "mean time of the requests to `encrypt` that each server has completed",
+            ),
+            metric(
+                "published_documents",
+                "",
+                "documents saved in the published run with as many servers and clients",
+            ),
+            metric(
+                "published_failed",
+                "",
+                "requests that failed in the published run with as many servers and clients",
+            ),
+            metric(
+                "published_response_ms",
+                "ms",
+                "mean time of a client's requests in the published run with as many servers and clients",
+            ),
+        ]
+    }
+
+    fn checks() -> Vec<Check> {
+        vec![Check {
+            name: "nothing-acknowledged-is-lost",
+            about: "if all servers are up at the end, no document is missing that a client was told is saved",
+        }]
+    }
+
+    fn conditions() -> Vec<Check> {
+        vec![Check { name: "converged", about: "all servers are up and hold the same documents" }]
+    }
+
+    fn roles() -> &'static [&'static str] {
+        &["server", "clients"]
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        match self {
+            Self::Server(server) => vec![
+                ("documents", server.database().len().to_string()),
+                ("version", server.database().version().to_string()),
+                ("requests waiting", server.waiting().to_string()),
+            ],
+            Self::Clients(clients) => vec![
+                ("clients", clients.count().to_string()),
+                ("requests under way", clients.requests().to_string()),
+            ],
+        }
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &[
+            "A server that syncs replaces its documents by those of a higher version, and loses saved \
+             documents.",
+            "Servers with equal versions never converge, even if their documents differ.",
+            "Every server answers every request, so more servers do not share the load.",
+            "Servers keep documents in memory only.",
+            "A node does one thing at a time: the speed of its CPU counts, and the number of its cores does not.",
+        ]
+    }
+
+    fn command(load: &Load, turn: Turn, _: &mut Dice<'_>) -> Option<Command> {
+        let service = *load.script.get(usize::try_from(turn.nth).ok()?)?;
+        Some(Command { client: u32::try_from(turn.client).ok()?, service })
+    }
+
+    fn cost(_: &Config, takes: &Duration) -> Duration {
+        *takes
+    }
+
+    fn perform(_: &Config, _: &Duration, _: &dyn Store) -> Option<()> {
+        Some(())
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        match reply {
+            Reply::Failed(_) => Answer::Failed,
+            Reply::Saved { .. } | Reply::Collection { .. } | Reply::Nameless | Reply::Image => Answer::Done,
+        }
+    }
+}

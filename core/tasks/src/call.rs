@@ -1,0 +1,107 @@
+//! The computation of a task: a service, its argument, and its limits.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use seedbed_contract::choice;
+use seedbed_contract::settings;
+use seedbed_contract::{BlobId, Duration};
+use serde::{Deserialize, Serialize};
+
+use crate::trust::ANSWER_BYTES_MAX;
+
+/// The maximum length of an argument, in bytes.
+pub const ARGUMENT_BYTES_MAX: usize = 65_536;
+/// The maximum length of a module, in bytes.
+pub const MODULE_BYTES_MAX: usize = 4 << 20;
+
+choice! {
+    /// A service that workers can run.
+    #[derive(Default, Deserialize, Serialize)]
+    pub enum Service {
+        /// A placeholder for a computation: it takes the task's work in time, and its answer follows from the
+        /// argument.
+        #[default]
+        StandIn,
+        /// The SHA-256 of the argument, as 64 lower-case hexadecimal digits.
+        Sha256,
+        /// The number of primes from one number to another, in decimal digits. The argument is `FROM TO`,
+        /// both included, or `TO` alone.
+        Primes,
+        /// A WebAssembly module, run by an interpreter. It gets the argument and returns bytes.
+        Wasm,
+    }
+}
+
+/// The computation of a task.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Call {
+    /// The service that runs it.
+    pub service: Service,
+    /// The argument, of up to [`ARGUMENT_BYTES_MAX`] bytes.
+    pub argument: Bytes,
+    /// The module that `wasm` runs: a blob that the hub stores, of up to [`MODULE_BYTES_MAX`] bytes.
+    pub module: Option<BlobId>,
+    /// The limits of the computation.
+    pub limits: Limits,
+}
+
+/// The limits of a computation. If it exceeds one, it fails.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Limits {
+    /// The maximum run time, by the worker's clock: at most a day.
+    pub time: Duration,
+    /// The maximum memory of a module: at most 4 GiB. The other services need some megabytes, for any
+    /// argument.
+    pub memory: settings::Bytes,
+    /// The maximum fuel that a module may use: one unit per instruction, and one per 64 bytes that it fills
+    /// or copies at once.
+    pub fuel: u64,
+    /// The maximum length of the answer: at most [`ANSWER_BYTES_MAX`].
+    pub output: settings::Bytes,
+}
+
+/// A minute, 64 MiB, 10^10 instructions and an answer of 4 KiB.
+impl Default for Limits {
+    fn default() -> Self {
+        Self {
+            time: Duration::from_secs(60),
+            memory: settings::Bytes(64 << 20),
+            fuel: 10_000_000_000,
+            output: settings::Bytes(4_096),
+        }
+    }
+}
+
+impl Call {
+    /// A stand-in service with this argument.
+    #[must_use]
+    pub fn stand_in(argument: impl Into<Bytes>) -> Arc<Self> {
+        Arc::new(Self { argument: argument.into(), ..Self::default() })
+    }
+
+    /// Checks the call. Returns the reason if it is invalid.
+    #[must_use]
+    pub fn flaw(&self) -> Option<&'static str> {
+        if self.argument.len() > ARGUMENT_BYTES_MAX {
+            return Some("its argument must not be longer than 65,536 bytes");
+        }
+        if self.limits.output.0 > ANSWER_BYTES_MAX as u64 {
+            return Some("its answer must not be longer than 65,536 bytes");
+        }
+        if self.limits.time > Duration::from_secs(86_400) || self.limits.memory.0 > 4 << 30 {
+            return Some("it must not run for longer than a day, nor have more than 4 GiB");
+        }
+        match (self.service, self.module) {
+            (Service::Wasm, None) => Some("`wasm` needs a module"),
+            (Service::Wasm, Some(_)) | (_, None) => None,
+            _ => Some("only `wasm` runs a module"),
+        }
+    }
+}
+
+/// The right answer of a stand-in: eight bytes that follow from its argument.
+#[must_use]
+pub fn stand_in(argument: &[u8]) -> Vec<u8> {
+    blake3::hash(argument).as_bytes()[..8].to_vec()
+}

@@ -1,0 +1,563 @@
+//! A hub as a node: the [`Hub`] decides, its log keeps and replicates what it is told, and the node carries out its outputs.
+//!
+//! The log is a [`Group`](seedbed_core_log::Group) of one or more hubs. Only the leading hub hears workers and sends them
+//! anything, and only what follows from committed entries. All hubs report what has happened, and answer their own clients.
+//!
+//! A hub that begins to lead knows everything that was decided, and tells all workers that it leads. Heartbeats repair lost
+//! messages: a worker lists its copies, and the hub sends it again the copies that it should have, and revokes those that are
+//! no longer needed.
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{Blob, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
+use seedbed_core_log::{self as replication, Embedded, Origin, Stepped};
+use serde::{Serialize, Serializer};
+
+use super::clients::Clients;
+use super::machine::{Change, HubLog, ReplicatedHub};
+use super::messages::{AssignedCopy, Job, JobOutcome, Message, Notice, Record, Refusal, Timer};
+use super::modules::Modules;
+use super::parameters::Config;
+use super::{Cluster, Cx, store};
+use crate::hub::{self, CopyId, Event, Hub, Output, TaskId, Watch};
+use crate::trust::{Comparator, Identity};
+
+/// The maximum number of assignments in one message.
+const ASSIGNMENTS_MAX: usize = 256;
+/// The maximum length of all arguments in one message, in bytes, because frames between nodes are limited. A
+/// single longer argument gets a message of its own.
+const ARGUMENTS_MAX: usize = 64 << 10;
+/// The time after which a hub with a full disk tries again to convert the log of an earlier version.
+const FULL_PAUSE: Duration = Duration::from_secs(1);
+/// The hub logs the wall clock anew if it differs from the expected time by more than this.
+const CLOCK_TOLERANCE: Duration = Duration::from_secs(1);
+
+/// A hub as a node.
+#[derive(Clone, Debug, Serialize)]
+pub struct HubNode {
+    #[serde(skip)]
+    pub(super) config: Arc<Config>,
+    /// Only clients wait for the log.
+    #[serde(serialize_with = "without_waiters")]
+    pub(super) log: Embedded<ReplicatedHub, CommandId>,
+    /// Whether this hub leads, and knows everything that was decided before.
+    leads: bool,
+    /// The workers, as long as this hub leads.
+    watch: Watch,
+    /// The workers that have sent a heartbeat since then. Each learns again who leads, because the first message may be lost.
+    greeted: OrderedSet<NodeId>,
+    /// When the timer for silent workers runs out.
+    looks_at: Option<Time>,
+    /// The difference between the wall clock and the log's clock, as the log has it.
+    epoch: Time,
+    /// The first task that this node has not seen accepted.
+    next_task: TaskId,
+    /// The reference run that this node computes.
+    computing: Option<CopyId>,
+    pub(super) clients: Clients,
+    pub(super) modules: Modules,
+    /// Whether the log of an earlier version is being converted.
+    is_converting: bool,
+    /// Why the node does nothing in this life.
+    stopped: Option<Refusal>,
+}
+
+/// The waiters add nothing to the state: the log's own requests name the same commands.
+fn without_waiters<S: Serializer>(
+    log: &Embedded<ReplicatedHub, CommandId>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    log.group().serialize(serializer)
+}
+
+/// The messages that follow from one input, collected so that each node gets one.
+#[derive(Default)]
+struct Outbox {
+    assign: OrderedMap<Identity, Vec<AssignedCopy>>,
+    revoke: OrderedMap<NodeId, Vec<CopyId>>,
+    taken: OrderedMap<NodeId, Vec<CopyId>>,
+}
+
+/// The node of a worker.
+pub(super) const fn node(who: Identity) -> NodeId {
+    NodeId(who.0 as u32)
+}
+
+/// The number of assignments that go into the next message.
+fn together(assignments: &[AssignedCopy]) -> usize {
+    let mut bytes = 0;
+    let fits = |assignment: &&AssignedCopy| {
+        bytes += assignment.call.argument.len();
+        bytes <= ARGUMENTS_MAX
+    };
+    assignments.iter().take(ASSIGNMENTS_MAX).take_while(fits).count().max(1)
+}
+
+impl HubNode {
+    pub(super) fn new(config: &Arc<Config>, me: NodeId) -> Self {
+        Self {
+            config: Arc::clone(config),
+            log: Embedded::boot(&config.log, me),
+            leads: false,
+            watch: Watch::default(),
+            greeted: OrderedSet::new(),
+            looks_at: None,
+            epoch: Time::ZERO,
+            next_task: TaskId(0),
+            computing: None,
+            clients: Clients::default(),
+            modules: Modules::default(),
+            is_converting: false,
+            stopped: None,
+        }
+    }
+
+    /// Whether this hub leads, and knows everything that was decided before.
+    #[must_use]
+    pub const fn leads(&self) -> bool {
+        self.leads
+    }
+
+    /// The state machine that makes the decisions.
+    #[must_use]
+    pub const fn hub(&self) -> &Hub {
+        self.log().machine().hub()
+    }
+
+    /// The log that all hubs share.
+    #[must_use]
+    pub const fn log(&self) -> &HubLog {
+        self.log.group()
+    }
+
+    pub(super) fn other_hubs(&self, me: NodeId) -> impl Iterator<Item = NodeId> + use<> {
+        self.config.hubs().filter(move |hub| *hub != me)
+    }
+
+    /// Why the hub takes no commands.
+    pub(super) fn unavailable(&self) -> Option<Refusal> {
+        let is_full = self.log.is_full() && self.log.leader().is_none();
+        let halted = self.log.halted().map(Refusal::from);
+        self.stopped.clone().or(halted).or_else(|| is_full.then_some(Refusal::Full))
+    }
+
+    /// Whether the log runs in this life. It may have halted since.
+    pub(super) const fn has_log(&self) -> bool {
+        self.stopped.is_none()
+    }
+
+    pub(super) fn step(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
+        let checkpoint = self.log.last_checkpoint();
+        match input {
+            Input::Start { log } => self.start(log, cx),
+            Input::Command { id, command } => self.command(id, command, cx),
+            Input::Timer { timer: Timer::Convert } => self.convert_again(cx),
+            _ if self.stopped.is_some() => {}
+            Input::Message { from, message: Message::Log(message), blob } if self.config.is_hub(from) => {
+                self.step_log(Input::Message { from, message: *message, blob }, cx);
+            }
+            // A hub whose log has halted neither hears workers nor hands out modules.
+            Input::Message { .. } | Input::Blob(_) if self.log.halted().is_some() => {}
+            Input::Message { from, message, blob } => self.hear(from, message, blob, cx),
+            Input::Timer { timer: Timer::Log(timer) } => self.step_log(Input::Timer { timer }, cx),
+            Input::Timer { timer: Timer::Silence } => self.look_for_silent(cx),
+            Input::Timer { timer: Timer::Modules } => self.send_modules(cx),
+            // Otherwise, entries would follow on a state that is not on disk.
+            Input::Full { .. } if self.is_converting => {
+                self.stopped = Some(Refusal::Full);
+                cx.set(Timer::Convert, FULL_PAUSE);
+            }
+            Input::Full { record: Record::Log(record) } => self.step_log(Input::Full { record }, cx),
+            Input::Full { record: Record::Converted } => {
+                let stepped = self.log.on_other_record_refused(cx);
+                self.on_log(stepped, cx);
+            }
+            Input::Ran { job, outcome } => {
+                self.computing = None;
+                let outcome = self.read(outcome);
+                self.change(vec![Event::ReferenceComputed { copy: job.copy, outcome }], cx);
+            }
+            Input::Blob(news) => self.module(news, cx),
+            _ => {}
+        }
+        if self.leads && self.log.is_followed(cx.now) {
+            self.check_clock(cx);
+            self.set_silence_timer(cx);
+        }
+        if self.config.parameters.durable && (1..self.log.last_checkpoint()).contains(&checkpoint) {
+            // An old record would keep the store from freeing the start of its log. It comes last in the step, because a
+            // full disk names only the first record that it refuses.
+            cx.checkpoint(vec![Record::Converted]);
+        }
+    }
+
+    /// Reads the log. That of an earlier version becomes the first checkpoint of the shared log.
+    fn start(&mut self, log: Vec<Record>, cx: &mut Cx<'_>) {
+        let (mut own, mut early) = (Vec::new(), Vec::new());
+        for record in log {
+            match record {
+                Record::Log(record) => own.push(record),
+                Record::Converted => {}
+                record => early.push(record),
+            }
+        }
+        let is_begun = own.iter().any(|record| matches!(record, replication::Record::Checkpoint { .. }));
+        if early.is_empty() || is_begun {
+            self.step_log(Input::Start { log: own }, cx);
+        } else {
+            let mut hub = Hub::new(Arc::new(self.config.rules.of_early_logs()));
+            if store::restore(early, &mut hub).is_none() {
+                // The hub must not start with an empty state in place of its promises.
+                self.stopped = Some(Refusal::Unreadable);
+                return;
+            }
+            self.convert(ReplicatedHub::of(hub), cx);
+        }
+        if is_begun {
+            cx.checkpoint(vec![Record::Converted]);
+        }
+        let hubs = self.log.members().voters.len();
+        if hubs > self.config.parameters.replicas as usize {
+            // The others would be workers, and keep no majority of the log.
+            self.stopped = Some(Refusal::FewerHubs(hubs));
+        }
+    }
+
+    /// Begins the shared log with a hub that has a past.
+    fn convert(&mut self, hub: ReplicatedHub, cx: &mut Cx<'_>) {
+        self.is_converting = true;
+        let now = hub.hub().now();
+        self.with_log(|log, cx| log.found(hub, now, cx), cx);
+        cx.checkpoint(vec![Record::Converted]);
+    }
+
+    /// The disk was full before.
+    fn convert_again(&mut self, cx: &mut Cx<'_>) {
+        self.stopped = None;
+        let log = Embedded::boot(&self.config.log, cx.me);
+        let before = std::mem::replace(&mut self.log, log);
+        self.convert(before.machine().clone(), cx);
+    }
+
+    fn step_log(&mut self, input: InputOf<HubLog>, cx: &mut Cx<'_>) {
+        let stepped = self.log.step(input, cx);
+        self.on_log(stepped, cx);
+    }
+
+    /// Calls a method of the log, and carries out everything that follows from it.
+    fn with_log(&mut self, run: impl FnOnce(&mut HubLog, &mut Context<'_, HubLog>), cx: &mut Cx<'_>) {
+        let stepped = self.log.run(run, cx);
+        self.on_log(stepped, cx);
+    }
+
+    /// Carries out what follows from a step of the log. The leader then lets the hubs join that have no vote yet.
+    pub(super) fn on_log(&mut self, stepped: Stepped<ReplicatedHub, CommandId>, cx: &mut Cx<'_>) {
+        self.carry_out_step(stepped, cx);
+        if self.log.members().voters.len() != self.config.parameters.replicas as usize && self.log.leads() {
+            let hubs: Vec<NodeId> = self.config.hubs().collect();
+            let stepped = self.log.run(|log, cx| log.aim_for(&hubs, cx), cx);
+            self.carry_out_step(stepped, cx);
+        }
+    }
+
+    fn carry_out_step(&mut self, stepped: Stepped<ReplicatedHub, CommandId>, cx: &mut Cx<'_>) {
+        let Stepped { outputs, answers, is_installed } = stepped;
+        self.leads &= self.log.leads();
+        if !outputs.is_empty() {
+            let mut outbox = Outbox::default();
+            for (origin, output) in outputs {
+                self.carry_out(origin, output, &mut outbox, cx);
+            }
+            self.send(outbox, cx);
+        }
+        if is_installed {
+            self.look_for_ended(cx);
+        }
+        for (id, outcome) in answers {
+            self.answered(id, outcome, cx);
+        }
+        if self.log.halted().is_some() {
+            self.dismiss_waiting(cx);
+        }
+    }
+
+    /// Writes events to the log, if this hub leads.
+    fn change(&mut self, events: Vec<Event>, cx: &mut Cx<'_>) {
+        self.write(Change::Events(events), cx);
+    }
+
+    fn write(&mut self, change: Change, cx: &mut Cx<'_>) {
+        self.with_log(|log, cx| log.change(Arc::new(change), cx), cx);
+    }
+
+    /// This hub begins to lead. All workers count as alive, until they are silent for too long.
+    fn lead(&mut self, cx: &mut Cx<'_>) {
+        (self.leads, self.is_converting) = (true, false);
+        self.watch = Watch::default();
+        self.greeted.clear();
+        self.looks_at = None;
+        let hub = self.log.machine().hub();
+        self.epoch = hub.epoch();
+        let mut workers: OrderedSet<NodeId> = self.config.worker_nodes().collect();
+        let mut gone = Vec::new();
+        for (worker, _) in hub.workers() {
+            if self.config.is_hub(node(worker)) {
+                // It was a worker before `replicas` was raised.
+                gone.push(Event::WorkerLeft { worker });
+                continue;
+            }
+            self.watch.begin(worker, cx.now, hub.rules());
+            workers.insert(node(worker));
+        }
+        for worker in workers {
+            cx.send_now(worker, Message::Leads);
+        }
+        cx.notify(Notice::Resumed { tasks: hub.submitted() });
+        if !gone.is_empty() {
+            self.change(gone, cx);
+        }
+    }
+
+    fn check_clock(&mut self, cx: &mut Cx<'_>) {
+        let epoch = Time(cx.wall.0.saturating_sub(self.log.clock(cx.now).0));
+        if epoch.0.abs_diff(self.epoch.0) > CLOCK_TOLERANCE.as_nanos() {
+            self.epoch = epoch;
+            self.change(vec![Event::Clock { epoch }], cx);
+        }
+    }
+
+    fn set_silence_timer(&mut self, cx: &mut Cx<'_>) {
+        if let Some(at) = self.watch.next()
+            && self.looks_at.is_none_or(|set| at < set)
+        {
+            cx.set(Timer::Silence, at.since(cx.now));
+            self.looks_at = Some(at);
+        }
+    }
+
+    fn look_for_silent(&mut self, cx: &mut Cx<'_>) {
+        self.looks_at = None;
+        if self.leads && self.log.is_followed(cx.now) {
+            let silent = self.watch.take_silent(cx.now, self.log.machine().hub().rules());
+            if !silent.is_empty() {
+                self.change(silent.into_iter().map(|worker| Event::WorkerLeft { worker }).collect(), cx);
+            }
+        }
+    }
+
+    fn hear(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
+        let is_own = |worker: Identity| {
+            node(worker) == from && (worker.0 == u64::from(from.0) || self.config.parameters.anonymous)
+        };
+        let is_hub = self.config.is_hub(from);
+        match message {
+            Message::Want { module } => self.want(from, module, cx),
+            Message::Module { module } if is_hub => self.fetched(from, module, blob, cx),
+            Message::Keep { module } if is_hub => self.store_for(from, module, blob, cx),
+            Message::Kept { module } if is_hub => self.is_stored(module, from, cx),
+            // Workers repeat everything that got no answer.
+            _ if !self.leads || !self.log.is_followed(cx.now) => {}
+            Message::Join { worker, begun, capacity } if is_own(worker) => {
+                match self.log.machine().begun(worker) == Some(begun) {
+                    true => cx.send_now(from, Message::Welcome { begun }),
+                    false => self.write(Change::Join { worker, begun, capacity }, cx),
+                }
+            }
+            Message::Leave { worker } if is_own(worker) => {
+                self.change(vec![Event::WorkerLeft { worker }], cx);
+            }
+            Message::Heartbeat { worker, running } if is_own(worker) => self.beat(worker, running, cx),
+            Message::Results { worker, results } if is_own(worker) => self.results(worker, results, cx),
+            _ => {}
+        }
+    }
+
+    fn beat(&mut self, worker: Identity, running: Vec<CopyId>, cx: &mut Cx<'_>) {
+        let hub = self.log.machine().hub();
+        if !hub.has_worker(worker) {
+            return cx.send_now(node(worker), Message::Unknown { worker });
+        }
+        self.watch.hear(worker, cx.now, true, hub.rules());
+        if self.greeted.insert(node(worker)) {
+            cx.send_now(node(worker), Message::Leads);
+        }
+        let has: OrderedSet<CopyId> = running.into_iter().collect();
+        let mut outbox = Outbox::default();
+        for copy in hub.assignments(worker).filter(|copy| !has.contains(copy)) {
+            if let Some(assignment) = assignment(hub, copy) {
+                outbox.assign.entry(worker).or_default().push(assignment);
+            }
+        }
+        let copies = hub.dropped(worker, &has);
+        let unwanted = has.into_iter().filter(|copy| !hub.is_wanted(*copy));
+        outbox.revoke.insert(node(worker), unwanted.collect());
+        self.send(outbox, cx);
+        if !copies.is_empty() {
+            self.change(vec![Event::Dropped { worker, copies }], cx);
+        }
+    }
+
+    fn results(&mut self, worker: Identity, results: Vec<(CopyId, JobOutcome)>, cx: &mut Cx<'_>) {
+        self.watch.hear(worker, cx.now, false, self.log.machine().hub().rules());
+        let events = results.into_iter().map(|(copy, mut outcome)| {
+            let is_answer = matches!(outcome, JobOutcome::Answered(_));
+            cx.notify(Notice::Returned { copy, worker, is_answer });
+            if let JobOutcome::Failed(error) = &mut outcome {
+                error.truncate(error.floor_char_boundary(hub::REASON_BYTES_MAX));
+                cx.notify(Notice::Failed { copy, worker, error: error.clone() });
+            }
+            Event::Result { worker, copy, outcome: self.read(outcome) }
+        });
+        let events = events.collect();
+        self.change(events, cx);
+    }
+
+    /// Converts the result of a computation for the hub.
+    fn read(&self, outcome: JobOutcome) -> hub::CopyOutcome {
+        match outcome {
+            JobOutcome::Answered(bytes) => {
+                hub::CopyOutcome::Answered(Comparator::of(&self.config.parameters.trust).read(&bytes))
+            }
+            JobOutcome::Failed(error) => hub::CopyOutcome::FailedWith(error),
+            JobOutcome::Stopped => hub::CopyOutcome::Stopped,
+        }
+    }
+
+    /// Starts the reference run that the hub wants, unless it is already running.
+    fn compute(&mut self, cx: &mut Cx<'_>) {
+        if let Some((copy, call, work)) = self.log.machine().hub().reference_run()
+            && self.computing.replace(copy) != Some(copy)
+        {
+            cx.run(Job { copy, call: Arc::clone(call), work });
+        }
+    }
+
+    /// Carries out an output of the hub. Only the leading hub sends anything to workers.
+    fn carry_out(&mut self, origin: Origin, output: Output, outbox: &mut Outbox, cx: &mut Cx<'_>) {
+        let (leads, is_news) = (origin == Origin::Own, origin != Origin::Restored);
+        let notify = |notice, cx: &mut Cx<'_>| {
+            if is_news {
+                cx.notify(notice);
+            }
+        };
+        match output {
+            Output::Notice { task, stage } => {
+                notify(Notice::Task { task, stage }, cx);
+                if stage.is_final() {
+                    self.ended(task, cx);
+                }
+            }
+            Output::Judged { worker, task, judgement } => {
+                notify(Notice::Judged { worker, task, judgement }, cx);
+            }
+            Output::Joined { worker } => {
+                notify(Notice::Joined { worker }, cx);
+                self.welcome(worker, leads, cx);
+            }
+            Output::Lost { worker } => {
+                notify(Notice::Lost { worker }, cx);
+                self.watch.end(worker);
+            }
+            Output::Blacklisted { worker } => {
+                notify(Notice::Blacklisted { worker }, cx);
+                if leads {
+                    cx.send_now(node(worker), Message::Refused { worker, is_barred: true });
+                }
+            }
+            // A submission that the client repeats has earlier tasks.
+            Output::Reply { reply: hub::Reply::Submitted { first, count }, .. }
+                if first >= self.next_task =>
+            {
+                self.next_task = TaskId(first.0 + u64::from(count));
+                notify(Notice::Accepted { first, count }, cx);
+            }
+            Output::Reply { .. } => {}
+            _ if !leads => {}
+            Output::Assign { worker, task, attempt, copy, .. } => {
+                cx.notify(Notice::Assigned { task, attempt, copy, worker });
+                outbox.assign.entry(worker).or_default().extend(assignment(self.hub(), copy));
+            }
+            Output::Compute { .. } => self.compute(cx),
+            Output::Revoke { worker, copy } => outbox.revoke.entry(node(worker)).or_default().push(copy),
+            Output::Recorded { worker, copy } => outbox.taken.entry(node(worker)).or_default().push(copy),
+            Output::Unwelcome { worker } => {
+                cx.send_now(node(worker), Message::Refused { worker, is_barred: false });
+            }
+            Output::Unknown { worker } => cx.send_now(node(worker), Message::Unknown { worker }),
+            Output::Resumed => self.lead(cx),
+        }
+    }
+
+    /// A worker is registered.
+    fn welcome(&mut self, worker: Identity, leads: bool, cx: &mut Cx<'_>) {
+        if !leads {
+            return;
+        }
+        let hub = self.log.machine().hub();
+        self.watch.begin(worker, cx.now, hub.rules());
+        let is_barred = hub.book().standing(worker).blacklisted;
+        let message = match self.log.machine().begun(worker) {
+            Some(begun) if !is_barred => Message::Welcome { begun },
+            _ => Message::Refused { worker, is_barred },
+        };
+        cx.send_now(node(worker), message);
+    }
+
+    fn send(&self, outbox: Outbox, cx: &mut Cx<'_>) {
+        for (to, copies) in outbox.taken {
+            cx.send_now(to, Message::Taken { copies });
+        }
+        for (to, copies) in outbox.revoke {
+            if !copies.is_empty() {
+                cx.send_now(to, Message::Revoke { copies });
+            }
+        }
+        for (worker, mut assignments) in outbox.assign {
+            let begun = self.log.machine().begun(worker).unwrap_or_default();
+            while !assignments.is_empty() {
+                let rest = assignments.split_off(together(&assignments));
+                cx.send_now(node(worker), Message::Assign { begun, assignments });
+                assignments = rest;
+            }
+        }
+    }
+}
+
+/// A copy as its worker gets it. Later entries may have taken it back already.
+fn assignment(hub: &Hub, copy: CopyId) -> Option<AssignedCopy> {
+    let work = hub.work(copy).filter(|_| hub.is_current(copy))?;
+    Some(AssignedCopy {
+        copy,
+        call: Arc::clone(work.call),
+        work: work.time,
+        data: work.data,
+        cores: work.needs.cores,
+        ram: work.needs.ram,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::call::Call;
+    use seedbed_contract::{Lane, Wire};
+
+    #[test]
+    fn a_module_takes_the_lane_whose_frames_are_long_enough() {
+        let module = Message::Module { module: Blob::new(vec![0; 1 << 20]).id() };
+        assert_eq!(module.lane(), Lane::Bulk);
+    }
+
+    #[test]
+    fn what_goes_into_one_message_is_few_and_short() {
+        let of = |count: usize, length: usize| {
+            let (data, ram) = Default::default();
+            let call = Call::stand_in(vec![0; length]);
+            let one = AssignedCopy { copy: CopyId(0), call, work: Duration::ZERO, data, cores: 1, ram };
+            together(&vec![one; count])
+        };
+        assert_eq!([of(3, 10), of(1_000, 10)], [3, ASSIGNMENTS_MAX]);
+        assert_eq!([of(5, 30_000), of(5, ARGUMENTS_MAX), of(5, ARGUMENTS_MAX + 1)], [2, 1, 1]);
+    }
+}

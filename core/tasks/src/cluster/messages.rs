@@ -1,0 +1,583 @@
+//! The messages, commands, records and notices of hub and workers.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use seedbed_contract::settings;
+use seedbed_contract::{BlobId, Duration, Lane, Time, Wire};
+use seedbed_core_log as replication;
+use serde::{Deserialize, Serialize};
+
+use super::machine::Change;
+use crate::call::{Call, MODULE_BYTES_MAX};
+use crate::dag::Edge;
+use crate::hub::{
+    Capacity, CopyId, Entry, Profile, Spec, TaskFailure, TaskHistory, TaskId, TaskStage, UserId,
+};
+use crate::trust::{Fixed, Identity, Judgement};
+
+/// A message between the hub and a worker.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Message {
+    /// To the hub: a worker registers, without any copies.
+    Join {
+        /// The identity of the worker.
+        worker: Identity,
+        /// A random number that the worker drew when it started. If the hub receives the same number twice,
+        /// it registers the worker once.
+        begun: u64,
+        /// The capacity of the worker.
+        capacity: Capacity,
+    },
+    /// To the hub: a worker leaves.
+    Leave {
+        /// The identity of the worker.
+        worker: Identity,
+    },
+    /// To the hub: the worker's sign of life.
+    Heartbeat {
+        /// The identity of the worker.
+        worker: Identity,
+        /// The copies that the worker runs, and those whose results the hub has not confirmed.
+        running: Vec<CopyId>,
+    },
+    /// To the hub: the results of copies.
+    Results {
+        /// The identity of the worker.
+        worker: Identity,
+        /// The copies, each with its result.
+        results: Vec<(CopyId, JobOutcome)>,
+    },
+    /// To the hub: a worker needs a module.
+    Want {
+        /// The content address of the module.
+        module: BlobId,
+    },
+    /// To a worker: the hub has registered it.
+    Welcome {
+        /// The random number that the worker drew when it started.
+        begun: u64,
+    },
+    /// To a worker: the hub does not know it, so it must register.
+    Unknown {
+        /// The identity of the worker.
+        worker: Identity,
+    },
+    /// To a worker: it gets no work.
+    Refused {
+        /// The identity of the worker.
+        worker: Identity,
+        /// Whether the worker is blacklisted. If not, the hub is full, or the worker's capacity is invalid.
+        is_barred: bool,
+    },
+    /// To a worker: copies to run.
+    Assign {
+        /// The random number that the worker drew when it started.
+        begun: u64,
+        /// The copies, in the order in which the worker should start them.
+        assignments: Vec<AssignedCopy>,
+    },
+    /// To a worker: it must stop copies.
+    Revoke {
+        /// The copies to stop.
+        copies: Vec<CopyId>,
+    },
+    /// To a worker: the hub has synced these results.
+    Taken {
+        /// The copies of the results.
+        copies: Vec<CopyId>,
+    },
+    /// To a worker or another hub: a module that it needs, as the blob that is sent with this message. Without a
+    /// blob, the hub has no such module.
+    Module {
+        /// The content address of the module.
+        module: BlobId,
+    },
+    /// Between hubs: a message of their log.
+    Log(Box<replication::Message<Arc<Change>, Query, Option<Reply>>>),
+    /// To a worker: the sender leads the hubs from now on.
+    Leads,
+    /// To another hub: a module to store, as the blob that is sent with this message.
+    Keep {
+        /// The content address of the module.
+        module: BlobId,
+    },
+    /// To another hub: the module is on disk.
+    Kept {
+        /// The content address of the module.
+        module: BlobId,
+    },
+}
+
+impl Wire for Message {
+    /// Modules are larger than a control frame may be.
+    fn lane(&self) -> Lane {
+        match self {
+            Self::Module { .. } | Self::Keep { .. } => Lane::Bulk,
+            Self::Log(message) => message.lane(),
+            _ => Lane::Control,
+        }
+    }
+}
+
+/// A copy of a task, as the hub sends it to a worker.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct AssignedCopy {
+    /// The number of the copy, which the result repeats.
+    pub copy: CopyId,
+    /// The computation.
+    pub call: Arc<Call>,
+    /// The CPU time that the copy takes on one core of speed 1.
+    pub work: Duration,
+    /// The amount of data that the worker must receive first, at its data rate.
+    pub data: settings::Bytes,
+    /// The number of cores that the copy occupies.
+    pub cores: u32,
+    /// The memory that the copy occupies.
+    pub ram: settings::Bytes,
+}
+
+/// The result of a computation.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum JobOutcome {
+    /// The answer.
+    Answered(Bytes),
+    /// The computation failed, for this reason.
+    Failed(String),
+    /// The worker stopped the computation, because the hub revoked it.
+    Stopped,
+}
+
+/// CPU work of a worker.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Job {
+    /// The copy that the work belongs to.
+    pub copy: CopyId,
+    /// The computation.
+    pub call: Arc<Call>,
+    /// The CPU time that it takes on one core of speed 1.
+    pub work: Duration,
+}
+
+/// A request of a client to the hub.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Command {
+    /// Submits tasks. The hub accepts all of them, or none.
+    Submit {
+        /// The user who owns the tasks.
+        user: UserId,
+        /// The tasks.
+        tasks: Vec<Spec>,
+        /// The dependencies between the tasks, by their indexes in `tasks`.
+        edges: Vec<Edge>,
+        /// If true, the hub answers only when the last task has ended.
+        wait: bool,
+    },
+    /// Cancels a task.
+    Cancel {
+        /// The user who owns the task.
+        user: UserId,
+        /// The task.
+        task: TaskId,
+    },
+    /// Returns the status of a task.
+    Status {
+        /// The task.
+        task: TaskId,
+    },
+    /// Returns the status of a task when it has ended.
+    Await {
+        /// The task.
+        task: TaskId,
+    },
+    /// Lists the status of tasks, in the order of their numbers.
+    List {
+        /// The first task of the page.
+        from: TaskId,
+        /// The maximum number of tasks on the page.
+        limit: u32,
+        /// If set, only tasks of this user.
+        user: Option<UserId>,
+        /// If set, only tasks in the stage with this name.
+        stage: Option<String>,
+    },
+    /// Lists the workers that the hub knows.
+    Workers,
+    /// Returns the numbers of tasks, workers and cores.
+    Summary,
+    /// Stores a module, for tasks that name it.
+    Store {
+        /// The bytes of the module.
+        module: Bytes,
+    },
+    /// Submits tasks like [`Submit`](Self::Submit), but only once, even if the client repeats the command.
+    SubmitOnce {
+        /// The user who owns the tasks.
+        user: UserId,
+        /// The key of the submission, which the client chooses.
+        key: String,
+        /// The tasks.
+        tasks: Vec<Spec>,
+        /// The dependencies between the tasks, by their indexes in `tasks`.
+        edges: Vec<Edge>,
+    },
+    /// Submits tasks of a published workflow or of a job log.
+    SubmitProfiled {
+        /// The user who owns the tasks.
+        user: UserId,
+        /// The tasks.
+        tasks: Vec<Spec>,
+        /// The dependencies between the tasks, by their indexes in `tasks`.
+        edges: Vec<Edge>,
+        /// What the workflow or the log tells of each task.
+        profiles: Vec<Profile>,
+        /// If true, the hub answers only when the last task has ended.
+        wait: bool,
+    },
+    /// An operator's command for the log of the hubs, such as a list of its members. The hub refuses changes of entries and of
+    /// members.
+    Log(replication::Command<Arc<Change>, Query>),
+}
+
+/// A question about the hub's state.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Query {
+    /// The status of a task.
+    Status {
+        /// The task.
+        task: TaskId,
+    },
+    /// The status of tasks, as in [`Command::List`].
+    List {
+        /// The first task of the page.
+        from: TaskId,
+        /// The maximum number of tasks on the page.
+        limit: u32,
+        /// If set, only tasks of this user.
+        user: Option<UserId>,
+        /// If set, only tasks in the stage with this name.
+        stage: Option<String>,
+    },
+    /// The workers that the hub knows.
+    Workers,
+    /// The numbers of tasks, workers and cores.
+    Summary,
+}
+
+/// The hub's answer to a [`Command`].
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Reply {
+    /// The hub has accepted the tasks, and synced them. Their numbers are consecutive.
+    Submitted {
+        /// The number of the first task.
+        first: TaskId,
+        /// The number of tasks.
+        count: u32,
+    },
+    /// The task is cancelled.
+    Cancelled,
+    /// The status of a task.
+    Task(Box<TaskStatus>),
+    /// A page of tasks.
+    Tasks {
+        /// The tasks, in the order of their numbers.
+        tasks: Vec<TaskStatus>,
+        /// The start of the next page, if there may be one.
+        next: Option<TaskId>,
+    },
+    /// The workers that the hub knows.
+    Workers(Vec<WorkerStatus>),
+    /// The numbers of tasks, workers and cores.
+    Summary(Summary),
+    /// The hub has stored the module.
+    Stored {
+        /// The content address of the module.
+        module: BlobId,
+    },
+    /// The hub refused the command, and changed nothing.
+    Refused(Refusal),
+    /// The members of the hubs' log.
+    Log(Box<replication::GroupStatus>),
+}
+
+/// The reason why the hub refused a command.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize, thiserror::Error)]
+pub enum Refusal {
+    /// The tasks are invalid, for this reason.
+    #[error("{0}")]
+    Submission(String),
+    /// There is no such task, or the hub has forgotten it.
+    #[error("there is no task {}; it may have been forgotten long after it ended", .0.0)]
+    NoTask(TaskId),
+    /// The task belongs to another user, or it has ended.
+    #[error("task {} is another user's, or it has ended", .0.0)]
+    NotYours(TaskId),
+    /// There is no stage with this name.
+    #[error(
+        "there is no stage `{0}`: tasks are waiting, queued, running, resting, validated, failed or cancelled"
+    )]
+    NoStage(String),
+    /// This node is no hub.
+    #[error("this node is a worker: ask a hub, such as node 0")]
+    NotTheHub,
+    /// The hub's disk is full.
+    #[error("the hub's disk is full: try again later")]
+    Full,
+    /// The hub cannot read its log from an earlier life.
+    #[error("the hub cannot read its own log: it was written by another version, or is damaged")]
+    Unreadable,
+    /// The hub has too many tasks, for this reason.
+    #[error("{0}; try again later")]
+    Busy(String),
+    /// Too many clients wait for tasks.
+    #[error("too many clients wait for tasks to end")]
+    Crowded,
+    /// The module is empty or too long.
+    #[error("a module has between 1 and {MODULE_BYTES_MAX} bytes")]
+    Module,
+    /// The user has submitted other tasks under this key.
+    #[error("the key belongs to an earlier submission with other tasks: use a new key for new tasks")]
+    KeyReused,
+    /// The hubs could not agree.
+    #[error(transparent)]
+    Log(replication::Refusal),
+    /// The cluster had so many hubs before, and has fewer now.
+    #[error("this cluster has {0} hubs, and their number cannot be lowered: set `replicas = {0}`")]
+    FewerHubs(usize),
+}
+
+impl From<replication::Refusal> for Refusal {
+    fn from(refusal: replication::Refusal) -> Self {
+        match refusal {
+            replication::Refusal::Unreadable => Self::Unreadable,
+            other => Self::Log(other),
+        }
+    }
+}
+
+/// The status of a task.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct TaskStatus {
+    /// The number of the task.
+    pub task: TaskId,
+    /// The name that the user gave the task.
+    pub name: String,
+    /// The user who owns the task.
+    pub user: UserId,
+    /// The current stage.
+    pub stage: TaskStage,
+    /// The number of failed attempts.
+    pub attempts: u32,
+    /// When the task was submitted, by the hub's clock.
+    pub submitted: Time,
+    /// The accepted answer of a validated task. If the answer was too long to be stored, its digest.
+    pub answer: Option<Bytes>,
+    /// The times of day of the task, and the reason if a computation failed.
+    pub history: TaskHistory,
+}
+
+impl TaskStatus {
+    /// Why the task failed; none if it did not.
+    #[must_use]
+    pub fn reason(&self) -> Option<String> {
+        let TaskStage::Failed(failure) = self.stage else { return None };
+        Some(match (&self.history.error, failure) {
+            (Some(error), TaskFailure::Unclaimed) => format!("no worker could compute it: {error}"),
+            (Some(error), TaskFailure::Invalid(_)) => format!("{failure}; a worker reported: {error}"),
+            _ => failure.to_string(),
+        })
+    }
+}
+
+/// The hub's information about a worker.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct WorkerStatus {
+    /// The identity of the worker.
+    pub worker: Identity,
+    /// The capacity of the worker; none if it is not registered at the moment.
+    pub capacity: Option<Capacity>,
+    /// The number of copies that occupy the worker.
+    pub copies: u32,
+    /// The number of cores that no copy occupies.
+    pub free_cores: u32,
+    /// The trust in the worker, by DistriCloud's rule.
+    pub trust: Fixed,
+    /// The number of spot-checks that the worker has passed.
+    pub passed: u32,
+    /// The number of its valid answers.
+    pub valid: u64,
+    /// The number of its invalid answers and failed spot-checks.
+    pub invalid: u64,
+    /// Whether the worker is blacklisted, so that it gets no work.
+    pub is_blacklisted: bool,
+}
+
+/// The numbers of tasks, workers and cores.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Summary {
+    /// The number of tasks ever accepted from users.
+    pub submitted: u64,
+    /// The number of unfinished tasks.
+    pub open: u32,
+    /// The number of validated tasks.
+    pub validated: u64,
+    /// The number of failed tasks.
+    pub failed: u64,
+    /// The number of cancelled tasks.
+    pub cancelled: u64,
+    /// The number of registered workers.
+    pub workers: u32,
+    /// The number of their cores.
+    pub cores: u64,
+    /// The number of cores that no copy occupies.
+    pub free_cores: u64,
+}
+
+/// A record on the disk of a hub.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Record {
+    /// Earlier versions: entries of the only hub.
+    Entries {
+        /// The time of the entries, by the hub's clock.
+        at: Time,
+        /// The entries.
+        entries: Vec<Entry>,
+    },
+    /// Earlier versions: a part of a checkpoint of the only hub's state.
+    State {
+        /// The index of the part, from 0.
+        nth: u32,
+        /// The number of parts.
+        of: u32,
+        /// The bytes of the encoded state in this part.
+        bytes: Bytes,
+    },
+    /// A record of the log that all hubs share.
+    Log(replication::Record<Arc<Change>>),
+    /// The records of an earlier version are superfluous: the shared log has begun with what they said.
+    Converted,
+}
+
+/// The timers of hub and workers.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Timer {
+    /// A hub: a timer of the log.
+    Log(replication::Timer),
+    /// The leading hub: look for silent workers.
+    Silence,
+    /// A hub: send modules again that other hubs have not stored.
+    Modules,
+    /// A hub: try again to convert the log of an earlier version.
+    Convert,
+    /// A worker: send a heartbeat, or register.
+    Heartbeat,
+    /// A worker: the data of a copy has arrived.
+    Fetched(CopyId),
+}
+
+/// How a worker ended a copy.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum How {
+    /// With an answer.
+    Answered,
+    /// With a failure.
+    Failed,
+    /// The worker stopped it, because the hub revoked it.
+    Stopped,
+}
+
+/// An event that the hub or a worker reports to observers.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Notice {
+    /// A hub leads from now on, and knows everything that was decided before.
+    Resumed {
+        /// The number of tasks that it has ever accepted.
+        tasks: u64,
+    },
+    /// A task has entered another stage.
+    Task {
+        /// The task.
+        task: TaskId,
+        /// The new stage.
+        stage: TaskStage,
+    },
+    /// The hub has assigned a copy to a worker.
+    Assigned {
+        /// The task.
+        task: TaskId,
+        /// The number of failed attempts before this one; none for a spot-check.
+        attempt: Option<u32>,
+        /// The copy.
+        copy: CopyId,
+        /// The worker.
+        worker: Identity,
+    },
+    /// The hub has received the result of a copy.
+    Returned {
+        /// The copy.
+        copy: CopyId,
+        /// The worker.
+        worker: Identity,
+        /// Whether the result is an answer.
+        is_answer: bool,
+    },
+    /// The hub has judged a worker's answer.
+    Judged {
+        /// The worker.
+        worker: Identity,
+        /// The task.
+        task: TaskId,
+        /// The judgement.
+        judgement: Judgement,
+    },
+    /// The hub has blacklisted a worker, which gets no more work.
+    Blacklisted {
+        /// The worker.
+        worker: Identity,
+    },
+    /// The hub has registered a worker.
+    Joined {
+        /// The worker.
+        worker: Identity,
+    },
+    /// The hub has removed a worker: it was silent, left, or started again.
+    Lost {
+        /// The worker.
+        worker: Identity,
+    },
+    /// A worker has started a copy.
+    Began {
+        /// The copy.
+        copy: CopyId,
+    },
+    /// A worker has ended a copy.
+    Ended {
+        /// The copy.
+        copy: CopyId,
+        /// How the worker ended it.
+        how: How,
+    },
+    /// A saboteur has taken a new identity.
+    Renamed {
+        /// The new identity.
+        worker: Identity,
+    },
+    /// A worker could not compute a copy.
+    Failed {
+        /// The copy.
+        copy: CopyId,
+        /// The worker.
+        worker: Identity,
+        /// The reason, in the words of the service.
+        error: String,
+    },
+    /// The hub has accepted the tasks of a submission. Their numbers are consecutive.
+    Accepted {
+        /// The first task.
+        first: TaskId,
+        /// The number of tasks.
+        count: u32,
+    },
+    /// An event of the log that the hubs share.
+    Log(replication::Notice),
+}

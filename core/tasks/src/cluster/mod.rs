@@ -1,0 +1,173 @@
+//! The protocol `scheduler`: a hub assigns tasks to workers, and decides which of their answers to accept.
+//!
+//! The first node is the hub, and all others are workers. With `replicas`, there are several hubs: they replicate the same
+//! [`Hub`](crate::hub::Hub), the state machine that makes all decisions, and one of them leads. `machine` is the
+//! hub as the log has it, and `hub_node` the node around it. A worker (`worker`) runs the copies that the hub assigns. An
+//! untrusted worker is an unchanged one behind a wrapper that changes its inputs (`byzantine`).
+//!
+//! ```text
+//! worker: Join -->                 hub: Leads, Welcome, Refused, Unknown
+//!         Heartbeat -->                 Assign, Revoke again, if they were lost
+//!         Results --> Taken             Assign, Revoke
+//!         Want --> Module
+//! ```
+//!
+//! A majority of the hubs syncs an entry before anything follows from it, so they never forget what one of them has sent to
+//! a client or worker. Lost messages are repeated: a worker repeats results until the hub has `Taken` them, and the hub
+//! repeats assignments and revocations after the next heartbeat.
+//!
+//! A worker that the hub gave up finishes its copies before it joins again, because the hub assumes that a
+//! joining worker is idle. It starts no more copies than fit into its cores and memory, because assignments
+//! that the hub considers lost may arrive late. While its disk is full, the hub refuses everything.
+
+mod byzantine;
+mod clients;
+mod hub_node;
+mod load;
+mod machine;
+mod messages;
+mod modules;
+mod parameters;
+mod probe;
+mod questions;
+mod store;
+mod subject;
+mod work;
+mod worker;
+
+use std::sync::Arc;
+
+use seedbed_contract::{Context, InputOf, NodeId, Occasion, Protocol};
+use seedbed_core_log::{self as replication, Embedded, EmbedsLog, MessageOf};
+use serde::Serialize;
+
+pub use byzantine::Byzantine;
+pub use hub_node::HubNode;
+pub use load::{Load, Submissions, Workflow};
+pub use machine::{Change, ReplicatedHub};
+pub use messages::{
+    AssignedCopy, Command, How, Job, JobOutcome, Message, Notice, Query, Record, Refusal, Reply, Summary,
+    TaskStatus, Timer, WorkerStatus,
+};
+pub use parameters::{Config, Flaw, Parameters, Sabotage, WorkerSpec};
+pub use probe::ClusterProbe;
+pub use work::WorkDistribution;
+pub use worker::Worker;
+
+/// The node of the hub. If there are several, it is the first.
+pub const HUB: NodeId = NodeId(0);
+
+type Cx<'a> = Context<'a, Cluster>;
+
+/// A node of the cluster.
+#[derive(Clone, Debug, Serialize)]
+pub enum Cluster {
+    /// The hub, which assigns tasks to workers.
+    Hub(Box<HubNode>),
+    /// A worker, which runs tasks.
+    Worker(Box<Worker>),
+    /// An untrusted worker.
+    Byzantine(Box<Byzantine>),
+}
+
+impl Cluster {
+    /// The hub's node, if this is the hub.
+    #[must_use]
+    pub fn hub(&self) -> Option<&HubNode> {
+        match self {
+            Self::Hub(hub_node) => Some(hub_node),
+            _ => None,
+        }
+    }
+
+    /// The worker, if this node is one.
+    #[must_use]
+    pub fn worker(&self) -> Option<&Worker> {
+        match self {
+            Self::Hub(_) => None,
+            Self::Worker(worker) => Some(worker),
+            Self::Byzantine(byzantine) => Some(byzantine.worker()),
+        }
+    }
+}
+
+impl Protocol for Cluster {
+    const VERSION: u16 = 3;
+    type Config = Config;
+    type Message = Message;
+    type Timer = Timer;
+    type Command = Command;
+    type Reply = Reply;
+    type Record = Record;
+    type Notice = Notice;
+    type Job = Job;
+    type Outcome = JobOutcome;
+
+    fn boot(config: &Arc<Config>, me: NodeId) -> Self {
+        match config.saboteur(me) {
+            _ if config.is_hub(me) => Self::Hub(Box::new(HubNode::new(config, me))),
+            None => Self::Worker(Box::new(Worker::new(config, me))),
+            Some(conduct) => Self::Byzantine(Box::new(Byzantine::new(config, me, conduct))),
+        }
+    }
+
+    fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+        match self {
+            Self::Hub(hub_node) => hub_node.step(input, cx),
+            Self::Worker(worker) => worker.step(input, cx),
+            Self::Byzantine(byzantine) => byzantine.step(input, cx),
+        }
+    }
+
+    fn role(&self) -> &'static str {
+        match self {
+            Self::Hub(hub_node) if hub_node.log().halted().is_some() => "halted",
+            Self::Hub(hub_node) if hub_node.config.parameters.replicas == 1 || hub_node.log().leads() => {
+                "hub"
+            }
+            Self::Hub(_) => "standby",
+            Self::Worker(_) => "worker",
+            Self::Byzantine(_) => "saboteur",
+        }
+    }
+
+    fn is_lazy(record: &Self::Record) -> bool {
+        matches!(record, Record::Log(record) if record.is_note())
+    }
+
+    fn start_record(occasion: Occasion) -> Option<Self::Record> {
+        replication::Record::of_occasion(occasion).map(Record::Log)
+    }
+}
+
+impl EmbedsLog for Cluster {
+    type Machine = ReplicatedHub;
+
+    fn embedded_log(&self) -> Option<&Embedded<ReplicatedHub, impl Sized>> {
+        self.hub().map(|hub_node| &hub_node.log)
+    }
+
+    fn wrap_message(message: MessageOf<ReplicatedHub>) -> Message {
+        Message::Log(Box::new(message))
+    }
+
+    fn wrap_timer(timer: replication::Timer) -> Timer {
+        Timer::Log(timer)
+    }
+
+    fn wrap_record(record: replication::Record<Arc<Change>>) -> Self::Record {
+        Record::Log(record)
+    }
+
+    fn wrap_notice(notice: replication::Notice) -> Notice {
+        Notice::Log(notice)
+    }
+
+    fn log_message(message: &Message) -> Option<&MessageOf<ReplicatedHub>> {
+        if let Message::Log(message) = message { Some(message) } else { None }
+    }
+
+    fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
+        if let Notice::Log(notice) = notice { Some(notice) } else { None }
+    }
+}

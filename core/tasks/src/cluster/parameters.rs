@@ -1,0 +1,261 @@
+//! The parameters of hub, workers and saboteurs.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use seedbed_contract::choice;
+use seedbed_contract::settings;
+use seedbed_contract::settings::{Bytes, Probability, Rate};
+use seedbed_contract::{Duration, NodeId};
+use seedbed_core_log as replication;
+
+use crate::hub::{self, CORES_MAX, Rules, TAGS_MAX};
+use crate::trust::{self, Comparator, Saboteur};
+
+/// The maximum number of hubs.
+const REPLICAS_MAX: u32 = 9;
+/// The maximum number of kinds of workers, and of kinds of saboteurs.
+const KINDS_MAX: usize = 1_000;
+
+settings! {
+    /// Parameters of a cluster that runs tasks: a hub and workers.
+    pub struct Parameters {
+        /// Parameters of the hub: the assignment of tasks, and the handling of slow and lost workers.
+        pub hub: hub::Parameters, flat;
+        /// Parameters of the validation of answers.
+        pub trust: trust::Parameters, flat;
+        /// If true, the hub logs each event before it sends anything that follows from it. If false, a hub
+        /// that stops forgets everything.
+        pub durable: bool = true;
+        /// Number of hubs: the nodes from 0 on. Each keeps everything, and a majority of them is enough. All other nodes
+        /// are workers.
+        pub replicas: u32 = 1, in 1..=REPLICAS_MAX;
+        /// How the hubs agree.
+        pub log: replication::Parameters = replication::Parameters::default();
+        /// Time between two heartbeats of a worker.
+        pub heartbeat: Duration = Duration::from_secs(10), in Duration::from_millis(1)..=Duration::from_secs(86_400);
+        /// Kinds of workers. The first worker is of the first kind, the second of the second, and so on in
+        /// turns.
+        pub worker: Vec<WorkerSpec> = vec![WorkerSpec::default()], in 1..=KINDS_MAX;
+        /// Groups of untrusted workers.
+        pub saboteur: Vec<Sabotage> = Vec::new(), in 0..=KINDS_MAX;
+        /// If true, a worker can return under a new identity, as in a system that anybody may join. If false,
+        /// its node is its identity.
+        pub anonymous: bool = false;
+        /// A deliberate bug, to test that checks find it.
+        pub flaw: Flaw = Flaw::None;
+    }
+    verify = Parameters::consistent;
+}
+
+choice! {
+    /// A deliberate bug.
+    pub enum Flaw {
+        /// No bug.
+        None,
+        /// The hub answers before its log is on disk.
+        AnswerEarly,
+        /// When a lease runs out, the hub forgets that the worker had the task. The same worker may get the
+        /// task again, and its answer counts twice.
+        SeatAfterLease,
+    }
+}
+
+settings! {
+    /// The capacity of a kind of workers.
+    pub struct WorkerSpec {
+        /// Number of cores. With `cores_to`, the minimum.
+        pub cores: u32 = 1, in 1..=CORES_MAX;
+        /// Maximum number of cores. The number is uniformly random from `cores` to this.
+        pub cores_to: Option<u32> = None, in 1..=CORES_MAX;
+        /// Amount of memory. With `ram_to`, the minimum.
+        pub ram: Bytes = Bytes(8 << 30);
+        /// Maximum amount of memory. The amount is a uniformly random multiple of `ram`.
+        pub ram_to: Option<Bytes> = None;
+        /// Tags of the worker, which tasks can require. In ascending order, without duplicates.
+        pub tags: Vec<String> = Vec::new(), in 0..=TAGS_MAX;
+        /// Speed of a core: the work in seconds that it does per second.
+        pub speed: f64 = 1.0, in 0.000_001..=1_000_000.0;
+        /// Rate at which the worker receives data.
+        pub rate: Rate = Rate(1_000_000_000);
+    }
+}
+
+settings! {
+    /// A group of untrusted workers.
+    pub struct Sabotage {
+        /// Their behaviour.
+        pub conduct: Saboteur, flat;
+        /// Share of all workers that belong to the group, rounded to whole workers. A fixed pseudo-random
+        /// order of the nodes decides which ones.
+        pub share: Probability = Probability::NEVER;
+        /// Nodes of workers that belong to the group, in addition to `share`.
+        pub nodes: Vec<u32> = Vec::new();
+    }
+}
+
+/// All keys have defaults.
+impl Default for Parameters {
+    fn default() -> Self {
+        Self {
+            hub: hub::Parameters::default(),
+            trust: trust::Parameters::default(),
+            durable: true,
+            replicas: 1,
+            log: replication::Parameters::default(),
+            heartbeat: Duration::from_secs(10),
+            worker: vec![WorkerSpec::default()],
+            saboteur: Vec::new(),
+            anonymous: false,
+            flaw: Flaw::None,
+        }
+    }
+}
+
+impl Parameters {
+    fn consistent(&self) -> Result<(), (&'static str, String)> {
+        if self.replicas > 1 && !self.durable {
+            return Err(("replicas", "must be 1 if the hub is not `durable`".into()));
+        }
+        if self.heartbeat >= self.hub.silence {
+            let silence = self.hub.silence;
+            return Err(("heartbeat", format!("must be shorter than `silence` = {silence}")));
+        }
+        for spec in &self.worker {
+            if spec.cores_to.is_some_and(|to| to < spec.cores) || spec.ram_to.is_some_and(|to| to < spec.ram)
+            {
+                return Err(("worker", "has a `cores_to` below `cores`, or a `ram_to` below `ram`".into()));
+            }
+            if !spec.tags.windows(2).all(|pair| pair[0] < pair[1]) {
+                return Err(("worker", "must list its tags in ascending order, without duplicates".into()));
+            }
+        }
+        let share: f64 = self.saboteur.iter().map(|group| group.share.value()).sum();
+        if share > 1.0 {
+            return Err(("saboteur", format!("has shares that add up to {share}, which is more than 1")));
+        }
+        Ok(())
+    }
+}
+
+/// The configuration that all nodes of a cluster share.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// The parameters from the scenario.
+    pub parameters: Parameters,
+    /// The rules of the hub's state machine.
+    pub rules: Arc<Rules>,
+    /// The configuration of the log that the hubs share.
+    pub(super) log: Arc<replication::Config<Rules>>,
+    /// For each node, its behaviour if it is a saboteur.
+    saboteurs: Vec<Option<Saboteur>>,
+    nodes: u32,
+}
+
+impl Config {
+    /// The configuration of a cluster of `nodes` nodes: a hub and workers.
+    ///
+    /// # Errors
+    /// The parameter that is wrong, and the reason.
+    pub fn new(parameters: &Parameters, nodes: u32) -> Result<Self, String> {
+        let replicas = parameters.replicas;
+        if nodes <= replicas {
+            return Err(match replicas {
+                1 => "needs at least 2 nodes: a hub and a worker".into(),
+                _ => format!("needs at least {} nodes: {replicas} hubs and a worker", replicas + 1),
+            });
+        }
+        parameters.consistent().map_err(|(key, problem)| format!("`{key}` {problem}"))?;
+        let comparator = Comparator::of(&parameters.trust);
+        let hub = hub::Parameters {
+            seat_after_lease: parameters.flaw == Flaw::SeatAfterLease,
+            ..parameters.hub.clone()
+        };
+        let rules = Rules::new(&hub, &parameters.trust, comparator);
+        let flaw = match parameters.flaw {
+            Flaw::AnswerEarly => replication::Flaw::Unsynced,
+            _ => parameters.log.flaw,
+        };
+        // The log begins with node 0 alone, which then lets the others join.
+        let log = replication::Parameters { flaw, ..parameters.log.clone() };
+        let log = replication::Config::new(&log, 1, rules.clone())?.growing_to(replicas);
+        Ok(Self {
+            rules: Arc::new(rules),
+            log: Arc::new(if parameters.durable { log } else { log.volatile() }),
+            saboteurs: saboteurs(&parameters.saboteur, replicas..nodes)?,
+            parameters: parameters.clone(),
+            nodes,
+        })
+    }
+
+    /// The behaviour of a node, if it is a saboteur.
+    #[must_use]
+    pub fn saboteur(&self, node: NodeId) -> Option<&Saboteur> {
+        self.saboteurs.get(node.0 as usize)?.as_ref()
+    }
+
+    /// Whether no worker is a saboteur.
+    #[must_use]
+    pub fn is_honest(&self) -> bool {
+        self.saboteurs.iter().all(Option::is_none)
+    }
+
+    /// The kinds of all workers.
+    pub(super) fn workers(&self) -> impl Iterator<Item = &WorkerSpec> {
+        self.worker_nodes().map(|node| self.worker(node))
+    }
+
+    /// The hubs.
+    pub(super) fn hubs(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.parameters.replicas).map(NodeId)
+    }
+
+    /// The nodes of the first workers. More can join.
+    pub(super) fn worker_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (self.parameters.replicas..self.nodes).map(NodeId)
+    }
+
+    /// Whether a node is a hub.
+    #[must_use]
+    pub const fn is_hub(&self, node: NodeId) -> bool {
+        node.0 < self.parameters.replicas
+    }
+
+    /// The kind of a worker, with the bounds of its random capacity.
+    #[must_use]
+    pub fn worker(&self, node: NodeId) -> &WorkerSpec {
+        let kinds = &self.parameters.worker;
+        &kinds[node.0.saturating_sub(self.parameters.replicas) as usize % kinds.len()]
+    }
+}
+
+/// The behaviour of each node. Shares go to workers in an order that does not follow their numbers.
+fn saboteurs(groups: &[Sabotage], workers: Range<u32>) -> Result<Vec<Option<Saboteur>>, String> {
+    if groups.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (first, last) = (workers.start, workers.end - 1);
+    let mut dealt = vec![None; workers.end as usize];
+    for group in groups {
+        for node in &group.nodes {
+            match dealt.get_mut(*node as usize) {
+                Some(place) if *node >= first => *place = Some(group.conduct.clone()),
+                _ => {
+                    return Err(format!(
+                        "`saboteur` names node {node}, which is no worker: workers are nodes {first} to {last}"
+                    ));
+                }
+            }
+        }
+    }
+    let mut order: Vec<u32> = workers.clone().filter(|node| dealt[*node as usize].is_none()).collect();
+    order.sort_by_cached_key(|node| *blake3::hash(&node.to_le_bytes()).as_bytes());
+    let mut next = order.into_iter();
+    for group in groups {
+        let count = (group.share.value() * f64::from(workers.end - first)).round() as usize;
+        for node in next.by_ref().take(count) {
+            dealt[node as usize] = Some(group.conduct.clone());
+        }
+    }
+    Ok(dealt)
+}

@@ -1,0 +1,316 @@
+//! The probe of hub and workers: it measures and checks a run from outside, where it sees all nodes at once.
+
+mod expected;
+mod machines;
+mod tables;
+mod tasks;
+mod workflows;
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{Findings, NodeId, Observation, Probe, Time, View};
+use seedbed_core_log::LogProbe;
+
+use super::hub_node::node;
+use super::messages::{Notice, Reply};
+use super::{Cluster, Config, HubNode, ReplicatedHub};
+use crate::hub::{Hub, TaskId, TaskStage};
+use crate::trust::Identity;
+use machines::Machines;
+use tasks::Tasks;
+use workflows::Workflows;
+
+pub(super) use tables::{checks, metrics};
+
+/// Measures and checks a hub and its workers.
+#[derive(Clone, Debug)]
+pub struct ClusterProbe {
+    config: Arc<Config>,
+    tasks: Tasks,
+    machines: Machines,
+    workflows: Workflows,
+    /// The final stages that clients were told of. They must not change.
+    told: OrderedMap<TaskId, TaskStage>,
+    /// The final stages that hubs have reported, if there are several hubs.
+    ended: OrderedMap<TaskId, TaskStage>,
+    /// The ends that each hub has reported in its present life, if there are several hubs.
+    reported: OrderedSet<(NodeId, TaskId)>,
+    /// One more than the highest task number that was confirmed to a client.
+    acknowledged: u64,
+    /// The current assignments: task, attempt and worker.
+    assigned: OrderedSet<(TaskId, u32, Identity)>,
+    /// When the hub first registered each identity.
+    joined: OrderedMap<Identity, Time>,
+    messages: u64,
+    log: LogProbe<ReplicatedHub>,
+}
+
+type WorldView<'a> = &'a dyn View<Cluster>;
+
+/// The state of the hub that leads, if it knows everything that was decided.
+fn hub<'v>(config: &Config, view: WorldView<'v>) -> Option<&'v Hub> {
+    leading(config, view).map(HubNode::hub)
+}
+
+fn leading<'v>(config: &Config, view: WorldView<'v>) -> Option<&'v HubNode> {
+    let hubs = config.hubs().filter_map(|node| view.state(node).and_then(Cluster::hub));
+    let current = hubs.filter(|hub_node| hub_node.leads());
+    current.max_by_key(|hub_node| hub_node.log().term())
+}
+
+impl Probe<Cluster> for ClusterProbe {
+    fn new(config: &Config, _: u32) -> Self {
+        Self {
+            config: Arc::new(config.clone()),
+            tasks: Tasks::default(),
+            machines: Machines::new(),
+            workflows: Workflows::default(),
+            told: OrderedMap::new(),
+            ended: OrderedMap::new(),
+            reported: OrderedSet::new(),
+            acknowledged: 0,
+            assigned: OrderedSet::new(),
+            joined: OrderedMap::new(),
+            messages: 0,
+            log: LogProbe::default(),
+        }
+    }
+
+    fn observe(&mut self, what: Observation<'_, Cluster>, view: WorldView<'_>, findings: &mut Findings) {
+        self.log.observe(&what, view, findings);
+        match what {
+            // What a hub sends itself tells it what its disk has.
+            Observation::Sent { from, to, .. } => self.messages += u64::from(from != to),
+            Observation::Notice { node, notice } if self.config.is_hub(node) => {
+                self.noticed(node, notice, view, findings);
+            }
+            Observation::Notice { node, notice } => match notice {
+                Notice::Began { copy } => {
+                    let hub = hub(&self.config, view);
+                    self.machines.began(node, *copy, hub, view, findings);
+                }
+                Notice::Ended { copy, how } => {
+                    let work = self.machines.ended(node, *copy, Some(*how), view.now(), findings);
+                    self.tasks.spent(work);
+                }
+                _ => {}
+            },
+            Observation::Reply { node, reply, .. } if self.config.is_hub(node) => {
+                self.replied(reply, view.now(), findings)
+            }
+            Observation::Down { node } if !self.config.is_hub(node) => {
+                for work in self.machines.down(node, view.now(), findings) {
+                    self.tasks.lost(work, view.now());
+                }
+            }
+            Observation::Down { node } => self.reported.retain(|(hub, _)| *hub != node),
+            Observation::End => self.finish(view, findings),
+            _ => {}
+        }
+    }
+
+    fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
+        match condition {
+            "all-done" => hub(&self.config, view).is_some_and(|hub| hub.open() == 0),
+            "all-validated" => {
+                hub(&self.config, view).is_some_and(|hub| hub.ended().validated == hub.submitted())
+            }
+            other => self.log.holds(other, view),
+        }
+    }
+}
+
+impl ClusterProbe {
+    /// All hubs report what has happened. Only what the leading one says counts for the metrics.
+    fn noticed(&mut self, node_id: NodeId, notice: &Notice, view: WorldView<'_>, findings: &mut Findings) {
+        let Some(hub_node) = view.state(node_id).and_then(Cluster::hub) else { return };
+        if let Notice::Task { task, stage } = notice
+            && self.config.parameters.replicas > 1
+            && stage.is_final()
+            && !self.reported.insert((node_id, *task))
+        {
+            findings.violation("accepted-once", view.now(), || {
+                format!("{node_id} reports the end of task {} twice in one life", task.0)
+            });
+        }
+        if self.config.parameters.replicas > 1 && !hub_node.log().leads() {
+            return;
+        }
+        let (hub, now) = (hub_node.hub(), view.now());
+        self.tasks.arrive(hub, now);
+        match notice {
+            Notice::Resumed { .. } => self.resumed(hub, now, findings),
+            Notice::Accepted { first, count } => self.workflows.arrive(*first, *count, hub, now),
+            Notice::Task { task, stage } => self.moved(*task, *stage, hub, now, findings),
+            Notice::Assigned { attempt: None, .. } => findings.add("spot_checks", 1.0),
+            Notice::Assigned { task, attempt: Some(attempt), worker, .. } => {
+                self.assign(*task, *attempt, *worker, hub, now, findings);
+            }
+            Notice::Joined { worker } => {
+                self.joined.entry(*worker).or_insert(now);
+                findings.series("workers_now", now, hub.worker_count() as f64);
+            }
+            Notice::Lost { worker } => {
+                self.machines.removed(node(*worker), now, findings);
+                findings.add("workers_lost", 1.0);
+                findings.series("workers_now", now, hub.worker_count() as f64);
+            }
+            Notice::Blacklisted { worker } => self.blacklisted(*worker, now, findings),
+            _ => {}
+        }
+    }
+
+    /// A hub begins to lead. The one before it may have decided something without reporting it.
+    fn resumed(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
+        self.compare(hub, now, findings);
+        // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
+        if let Some(task) = self.tasks.reopened(hub).filter(|_| self.config.parameters.durable) {
+            findings.violation("accepted-once", now, || {
+                format!("task {} had ended, and the hub that begins to lead does not know that", task.0)
+            });
+        }
+        self.start_again(hub);
+        for (task, stage) in self.tasks.unreported(hub) {
+            self.moved(task, stage, hub, now, findings);
+        }
+        self.workflows.start_again(hub);
+    }
+
+    fn moved(&mut self, task: TaskId, stage: TaskStage, hub: &Hub, now: Time, findings: &mut Findings) {
+        if self.tasks.has_ended(task) && stage.is_final() {
+            // The next leader reports again what the last one has reported just before it stopped.
+            if self.config.parameters.replicas > 1 && self.ended.get(&task) == Some(&stage) {
+                return;
+            }
+            findings.violation("accepted-once", now, || format!("task {} ends twice: {stage:?}", task.0));
+        }
+        if self.config.parameters.replicas > 1 && stage.is_final() {
+            self.ended.insert(task, stage);
+        }
+        self.tasks.moved(task, stage, hub, now, findings);
+        if stage.is_final() {
+            // A task that has ended is not assigned again.
+            let mine = (task, 0, Identity(0))..=(task, u32::MAX, Identity(u64::MAX));
+            while let Some(assigned) = self.assigned.range(mine.clone()).next().copied() {
+                self.assigned.remove(&assigned);
+            }
+            self.workflows.ended(task, stage, hub, now, findings);
+        }
+        if self.config.is_honest() && self.tasks.is_wrong(task) {
+            findings.violation("accepted-answers-are-right", now, || {
+                format!("the accepted answer of task {} is wrong, although no worker lies", task.0)
+            });
+        }
+    }
+
+    fn assign(
+        &mut self,
+        task: TaskId,
+        attempt: u32,
+        worker: Identity,
+        hub: &Hub,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        self.tasks.assigned(task, now, findings);
+        if !self.assigned.insert((task, attempt, worker)) {
+            findings.violation("no-double-assignment", now, || {
+                format!("worker {} gets task {} twice in one attempt", worker.0, task.0)
+            });
+        }
+        let is_open = |(dependency, _): &(TaskId, _)| {
+            hub.stage(*dependency).is_some_and(|stage| !matches!(stage, TaskStage::Validated(_)))
+        };
+        if let Some((dependency, _)) = hub.dependencies(task).find(is_open) {
+            findings.violation("dependencies-are-respected", now, || {
+                format!(
+                    "the hub assigned task {} before task {}, which it depends on, was validated",
+                    task.0, dependency.0
+                )
+            });
+        }
+    }
+
+    fn blacklisted(&mut self, worker: Identity, now: Time, findings: &mut Findings) {
+        let is_saboteur = self.config.saboteur(NodeId(worker.0 as u32)).is_some();
+        if is_saboteur {
+            findings.add("blacklisted", 1.0);
+            if let Some(joined) = self.joined.get(&worker) {
+                findings.sample("time_to_blacklist_s", now.since(*joined).as_secs_f64());
+            }
+        } else {
+            findings.add("blacklisted_falsely", 1.0);
+        }
+    }
+
+    fn replied(&mut self, reply: &Reply, now: Time, findings: &mut Findings) {
+        let mut tell = |task: TaskId, stage: TaskStage| {
+            if stage.is_final()
+                && let Some(before) = self.told.insert(task, stage).filter(|before| *before != stage)
+            {
+                findings.violation("nothing-acknowledged-is-lost", now, || {
+                    format!("clients were told two ends of task {}: {before:?} and {stage:?}", task.0)
+                });
+            }
+        };
+        match reply {
+            Reply::Submitted { first, count } => {
+                self.acknowledged = self.acknowledged.max(first.0 + u64::from(*count));
+            }
+            Reply::Task(task) => tell(task.task, task.stage),
+            Reply::Tasks { tasks, .. } => tasks.iter().for_each(|task| tell(task.task, task.stage)),
+            _ => {}
+        }
+    }
+
+    /// Compares the hub's state with the replies that clients received.
+    fn compare(&self, hub: &Hub, now: Time, findings: &mut Findings) {
+        if hub.submitted() < self.acknowledged {
+            findings.violation("nothing-acknowledged-is-lost", now, || {
+                let (told, known) = (self.acknowledged, hub.submitted());
+                format!("clients were told of {told} tasks, and the hub knows of {known}")
+            });
+        }
+        let differs =
+            |(task, stage): &(&TaskId, &TaskStage)| hub.stage(**task).is_some_and(|now| now != **stage);
+        if let Some((task, stage)) = self.told.iter().find(differs) {
+            findings.violation("nothing-acknowledged-is-lost", now, || {
+                format!("a client was told that task {} is {}, but it is not", task.0, stage.name())
+            });
+        }
+    }
+
+    /// Drops what the hub does not know any more, so that each loss is reported once.
+    fn start_again(&mut self, hub: &Hub) {
+        self.tasks.start_again(hub);
+        self.assigned.retain(|(task, attempts, worker)| {
+            hub.task(*task).is_some_and(|it| it.attempts == *attempts) && hub.is_asked(*worker, *task)
+        });
+    }
+
+    fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        let now = view.now();
+        self.machines.finish(now, findings);
+        if let Some(hub) = hub(&self.config, view) {
+            self.compare(hub, now, findings);
+        }
+        // During an election, the hub that has applied most knows best.
+        let hubs = self.config.hubs().filter_map(|node| view.state(node)?.hub());
+        let latest = hubs.max_by_key(|hub_node| hub_node.log().applied());
+        let Some(hub_node) = leading(&self.config, view).or(latest) else { return };
+        // The invariants hold between entries.
+        let (hub, is_applying) = (hub_node.hub(), hub_node.log().is_applying());
+        if !is_applying && let Err(breach) = hub.audit() {
+            findings.violation("the-hub-is-sound", now, || breach.to_string());
+        }
+        if !is_applying && let Some(task) = hub.stuck().next() {
+            findings.violation("no-stuck-task", now, || {
+                format!("task {} is not assigned, and does not wait for a worker", task.0)
+            });
+        }
+        self.tasks.finish(hub, self.messages, now, findings);
+        self.workflows.finish(now, findings);
+        expected::figures(&self.config, findings);
+    }
+}

@@ -1,0 +1,136 @@
+//! Measures workflows: tasks that were submitted together and depend on each other.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Duration, Findings, Time};
+
+use crate::dag::{self, Costs, Edge, Execution, Instance, Link, Network, Speed, TaskGraph};
+use crate::hub::{Hub, Profile, TaskId, TaskStage};
+use crate::trust::Identity;
+
+/// Workflows with more tasks are not measured.
+const TASKS_MAX: u64 = 20_000;
+
+/// An unfinished workflow.
+#[derive(Clone, Debug)]
+struct Workflow {
+    began: Time,
+    open: u64,
+    has_failed: bool,
+    tasks: Vec<dag::Task>,
+    edges: Vec<Edge>,
+    /// What is told of the tasks, if they are published.
+    profiles: Vec<Profile>,
+}
+
+/// All workflows of a run, by their first tasks.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Workflows {
+    seen: u64,
+    under_way: OrderedMap<u64, Workflow>,
+}
+
+impl Workflows {
+    /// Adds a submission, which may be a workflow.
+    pub(super) fn arrive(&mut self, first: TaskId, count: u32, hub: &Hub, now: Time) {
+        let (first, end) = (first.0, first.0 + u64::from(count));
+        if first < self.seen || !(1..=TASKS_MAX).contains(&u64::from(count)) {
+            return;
+        }
+        self.seen = end;
+        let ids = (first..end).map(TaskId);
+        let mut edges = Vec::new();
+        let mut tasks = Vec::new();
+        let mut profiles = Vec::new();
+        for id in ids {
+            profiles.extend(hub.profile(id).cloned());
+            let Some(it) = hub.task(id) else { return };
+            tasks.push(dag::Task { name: it.spec.name.clone(), work: it.spec.work });
+            edges.extend(hub.dependencies(id).filter(|(dependency, _)| dependency.0 >= first).map(
+                |(dependency, data)| Edge {
+                    from: (dependency.0 - first) as u32,
+                    to: (id.0 - first) as u32,
+                    data,
+                },
+            ));
+        }
+        if !edges.is_empty() || profiles.iter().any(|profile| profile.in_workflow) {
+            let open = end - first;
+            let workflow = Workflow { began: now, open, has_failed: false, tasks, edges, profiles };
+            self.under_way.insert(first, workflow);
+        }
+    }
+
+    /// Returns to the tasks that the hub has restored from its disk.
+    pub(super) fn start_again(&mut self, hub: &Hub) {
+        self.seen = self.seen.min(hub.submitted());
+        self.under_way.retain(|first, workflow| {
+            let ids = (*first..*first + workflow.tasks.len() as u64).map(TaskId);
+            let is_open = |id: &TaskId| hub.stage(*id).is_some_and(|stage| !stage.is_final());
+            workflow.open = ids.filter(is_open).count() as u64;
+            workflow.open > 0
+        });
+    }
+
+    pub(super) fn ended(
+        &mut self,
+        id: TaskId,
+        stage: TaskStage,
+        hub: &Hub,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        let Some((first, workflow)) = self.under_way.floor_mut(&id.0) else { return };
+        let (first, count) = (*first, workflow.tasks.len() as u64);
+        if id.0 >= first + count {
+            return;
+        }
+        workflow.open = workflow.open.saturating_sub(1);
+        workflow.has_failed |= !matches!(stage, TaskStage::Validated(_));
+        if workflow.open > 0 {
+            return;
+        }
+        if let Some(workflow) = self.under_way.remove(&first) {
+            findings.add("workflows_failed", f64::from(u8::from(workflow.has_failed)));
+            if !workflow.has_failed {
+                workflow.measure(hub, now, findings);
+            }
+        }
+    }
+
+    pub(super) fn finish(&self, now: Time, findings: &mut Findings) {
+        for workflow in self.under_way.values().filter(|workflow| !workflow.has_failed) {
+            findings.unfinished("workflow_makespan_s", now.since(workflow.began).as_secs_f64());
+        }
+    }
+}
+
+impl Workflow {
+    /// Reports schedule length ratio, speedup and efficiency on the cores of the workers that are registered
+    /// now.
+    fn measure(self, hub: &Hub, now: Time, findings: &mut Findings) {
+        let makespan = now.since(self.began).as_secs_f64();
+        findings.sample("workflow_makespan_s", makespan);
+        let cores = hub.workers().flat_map(|(who, worker)| {
+            let speed = Speed((worker.capacity.speed.value() * Speed::ONE.0 as f64).round() as u64);
+            std::iter::repeat_n((who, speed), worker.capacity.cores.min(1_024) as usize)
+        });
+        let cores: Vec<(Identity, Speed)> = cores.take(dag::PROCESSORS_MAX).collect();
+        let processors = cores.len();
+        let row = |profile: &Profile| cores.iter().map(|(who, _)| profile.time_on(*who)).collect();
+        let matrix: Option<Vec<Vec<Duration>>> = self.profiles.iter().map(row).collect();
+        let execution = match matrix.filter(|rows| !rows.is_empty()) {
+            Some(rows) => Execution::Matrix(rows),
+            None => Execution::Speeds(cores.into_iter().map(|(_, speed)| speed).collect()),
+        };
+        let costs = Costs { execution, network: Network::Uniform(Link::FREE) };
+        let Ok(graph) = TaskGraph::new(self.tasks, self.edges) else { return };
+        let Ok(instance) = Instance::new(&graph, &costs) else { return };
+        let path = instance.critical_path();
+        if path > Duration::ZERO && makespan > 0.0 {
+            findings.sample("slr", makespan / path.as_secs_f64());
+            let speedup = instance.sequential().as_secs_f64() / makespan;
+            findings.sample("speedup", speedup);
+            findings.sample("efficiency", speedup / processors as f64);
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! Hub and workers as a subject of experiments.
+
+use seedbed_contract::distribution::Files;
+use seedbed_contract::{Answer, Check, Dice, Duration, Gauge, Metric, Store, Subject, Turn};
+use seedbed_core_log as replication;
+
+use super::messages::{Command, Job, JobOutcome, Notice, Refusal, Reply};
+use super::{Cluster, ClusterProbe, Config, Load, Parameters};
+use crate::call::stand_in;
+
+impl Subject for Cluster {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = ClusterProbe;
+    const ABOUT: &'static str =
+        "a hub that assigns tasks to workers, and decides which of their answers to accept";
+    const TELLS_RECORDS: bool = false;
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        Config::new(parameters, nodes)
+    }
+
+    fn metrics() -> Vec<Metric> {
+        super::probe::metrics()
+    }
+
+    fn checks() -> Vec<Check> {
+        [super::probe::checks().as_slice(), replication::PROMISES].concat()
+    }
+
+    fn conditions() -> Vec<Check> {
+        let own = [
+            Check { name: "all-done", about: "every accepted task has ended" },
+            Check { name: "all-validated", about: "every accepted task is validated" },
+        ];
+        [own.as_slice(), replication::CONDITIONS].concat()
+    }
+
+    fn roles() -> &'static [&'static str] {
+        &["hub", "standby", "worker", "saboteur", "halted"]
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        if let Some(hub_node) = self.hub() {
+            let hub = hub_node.hub();
+            let log = if hub_node.config.parameters.replicas > 1 {
+                hub_node.log().group_facts()
+            } else {
+                Vec::new()
+            };
+            let facts = [
+                ("workers", hub.worker_count().to_string()),
+                ("tasks open", hub.open().to_string()),
+                ("tasks validated", hub.ended().validated.to_string()),
+                ("tasks failed", hub.ended().failed.to_string()),
+            ];
+            return log.into_iter().chain(facts).collect();
+        }
+        let Some(worker) = self.worker() else { return Vec::new() };
+        vec![
+            ("cores", worker.capacity().cores.to_string()),
+            ("working at", worker.running().to_string()),
+            ("welcome", worker.is_welcome().to_string()),
+        ]
+    }
+
+    fn unready(&self) -> Option<String> {
+        let hub_node = self.hub()?;
+        // The log says best why it has halted.
+        let refusal = hub_node.unavailable().filter(|refusal| !matches!(refusal, Refusal::Log(_)));
+        refusal.map(|refusal| refusal.to_string()).or_else(|| hub_node.log().unready())
+    }
+
+    fn is_routine(notice: &Notice) -> bool {
+        matches!(notice, Notice::Log(replication::Notice::Checkpoint { .. }))
+    }
+
+    fn gauges(&self) -> Vec<Gauge> {
+        let Some(hub_node) = self.hub() else {
+            let running = self.worker().map_or(0, |worker| worker.running() as u64);
+            return vec![Gauge::number("seedbed_copies", "Copies of tasks that the worker has.", running)];
+        };
+        let hub = hub_node.hub();
+        let ended = hub.ended();
+        let mut gauges = vec![
+            Gauge::number("seedbed_tasks_open", "Unfinished tasks.", hub.open().into()),
+            Gauge::number("seedbed_tasks_validated_total", "Tasks with an accepted answer.", ended.validated),
+            Gauge::number("seedbed_tasks_failed_total", "Failed tasks.", ended.failed),
+            Gauge::number("seedbed_tasks_cancelled_total", "Cancelled tasks.", ended.cancelled),
+            Gauge::number("seedbed_workers", "Registered workers.", hub.worker_count() as u64),
+        ];
+        gauges.extend(hub_node.log().group_gauges());
+        gauges
+    }
+
+    fn caveats() -> &'static [&'static str] {
+        &[
+            "While no majority of the hubs is up, nothing is accepted, assigned or validated; workers continue with \
+             their copies.",
+            "If the reply to a submission is lost, the hub may have accepted it: a client that repeats it \
+             without a key has its tasks twice.",
+            "In a simulation, every service is a stand-in: it takes the task's work in time, and its right \
+             answer follows from its argument.",
+            "The transfer of a task's data takes its size divided by the worker's rate. It does not share a \
+             link with other data.",
+        ]
+    }
+
+    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        load.command(turn, dice)
+    }
+
+    fn supply(
+        load: &mut Load,
+        read: &mut dyn FnMut(&str) -> Result<String, String>,
+    ) -> Result<(), (&'static str, String)> {
+        load.supply(read)
+    }
+
+    fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
+        load.supply_shared(files)
+    }
+
+    fn fit(load: &mut Load, config: &Config) {
+        load.fit(config);
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        match reply {
+            Reply::Refused(_) => Answer::Failed,
+            _ => Answer::Done,
+        }
+    }
+
+    fn cores(config: &Config, node: seedbed_contract::NodeId) -> Option<(u32, f64)> {
+        let spec = config.worker(node);
+        (!config.is_hub(node)).then(|| (spec.cores_to.unwrap_or(spec.cores), spec.speed))
+    }
+
+    fn cost(_: &Config, job: &Job) -> Duration {
+        job.work
+    }
+
+    fn perform(_: &Config, job: &Job, _: &dyn Store) -> Option<JobOutcome> {
+        Some(JobOutcome::Answered(stand_in(&job.call.argument).into()))
+    }
+}

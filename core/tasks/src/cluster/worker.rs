@@ -1,0 +1,426 @@
+//! A worker: runs the copies that the hub assigns, and repeats each result until the hub confirms it.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::settings::Bytes;
+use seedbed_contract::{Blob, BlobId, BlobInput, Dice, Duration, Input, InputOf, NodeId};
+use serde::Serialize;
+
+use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refusal, Reply, Timer};
+use super::parameters::Config;
+use super::{Cluster, Cx, HUB};
+use crate::call::{Service, stand_in};
+use crate::hub::{Capacity, CopyId};
+use crate::trust::{Fixed, Identity};
+
+/// The maximum number of copies that a worker has at a time.
+const COPIES_MAX: usize = 65_536;
+/// The number of finished copies that a worker remembers, so that it does not run a repeated assignment
+/// again.
+const DONE_MAX: usize = 4_096;
+/// The maximum number of results in one message.
+const RESULTS_MAX: usize = 256;
+/// The maximum length of all answers in one message, in bytes, because frames between nodes are limited. A
+/// single longer answer gets a message of its own.
+const ANSWERS_MAX: usize = 64 << 10;
+
+/// The state of a worker.
+#[derive(Clone, Debug, Serialize)]
+pub struct Worker {
+    #[serde(skip)]
+    config: Arc<Config>,
+    me: Identity,
+    /// The hub that led last, as far as the worker knows.
+    hub: NodeId,
+    /// A random number, drawn when this identity started.
+    begun: u64,
+    capacity: Capacity,
+    is_welcome: bool,
+    /// Whether the worker answers computations that take no time without a job.
+    is_hasty: bool,
+    /// The copies that the worker runs, or has yet to start.
+    running: OrderedSet<CopyId>,
+    /// The cores and the memory that each started copy occupies.
+    occupied: OrderedMap<CopyId, (u32, Bytes)>,
+    /// Copies that have yet to start, because a late assignment occupies their room.
+    queue: VecDeque<AssignedCopy>,
+    /// Results that the hub has not confirmed.
+    results: OrderedMap<CopyId, JobOutcome>,
+    /// Finished copies: the latest ones, which have the highest numbers.
+    done: OrderedSet<CopyId>,
+    /// Copies whose data is being transferred.
+    fetching: OrderedMap<CopyId, AssignedCopy>,
+    /// Missing modules, each with the copies that wait for it.
+    modules: OrderedMap<BlobId, Vec<AssignedCopy>>,
+    /// Modules that are stored on this node.
+    has: OrderedSet<BlobId>,
+}
+
+impl Worker {
+    pub(super) fn new(config: &Arc<Config>, me: NodeId) -> Self {
+        Self {
+            config: Arc::clone(config),
+            me: me.into(),
+            hub: HUB,
+            begun: 0,
+            capacity: Capacity {
+                cores: 1,
+                ram: Bytes(0),
+                tags: Vec::new(),
+                speed: Fixed::ONE,
+                rate: config.worker(me).rate,
+            },
+            is_welcome: false,
+            is_hasty: true,
+            running: OrderedSet::new(),
+            occupied: OrderedMap::new(),
+            queue: VecDeque::new(),
+            results: OrderedMap::new(),
+            done: OrderedSet::new(),
+            fetching: OrderedMap::new(),
+            modules: OrderedMap::new(),
+            has: OrderedSet::new(),
+        }
+    }
+
+    /// A worker that runs every computation as a job.
+    pub(super) fn unhurried(config: &Arc<Config>, me: NodeId) -> Self {
+        Self { is_hasty: false, ..Self::new(config, me) }
+    }
+
+    /// The identity under which the hub knows the worker.
+    #[must_use]
+    pub const fn identity(&self) -> Identity {
+        self.me
+    }
+
+    /// Whether the hub has registered the worker, as far as the worker knows.
+    #[must_use]
+    pub const fn is_welcome(&self) -> bool {
+        self.is_welcome
+    }
+
+    /// The number of copies that the worker has.
+    #[must_use]
+    pub fn running(&self) -> usize {
+        self.running.len()
+    }
+
+    /// The capacity of the worker.
+    #[must_use]
+    pub const fn capacity(&self) -> &Capacity {
+        &self.capacity
+    }
+
+    /// Continues under a new identity.
+    pub(super) fn rename(&mut self, cx: &mut Cx<'_>) {
+        for hub in self.config.hubs() {
+            cx.send(hub, Message::Leave { worker: self.me });
+        }
+        self.me.0 += 1 << 32;
+        cx.notify(Notice::Renamed { worker: self.me });
+        for (copy, _) in std::mem::take(&mut self.occupied) {
+            cx.notify(Notice::Ended { copy, how: How::Stopped });
+        }
+        self.running.clear();
+        self.queue.clear();
+        self.results.clear();
+        self.fetching.clear();
+        self.modules.clear();
+        self.begin(cx);
+    }
+
+    pub(super) fn step(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
+        match input {
+            Input::Start { .. } => {
+                self.capacity = drawn(&self.config, cx.me, &mut cx.dice);
+                self.begin(cx);
+            }
+            Input::Timer { timer: Timer::Heartbeat } => self.beat(cx),
+            Input::Timer { timer: Timer::Fetched(copy) } => {
+                if let Some(assignment) = self.fetching.remove(&copy)
+                    && let Some(result) = self.prepare(assignment, cx)
+                {
+                    self.tell(vec![result], cx);
+                }
+            }
+            Input::Message { from, message, blob } if self.config.is_hub(from) => {
+                self.hear(from, message, blob, cx);
+            }
+            Input::Ran { job, outcome } => self.ran(&job, outcome, cx),
+            Input::Blob(news) => self.module(news, cx),
+            Input::Command { id, .. } => cx.reply_now(id, Reply::Refused(Refusal::NotTheHub)),
+            Input::Link { peer, up: true } if self.config.is_hub(peer) && !self.is_welcome => {
+                self.join_when_idle(cx);
+            }
+            _ => {}
+        }
+    }
+
+    fn begin(&mut self, cx: &mut Cx<'_>) {
+        self.begun = cx.dice.below(u64::MAX);
+        self.is_welcome = false;
+        self.join(cx);
+        // A random delay, so that workers that start together do not send their heartbeats together.
+        let beat = self.config.parameters.heartbeat;
+        cx.set_within(Timer::Heartbeat, Duration::ZERO..beat);
+    }
+
+    /// Registers, unless copies are still running. The hub assumes that a newly registered worker is idle. So
+    /// the worker first finishes its copies, and the hub still compares their results.
+    fn join_when_idle(&self, cx: &mut Cx<'_>) {
+        if self.running.is_empty() {
+            self.join(cx);
+        }
+    }
+
+    fn join(&self, cx: &mut Cx<'_>) {
+        let (worker, begun, capacity) = (self.me, self.begun, self.capacity.clone());
+        for hub in self.config.hubs() {
+            cx.send_now(hub, Message::Join { worker, begun, capacity: capacity.clone() });
+        }
+    }
+
+    fn beat(&mut self, cx: &mut Cx<'_>) {
+        cx.set(Timer::Heartbeat, self.config.parameters.heartbeat);
+        self.report(cx);
+    }
+
+    /// Another hub leads, or the same one again, perhaps with an old copy of its log. Then it may need results again.
+    fn follow(&mut self, hub: NodeId, cx: &mut Cx<'_>) {
+        self.hub = hub;
+        self.done.clear();
+        self.report(cx);
+    }
+
+    /// Sends a heartbeat, and repeats everything that the hub has not confirmed. Whoever leads hears it.
+    fn report(&self, cx: &mut Cx<'_>) {
+        if !self.is_welcome && self.running.is_empty() {
+            return self.join(cx);
+        }
+        let mut running: Vec<CopyId> = self.running.iter().chain(self.results.keys()).copied().collect();
+        running.sort_unstable();
+        for hub in self.config.hubs() {
+            cx.send_now(hub, Message::Heartbeat { worker: self.me, running: running.clone() });
+        }
+        // Another hub may lead than the one that got them first.
+        for hub in self.config.hubs() {
+            let results = self.results.iter().map(|(copy, outcome)| (*copy, outcome.clone()));
+            self.send_results(hub, results.collect(), cx);
+        }
+        for module in self.modules.keys() {
+            cx.send_now(self.hub, Message::Want { module: *module });
+        }
+    }
+
+    fn hear(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
+        match message {
+            Message::Leads => self.follow(from, cx),
+            Message::Welcome { begun } if begun == self.begun => {
+                (self.is_welcome, self.hub) = (true, from);
+            }
+            Message::Unknown { worker } if worker == self.me => {
+                self.is_welcome = false;
+                self.join_when_idle(cx);
+            }
+            Message::Refused { worker, .. } if worker == self.me => self.is_welcome = false,
+            // Others are for an earlier life, which may have had another capacity.
+            Message::Assign { begun, assignments } if begun == self.begun => self.take(assignments, cx),
+            Message::Revoke { copies } => copies.into_iter().for_each(|copy| self.stop(copy, cx)),
+            Message::Taken { copies } => copies.iter().for_each(|copy| drop(self.results.remove(copy))),
+            Message::Module { module } => match blob {
+                Some(blob) if blob.id() == module && blob.is_intact() => cx.store(blob),
+                Some(_) => {}
+                None => self.give_up(module, cx),
+            },
+            _ => {}
+        }
+    }
+
+    fn take(&mut self, assignments: Vec<AssignedCopy>, cx: &mut Cx<'_>) {
+        for assignment in assignments {
+            let copy = assignment.copy;
+            let is_known = self.running.contains(&copy) || self.results.contains_key(&copy);
+            if is_known || self.done.contains(&copy) || self.running.len() >= COPIES_MAX {
+                continue;
+            }
+            self.running.insert(copy);
+            self.queue.push_back(assignment);
+        }
+        self.begin_next(cx);
+    }
+
+    /// Starts the copies for which there is room, in the order of their arrival. The hub assigns no more than
+    /// fits, but assignments that it considers lost may arrive late.
+    fn begin_next(&mut self, cx: &mut Cx<'_>) {
+        let mut at_once = Vec::new();
+        while let Some(AssignedCopy { cores, ram, .. }) = self.queue.front()
+            && self.has_room(*cores, *ram)
+            && let Some(assignment) = self.queue.pop_front()
+        {
+            let copy = assignment.copy;
+            cx.notify(Notice::Began { copy });
+            self.occupied.insert(copy, (assignment.cores, assignment.ram));
+            let wait = self.capacity.receives(assignment.data.0);
+            if wait.is_zero() {
+                at_once.extend(self.prepare(assignment, cx));
+            } else {
+                self.fetching.insert(copy, assignment);
+                cx.set(Timer::Fetched(copy), wait);
+            }
+        }
+        if !at_once.is_empty() {
+            self.tell(at_once, cx);
+        }
+    }
+
+    fn has_room(&self, cores: u32, ram: Bytes) -> bool {
+        let taken = self.occupied.values().fold((0_u64, 0_u64), |(cores, bytes), (more, ram)| {
+            (cores + u64::from(*more), bytes.saturating_add(ram.0))
+        });
+        self.occupied.is_empty()
+            || taken.0 + u64::from(cores) <= u64::from(self.capacity.cores)
+                && taken.1.saturating_add(ram.0) <= self.capacity.ram.0
+    }
+
+    /// Starts a computation, unless its module is missing.
+    fn prepare(&mut self, assignment: AssignedCopy, cx: &mut Cx<'_>) -> Option<(CopyId, JobOutcome)> {
+        match assignment.call.module {
+            Some(module) if !self.has.contains(&module) => {
+                let waiting = self.modules.entry(module).or_default();
+                waiting.push(assignment);
+                if waiting.len() == 1 {
+                    cx.load(module);
+                }
+                None
+            }
+            _ => self.run(assignment, cx),
+        }
+    }
+
+    /// Starts a computation. One that takes no time is answered at once.
+    fn run(&mut self, assignment: AssignedCopy, cx: &mut Cx<'_>) -> Option<(CopyId, JobOutcome)> {
+        let AssignedCopy { copy, call, work, .. } = assignment;
+        if self.is_hasty && work.is_zero() && call.service == Service::StandIn {
+            let answer = stand_in(&call.argument);
+            return self.end(copy, JobOutcome::Answered(answer.into()), cx);
+        }
+        cx.run(Job { copy, call, work });
+        None
+    }
+
+    fn ran(&mut self, job: &Job, outcome: JobOutcome, cx: &mut Cx<'_>) {
+        if let Some(result) = self.end(job.copy, outcome, cx) {
+            self.tell(vec![result], cx);
+            self.begin_next(cx);
+        }
+    }
+
+    /// Ends a copy. Returns none if the worker does not have it, so that the hub needs no result.
+    fn end(&mut self, copy: CopyId, outcome: JobOutcome, cx: &mut Cx<'_>) -> Option<(CopyId, JobOutcome)> {
+        if !self.running.remove(&copy) {
+            return None;
+        }
+        let has_begun = self.occupied.remove(&copy).is_some();
+        if !has_begun {
+            self.queue.retain(|waiting| waiting.copy != copy);
+        }
+        let how = match outcome {
+            JobOutcome::Answered(_) => How::Answered,
+            JobOutcome::Failed(_) => How::Failed,
+            JobOutcome::Stopped => How::Stopped,
+        };
+        if has_begun {
+            cx.notify(Notice::Ended { copy, how });
+        }
+        self.results.insert(copy, outcome.clone());
+        self.done.insert(copy);
+        if self.done.len() > DONE_MAX {
+            self.done.pop_first();
+        }
+        Some((copy, outcome))
+    }
+
+    fn tell(&self, results: Vec<(CopyId, JobOutcome)>, cx: &mut Cx<'_>) {
+        self.send_results(self.hub, results, cx);
+    }
+
+    fn send_results(&self, to: NodeId, mut results: Vec<(CopyId, JobOutcome)>, cx: &mut Cx<'_>) {
+        while !results.is_empty() {
+            let rest = results.split_off(together(&results));
+            cx.send_now(to, Message::Results { worker: self.me, results });
+            results = rest;
+        }
+    }
+
+    /// Stops a copy. A computation that has started continues in its thread, but its result is ignored.
+    fn stop(&mut self, copy: CopyId, cx: &mut Cx<'_>) {
+        if self.fetching.remove(&copy).is_some() {
+            cx.cancel(Timer::Fetched(copy));
+        }
+        if let Some(result) = self.end(copy, JobOutcome::Stopped, cx) {
+            self.tell(vec![result], cx);
+            self.begin_next(cx);
+        }
+    }
+
+    fn module(&mut self, news: BlobInput, cx: &mut Cx<'_>) {
+        match news {
+            BlobInput::Loaded { blob, .. } => self.arrive(blob.id(), cx),
+            BlobInput::Stored { id, .. } => self.arrive(id, cx),
+            BlobInput::Missing { id, .. } | BlobInput::Damaged { id, .. } => {
+                cx.send_now(self.hub, Message::Want { module: id });
+            }
+            BlobInput::Refused { id, .. } => self.give_up(id, cx),
+        }
+    }
+
+    fn arrive(&mut self, module: BlobId, cx: &mut Cx<'_>) {
+        self.has.insert(module);
+        let waiting = self.modules.remove(&module).unwrap_or_default();
+        // Copies that were stopped in the meantime do not start.
+        let wanted: Vec<_> = waiting.into_iter().filter(|it| self.occupied.contains_key(&it.copy)).collect();
+        let results: Vec<_> = wanted.into_iter().filter_map(|it| self.run(it, cx)).collect();
+        self.tell(results, cx);
+    }
+
+    /// Ends the copies that wait for a module that is not available.
+    fn give_up(&mut self, module: BlobId, cx: &mut Cx<'_>) {
+        let waiting = self.modules.remove(&module).unwrap_or_default();
+        let failed = || JobOutcome::Failed("the module cannot be had".into());
+        let results = waiting.into_iter().filter_map(|assignment| self.end(assignment.copy, failed(), cx));
+        let results = results.collect();
+        self.tell(results, cx);
+        self.begin_next(cx);
+    }
+}
+
+/// The number of results that go into the next message.
+fn together(results: &[(CopyId, JobOutcome)]) -> usize {
+    let mut bytes = 0;
+    let fits = |(_, outcome): &&(CopyId, JobOutcome)| {
+        bytes += match outcome {
+            JobOutcome::Answered(answer) => answer.len(),
+            JobOutcome::Failed(reason) => reason.len(),
+            JobOutcome::Stopped => 0,
+        };
+        bytes <= ANSWERS_MAX
+    };
+    results.iter().take(RESULTS_MAX).take_while(fits).count().max(1)
+}
+
+/// Draws the capacity of a worker for this life.
+fn drawn(config: &Config, me: NodeId, dice: &mut Dice<'_>) -> Capacity {
+    let spec = config.worker(me);
+    let cores_to = spec.cores_to.unwrap_or(spec.cores);
+    let steps = spec.ram_to.map_or(1, |to| to.0 / spec.ram.0.max(1)).max(1);
+    Capacity {
+        cores: spec.cores + dice.below(u64::from(cores_to - spec.cores) + 1) as u32,
+        ram: Bytes(spec.ram.0.saturating_mul(1 + dice.below(steps))),
+        tags: spec.tags.clone(),
+        speed: Fixed::of(spec.speed),
+        rate: spec.rate,
+    }
+}

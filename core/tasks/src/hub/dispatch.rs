@@ -1,0 +1,444 @@
+//! Assigns waiting tasks to workers that have room.
+
+use std::mem;
+use std::sync::Arc;
+
+use seedbed_contract::Duration;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::settings::Bytes;
+use smallvec::SmallVec;
+
+use super::Transition;
+use super::entry::{CopyId, Needs, Output, TaskId};
+use super::line::Binding;
+use super::node::{Candidate, NodePolicy};
+use super::plan::DagPolicy;
+use super::profile::Part;
+use super::queue::{Key, Lane, LaneId, QueuePolicy};
+use super::state::{Alarm, Assignment, SlotState, Task};
+use super::workers::{Walk, Worker};
+use crate::call::Service;
+use crate::trust::{Draw, Fixed, Identity};
+
+/// The maximum number of tasks in a row whose candidates have all had them. The rest of the lane then waits,
+/// so that many tasks that one worker cannot take again do not cost time at each of its answers.
+const MISSES_MAX: u32 = 256;
+/// The maximum number of workers in a row that a task tries without success.
+const REFUSALS_MAX: usize = 64;
+/// The maximum number of draws for a worker that draws spot-checks while the hub knows no answer.
+const DRAWS_MAX: u32 = 64;
+/// The length of a day, for daily quotas.
+const DAY: u64 = 86_400_000_000_000;
+
+/// The workers that the node policy compares. Often there are few.
+type Candidates = SmallVec<[Candidate; 4]>;
+
+/// The progress of a search through a lane.
+#[derive(Default)]
+struct Cursor {
+    after: Option<(Key, TaskId)>,
+    misses: u32,
+}
+
+impl Transition<'_> {
+    /// Assigns tasks until no worker with room could take a queued task. Returns false if so many rounds were too few.
+    pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
+        if self.rules.hub.queue == QueuePolicy::Districloud {
+            self.turn_window();
+        }
+        if self.in_order || self.keeps_order() {
+            self.dispatch_in_order();
+            return true;
+        }
+        self.continue_dispatch(rounds)
+    }
+
+    pub(super) fn continue_dispatch(&mut self, rounds: usize) -> bool {
+        // With push binding, a worker with room would get all tasks if it were asked first.
+        let is_push = self.rules.hub.binding == Binding::Push;
+        for _ in 0..rounds {
+            if (is_push || self.workers_with_room.is_empty())
+                && let Some((_, id)) = self.unassigned.pop_first()
+            {
+                let lane = self.state.tasks.get(&id).and_then(|task| self.state.queue.lane(task.lane));
+                if lane.is_some_and(|lane| !lane.is_blocked) {
+                    self.place(id, None);
+                }
+            } else if self.workers_with_room.is_empty() {
+                return true;
+            } else {
+                let workers_with_room = mem::take(&mut self.workers_with_room);
+                self.fill(&workers_with_room);
+            }
+        }
+        false
+    }
+
+    /// The first and third step of DistriCloud's pass.
+    fn turn_window(&mut self) {
+        let state = &mut *self.state;
+        let pass = state.queue.window.pass(state.now, self.rules.hub.active);
+        if let Some((id, task)) = pass.out.and_then(|id| Some((id, state.tasks.get(&id)?))) {
+            state.queue.remove(task.lane, task.key, id);
+        }
+        for id in pass.into {
+            if let Some(task) = state.tasks.get(&id).filter(|task| task.needs_workers) {
+                state.queue.push(task.lane, task.key, id);
+                self.unassigned.insert((task.key, id));
+            }
+        }
+    }
+
+    /// Assigns queued tasks, in order, to workers that may have room.
+    fn fill(&mut self, workers_with_room: &OrderedSet<Identity>) {
+        let mut cursors: OrderedMap<LaneId, Cursor> = OrderedMap::new();
+        let is_push = self.rules.hub.binding == Binding::Push;
+        loop {
+            let (queued, bound) =
+                (self.next_for(workers_with_room, &cursors), self.next_in_line(workers_with_room));
+            let goes_first = |(place, _): &((Key, TaskId), Identity)| {
+                is_push || queued.is_none_or(|(_, next)| *place < next)
+            };
+            if let Some(((_, id), who)) = bound.filter(goes_first) {
+                self.advance(id, who);
+                continue;
+            }
+            let Some((lane, next)) = queued else { break };
+            let placed = self.place(next.1, Some(workers_with_room));
+            let cursor = cursors.entry(lane).or_default();
+            cursor.after = Some(next);
+            cursor.misses = if placed { 0 } else { cursor.misses + 1 };
+            if !placed {
+                self.pass_over(lane, workers_with_room, cursor);
+            }
+        }
+        // These lanes fit a worker with room, but only new tasks can use it.
+        let open = self.state.queue.busy().filter(|(_, lane)| self.has_room(workers_with_room, lane));
+        for lane in open.map(|(id, _)| id).collect::<Vec<_>>() {
+            self.state.queue.block(lane, false);
+        }
+    }
+
+    /// The next task after the cursors for which one of these workers has room.
+    fn next_for(
+        &self,
+        workers_with_room: &OrderedSet<Identity>,
+        cursors: &OrderedMap<LaneId, Cursor>,
+    ) -> Option<(LaneId, (Key, TaskId))> {
+        let idle = |who: &Identity| self.state.workers.worker(*who).is_some_and(|it| it.free_cores > 0);
+        if self.rules.hub.binding == Binding::Late && !workers_with_room.iter().any(idle) {
+            return None;
+        }
+        let nexts = self.state.queue.busy().filter_map(|(id, lane)| {
+            let next = match cursors.get(&id) {
+                Some(cursor) if cursor.misses >= MISSES_MAX => None,
+                Some(Cursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
+                _ => lane.queue.first(),
+            }?;
+            self.has_room(workers_with_room, lane).then_some((*next, id))
+        });
+        nexts.min().map(|(next, lane)| (lane, next))
+    }
+
+    /// Skips tasks that each of these workers with room has had, because asking the node policy costs more
+    /// time. Does not apply to policies that draw random numbers.
+    fn pass_over(&self, id: LaneId, workers_with_room: &OrderedSet<Identity>, cursor: &mut Cursor) {
+        let is_drawn = matches!(self.rules.hub.node, NodePolicy::Random | NodePolicy::PowerOfD);
+        let Some(lane) = self.state.queue.lane(id).filter(|_| !is_drawn) else { return };
+        let open = workers_with_room.iter().filter(|who| self.fits(**who, lane));
+        let had: Option<Vec<&OrderedSet<TaskId>>> = open.map(|who| self.state.seats.get(who)).collect();
+        let (Some(had), Some(after)) = (had.filter(|had| !had.is_empty()), cursor.after) else { return };
+        for next in lane.queue.after(after) {
+            if cursor.misses >= MISSES_MAX || !had.iter().all(|tasks| tasks.contains(&next.1)) {
+                return;
+            }
+            cursor.after = Some(*next);
+            cursor.misses += 1;
+        }
+    }
+
+    fn has_room(&self, workers_with_room: &OrderedSet<Identity>, lane: &Lane) -> bool {
+        workers_with_room.iter().any(|who| self.fits(*who, lane))
+    }
+
+    /// Whether a worker may be chosen for tasks of this lane.
+    fn fits(&self, who: Identity, lane: &Lane) -> bool {
+        let worker = self.state.workers.worker(who);
+        worker.is_some_and(|worker| self.accepts(worker, &lane.shape.needs))
+            && self.is_trusted(who, lane.shape.trust)
+    }
+
+    /// Whether a worker may be chosen for a task with these needs.
+    fn accepts(&self, worker: &Worker, needs: &Needs) -> bool {
+        match self.rules.hub.binding {
+            Binding::Late => worker.has_room(needs),
+            Binding::Push => worker.could_take(needs),
+        }
+    }
+
+    pub(super) fn is_trusted(&self, who: Identity, least: Fixed) -> bool {
+        least == Fixed::ZERO || self.state.book.standing(who).trust >= least
+    }
+
+    /// Whether a worker has or had an undecided task.
+    pub(super) fn is_seated(&self, who: Identity, id: TaskId) -> bool {
+        self.state.seats.get(&who).is_some_and(|tasks| tasks.contains(&id))
+    }
+
+    /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice.
+    /// Returns true if any worker got it.
+    pub(super) fn place(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
+        let (mut refusals, mut placed) = (0, false);
+        while let Some(task) =
+            self.state.tasks.get(&id).filter(|task| task.needs_workers && task.stage.is_ready())
+        {
+            let (needs, lane) = (task.spec.needs.clone(), task.lane);
+            let earliest = task.is_ranked && self.rules.hub.dag == DagPolicy::DynamicList;
+            let (candidates, is_full) = self.candidates(id, among);
+            let Self { rules, state, dice, .. } = self;
+            let chosen = if earliest {
+                let end = |it: &Candidate| it.delay(&needs) + it.transfer + it.takes;
+                candidates.iter().min_by_key(|it| (end(it), it.who)).map(|it| it.who)
+            } else {
+                rules.hub.node.choose(&needs, &candidates, rules.hub.choices, state.workers.last, dice)
+            };
+            let Some(who) = chosen else {
+                if among.is_none() && is_full {
+                    state.queue.block(lane, true);
+                }
+                break;
+            };
+            let is_taken = match self.rules.hub.binding {
+                Binding::Late => self.give(id, who),
+                Binding::Push => self.bind(id, who),
+            };
+            match is_taken {
+                true => {
+                    self.state.workers.last = Some(who);
+                    placed = true;
+                }
+                false if refusals >= REFUSALS_MAX => break,
+                false => {
+                    refusals += 1;
+                    self.refused.insert((id, who));
+                }
+            }
+        }
+        placed
+    }
+
+    /// The workers that can take a task, up to the maximum that the policy compares. Also returns whether no
+    /// worker has room, including those that had the task.
+    fn candidates(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> (Candidates, bool) {
+        let walk = self.walk();
+        let Some(task) = self.state.tasks.get(&id) else { return (Candidates::new(), false) };
+        let workers = &self.state.workers;
+        let needs = &task.spec.needs;
+        let named = among.into_iter().flatten().filter_map(|who| Some((*who, workers.worker(*who)?)));
+        let named = named.filter(|(_, worker)| self.accepts(worker, needs));
+        let is_push = self.rules.hub.binding == Binding::Push;
+        let workers_with_room = among.is_none().then(|| workers.with_room(needs, walk));
+        let others = (among.is_none() && is_push).then(|| workers.without_room(needs, walk));
+        let all = workers_with_room.into_iter().flatten().chain(others.into_iter().flatten());
+        let mut is_full = true;
+        let found = named.chain(all).filter(|(who, worker)| {
+            let is_trusted = self.is_trusted(*who, task.spec.trust);
+            is_full &= !is_trusted;
+            is_trusted
+                && !self.is_seated(*who, id)
+                && !task.is_promised(*who)
+                && !self.refused.contains(&(id, *who))
+                && self.is_open(id, task, *who, worker)
+        });
+        let found = found.take(self.rules.hub.candidates as usize);
+        let found = found.map(|(who, worker)| self.candidate(id, task, who, worker)).collect();
+        (found, is_full)
+    }
+
+    /// The order of the search for workers. It starts where the policy's choice is likely to be.
+    fn walk(&mut self) -> Walk {
+        let workers = &self.state.workers;
+        match self.rules.hub.node {
+            NodePolicy::Districloud | NodePolicy::BestFit => Walk::Tight,
+            NodePolicy::ShortestQueue
+            | NodePolicy::LeastLoaded
+            | NodePolicy::Spread
+            | NodePolicy::Locality => Walk::Loose,
+            NodePolicy::Random | NodePolicy::PowerOfD => {
+                let last = match self.rules.hub.binding {
+                    Binding::Late => workers.highest(),
+                    Binding::Push => workers.last_name(),
+                };
+                let names = last.map_or(0, |who| who.0.saturating_add(1));
+                Walk::From(Identity(self.dice.below(names)))
+            }
+            NodePolicy::RoundRobin => {
+                Walk::From(Identity(workers.last.map_or(0, |last| last.0.saturating_add(1))))
+            }
+        }
+    }
+
+    fn candidate(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> Candidate {
+        let is_listed = task.is_ranked && self.rules.hub.dag == DagPolicy::DynamicList;
+        let transfer = match self.rules.hub.node {
+            NodePolicy::Locality => worker.receives(self.missing_bytes(task, who)),
+            _ if is_listed => worker.receives(self.missing_bytes(task, who)),
+            _ => Duration::ZERO,
+        };
+        Candidate {
+            who,
+            cores: worker.capacity.cores,
+            free_cores: u64::from(worker.free_cores).saturating_sub(worker.line_cores) as u32,
+            taken_cores: u64::from(worker.capacity.cores.saturating_sub(worker.free_cores))
+                + worker.line_cores,
+            ram: worker.capacity.ram,
+            free_ram: Bytes(worker.free_ram.saturating_sub(worker.line_ram)),
+            copies: (worker.copies.len() + worker.line.len()) as u32,
+            trust: self.state.book.standing(who).trust,
+            occupied: worker.occupied(),
+            transfer,
+            takes: worker.takes(self.work_on(id, who)),
+        }
+    }
+
+    /// The work of a task on this worker. If the run times on workers are known, it is what takes that time there.
+    pub(super) fn work_on(&self, id: TaskId, who: Identity) -> Duration {
+        let state = &*self.state;
+        let work = state.tasks.get(&id).map_or(Duration::ZERO, |task| task.spec.work);
+        let time = state.extras.profiles.get(&id).and_then(|profile| profile.time_on(who));
+        match (time, state.workers.worker(who)) {
+            (Some(time), Some(worker)) => worker.capacity.does(time),
+            _ => work,
+        }
+    }
+
+    /// The amount of data that a worker must receive: the task's input, and the outputs of its dependencies
+    /// that other workers computed.
+    pub(super) fn missing_bytes(&self, task: &Task, who: Identity) -> u64 {
+        let is_there = |dependency: &TaskId| {
+            let accepted =
+                self.state.tasks.get(dependency).and_then(|dependency| dependency.votes.accepted());
+            accepted.is_some_and(|accepted| accepted.answer == who)
+        };
+        let others =
+            task.dependencies.iter().filter(|(dependency, _)| !is_there(dependency)).map(|(_, data)| data.0);
+        others.fold(task.spec.input.0, u64::saturating_add)
+    }
+
+    /// The amount of data that a worker must still receive for a task that is planned for it. Each dependency has sent its
+    /// data when it ended.
+    fn rest_of_data(&self, id: TaskId, task: &Task, who: Identity) -> u64 {
+        let state = &*self.state;
+        let arrival = state.extras.arrivals.get(&id).copied().unwrap_or_default();
+        let rest = state.workers.worker(who).map_or(0, |it| it.capacity.gets(arrival.since(state.now)));
+        task.spec.input.0.saturating_add(rest)
+    }
+
+    /// Gives a worker a task, or a spot-check in its place. Returns false if it gets neither.
+    pub(super) fn give(&mut self, id: TaskId, who: Identity) -> bool {
+        for _ in 0..DRAWS_MAX {
+            let (rules, state) = (self.rules, &mut *self.state);
+            let Some(task) = state.tasks.get_mut(&id) else { return false };
+            let policy = rules.policy(task.spec.validation);
+            let day = state.now.0 / DAY;
+            match policy.draw(&mut state.book, &mut task.votes, who, day, &mut self.dice) {
+                Draw::Refused(_) => return false,
+                Draw::SpotCheck => {
+                    self.compute_reference(id);
+                    if self.spot_check(who) {
+                        return true;
+                    }
+                }
+                Draw::Work => {
+                    self.hand_out(id, who);
+                    return true;
+                }
+            }
+        }
+        false
+    }
+
+    fn hand_out(&mut self, id: TaskId, who: Identity) {
+        let is_planned = |task: &Task| task.place.as_ref().is_some_and(|place| place.worker == who);
+        let data = self.state.tasks.get(&id).map_or(0, |task| match is_planned(task) {
+            true if self.rules.decisions >= 2 => self.rest_of_data(id, task, who),
+            _ => self.missing_bytes(task, who),
+        });
+        let (work, parts) = (self.work_on(id, who), mem::take(&mut self.parts));
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let (attempt, mut needs) = (task.attempt, task.spec.needs.clone());
+        if let Some((_, cores)) = parts.first() {
+            needs.cores = *cores;
+        }
+        let bytes = data.saturating_add(task.spec.output.0);
+        let data = Bytes(data);
+        task.live += 1;
+        task.extra = task.extra.saturating_sub(1);
+        state.seats.entry(who).or_default().insert(id);
+        if self.rules.hub.queue == QueuePolicy::Fair {
+            state.queue.shares.advance(u128::try_from(task.key.policy()).unwrap_or_default());
+        }
+        let planned = is_planned(task);
+        let call = Arc::clone(&task.spec.call);
+        let assignment = Assignment {
+            task: id,
+            attempt,
+            worker: who,
+            needs,
+            work,
+            call,
+            data,
+            slot: SlotState::Live,
+            right: None,
+        };
+        let copy = self.start(assignment, bytes, parts);
+        if let Some(task) = self.state.tasks.get_mut(&id) {
+            task.copies.push(copy);
+        }
+        self.unbind(id, who);
+        self.weigh(id);
+        if planned {
+            self.unplan(id);
+        }
+    }
+
+    /// Starts a copy at a worker that has room for it. If it spans several, `parts` are the cores on all of them.
+    pub(super) fn start(&mut self, assignment: Assignment, bytes: u64, parts: Vec<Part>) -> CopyId {
+        if self.rules.hub.queue == QueuePolicy::Easy {
+            self.expect_end(&assignment, &parts);
+        }
+        let (hub, state) = (&self.rules.hub, &mut *self.state);
+        let copy = CopyId(state.next_copy);
+        state.next_copy += 1;
+        let (worker, task) = (assignment.worker, assignment.task);
+        let attempt = assignment.right.is_none().then_some(assignment.attempt);
+        let (call, work, data) = (Arc::clone(&assignment.call), assignment.work, assignment.data);
+        let takes = |it: &Worker| it.takes(assignment.work) + it.receives(bytes);
+        let expected = state.workers.worker(worker).map_or(Duration::ZERO, takes);
+        let mut lease = hub.lease.max(expected * u64::from(hub.lease_times));
+        if self.rules.decisions >= 1 && call.service != Service::StandIn {
+            // The worker ends the computation by then, and its heartbeats tell if it has lost it.
+            lease = lease.max(expected + call.limits.time + hub.lease);
+        }
+        let lease = state.now + lease;
+        state.alarms.insert((lease, Alarm::Lease(copy)));
+        if hub.stragglers > 0 && assignment.right.is_none() {
+            let late = state.now + expected * u64::from(hub.stragglers);
+            state.alarms.insert((late, Alarm::Straggler(copy)));
+        }
+        let has_room = state.workers.reserve(worker, copy, &assignment.needs, assignment.work);
+        debug_assert!(has_room, "{worker:?} was chosen without room");
+        let others: Vec<Part> = parts.into_iter().skip(1).collect();
+        for (who, cores) in &others {
+            let needs = Needs { cores: *cores, ..assignment.needs.clone() };
+            state.workers.reserve(*who, copy, &needs, assignment.work);
+        }
+        if !others.is_empty() {
+            state.extras.parts.insert(copy, others);
+        }
+        state.copies.insert(copy, assignment);
+        self.outputs.push(Output::Assign { worker, task, attempt, copy, call, work, data, lease });
+        copy
+    }
+}

@@ -1,0 +1,469 @@
+//! The entries of the hub's log, and its outputs.
+
+use std::sync::Arc;
+
+use seedbed_contract::settings::{Bytes, Rate, StoredValue};
+use seedbed_contract::{CommandId, Duration, Time};
+use serde::{Deserialize, Serialize};
+
+use super::profile::Profile;
+use super::stage::TaskStage;
+use crate::call::Call;
+use crate::dag::{Edge, GraphError};
+use crate::trust::{Fixed, Identity, Judgement, TaskAnswer, Validation};
+
+/// The maximum number of tags of a task or a worker.
+pub const TAGS_MAX: usize = 16;
+/// The maximum length of a tag, in bytes.
+pub const TAG_BYTES_MAX: usize = 64;
+/// The maximum number of cores of a task or a worker.
+pub const CORES_MAX: u32 = 1_000_000;
+/// The maximum number of retries of a task.
+pub const RETRIES_MAX: u32 = 1_000;
+/// The maximum number of different needs among unfinished tasks. The time of each decision grows with it.
+pub const NEEDS_MAX: usize = 10_000;
+
+/// The number of a task, in the order of submission.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(transparent)]
+pub struct TaskId(pub u64);
+
+/// The number of a copy: one worker's attempt at a task, or a spot-check, which looks the same to the worker.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(transparent)]
+pub struct CopyId(pub u64);
+
+/// The user who owns a task.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(transparent)]
+pub struct UserId(pub u64);
+
+/// The capacity that a task occupies at its worker.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+pub struct Needs {
+    /// The number of cores, at least one.
+    pub cores: u32,
+    /// The amount of memory.
+    pub ram: Bytes,
+    /// The tags that the worker must have, in ascending order, without duplicates.
+    pub tags: Vec<String>,
+}
+
+/// A task as its user submits it.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Spec {
+    /// The name of the task, unique in its submission.
+    pub name: String,
+    /// The capacity that the task occupies.
+    pub needs: Needs,
+    /// The computation.
+    pub call: Arc<Call>,
+    /// The CPU time that the task takes on one core of speed 1.
+    pub work: Duration,
+    /// The data that a worker must receive, in addition to the outputs of tasks that this one depends on.
+    pub input: Bytes,
+    /// The data that the task produces.
+    pub output: Bytes,
+    /// The minimum trust in a worker that gets the task.
+    pub trust: Fixed,
+    /// The validation policy of the task; `None` uses the hub's.
+    #[serde(with = "named")]
+    pub validation: Option<Validation>,
+    /// The number of workers that run the task, for policies that use it; `None` uses the hub's parameters.
+    pub overlap: Option<u32>,
+    /// The priority: higher values are more urgent.
+    pub priority: u32,
+    /// The time after the submission at which the task should be done. The queue policy `edf` uses it. A late
+    /// task does not fail.
+    pub deadline: Option<Duration>,
+    /// The number of further attempts after a failed one.
+    pub retries: u32,
+}
+
+/// The capacity of a worker.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Capacity {
+    /// The number of cores.
+    pub cores: u32,
+    /// The amount of memory.
+    pub ram: Bytes,
+    /// The tags of the worker, in ascending order, without duplicates.
+    pub tags: Vec<String>,
+    /// The speed of a core: the CPU time at speed 1 that it does per second.
+    pub speed: Fixed,
+    /// The rate at which the worker receives data.
+    pub rate: Rate,
+}
+
+/// An entry of the log.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Entry {
+    /// A random number that the writer of the entry drew. All random draws that follow from the entry are
+    /// functions of it.
+    pub draw: u64,
+    /// The event.
+    pub event: Event,
+}
+
+/// An event that changes the state of a hub.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum Event {
+    /// A user submits tasks. The hub accepts all of them, or none.
+    Submit {
+        /// The number of the command, which the reply repeats.
+        command: CommandId,
+        /// The user.
+        user: UserId,
+        /// The tasks.
+        tasks: Vec<Spec>,
+        /// The dependencies between the tasks, by their indexes in `tasks`: a directed graph without cycles.
+        edges: Vec<Edge>,
+    },
+    /// A user cancels a task.
+    Cancel {
+        /// The number of the command, which the reply repeats.
+        command: CommandId,
+        /// The user, who must own the task.
+        user: UserId,
+        /// The task.
+        task: TaskId,
+    },
+    /// A worker registers. Any copies that it had are lost.
+    WorkerJoined {
+        /// The worker.
+        worker: Identity,
+        /// Its capacity.
+        capacity: Capacity,
+    },
+    /// A worker leaves.
+    WorkerLeft {
+        /// The worker.
+        worker: Identity,
+    },
+    /// A worker sends a heartbeat.
+    Heartbeat {
+        /// The worker.
+        worker: Identity,
+        /// The copies that the worker has. A copy that the hub gave up, and that is not listed, no longer
+        /// occupies the worker.
+        running: Vec<CopyId>,
+    },
+    /// A worker has ended a copy.
+    Result {
+        /// The worker.
+        worker: Identity,
+        /// The copy.
+        copy: CopyId,
+        /// The result.
+        outcome: CopyOutcome,
+    },
+    /// Time has passed: see [`Hub::wake_at`](super::Hub::wake_at). Only this event ends leases and detects
+    /// silent workers, so an answer that was logged before it is in time.
+    Tick,
+    /// The hub's own node has finished a computation that the hub asked for with
+    /// [`Compute`](Output::Compute).
+    ReferenceComputed {
+        /// The number of the reference run.
+        copy: CopyId,
+        /// The result.
+        outcome: CopyOutcome,
+    },
+    /// The rules of all following entries, up to the next ones.
+    Rules {
+        /// The version of the decisions: see [`Rules`](super::Rules).
+        decisions: u32,
+        /// The parameters of the hub.
+        hub: StoredValue,
+        /// The parameters of the validation.
+        trust: StoredValue,
+    },
+    /// The hub has started with an earlier log, which may be an old copy. Workers may know later copies, so their
+    /// numbers are not used again.
+    Resumed {
+        /// The number of the next copy, at least.
+        next_copy: CopyId,
+    },
+    /// The difference between the wall clock and the hub's clock has changed. Users get times of day.
+    Clock {
+        /// The wall clock when the hub's clock showed zero.
+        epoch: Time,
+    },
+    /// A user submits tasks under a key. If the user repeats the submission, the hub answers as before.
+    SubmitOnce {
+        /// The number of the command, which the reply repeats.
+        command: CommandId,
+        /// The user.
+        user: UserId,
+        /// The key of the submission.
+        key: String,
+        /// The tasks.
+        tasks: Vec<Spec>,
+        /// The dependencies between the tasks, as in [`Submit`](Self::Submit).
+        edges: Vec<Edge>,
+    },
+    /// A user submits tasks of a published workflow or of a job log.
+    SubmitProfiled {
+        /// The number of the command, which the reply repeats.
+        command: CommandId,
+        /// The user.
+        user: UserId,
+        /// The tasks.
+        tasks: Vec<Spec>,
+        /// The dependencies between the tasks, as in [`Submit`](Self::Submit).
+        edges: Vec<Edge>,
+        /// What is told of each task.
+        profiles: Vec<Profile>,
+    },
+    /// A worker registers. Any copies that it had are lost. Nothing in the log says whether it is alive: see
+    /// [`Watch`](super::Watch).
+    Registered {
+        /// The worker.
+        worker: Identity,
+        /// Its capacity.
+        capacity: Capacity,
+    },
+    /// A worker no longer has these copies, which the hub gave up before. So they no longer occupy it.
+    Dropped {
+        /// The worker.
+        worker: Identity,
+        /// The copies.
+        copies: Vec<CopyId>,
+    },
+    /// A node begins to lead the hub. It watches the workers, and the computation of the one before it is lost.
+    Led,
+}
+
+/// The result of a copy.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub enum CopyOutcome {
+    /// An answer, as the hub's comparator reads it.
+    Answered(TaskAnswer),
+    /// The computation failed.
+    Failed,
+    /// The worker stopped the copy, because the hub revoked it.
+    Stopped,
+    /// The computation failed, for this reason.
+    FailedWith(String),
+}
+
+/// An action that the node around the hub must carry out.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Output {
+    /// Assign a copy to a worker.
+    Assign {
+        /// The worker.
+        worker: Identity,
+        /// The task. The copy may be a spot-check, whose answer the hub knows.
+        task: TaskId,
+        /// The number of failed attempts before this one; none for a spot-check.
+        attempt: Option<u32>,
+        /// The number of the copy, which the result repeats.
+        copy: CopyId,
+        /// The computation.
+        call: Arc<Call>,
+        /// The CPU time that it takes on one core of speed 1.
+        work: Duration,
+        /// The data that the worker must receive first: the input, and the outputs of dependencies that other
+        /// workers computed.
+        data: Bytes,
+        /// The end of the lease, when the hub asks another worker.
+        lease: Time,
+    },
+    /// Compute a task on the hub's own node, because the hub needs its answer for spot-checks.
+    Compute {
+        /// The number of the reference run, which [`ReferenceComputed`](Event::ReferenceComputed) repeats.
+        copy: CopyId,
+        /// The computation.
+        call: Arc<Call>,
+        /// The CPU time that it takes on one core of speed 1.
+        work: Duration,
+    },
+    /// Tell a worker to stop a copy.
+    Revoke {
+        /// The worker.
+        worker: Identity,
+        /// The copy.
+        copy: CopyId,
+    },
+    /// Report that a task has entered another stage.
+    Notice {
+        /// The task.
+        task: TaskId,
+        /// The new stage.
+        stage: TaskStage,
+    },
+    /// Report the judgement of a worker's answer.
+    Judged {
+        /// The worker.
+        worker: Identity,
+        /// The task.
+        task: TaskId,
+        /// The judgement.
+        judgement: Judgement,
+    },
+    /// Report a newly registered worker.
+    Joined {
+        /// The worker.
+        worker: Identity,
+    },
+    /// Report that the hub has removed a worker.
+    Lost {
+        /// The worker.
+        worker: Identity,
+    },
+    /// Report that a worker is blacklisted, and gets no more work.
+    Blacklisted {
+        /// The worker.
+        worker: Identity,
+    },
+    /// Tell a worker that the hub does not register it: there are too many workers, or its capacity is
+    /// invalid.
+    Unwelcome {
+        /// The worker.
+        worker: Identity,
+    },
+    /// Tell a worker that it is not registered and must register.
+    Unknown {
+        /// The worker.
+        worker: Identity,
+    },
+    /// Answer a user's command.
+    Reply {
+        /// The number of the command.
+        command: CommandId,
+        /// The answer.
+        reply: Reply,
+    },
+    /// Tell a worker that the result of a copy is in the log.
+    Recorded {
+        /// The worker.
+        worker: Identity,
+        /// The copy.
+        copy: CopyId,
+    },
+    /// Report that a node has begun to lead the hub, and knows everything that was decided before.
+    Resumed,
+}
+
+/// The hub's answer to a user.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Reply {
+    /// The hub has accepted the tasks. Their numbers are consecutive.
+    Submitted {
+        /// The number of the first task.
+        first: TaskId,
+        /// The number of tasks.
+        count: u32,
+    },
+    /// The task is cancelled.
+    Cancelled,
+    /// The hub refused the command, and changed nothing.
+    Refused(RequestError),
+}
+
+/// The reason why the hub refused a command.
+#[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum RequestError {
+    /// The dependencies are no valid graph.
+    #[error(transparent)]
+    Graph(#[from] GraphError),
+    /// There are too many unfinished tasks.
+    #[error("the hub takes no more than {0} tasks at a time")]
+    Tasks(u32),
+    /// The unfinished tasks have too many different needs.
+    #[error("the tasks that are not done may have {NEEDS_MAX} different needs")]
+    Needs,
+    /// A task is invalid.
+    #[error("task {task}: {what}")]
+    Spec {
+        /// The index of the task in the submission.
+        task: usize,
+        /// The reason.
+        what: &'static str,
+    },
+    /// There is no such task, it belongs to another user, or it has ended.
+    #[error("there is no such task of this user that could be cancelled")]
+    NoTask,
+    /// The user has submitted other tasks under this key.
+    #[error("the user has submitted other tasks with this key")]
+    KeyReused,
+}
+
+impl Spec {
+    /// The cost that counts towards the user's share, in core-nanoseconds.
+    pub(super) fn cost(&self) -> u128 {
+        u128::from(self.work.as_nanos()) * u128::from(self.needs.cores)
+    }
+
+    /// Checks the task. Returns the reason if it is invalid.
+    pub(super) fn flaw(&self) -> Option<&'static str> {
+        if self.needs.cores == 0 || self.needs.cores > CORES_MAX {
+            return Some("it must need between 1 and 1,000,000 cores");
+        }
+        if !are_tags(&self.needs.tags) {
+            return Some("tags must be few, short, in ascending order, and each there once");
+        }
+        if let Some(flaw) = self.call.flaw() {
+            return Some(flaw);
+        }
+        (self.retries > RETRIES_MAX).then_some("it may be tried again 1,000 times at most")
+    }
+}
+
+impl Capacity {
+    /// The time that one core of this worker needs for `work`.
+    #[must_use]
+    pub fn takes(&self, work: Duration) -> Duration {
+        let nanos = u128::from(work.as_nanos()) * u128::from(Fixed::ONE.0) / u128::from(self.speed.0.max(1));
+        Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
+    }
+
+    /// The work that one core of this worker does in this time, rounded up.
+    #[must_use]
+    pub fn does(&self, time: Duration) -> Duration {
+        let nanos = u128::from(time.as_nanos()) * u128::from(self.speed.0);
+        Duration::from_nanos(u64::try_from(nanos.div_ceil(u128::from(Fixed::ONE.0))).unwrap_or(u64::MAX))
+    }
+
+    /// The amount of data that this worker receives in this time, rounded up.
+    pub(super) fn gets(&self, time: Duration) -> u64 {
+        let bits = u128::from(time.as_nanos()) * u128::from(self.rate.0);
+        u64::try_from(bits.div_ceil(8 * 1_000_000_000)).unwrap_or(u64::MAX)
+    }
+
+    /// The time that this worker needs to receive the data.
+    #[must_use]
+    pub fn receives(&self, bytes: u64) -> Duration {
+        let nanos = u128::from(bytes) * 8 * 1_000_000_000 / u128::from(self.rate.0.max(1));
+        Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
+    }
+}
+
+/// Whether this is a valid list of tags.
+pub(super) fn are_tags(tags: &[String]) -> bool {
+    tags.len() <= TAGS_MAX
+        && tags.iter().all(|tag| tag.len() <= TAG_BYTES_MAX)
+        && tags.windows(2).all(|pair| pair[0] < pair[1])
+}
+
+/// Encodes a policy as its name.
+mod named {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+    use crate::trust::Validation;
+
+    pub(super) fn serialize<S: Serializer>(
+        validation: &Option<Validation>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        validation.map(Validation::name).serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Option<Validation>, D::Error> {
+        let Some(name) = Option::<String>::deserialize(deserializer)? else { return Ok(None) };
+        let found = Validation::ALL.iter().copied().find(|validation| validation.name() == name);
+        found.map(Some).ok_or_else(|| de::Error::custom("no such policy of validation"))
+    }
+}

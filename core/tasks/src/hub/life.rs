@@ -1,0 +1,280 @@
+//! The life of a task: from its first attempt to its end.
+
+use super::Transition;
+use super::cascade::Cascade;
+use super::entry::{CopyId, CopyOutcome, Output, TaskId};
+use super::queue::QueuePolicy;
+use super::stage::{TaskFailure, TaskStage};
+use super::state::{Alarm, Assignment, SlotState};
+use crate::trust::{AcceptedAnswer, Identity, Seat, Verdict, Votes};
+
+impl Transition<'_> {
+    /// Queues a task whose dependencies are all validated.
+    pub(super) fn ready(&mut self, id: TaskId) {
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let policy = self.rules.hub.queue;
+        if !task.is_ranked {
+            let tag = match policy {
+                QueuePolicy::Fair => state.queue.shares.start(task.user, task.spec.cost()),
+                _ => 0,
+            };
+            task.key = policy.key(&self.rules.hub, &task.spec, task.submitted, tag);
+        }
+        self.queue(id);
+        self.follow_plan(id);
+    }
+
+    /// Starts an attempt.
+    pub(super) fn queue(&mut self, id: TaskId) {
+        self.enter(id, TaskStage::Queued);
+        self.weigh(id);
+        self.be_patient(id);
+    }
+
+    /// Sets the time of the next check whether any worker could take the task.
+    pub(super) fn be_patient(&mut self, id: TaskId) {
+        if let Some(task) = self.state.tasks.get(&id) {
+            let at = self.state.now + self.rules.hub.patience;
+            self.state.alarms.insert((at, Alarm::Patience(id, task.attempt)));
+        }
+    }
+
+    pub(super) fn enter(&mut self, id: TaskId, stage: TaskStage) {
+        let now = self.state.wall();
+        let Some(task) = self.state.tasks.get_mut(&id) else { return };
+        debug_assert!(task.stage.may_become(stage), "{id:?}: {:?} to {stage:?}", task.stage);
+        task.stage = stage;
+        task.history.enter(stage, now);
+        self.outputs.push(Output::Notice { task: id, stage });
+    }
+
+    /// Applies the policy's verdict on a task, and updates its stage.
+    pub(super) fn weigh(&mut self, id: TaskId) {
+        let cascade = self.apply_verdict(id);
+        self.complete(cascade);
+    }
+
+    /// The same, without what follows for other tasks if this one ends.
+    fn apply_verdict(&mut self, id: TaskId) -> Option<Cascade> {
+        let task = self.state.tasks.get(&id).filter(|task| task.stage.is_ready())?;
+        let answered = |(_, seat): (Identity, &Seat)| matches!(seat, Seat::Answered { .. });
+        let is_forgotten = self.rules.hub.forgets_lost_copies
+            && task.has_lost
+            && task.live == 0
+            && task.votes.seats().any(answered);
+        let policy = self.rules.policy(task.spec.validation);
+        match policy.verdict(&self.state.book, &task.votes, &self.rules.comparator) {
+            Verdict::Ask(_) if is_forgotten => self.want(id, 0),
+            Verdict::Ask(more) => {
+                let wanted = more.saturating_add(task.extra);
+                self.want(id, wanted);
+            }
+            Verdict::Accept(accepted) => return self.accept(id, accepted),
+            Verdict::Fail(reason) => return self.fail_attempt(id, TaskFailure::Invalid(reason)),
+        }
+        let task = self.state.tasks.get(&id)?;
+        self.state.queue.window.progress(id, task.live > 0);
+        match (task.stage, task.live) {
+            (TaskStage::Queued, 1..) => self.enter(id, TaskStage::Running),
+            (TaskStage::Running, 0) => self.enter(id, TaskStage::Queued),
+            _ => {}
+        }
+        None
+    }
+
+    /// Judges all workers that have answered and were not judged before.
+    fn judge(&mut self, id: TaskId, accepted: AcceptedAnswer) {
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let policy = self.rules.policy(task.spec.validation);
+        let judged = policy.settle(&mut state.book, &mut task.votes, accepted, &self.rules.comparator);
+        for (worker, judgement) in judged {
+            // A change of trust can allow the worker to take more tasks.
+            self.workers_with_room.insert(worker);
+            self.outputs.push(Output::Judged { worker, task: id, judgement });
+        }
+    }
+
+    pub(super) fn accept(&mut self, id: TaskId, accepted: AcceptedAnswer) -> Option<Cascade> {
+        self.judge(id, accepted);
+        self.finish(id, TaskStage::Validated(accepted));
+        let dependents = self.state.tasks.get(&id)?.dependents.clone();
+        Some(Cascade::Release(id, accepted.answer, dependents.into_iter()))
+    }
+
+    /// Ends an attempt without an answer: the task rests, or fails.
+    pub(super) fn fail_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
+        self.end_attempt(id, failure, 0)
+    }
+
+    /// The same for a task that may have so many more attempts than its `retries` allow.
+    pub(super) fn end_attempt(&mut self, id: TaskId, failure: TaskFailure, more: u32) -> Option<Cascade> {
+        let (state, rules) = (&mut *self.state, self.rules);
+        let task = state.tasks.get_mut(&id)?;
+        if task.attempt >= task.spec.retries.saturating_add(more) {
+            return Some(Cascade::give_up(id, TaskStage::Failed(failure)));
+        }
+        let doubled = rules.hub.backoff * 1_u64.checked_shl(task.attempt).unwrap_or(u64::MAX);
+        task.attempt += 1;
+        let until = state.now + doubled.min(rules.hub.backoff_max);
+        state.alarms.insert((until, Alarm::Rest(id)));
+        self.stop(id);
+        if let Some(task) = self.state.tasks.get_mut(&id) {
+            task.votes = Votes::new(task.spec.overlap);
+            (task.extra, task.checks, task.has_lost) = (0, 0, false);
+        }
+        self.enter(id, TaskStage::Resting);
+        None
+    }
+
+    pub(super) fn finish(&mut self, id: TaskId, stage: TaskStage) {
+        self.stop(id);
+        self.enter(id, stage);
+        let state = &mut *self.state;
+        if !matches!(stage, TaskStage::Validated(_)) {
+            // The answer is no longer needed.
+            state.reference_run.take_if(|reference_run| reference_run.task == id);
+        }
+        let Some(task) = state.tasks.get(&id) else { return };
+        state.queue.close(task.lane);
+        state.open = state.open.saturating_sub(1);
+        state.ended[match stage {
+            TaskStage::Validated(_) => 0,
+            TaskStage::Failed(_) => 1,
+            _ => 2,
+        }] += 1;
+        state.done.push_back(id);
+        if let Some(open) = state.users.get_mut(&task.user) {
+            *open = open.saturating_sub(1);
+            if *open == 0 {
+                state.users.remove(&task.user);
+                state.queue.shares.forget(task.user);
+            }
+        }
+    }
+
+    /// Revokes all copies of a task, and removes it from the queue.
+    fn stop(&mut self, id: TaskId) {
+        self.want(id, 0);
+        self.unplan(id);
+        let state = &mut *self.state;
+        state.queue.window.leave(id);
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        task.live = 0;
+        for copy in &task.copies {
+            let Some(assignment) = state.copies.get_mut(copy) else { continue };
+            if matches!(assignment.slot, SlotState::Live | SlotState::Lapsed) {
+                assignment.slot = SlotState::Revoked;
+                self.outputs.push(Output::Revoke { worker: assignment.worker, copy: *copy });
+            }
+        }
+        for (who, _) in task.votes.seats() {
+            if let Some(tasks) = state.seats.get_mut(&who) {
+                tasks.remove(&id);
+                if tasks.is_empty() {
+                    state.seats.remove(&who);
+                }
+            }
+        }
+    }
+
+    /// Forgets the tasks that ended first, with their lost copies. Returns false if the budget was too small.
+    pub(super) fn forget_oldest(&mut self, budget: &mut usize) -> bool {
+        let state = &mut *self.state;
+        while state.done.len() > self.rules.hub.remembered as usize {
+            let Some(rest) = budget.checked_sub(1) else { return false };
+            *budget = rest;
+            let Some(id) = state.done.pop_front() else { continue };
+            state.extras.profiles.remove(&id);
+            let Some(task) = state.tasks.remove(id) else { continue };
+            for copy in task.copies {
+                if state.copies.get(&copy).is_some_and(|assignment| assignment.slot == SlotState::Gone) {
+                    state.copies.remove(&copy);
+                    state.extras.ends.remove(&copy);
+                }
+            }
+        }
+        true
+    }
+
+    /// Handles the result of a copy. Ignores it if the copy is unknown, or belongs to another worker.
+    pub(super) fn result(
+        &mut self,
+        worker: Identity,
+        copy: CopyId,
+        outcome: &CopyOutcome,
+    ) -> Option<Cascade> {
+        if !self.state.workers.hear(worker, self.state.now) {
+            self.outputs.push(Output::Unknown { worker });
+        }
+        if self.state.copies.get(&copy).is_none_or(|assignment| assignment.worker != worker) {
+            return None;
+        }
+        let assignment = self.end(copy)?;
+        if let Some(right) = &assignment.right {
+            self.checked(worker, right, outcome);
+            return None;
+        }
+        let state = &mut *self.state;
+        let task = state.tasks.get_mut(&assignment.task);
+        let task = task.filter(|task| task.attempt == assignment.attempt)?;
+        task.live -= u32::from(assignment.slot == SlotState::Live);
+        match outcome {
+            CopyOutcome::Answered(answer) => {
+                // A worker has one seat, and one copy for it, so it cannot answer twice.
+                let recorded = task.votes.record(worker, answer.clone());
+                debug_assert!(recorded.is_ok() || self.rules.hub.seat_after_lease, "{recorded:?}");
+            }
+            // The worker stopped the copy as requested.
+            _ if assignment.slot == SlotState::Revoked => return None,
+            CopyOutcome::Failed | CopyOutcome::Stopped | CopyOutcome::FailedWith(_) => {
+                if let CopyOutcome::FailedWith(reason) = outcome {
+                    task.history.fail(reason);
+                }
+                self.rules.policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, worker);
+            }
+        }
+        let Some(accepted) = task.votes.accepted() else { return self.apply_verdict(assignment.task) };
+        self.judge(assignment.task, accepted);
+        None
+    }
+
+    /// Removes a copy, and frees its capacity at the worker.
+    pub(super) fn end(&mut self, copy: CopyId) -> Option<Assignment> {
+        self.free_parts(copy);
+        let state = &mut *self.state;
+        state.extras.ends.remove(&copy);
+        let assignment = state.copies.remove(&copy)?;
+        if let Some(task) = state.tasks.get_mut(&assignment.task) {
+            task.copies.retain(|other| *other != copy);
+        }
+        if assignment.slot != SlotState::Gone
+            && state.workers.release(assignment.worker, copy, &assignment.needs, assignment.work)
+        {
+            self.workers_with_room.insert(assignment.worker);
+        }
+        Some(assignment)
+    }
+
+    /// Ends the lease of a copy. The seat in the votes stays.
+    pub(super) fn lapse(&mut self, copy: CopyId, slot: SlotState) {
+        let state = &mut *self.state;
+        let Some(assignment) = state.copies.get_mut(&copy) else { return };
+        let before = std::mem::replace(&mut assignment.slot, slot);
+        if before != SlotState::Live || assignment.right.is_some() {
+            return;
+        }
+        let id = assignment.task;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        if slot == SlotState::Lapsed && self.rules.hub.seat_after_lease {
+            task.votes.vacate(assignment.worker);
+            state.seats.entry(assignment.worker).or_default().remove(&id);
+        }
+        task.live = task.live.saturating_sub(1);
+        task.has_lost |= slot == SlotState::Gone;
+        let policy = self.rules.policy(task.spec.validation);
+        policy.lapse(&mut state.book, &mut task.votes, assignment.worker);
+        self.weigh(id);
+    }
+}

@@ -1,0 +1,227 @@
+//! The hub: accepts tasks, assigns them to workers, and decides which of their answers to accept.
+//!
+//! It is a state machine that applies a log of [`Entry`]s. Two hubs that apply the same log are equal and have
+//! the same outputs. An entry holds the time at which it was written and one random number, so applying it
+//! needs nothing from the node. If the time goes backwards, the hub's clock stands still. All random draws of
+//! an entry are derived from its random number, with keys that are not secret. So the log stays small, no
+//! state of a random generator has to be stored, and nobody can predict a draw before the entry is written.
+//!
+//! # The life of a task
+//!
+//! The current state of a task is its [`TaskStage`], and every change of it is a notice. While the task can
+//! run, its validation policy says how many more workers it needs. The task waits for them in the queue.
+//! After each entry, the queue holds no task that a worker with room could take. So the hub only considers
+//! the changes of an entry: workers with new room, and new tasks. There are two exceptions, which last until
+//! the next check after `patience`: a worker whose daily quota is used up, and many tasks in a row that one
+//! worker has had, which delay the tasks behind them.
+//!
+//! A copy is one worker's attempt at a task, under a lease. When the lease runs out or the worker falls
+//! silent, only the lease ends. The seat in the votes stays, so the worker does not get the task again in
+//! this attempt, and its late answer is still compared. A copy occupies its worker until it is known to have
+//! stopped: by its result, by a heartbeat, or because the worker is lost. When an attempt fails, the task
+//! rests and starts again with new votes. Answers to the old attempt do not count in the new one.
+//!
+//! # The choice of a worker
+//!
+//! - *Late binding*: the hub binds a task when a worker has room, never before.
+//! - *Push*: the hub binds a task at once, and the task waits in that worker's `line`. It has no seat and no
+//!   lease there, so the loss of the worker does not use up an attempt. Node policies count the waiting tasks
+//!   as load. If no worker has room, the policies that compare fit choose the shortest wait.
+//! - *In order*: under `fifo` and `easy`, a waiting task keeps workers from later ones: see `order`. So the
+//!   queue may hold tasks that a worker with room could take.
+//! - *Planned*: `heft`, `cpop` and `peft` choose a worker for each task of a workflow: see `plan`.
+//!
+//! Tasks with equal needs wait in one ordered lane of the `queue`, so the time of a decision grows with the
+//! number of different needs, not of tasks. If many workers have room, the hub compares `candidates` of them.
+//! A worker with room takes the first task of its line or of the lanes, whichever has the smaller key.
+//!
+//! ```text
+//! entry --> life (submit, cancel, answers, attempts) --> dispatch (rooms and tasks) --> outputs
+//!           alarms (leases, silence, rest, patience)         checks (answers that the hub knows)
+//! ```
+//!
+//! `audit` checks the invariants that must hold after each entry.
+
+mod alarms;
+mod audit;
+mod cascade;
+mod checks;
+mod dispatch;
+mod easy;
+mod entry;
+mod finished;
+mod health;
+mod history;
+mod life;
+mod line;
+mod node;
+mod order;
+mod pages;
+mod plan;
+mod profile;
+mod queue;
+mod rules;
+mod sliced;
+mod span;
+mod stage;
+mod state;
+mod submit;
+mod tasks;
+#[cfg(test)]
+mod tests;
+mod view;
+mod watch;
+mod window;
+mod workers;
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::OrderedSet;
+
+use order::Holds;
+use profile::Part;
+
+pub use audit::Breach;
+pub use entry::{
+    CORES_MAX, Capacity, CopyId, CopyOutcome, Entry, Event, NEEDS_MAX, Needs, Output, RETRIES_MAX, Reply,
+    RequestError, Spec, TAG_BYTES_MAX, TAGS_MAX, TaskId, UserId,
+};
+pub use health::Health;
+pub use history::{KEYS_MAX, REASON_BYTES_MAX, TaskHistory};
+pub use line::Binding;
+pub use node::{Candidate, NodePolicy};
+pub use pages::{HubLoader, UnreadablePage};
+pub use plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
+pub use profile::Profile;
+pub use queue::{Key, QueuePolicy, Shares};
+pub use rules::{Parameters, Rules};
+pub(crate) use sliced::{BUDGET, SlicedEvent};
+pub use stage::{TaskFailure, TaskStage};
+pub use state::State;
+pub use view::{EndedTasks, TaskView, WorkView, WorkerView};
+pub use watch::Watch;
+
+use crate::trust::{Identity, TaskAnswer, TrustBook};
+use seedbed_contract::{Dice, Life, NodeId, Time};
+
+/// The initial capacity for the outputs of an entry: most entries have no more.
+const OUTPUTS: usize = 8;
+
+/// A hub: its state, and the rules by which it changes.
+#[derive(Clone, Debug)]
+pub struct Hub {
+    rules: Arc<Rules>,
+    state: State,
+}
+
+/// The changes that one entry makes to the hub.
+struct Transition<'a> {
+    rules: &'a Rules,
+    state: &'a mut State,
+    dice: Dice<'a>,
+    outputs: Vec<Output>,
+    /// Workers that may have new room, or may get more tasks, since this entry.
+    workers_with_room: OrderedSet<Identity>,
+    /// Tasks that need a worker since this entry.
+    unassigned: OrderedSet<(Key, TaskId)>,
+    /// The pairs of tasks and workers that were refused in this entry.
+    refused: OrderedSet<(TaskId, Identity)>,
+    /// Whether the hub goes through the queue in order in this entry.
+    in_order: bool,
+    /// Whether a task has left the queue, so that later ones may have their turn.
+    has_left: bool,
+    /// What waiting tasks keep from later ones.
+    holds: Holds,
+    /// The workers for the next copy of a task, if it spans several.
+    parts: Vec<Part>,
+}
+
+impl Hub {
+    /// A hub without workers and tasks.
+    #[must_use]
+    pub fn new(rules: Arc<Rules>) -> Self {
+        let book = rules.policy(None).book();
+        Self { rules, state: State::new(book) }
+    }
+
+    /// A hub with a stored state. The rules must be the ones under which the state was made.
+    #[must_use]
+    pub const fn resume(rules: Arc<Rules>, state: State) -> Self {
+        Self { rules, state }
+    }
+
+    /// The rules by which it decides now.
+    #[must_use]
+    pub const fn rules(&self) -> &Arc<Rules> {
+        &self.rules
+    }
+
+    /// The whole state, which can be stored.
+    #[must_use]
+    pub const fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// When the node around the hub must log a [`Tick`](Event::Tick), if nothing else happens before.
+    #[must_use]
+    pub fn wake_at(&self) -> Option<Time> {
+        self.state.alarms.first().map(|(at, _)| *at)
+    }
+
+    /// The stage of a task; `None` if there is no such task, or it is forgotten.
+    #[must_use]
+    pub fn stage(&self, task: TaskId) -> Option<TaskStage> {
+        self.state.tasks.get(&task).map(|task| task.stage)
+    }
+
+    /// The accepted answer of a validated task.
+    #[must_use]
+    pub fn answer(&self, task: TaskId) -> Option<&TaskAnswer> {
+        let votes = &self.state.tasks.get(&task)?.votes;
+        votes.answer(votes.accepted()?.answer)
+    }
+
+    /// The number of unfinished tasks.
+    #[must_use]
+    pub const fn open(&self) -> u32 {
+        self.state.open
+    }
+
+    /// The records of all workers.
+    #[must_use]
+    pub const fn book(&self) -> &TrustBook {
+        &self.state.book
+    }
+
+    /// Applies one entry, and returns what must be done. `at` is the time at which the entry was written, by the hub's
+    /// clock.
+    pub fn apply(&mut self, at: Time, entry: &Entry) -> Vec<Output> {
+        let mut outputs = Vec::with_capacity(OUTPUTS);
+        self.decide(at, entry.draw, &entry.event, &mut outputs);
+        outputs
+    }
+
+    /// The same for an event and its random number, with the outputs added to others.
+    pub fn decide(&mut self, at: Time, draw: u64, event: &Event, outputs: &mut Vec<Output>) {
+        let mut sliced = SlicedEvent::default();
+        while !sliced.advance(self, (at, draw), event, outputs, &mut { usize::MAX }) {}
+    }
+
+    fn transition(&mut self, at: Time, draw: u64, outputs: &mut Vec<Output>) -> Transition<'_> {
+        let dice = Dice::new(&self.rules.keys, NodeId(0), Life(0), draw);
+        self.state.now = self.state.now.max(at);
+        Transition {
+            rules: &self.rules,
+            state: &mut self.state,
+            dice,
+            outputs: std::mem::take(outputs),
+            workers_with_room: OrderedSet::new(),
+            unassigned: OrderedSet::new(),
+            refused: OrderedSet::new(),
+            in_order: false,
+            has_left: false,
+            holds: Holds::default(),
+            parts: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! The rules of a hub: its parameters, and the version of its decisions.
+//!
+//! The log holds events, not decisions. So it holds the rules, too, whenever they change: a hub that applies an old
+//! log decides as it did then.
+
+use seedbed_contract::settings;
+use seedbed_contract::settings::StoredValue;
+use seedbed_contract::{Duration, Keys};
+
+use super::entry::Event;
+use super::health::Health;
+use super::line::Binding;
+use super::node::NodePolicy;
+use super::plan::DagPolicy;
+use super::queue::QueuePolicy;
+use crate::trust::{self, Comparator, Fixed, Policy, Validation};
+
+settings! {
+    /// Parameters of a hub.
+    pub struct Parameters {
+        /// Queue policy: the order of waiting tasks.
+        pub queue: QueuePolicy = QueuePolicy::Fifo;
+        /// Node policy: the choice of a worker for a task.
+        pub node: NodePolicy = NodePolicy::LeastLoaded;
+        /// Policy for workflows: the order of their tasks, and the workers for them. Takes precedence over
+        /// `queue` and `node`.
+        pub dag: DagPolicy = DagPolicy::None;
+        /// A task waits for its planned worker until this many times its planned end, counted from the
+        /// submission.
+        pub plan_times: u32 = 2, in 1..=1_000;
+        /// The time at which the hub binds a task to a worker.
+        pub binding: Binding = Binding::Late;
+        /// Waiting time that makes up for one step of priority (`priority`).
+        pub aging: Duration = Duration::from_secs(60);
+        /// Number of tasks that the hub considers at a time (`districloud`).
+        pub active: u32 = 10, in 1..=10_000;
+        /// Number of random workers that the hub compares (`power-of-d`).
+        pub choices: u32 = 2, in 1..=64;
+        /// Maximum number of workers that the hub compares for one task.
+        pub candidates: u32 = 64, in 1..=100_000;
+        /// Minimum time that a worker has for a task before the hub asks another one.
+        pub lease: Duration = Duration::from_secs(60);
+        /// A worker has at least this many times the expected time for a task.
+        pub lease_times: u32 = 4, in 1..=1_000;
+        /// How the hub detects failed workers.
+        pub health: Health = Health::Fixed;
+        /// A silent worker counts as failed after this time at the latest.
+        pub silence: Duration = Duration::from_secs(120);
+        /// The hub detects failed workers at multiples of this time. If 0, it detects each one at once.
+        pub check: Duration = Duration::ZERO;
+        /// Certainty that is required before a worker counts as failed: the probability of a mistake is
+        /// 10^-phi (`phi-accrual`).
+        pub phi: u32 = 8, in 1..=16;
+        /// Number of heartbeat intervals from which the hub computes their mean and deviation
+        /// (`phi-accrual`).
+        pub window: u32 = 100, in 2..=10_000;
+        /// Minimum deviation that the hub assumes for heartbeat intervals (`phi-accrual`).
+        pub deviation: Duration = Duration::from_millis(100);
+        /// Additional delay of a heartbeat that the hub accepts without suspicion (`phi-accrual`).
+        pub pause: Duration = Duration::ZERO;
+        /// If no worker could take a task, even an idle one, its attempt fails after this time.
+        pub patience: Duration = Duration::from_secs(600), in Duration::from_millis(1)..=Duration::from_secs(31_536_000);
+        /// Pause after the first failed attempt of a task. It doubles with each further one.
+        pub backoff: Duration = Duration::from_secs(1);
+        /// Maximum pause between two attempts of a task.
+        pub backoff_max: Duration = Duration::from_secs(300);
+        /// A copy that takes this many times the expected time is a straggler: the hub asks another worker,
+        /// too. 0 turns this off.
+        pub stragglers: u32 = 0, in 0..=1_000;
+        /// Maximum number of unfinished tasks.
+        pub tasks: u32 = 2_000_000, in 1..=10_000_000;
+        /// Number of finished tasks that the hub remembers, for late answers and queries.
+        pub remembered: u32 = 2_000_000, in 0..=10_000_000;
+        /// Maximum number of workers.
+        pub workers: u32 = 100_000, in 1..=1_000_000;
+        /// DistriCloud's flaw (d): if true, the hub does not replace a copy that was lost with its worker
+        /// once there is an answer. A task that needs more answers is then stuck for ever.
+        pub forgets_lost_copies: bool = false;
+        /// A deliberate bug: if true, the end of a lease also removes the worker's seat, so that the same
+        /// worker may get the task again.
+        pub seat_after_lease: bool = false;
+    }
+}
+
+/// The version of the decisions. A change of the program that makes the hub decide anything otherwise raises it, and
+/// keeps the earlier decision for rules of an earlier version.
+///
+/// - 0: logs without rules.
+/// - 1: the lease of a copy is longer than the time that its computation may take.
+/// - 2: under `fifo`, no task overtakes another. The data of a planned task are on their way before it starts.
+/// - 3: a task whose workers have been lost is tried again, even without `retries`.
+/// - 4: a task that leaves its plan before its turn may go to the planned worker at once.
+const DECISIONS: u32 = 4;
+
+/// The parameters in the form that the hub uses.
+#[derive(Clone, Debug)]
+pub struct Rules {
+    pub(super) hub: Parameters,
+    trust_parameters: trust::Parameters,
+    pub(super) decisions: u32,
+    /// The policies, one for each of [`Validation::ALL`].
+    policies: Vec<Policy>,
+    validation: Validation,
+    pub(super) comparator: Comparator,
+    /// The lowest and the highest trust.
+    pub(super) trust: (Fixed, Fixed),
+    /// Keys that are not secret: the unpredictable part of a draw is in the entries.
+    pub(super) keys: Keys,
+}
+
+impl Rules {
+    /// The rules that the parameters define. `comparator` decides which answers are equal.
+    #[must_use]
+    pub fn new(hub: &Parameters, trust: &trust::Parameters, comparator: Comparator) -> Self {
+        let policy = |validation: &Validation| {
+            Policy::new(&trust::Parameters { validation: *validation, ..trust.clone() })
+        };
+        Self {
+            hub: hub.clone(),
+            trust_parameters: trust.clone(),
+            decisions: DECISIONS,
+            policies: Validation::ALL.iter().map(policy).collect(),
+            validation: trust.validation,
+            comparator,
+            trust: (Fixed::of(trust.lowest), Fixed::of(trust.highest.max(trust.lowest))),
+            keys: Keys::from_seed(0),
+        }
+    }
+
+    /// These parameters, with the decisions of logs that hold no rules.
+    #[must_use]
+    pub fn of_early_logs(&self) -> Self {
+        Self { decisions: 0, ..self.clone() }
+    }
+
+    /// The rules as an event for the log.
+    #[must_use]
+    pub fn event(&self) -> Event {
+        let (hub, trust) = (StoredValue::of(&self.hub), StoredValue::of(&self.trust_parameters));
+        Event::Rules { decisions: self.decisions, hub, trust }
+    }
+
+    /// The rules in an event of the log.
+    pub(super) fn restore(decisions: u32, hub: &StoredValue, trust: &StoredValue) -> Option<Self> {
+        let (hub, trust): (Parameters, trust::Parameters) = (hub.read()?, trust.read()?);
+        let comparator = Comparator::of(&trust);
+        Some(Self { decisions, ..Self::new(&hub, &trust, comparator) })
+    }
+
+    /// The policy with this name; without a name, the hub's own.
+    pub(super) fn policy(&self, validation: Option<Validation>) -> &Policy {
+        &self.policies[validation.unwrap_or(self.validation) as usize]
+    }
+}

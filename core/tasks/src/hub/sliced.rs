@@ -1,0 +1,163 @@
+//! An event in several steps, so that the hub's node can send heartbeats in between. The result does not depend on the pauses.
+
+use std::mem::swap;
+use std::sync::Arc;
+
+use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::{CommandId, Time};
+
+use super::alarms::Tick;
+use super::cascade::Cascade;
+use super::submit::{Batch, Phase, SLICE};
+use super::{Event, Hub, Key, Output, Reply, RequestError, Rules, TaskId, Transition};
+use crate::trust::Identity;
+
+/// The events, timeouts and dependent tasks that one step handles.
+pub(crate) const BUDGET: usize = 2 * SLICE;
+
+/// How far an event has come, and what its [`Transition`] has noted.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SlicedEvent {
+    next: Next,
+    workers_with_room: OrderedSet<Identity>,
+    unassigned: OrderedSet<(Key, TaskId)>,
+    refused: OrderedSet<(TaskId, Identity)>,
+    in_order: bool,
+    has_left: bool,
+    drawn: Option<u64>,
+}
+
+#[derive(Clone, Debug, Default)]
+enum Next {
+    #[default]
+    Begin,
+    Submit(Box<Phase>),
+    Tick(Tick),
+    /// With the cancellation that waits for its end.
+    Cascade(Cascade, Option<CommandId>),
+    Dispatch,
+    ContinueDispatch,
+    Done,
+}
+
+impl SlicedEvent {
+    pub(crate) const fn has_begun(&self) -> bool {
+        !matches!(self.next, Next::Begin)
+    }
+
+    /// Goes on with [`Hub::decide`] until the budget is used up. Returns whether the event is done.
+    pub(crate) fn advance(
+        &mut self,
+        hub: &mut Hub,
+        (at, draw): (Time, u64),
+        event: &Event,
+        outputs: &mut Vec<Output>,
+        budget: &mut usize,
+    ) -> bool {
+        if let (Next::Begin, Event::Rules { decisions, hub: parameters, trust }) = (&self.next, event) {
+            // Rules that this program cannot read were never valid: the writer had read them, too.
+            if let Some(rules) = Rules::restore(*decisions, parameters, trust) {
+                rules.policy(None).take_over(&mut hub.state.book);
+                hub.rules = Arc::new(rules);
+            }
+        }
+        let mut step = hub.transition(at, draw, outputs);
+        self.exchange(&mut step);
+        let mut next = std::mem::take(&mut self.next);
+        let is_done = loop {
+            next = step.go_on(next, event, budget);
+            let is_done = matches!(next, Next::Done);
+            if is_done || *budget == 0 {
+                break is_done;
+            }
+        };
+        self.next = next;
+        self.exchange(&mut step);
+        *outputs = step.outputs;
+        is_done
+    }
+
+    fn exchange(&mut self, step: &mut Transition<'_>) {
+        swap(&mut self.workers_with_room, &mut step.workers_with_room);
+        swap(&mut self.unassigned, &mut step.unassigned);
+        swap(&mut self.refused, &mut step.refused);
+        swap(&mut self.in_order, &mut step.in_order);
+        swap(&mut self.has_left, &mut step.has_left);
+        swap(&mut self.drawn, &mut step.dice.drawn);
+    }
+}
+
+impl Transition<'_> {
+    /// Does the next part of an event. A part that is enough for a step uses up the budget.
+    fn go_on(&mut self, next: Next, event: &Event, budget: &mut usize) -> Next {
+        match next {
+            Next::Begin => {
+                // Under new rules, tasks may start that waited under the old ones.
+                self.has_left = matches!(event, Event::Rules { .. });
+                self.in_order = self.has_left || self.keeps_order();
+                // This step has decoded the entry, which is work enough if it is large.
+                let is_large = Batch::of(event).is_some_and(Batch::is_large);
+                *budget = if is_large { 0 } else { budget.saturating_sub(1) };
+                self.take(event)
+            }
+            Next::Submit(mut phase) => {
+                let Some(batch) = Batch::of(event) else { return Next::Dispatch };
+                *phase = self.continue_submission(batch, *phase);
+                if batch.is_large() {
+                    *budget = 0;
+                }
+                if matches!(*phase, Phase::Done) { Next::Dispatch } else { Next::Submit(phase) }
+            }
+            Next::Tick(mut tick) => match self.tick(&mut tick, budget) {
+                true => Next::Dispatch,
+                false => Next::Tick(tick),
+            },
+            Next::Cascade(mut cascade, command) => {
+                if !self.follow(&mut cascade, budget) {
+                    return Next::Cascade(cascade, command);
+                }
+                self.outputs
+                    .extend(command.map(|command| Output::Reply { command, reply: Reply::Cancelled }));
+                Next::Dispatch
+            }
+            Next::Dispatch if self.dispatch(BUDGET) => Next::Done,
+            Next::ContinueDispatch if self.continue_dispatch(BUDGET) => Next::Done,
+            Next::Dispatch | Next::ContinueDispatch => {
+                *budget = 0;
+                Next::ContinueDispatch
+            }
+            Next::Done => Next::Done,
+        }
+    }
+
+    fn take(&mut self, event: &Event) -> Next {
+        match event {
+            Event::Submit { .. } | Event::SubmitProfiled { .. } | Event::SubmitOnce { .. } => {
+                return Next::Submit(Box::new(Phase::Admit));
+            }
+            &Event::Cancel { command, user, task } => match self.cancel(user, task) {
+                Some(cascade) => return Next::Cascade(cascade, Some(command)),
+                None => {
+                    self.outputs.push(Output::Reply { command, reply: Reply::Refused(RequestError::NoTask) })
+                }
+            },
+            Event::Result { worker, copy, outcome } => {
+                if let Some(cascade) = self.result(*worker, *copy, outcome) {
+                    return Next::Cascade(cascade, None);
+                }
+            }
+            Event::Tick => return Next::Tick(Tick::default()),
+            Event::WorkerJoined { worker, capacity } => self.join(*worker, capacity),
+            Event::WorkerLeft { worker } => self.lose(*worker),
+            Event::Heartbeat { worker, running } => self.hear(*worker, running),
+            Event::ReferenceComputed { copy, outcome } => self.reference_computed(*copy, outcome),
+            Event::Resumed { next_copy } => self.state.next_copy = self.state.next_copy.max(next_copy.0),
+            Event::Clock { epoch } => self.state.epoch = *epoch,
+            Event::Rules { .. } => {}
+            Event::Registered { worker, capacity } => self.register(*worker, capacity),
+            Event::Dropped { worker, copies } => self.drop_copies(*worker, copies),
+            Event::Led => self.begin_watch(),
+        }
+        Next::Dispatch
+    }
+}

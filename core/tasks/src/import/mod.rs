@@ -1,0 +1,85 @@
+//! Reads published workloads from text: workflows, task graphs, and job logs of the Parallel Workloads Archive.
+//!
+//! The texts come from outside, so every mistake in them is an error that states its place and the expected
+//! form. Reading takes memory and time in proportion to the text; the caller must limit its length.
+
+mod dax;
+mod dot;
+mod early;
+mod files;
+mod stg;
+mod table;
+mod wfcommons;
+
+#[cfg(test)]
+mod tests;
+
+use seedbed_contract::Duration;
+use seedbed_contract::import::{excerpt, shortened, text};
+use seedbed_contract::settings::Bytes;
+
+use crate::dag::TaskGraph;
+
+pub use files::COMPARISONS_MAX;
+pub use seedbed_contract::import::{ARRIVALS_MAX, Arrival, ImportError, swf};
+pub use stg::stg;
+pub use table::times;
+pub use wfcommons::{SCHEMA_VERSIONS, wfcommons};
+
+/// A published workflow.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Workflow {
+    /// The tasks and their dependencies.
+    pub graph: TaskGraph,
+    /// What each task needs, by its index.
+    pub needs: Vec<TaskNeeds>,
+}
+
+/// What a task of a published workflow needs beside time.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct TaskNeeds {
+    /// The number of cores.
+    pub cores: Option<u32>,
+    /// The memory that it used.
+    pub memory: Option<Bytes>,
+    /// The size of the files that it reads and that no task writes.
+    pub input: Bytes,
+}
+
+impl From<TaskGraph> for Workflow {
+    /// A workflow whose tasks need nothing but time.
+    fn from(graph: TaskGraph) -> Self {
+        let needs = vec![TaskNeeds::default(); graph.len()];
+        Self { graph, needs }
+    }
+}
+
+/// Reads a workflow. Its beginning tells the format:
+///
+/// | begins with | format |
+/// |---|---|
+/// | `{` | WfFormat of WfCommons, versions 1.0 to 1.6 |
+/// | `<` | DAX of Pegasus, with run times |
+/// | `digraph` | DOT, as daggen writes it |
+/// | a number alone on its line | Standard Task Graph Set |
+/// | other cells | a table of dependencies: CSV |
+///
+/// `unit` is the length of a time unit in the formats without seconds: all but the first two.
+///
+/// # Errors
+/// The first mistake and its place.
+pub fn workflow(text: &str, unit: Duration) -> Result<Workflow, ImportError> {
+    let begins = |with: &str| text.trim_start().starts_with(with);
+    if begins("{") {
+        return wfcommons::read(text);
+    }
+    if begins("<") {
+        return dax::read(text);
+    }
+    if ["digraph", "strict", "/*", "//"].into_iter().any(begins) {
+        return dot::read(text, unit);
+    }
+    let first = text::lines(text, '#').next();
+    let is_table = first.is_some_and(|line| line.words().count() > 1 || line.has([',', ';', '\t']));
+    if is_table { table::dependencies(text, unit) } else { stg(text, unit).map(Workflow::from) }
+}

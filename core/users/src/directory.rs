@@ -1,0 +1,162 @@
+//! The state machine of users.
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::SharedMap;
+use seedbed_contract::{Machine, Moment, Never, Page};
+use serde::Serialize;
+
+use super::{
+    AccessError, Answer, Change, Credential, Entry, GRANTS_MAX, Grant, KEYS_MAX, Key, NAME_MAX, PREFIX_MAX,
+    Query, USERS_MAX, User,
+};
+
+/// A page of users ends after so many bytes.
+const PAGE: usize = 40 << 10;
+
+/// The users of a cloud. See the [module](super).
+#[derive(Clone, Debug, Serialize)]
+pub struct Directory {
+    /// The secrets of all keys follow from it.
+    #[serde(skip)]
+    root: [u8; 32],
+    pub(super) users: SharedMap<String, User>,
+    /// The name of the user of each key.
+    owners: SharedMap<u64, String>,
+    last_number: u64,
+}
+
+impl Machine for Directory {
+    const VERSION: u16 = 1;
+    type Rules = [u8; 32];
+    type Entry = Entry;
+    type Answer = Answer;
+    type Query = Query;
+    type Output = Never;
+
+    fn new(root: &Arc<[u8; 32]>) -> Self {
+        Self { root: **root, users: SharedMap::new(), owners: SharedMap::new(), last_number: 0 }
+    }
+
+    fn apply(&mut self, moment: Moment, entry: &Entry, _: &mut Vec<Never>) -> Answer {
+        self.change(&entry.user, &entry.change, moment.draw).unwrap_or_else(Answer::Refused)
+    }
+
+    fn query(&self, query: &Query, _: bool) -> Option<Answer> {
+        let answer = match query {
+            Query::User(name) => {
+                self.users.get(name).cloned().map(Box::new).map(Answer::User).ok_or(AccessError::NoUser)
+            }
+            Query::Users(from) => {
+                let (users, next) = self.list(from);
+                Ok(Answer::Users(users, next))
+            }
+            Query::Key(id) => self.credential(*id).map(Box::new).map(Answer::Key).ok_or(AccessError::NoKey),
+        };
+        Some(answer.unwrap_or_else(Answer::Refused))
+    }
+
+    fn page(&mut self, place: &[u8]) -> Page {
+        let (users, next) = self.list(&String::from_utf8_lossy(place));
+        let bytes = postcard::to_allocvec(&(self.last_number, users)).unwrap_or_default();
+        Page { bytes: bytes.into(), next: next.map(Into::into) }
+    }
+
+    fn load(&mut self, page: &[u8]) -> bool {
+        let Ok((last_number, users)) = postcard::from_bytes::<(u64, Vec<User>)>(page) else { return false };
+        self.last_number = last_number;
+        for user in users {
+            for key in &user.keys {
+                self.owners.insert(key.id, user.name.clone());
+            }
+            self.users.insert(user.name.clone(), user);
+        }
+        true
+    }
+}
+
+impl Directory {
+    fn change(&mut self, name: &str, change: &Change, draw: u64) -> Result<Answer, AccessError> {
+        match (change, self.users.get_mut(name)) {
+            (Change::Add(grants), None) => self.add(name, grants)?,
+            (Change::Add(_), Some(_)) => return Err(AccessError::Exists),
+            (_, None) => return Err(AccessError::NoUser),
+            (Change::Remove, Some(user)) => {
+                user.keys.iter().for_each(|key| drop(self.owners.remove(&key.id)));
+                self.users.remove(name);
+            }
+            (Change::Grant(grant), Some(user)) => add_grant(user, grant)?,
+            (Change::Revoke { service, prefix }, Some(user)) => {
+                user.grants.remove(find_grant(user, service, prefix).ok_or(AccessError::NoGrant)?);
+            }
+            (Change::AddKey { expires }, Some(user)) => {
+                // Random, so that an id and its secret do not come again after a backup was restored.
+                let id = (draw..=u64::MAX).chain(0..).find(|id| self.owners.get(id).is_none());
+                let id = id.filter(|_| user.keys.len() < KEYS_MAX).ok_or(AccessError::TooMany)?;
+                user.keys.push(Key { id, expires: *expires });
+                self.owners.insert(id, name.into());
+                return Ok(Answer::KeyAdded(id));
+            }
+            (Change::RemoveKey(id), Some(user)) => {
+                user.keys.remove(user.keys.iter().position(|key| key.id == *id).ok_or(AccessError::NoKey)?);
+                self.owners.remove(id);
+            }
+            (Change::EncryptionKey(key), Some(user)) => user.encryption_key = Some(*key),
+        }
+        Ok(Answer::Changed)
+    }
+
+    fn add(&mut self, name: &str, grants: &[Grant]) -> Result<(), AccessError> {
+        check_name(name)?;
+        if self.users.len() >= USERS_MAX {
+            return Err(AccessError::TooMany);
+        }
+        let mut user = User { name: name.into(), number: self.last_number + 1, ..User::default() };
+        grants.iter().try_for_each(|grant| add_grant(&mut user, grant))?;
+        self.last_number = user.number;
+        self.users.insert(name.into(), user);
+        Ok(())
+    }
+
+    fn credential(&self, id: u64) -> Option<Credential> {
+        let user = self.users.get(self.owners.get(&id)?)?.clone();
+        let key = *user.keys.iter().find(|key| key.id == id)?;
+        Some(Credential { key, secret: blake3::keyed_hash(&self.root, &id.to_be_bytes()).into(), user })
+    }
+
+    /// A page of users, and the first name of the next one.
+    fn list(&self, from: &str) -> (Vec<User>, Option<String>) {
+        let (mut users, mut bytes) = (Vec::new(), 0);
+        for (name, user) in self.users.range(from) {
+            if bytes >= PAGE {
+                return (users, Some(name.clone()));
+            }
+            bytes += postcard::experimental::serialized_size(user).unwrap_or(PAGE);
+            users.push(user.clone());
+        }
+        (users, None)
+    }
+}
+
+fn find_grant(user: &User, service: &str, prefix: &str) -> Option<usize> {
+    user.grants.iter().position(|grant| grant.service == service && grant.prefix == prefix)
+}
+
+fn add_grant(user: &mut User, grant: &Grant) -> Result<(), AccessError> {
+    check_name(&grant.service)?;
+    match find_grant(user, &grant.service, &grant.prefix) {
+        Some(at) => user.grants[at].level = grant.level,
+        None if grant.prefix.len() > PREFIX_MAX => return Err(AccessError::Prefix),
+        None if user.grants.len() >= GRANTS_MAX => return Err(AccessError::TooMany),
+        None => user.grants.push(grant.clone()),
+    }
+    Ok(())
+}
+
+/// Without capitals and other scripts, no two names look the same.
+fn check_name(name: &str) -> Result<(), AccessError> {
+    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+    let is_valid =
+        name.starts_with(is_plain) && name.chars().all(|letter| is_plain(letter) || "-_.@".contains(letter));
+    if is_valid && name.len() <= NAME_MAX { Ok(()) } else { Err(AccessError::Name) }
+}

@@ -40,14 +40,15 @@
 //! }
 //! ```
 
-mod check;
-mod cli;
+mod program;
+#[cfg(all(test, feature = "real"))]
+mod reference;
 
-pub use check::{Check, check, check_str, hunt};
-pub use cli::{Cli, cli};
+pub use program::{Cli, check, check_str, cli, hunt};
 pub use seedbed_core::{
     choice, chunks, contract, election, history, ordered, replication, settings, variants, written,
 };
+pub use seedbed_framework::Check;
 pub use seedbed_reports as reports;
 pub use seedbed_scenarios as scenarios;
 pub use seedbed_sim as sim;

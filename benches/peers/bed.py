@@ -57,7 +57,8 @@ def cargo(*examples: str) -> pathlib.Path:
     need("cargo", "install Rust from https://rustup.rs")
     say("building Seedbed with whole-program optimisation...")
     words = [word for example in examples for word in ("--example", example)]
-    call("cargo", "build", "--profile", "dist", "-p", "seedbed", "-p", "seedbed-benches", "--bin", "seedbed", *words, cwd=ROOT)
+    packages = ["-p", "seedbed", "-p", "seedbed-benches", "--features", "seedbed-benches/harnesses"]
+    call("cargo", "build", "--profile", "dist", *packages, "--bin", "seedbed", *words, cwd=ROOT)
     metadata = json.loads(call("cargo", "metadata", "--no-deps", "--format-version", "1", cwd=ROOT))
     return pathlib.Path(metadata["target_directory"]) / "dist"
 

@@ -1,18 +1,17 @@
-//! What to run: the scenario format, workloads, sweeps and engines.
+//! What to run: the scenario format, both engines, all built-in protocols, and the library of scenarios.
+//!
+//! This crate joins the packages `seedbed-runner` and `seedbed-real`, which know no protocol, with all built-in systems.
 
 #[cfg(feature = "real")]
-pub mod deploy;
 pub mod explain;
-pub mod explore;
-pub mod format;
-pub mod hunt;
-pub mod input;
 pub mod library;
-#[cfg(feature = "real")]
-pub mod real;
 pub mod run;
-pub mod scenario;
 
+#[cfg(feature = "real")]
+pub use seedbed_real::{deploy, engine as real};
+#[cfg(not(feature = "real"))]
+pub use seedbed_runner::explain;
+pub use seedbed_runner::{explore, format, hunt, input, scenario};
 /// Recordings of real nodes, for those who replay them.
 #[cfg(feature = "real")]
-pub use seedbed_transport::recording;
+pub use seedbed_runtime::recording;

@@ -149,7 +149,7 @@ fn every_file_and_metric_of_a_run_is_described() {
 fn the_page_on_protocols_quotes_the_example() {
     let text = page(PROTOCOLS);
     let source = |name: &str| page(&format!("{}/../examples/rumour/src/{name}", env!("CARGO_MANIFEST_DIR")));
-    let sources = source("main.rs") + &source("tests.rs") + &source("api.rs");
+    let sources = source("main.rs") + &source("protocol.rs") + &source("tests.rs") + &source("api.rs");
     let shown: Vec<&str> = blocks(&text, "rust").collect();
     assert!(!shown.is_empty(), "the page shows no protocol");
     for shown in shown {

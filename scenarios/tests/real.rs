@@ -2,7 +2,6 @@
 #![cfg(feature = "real")]
 
 use std::path::PathBuf;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 

@@ -1,4 +1,4 @@
-//! Golden digests: what these eleven scenarios come to, event by event, is fixed. Debug and release builds and every
+//! Golden digests: what these scenarios come to, event by event, is fixed. Debug and release builds and every
 //! machine must give the same; CI runs this test in both builds.
 //!
 //! The digests change only in a commit that raises `MODEL_VERSION` and says why. A failure prints the table as it would

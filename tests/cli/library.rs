@@ -87,7 +87,7 @@ fn a_new_protocol_is_a_crate_of_that_name() {
     assert_eq!((told.code, told.err.as_str()), (0, ""));
     let manifest: toml::Table = fixture.read("paxos/Cargo.toml").parse().expect("it is TOML");
     assert_eq!(manifest["package"]["name"].as_str(), Some("paxos"));
-    assert_eq!(manifest["dependencies"]["seedbed"]["path"].as_str(), Some(source));
+    assert_eq!(manifest["dependencies"]["seedbed"]["path"].as_str(), Some(&*format!("{source}/framework")));
     assert!(manifest.contains_key("workspace"), "it belongs to no workspace around it");
     assert!(fixture.read("paxos/paxos.toml").contains("protocol = \"paxos\""));
     let program = fixture.read("paxos/src/main.rs");

@@ -1,29 +1,15 @@
 //! The real world: the nodes that ran in a simulator run on sockets, disks and clocks.
 //!
-//! A [`Host`](host) owns one node: it takes inputs in turn, steps the protocol, and carries out the effects. What it
-//! stands on is pluggable: a [`Link`](link::Link) carries frames between nodes, a [`Store`](store::Store) keeps records and
-//! blobs, [`Watch`](host::Watch) looks on. The [`http`] API shows its state and takes commands. What tasks of a
-//! scheduler [`compute`] is done here, too.
+//! This crate joins the package `seedbed-runtime`, which knows no protocol, with the REST resources of all built-in systems.
 
-pub mod access;
-pub mod agreement;
-pub mod cache;
-pub mod clock;
-pub mod compute;
-pub mod documents;
-pub mod durations;
-pub mod host;
-pub mod http;
-pub mod identity;
-pub mod kv;
-pub mod limits;
-pub mod link;
-pub mod objects;
-pub mod recording;
-pub mod services;
-pub mod store;
-pub mod task;
-pub mod tasks;
-mod voters;
-
-pub use limits::Limits;
+pub use seedbed_runtime::{
+    Limits, agreement, clock, durations, host, http, identity, limits, link, recording, store, task,
+};
+pub use seedbed_system_cache::proxy as cache;
+pub use seedbed_system_documents::rest as documents;
+pub use seedbed_system_files::rest as objects;
+pub use seedbed_system_functions::rest as services;
+pub use seedbed_system_kv::rest as kv;
+pub use seedbed_system_tasks::compute;
+pub use seedbed_system_tasks::rest as tasks;
+pub use seedbed_system_users::rest as access;

@@ -35,14 +35,9 @@ fn hits(load: &Load, policy: Policy, capacity: u64) -> u64 {
 /// The OLTP trace of Megiddo and Modha (FAST 2003), with 1,000 pages. The figures are those of an independent simulation.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "reads public data")]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn hit_ratios_on_the_oltp_trace() {
-    use std::io::Write;
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data");
-    if !folder.exists() {
-        return std::io::stderr()
-            .write_all(b"\nSKIPPED: the OLTP trace is missing; nothing was compared with it\n")
-            .unwrap();
-    }
     let (packed, mut load) = (std::fs::read(folder.join("cache/arc-OLTP.lis.zst")).unwrap(), Load::default());
     load.written.trace = Some(String::new());
     load.supply(&mut |_| {

@@ -101,7 +101,7 @@ pub enum Reply {
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum CallError {
-    #[error("there is no such function: see `seedbed service list`")]
+    #[error("there is no such function: see `seedbed function list`")]
     Unknown,
     #[error(
         "a name begins with a letter or digit, and has at most 64 ASCII letters, digits, `-`, `_` and `.`"

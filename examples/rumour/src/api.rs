@@ -7,7 +7,7 @@ use seedbed::transport::http::rest::schema::{self, Schemas};
 use seedbed::transport::http::rest::{self, NO_REPLY, NODE_DOWN};
 use seedbed::transport::http::{ApiState, Body, Operation, Problem, Resources, Route};
 
-use super::{Gossip, Rumour};
+use crate::protocol::{Gossip, Rumour};
 
 pub(crate) const RESOURCES: Resources<Gossip> = Resources { routes: ROUTES, schemas };
 
@@ -27,4 +27,34 @@ async fn latest(State(api): State<ApiState<Gossip>>) -> Result<Response, Problem
 
 fn schemas() -> Schemas {
     schema::named([("Rumour", schema::natural())])
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read, Write};
+    use std::net::TcpStream;
+    use std::sync::Arc;
+
+    use seedbed::contract::Subject;
+    use seedbed::transport::http::{HostedNode, HttpServer, Settings};
+
+    use super::*;
+    use crate::protocol::Parameters;
+
+    #[test]
+    fn a_real_node_tells_its_latest_rumour_over_http() {
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        let server = runtime.block_on(async {
+            let config = Gossip::config(&Parameters::default(), 1).unwrap();
+            let (node, handle) = HostedNode::alone(config, RESOURCES);
+            assert_eq!(handle.command(Rumour(7)).await, Ok(Rumour(7)));
+            HttpServer::start(Settings::new(([127, 0, 0, 1], 0).into()), Arc::new(node)).await.unwrap()
+        });
+        let mut stream = TcpStream::connect(server.address()).unwrap();
+        let request = b"GET /api/v1/rumour HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+        stream.write_all(request).unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).unwrap();
+        assert!(answer.starts_with("HTTP/1.1 200 OK\r\n") && answer.ends_with("\r\n\r\n7"), "{answer}");
+    }
 }

@@ -1,9 +1,6 @@
 //! Tests of the protocol. Its checks hold in the scenario, as with `rumour run rumour.toml --quick`, and they
-//! can fail. After any sequence of crashes, every node learns the acknowledged rumours. A real node has the
-//! REST resource.
+//! can fail. After any sequence of crashes, every node learns the acknowledged rumours.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::sync::Arc;
 
 use proptest::collection::vec;
@@ -13,9 +10,8 @@ use seedbed::contract::{CommandId, Duration, NodeId, Subject, View};
 use seedbed::sim::distribution::Distribution;
 use seedbed::sim::fault::Action;
 use seedbed::sim::{DiskModel, Loss, Services, Setup, Watch, World};
-use seedbed::transport::http::{HostedNode, HttpServer, Settings};
 
-use super::{Gossip, Parameters, Rumour, api};
+use crate::protocol::{Gossip, Parameters, Rumour};
 
 #[test]
 fn rumours_spread_and_answers_are_kept() {
@@ -26,23 +22,6 @@ fn rumours_spread_and_answers_are_kept() {
 fn an_answer_does_not_outlive_its_disk() {
     let replaced = seedbed::check::<Gossip>("rumour.toml").set("fault.0.disk", "everything");
     replaced.set("check.0.expect", "violated").quick().seeds(0..10);
-}
-
-#[test]
-fn a_real_node_tells_its_latest_rumour_over_http() {
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    let server = runtime.block_on(async {
-        let config = Gossip::config(&Parameters::default(), 1).unwrap();
-        let (node, handle) = HostedNode::alone(config, api::RESOURCES);
-        assert_eq!(handle.command(Rumour(7)).await, Ok(Rumour(7)));
-        HttpServer::start(Settings::new(([127, 0, 0, 1], 0).into()), Arc::new(node)).await.unwrap()
-    });
-    let mut stream = TcpStream::connect(server.address()).unwrap();
-    let request = b"GET /api/v1/rumour HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    stream.write_all(request).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    assert!(answer.starts_with("HTTP/1.1 200 OK\r\n") && answer.ends_with("\r\n\r\n7"), "{answer}");
 }
 
 const NODES: u32 = 4;

@@ -1,82 +1,36 @@
 //! Runs a scenario: every point of its sweep with every seed.
 
-mod agenda;
-mod branches;
-mod charts;
-mod clients;
-mod conditions;
-mod copy;
-mod execute;
-mod experiment;
-mod failure;
-mod faults;
-mod ignored;
-mod journal;
-mod leaves;
-mod log;
-mod metrics;
-mod monitor;
-mod no_effect;
-mod observer;
-mod past;
-mod plan;
-mod prepare;
 #[cfg(feature = "real")]
-mod recorded;
-mod recorder;
-#[cfg(feature = "real")]
-mod recording;
-mod references;
-mod registry;
-mod runs;
-mod sets;
-mod setup;
-mod source;
-mod supervise;
-mod tables;
-mod target;
-mod timeline;
-pub mod trial;
-mod until;
-mod warnings;
+mod real;
+#[cfg(any(test, not(feature = "real")))]
+mod simulated;
 
 #[cfg(feature = "real")]
-pub(crate) use {
-    clients::Clients, conditions::Conditions, execute::PreparedRun, no_effect::Evidence, observer::Observer,
-    target::ClientTarget,
-};
+pub use seedbed_real::Entry;
+use seedbed_runner::run;
+pub use seedbed_runner::run::*;
 
-pub(crate) use {agenda::command, failure::caught, prepare::Plan};
+/// The protocols that scenarios can name, with the library of scenarios. One registration makes a protocol known to every
+/// engine of the program. All functions that take the registry of the runner take a reference to this one, too.
+#[derive(Debug)]
+pub struct Registry(run::Registry);
 
-pub use copy::{Asked, COPY, CopiedFile};
-pub use execute::{Options, Ready, RuleViolation, RunOutcome};
-pub use experiment::{ARBITRARY, Job, Judgement, Results, Tally, run_all, run_some};
-#[cfg(feature = "real")]
-pub use experiment::{run_all_real, run_some_real};
-pub use failure::{RunFailure, RunGuarantee};
-pub use faults::read_faults;
-pub use journal::Journal;
-pub use log::EventLog;
-pub use monitor::Monitor;
-pub use past::Past;
-pub use plan::{Engine, Experiment, Point, RUNS_MAX, Request, Seeds};
-pub use registry::{Entry, Registry};
-pub use runs::{FinishedRun, Runs, Shard};
-pub use source::Source;
-pub(crate) use supervise::examine;
-pub use supervise::{Replay, replay};
-pub use tables::replay_command;
-pub use until::Precision;
+impl Default for Registry {
+    fn default() -> Self {
+        Self(run::Registry::default().with_library(crate::library::LIBRARY))
+    }
+}
 
-/// The older name of [`RunOutcome`].
-#[deprecated = "use `RunOutcome`"]
-pub type Outcome = RunOutcome;
-/// The older name of [`RunFailure`].
-#[deprecated = "use `RunFailure`"]
-pub type Failure = RunFailure;
-/// The older name of [`RunGuarantee`].
-#[deprecated = "use `RunGuarantee`"]
-pub type Owed = RunGuarantee;
-/// The older name of [`RuleViolation`].
-#[deprecated = "use `RuleViolation`"]
-pub type Broken = RuleViolation;
+impl std::ops::Deref for Registry {
+    type Target = run::Registry;
+
+    fn deref(&self) -> &run::Registry {
+        &self.0
+    }
+}
+
+impl From<Registry> for run::Registry {
+    fn from(registry: Registry) -> Self {
+        registry.0
+    }
+}

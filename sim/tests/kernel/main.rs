@@ -2,12 +2,14 @@
 //! tomorrow, and statistics cannot fail by chance.
 
 mod busy;
+mod churn;
 mod clock;
 mod cpu;
 mod cpu_queues;
 mod determinism;
 mod disk;
 mod disk_blobs;
+mod distribution;
 mod faults;
 mod future;
 mod golden;
@@ -15,4 +17,5 @@ mod network;
 mod network_queue;
 mod puppet;
 mod statistics;
+mod topology_data;
 mod world;

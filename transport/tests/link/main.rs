@@ -5,7 +5,6 @@ mod fixture;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fixture::{Transport, config, introduce, ordinals};
 use seedbed_core::contract::frame::{self, Header};
 use seedbed_core::contract::{Lane, Life, NodeId};
 use seedbed_core::settings::Bytes;
@@ -15,6 +14,8 @@ use seedbed_transport::link::{
     Count, DisconnectReason, Event, HelloError, Incoming, Link, SendError, StreamLink,
 };
 use tokio::net::TcpListener;
+
+use fixture::{Transport, config, introduce, ordinals};
 
 macro_rules! on_every_carrier {
     ($($test:ident)*) => {

@@ -74,27 +74,30 @@ fn survive(name: &str, original: &[u8], read: impl Fn(&str) -> Result<Option<Tas
 }
 
 #[test]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn damaged_workflows() {
     for name in [
         "workflows/epigenomics-chameleon-hep-1seq-100k-001.json",
         "workflows/srasearch-chameleon-10a-001.json",
         "workflows/montage-chameleon-2mass-005d-001.json",
     ] {
-        let Some(original) = shared(name) else { return };
+        let original = shared(name);
         survive(name, &original, |text| import::wfcommons(text).map(Some));
     }
 }
 
 #[test]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn damaged_standard_graphs() {
-    for (name, text) in standard::files().iter().flatten().step_by(60) {
+    for (name, text) in standard::files().iter().step_by(60) {
         survive(name, text.as_bytes(), |text| import::stg(text, Duration::from_secs(1)).map(Some));
     }
 }
 
 #[test]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn damaged_logs() {
     let name = "swf/hpc2n-excerpt.swf.xz";
-    let Some(original) = shared(name) else { return };
+    let original = shared(name);
     survive(name, &original, |text| import::swf(text).map(|_| None));
 }

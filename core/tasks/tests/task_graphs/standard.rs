@@ -14,8 +14,8 @@ use crate::{shared, text};
 const UNIT: Duration = Duration::from_nanos(1);
 
 /// The texts of the graphs, by their names in the archive.
-pub(crate) fn files() -> Option<BTreeMap<String, String>> {
-    let bytes = shared("stg/stg-50.tar.xz")?;
+pub(crate) fn files() -> BTreeMap<String, String> {
+    let bytes = shared("stg/stg-50.tar.xz");
     let mut files = BTreeMap::new();
     for file in tar::Archive::new(bytes.as_slice()).entries().expect("an archive") {
         let mut file = file.expect("a file");
@@ -27,21 +27,21 @@ pub(crate) fn files() -> Option<BTreeMap<String, String>> {
         }
     }
     assert_eq!(files.len(), 180);
-    Some(files)
+    files
 }
 
 /// The graphs by their names.
-fn graphs() -> Option<BTreeMap<String, TaskGraph>> {
+fn graphs() -> BTreeMap<String, TaskGraph> {
     let read = |(name, text): (String, String)| {
         let graph = import::stg(&text, UNIT).unwrap_or_else(|error| panic!("{name}: {error}"));
         (name, graph)
     };
-    Some(files()?.into_iter().map(read).collect())
+    files().into_iter().map(read).collect()
 }
 
 /// By graph, the optimal makespan; where it is not known, the greatest that is proved to be reached by none.
-fn optima(processors: usize) -> Option<BTreeMap<String, u64>> {
-    let table = text(shared(&format!("stg/optimal/Case50_{processors}_OPT.csv"))?);
+fn optima(processors: usize) -> BTreeMap<String, u64> {
+    let table = text(shared(&format!("stg/optimal/Case50_{processors}_OPT.csv")));
     let row = |line: &str| {
         let mut cells = line.trim().split(',');
         let mut cell = || cells.next().expect("at least three cells").to_owned();
@@ -51,12 +51,13 @@ fn optima(processors: usize) -> Option<BTreeMap<String, u64>> {
     };
     let optima: BTreeMap<_, _> = table.lines().filter(|line| !line.trim().is_empty()).map(row).collect();
     assert_eq!(optima.len(), 180);
-    Some(optima)
+    optima
 }
 
 #[test]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn the_graphs_are_read_as_published() {
-    let Some(graphs) = graphs() else { return };
+    let graphs = graphs();
     let graph = &graphs["50/rand0065.stg"];
     // As the comments of the file say: 50 tasks and two dummies, 135 edges and 22 of dummies, 11.44 on average, and the
     // critical path.
@@ -67,11 +68,12 @@ fn the_graphs_are_read_as_published() {
 }
 
 #[test]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn no_policy_beats_the_optimum_and_greedy_lists_obey_graham() {
-    let Some(graphs) = graphs() else { return };
+    let graphs = graphs();
     // How much longer than the optimum lists by b-level are, on average, in per cent.
     for (processors, expected) in [(2_usize, 0.731), (4, 1.155), (8, 1.251), (16, 0.0)] {
-        let Some(optima) = optima(processors) else { return };
+        let optima = optima(processors);
         let costs = Costs::identical(processors);
         let mut excess = 0.0;
         for (name, graph) in &graphs {

@@ -46,10 +46,11 @@ const PUBLISHED: [Published; 3] = [
 ];
 
 #[test]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn workflows_are_read_as_published_and_can_be_scheduled() {
     for published in PUBLISHED {
         let file = published.file;
-        let Some(bytes) = shared(&format!("workflows/{file}")) else { return };
+        let bytes = shared(&format!("workflows/{file}"));
         let graph = import::wfcommons(&text(bytes)).unwrap_or_else(|error| panic!("{file}: {error}"));
         assert_eq!((graph.len(), graph.edges().count()), (published.tasks, published.edges), "{file}");
         assert_eq!(graph.edges().map(|edge| edge.data.0).sum::<u64>(), published.data, "{file}");
@@ -80,11 +81,12 @@ fn workflows_are_read_as_published_and_can_be_scheduled() {
 
 /// Counted apart with grep.
 #[test]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn other_formats_are_read_as_published() {
     for (file, tasks, edges) in
         [("dslab-cybershake-100.xml", 100, 192), ("dslab-daggen-100-0.5-0.9-0.10-2.dot", 102, 142)]
     {
-        let Some(bytes) = shared(&format!("workflows/{file}")) else { return };
+        let bytes = shared(&format!("workflows/{file}"));
         let workflow = import::workflow(&text(bytes), Duration::from_secs(1)).unwrap();
         assert_eq!((workflow.graph.len(), workflow.graph.edges().count()), (tasks, edges), "{file}");
     }
@@ -92,8 +94,9 @@ fn other_formats_are_read_as_published() {
 
 /// Counted apart with awk: 3,170 lines of a job, of which 3,145 tell the run time.
 #[test]
+#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
 fn a_log_is_read_as_published() {
-    let Some(bytes) = shared("swf/hpc2n-excerpt.swf.xz") else { return };
+    let bytes = shared("swf/hpc2n-excerpt.swf.xz");
     let arrivals = import::swf(&text(bytes)).unwrap();
     assert_eq!(arrivals.len(), 3_170);
     let first = Arrival {

@@ -1,0 +1,216 @@
+//! Scenarios in `cargo test`: many seeds in one call, which fails with the command that repeats a violation.
+
+use std::fmt::Write as _;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use seedbed_contract::Subject;
+use seedbed_contract::settings::Value;
+use seedbed_reports::Experiment as Tables;
+use seedbed_runner::format::{Document, Report};
+use seedbed_runner::hunt::{Finding, Search, Target, shrink};
+use seedbed_runner::run::{Experiment, Registry, Request, Results, Seeds, Source, run_all};
+
+/// Tests a protocol with the scenario of a file.
+///
+/// The path is relative to the folder of the package. The scenario's key `protocol` sets the name of the protocol.
+pub fn check<P: Subject>(file: impl AsRef<Path>) -> Check {
+    Check::of_file(file.as_ref(), registry_with::<P>)
+}
+
+/// Tests a protocol with a scenario that is given as text.
+pub fn check_str<P: Subject>(scenario: &str) -> Check {
+    Check::of_text(scenario, registry_with::<P>)
+}
+
+/// Does what `seedbed hunt FILE --runs N` does, at every point of the scenario. Short for `check(file).hunt(runs)`.
+///
+/// # Panics
+/// If a check is violated. The message contains the shrunk scenario.
+#[track_caller]
+pub fn hunt<P: Subject>(file: impl AsRef<Path>, runs: u64) {
+    check::<P>(file).hunt(runs);
+}
+
+fn registry_with<P: Subject>(name: &'static str) -> Registry {
+    Registry::default().with::<P>(name)
+}
+
+/// A test of a protocol with a scenario. [`seeds`](Check::seeds) runs it.
+#[derive(Debug)]
+#[must_use = "nothing runs before `seeds` or `hunt`"]
+pub struct Check {
+    /// The scenario's file, or the one that is written if somebody has to repeat a run.
+    file: PathBuf,
+    text: Option<String>,
+    request: Request,
+    register: fn(&'static str) -> Registry,
+}
+
+/// The name of the protocol under test, if the scenario has no key `protocol` outside its sweep.
+const UNNAMED: &str = "tested";
+/// So many violations are told.
+const TOLD_MAX: usize = 5;
+
+impl Check {
+    /// What [`check`] returns, with other protocols beside that under test. `register` gets the name that the scenario gives
+    /// its protocol.
+    pub fn of_file(file: &Path, register: fn(&'static str) -> Registry) -> Self {
+        Self { file: file.into(), text: None, request: Request::default(), register }
+    }
+
+    /// The same for a scenario that is given as text.
+    pub fn of_text(scenario: &str, register: fn(&'static str) -> Registry) -> Self {
+        let mut hasher = DefaultHasher::new();
+        scenario.hash(&mut hasher);
+        let file = std::env::temp_dir().join(format!("seedbed-check-{:016x}.toml", hasher.finish()));
+        Self { text: Some(scenario.into()), ..Self::of_file(&file, register) }
+    }
+
+    /// Sets a key of the scenario, or selects one value of an axis of its sweep, like `--set`.
+    pub fn set(mut self, key: &str, value: impl ToString) -> Self {
+        self.request.sets.push((key.into(), value.to_string()));
+        self
+    }
+
+    /// Applies the scenario's `[quick]` table, which makes runs shorter or fewer.
+    pub fn quick(mut self) -> Self {
+        self.request.is_quick = true;
+        self
+    }
+
+    /// Runs every point of the scenario with these seeds, in parallel on all cores.
+    ///
+    /// # Panics
+    /// If a check is violated. The message contains the name of the check, the seed, and the command that
+    /// repeats the run event by event. Also if the scenario is invalid, or `seeds` is empty.
+    #[track_caller]
+    pub fn seeds(self, seeds: Range<u64>) {
+        if let Err(said) = self.run(&seeds) {
+            panic!("{said}");
+        }
+    }
+
+    /// Searches so many runs of every point for a violation, with faults of its own choice.
+    ///
+    /// # Panics
+    /// If a check is violated: the message contains the shrunk scenario. Also if the scenario is invalid, or `runs` is 0.
+    #[track_caller]
+    pub fn hunt(self, runs: u64) {
+        assert!(runs > 0, "a hunt needs at least one run");
+        if let Err(said) = self.search(runs) {
+            panic!("{said}");
+        }
+    }
+
+    fn search(&self, runs: u64) -> Result<(), String> {
+        let (experiment, registry) = self.load().map_err(|report| report.render(false))?;
+        for point in &experiment.points {
+            let target = Target::new(&experiment, point, &registry)?;
+            let mut search = Search::new(&target, 0);
+            while search.advance(runs) && search.findings.is_empty() {}
+            if let Some(Finding { case, failure, run, .. }) = search.findings.first() {
+                let (check, text) = (&failure.check, shrink(&target, case, failure).text);
+                return Err(format!(
+                    "run {run} violates {check}. Save this scenario, and run `{} explain FILE`:\n\n{text}",
+                    program()
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn run(mut self, seeds: &Range<u64>) -> Result<(), String> {
+        let seeds: Seeds = format!("{}..{}", seeds.start, seeds.end).parse()?;
+        self.request.seeds = Some(seeds);
+        let (experiment, _) = self.load().map_err(|report| report.render(false))?;
+        let Results { tables, tally } = run_all(&experiment, &|_| ());
+        tables.warnings().for_each(|warning| eprintln!("warning: {warning}"));
+        if tally.broken_runs == 0 && tally.broken_checks == 0 {
+            return Ok(());
+        }
+        if let Some(text) = &self.text {
+            // The command needs a file. Without one, seed and message still tell enough.
+            let _ = std::fs::write(&self.file, text);
+        }
+        Err(told(&tables, tally.broken_runs))
+    }
+
+    fn load(&self) -> Result<(Experiment, Registry), Report> {
+        let document = match &self.text {
+            None => Document::load(&self.file)?,
+            Some(text) => Document::parse("scenario", text)?,
+        };
+        let named = document.root().table().and_then(|table| table.find("protocol"));
+        let registry = match named.map(|node| &node.value) {
+            // A registry keeps names for as long as the program runs.
+            Some(Value::Text(name)) => (self.register)(name.clone().leak()),
+            // A sweep may name the protocol, among those that are built in.
+            _ => (self.register)(UNNAMED),
+        };
+        let file = self.file.canonicalize().unwrap_or_else(|_| self.file.clone());
+        Ok((Experiment::read(&Source::of(document, &file), &registry, self.request.clone())?, registry))
+    }
+}
+
+/// The checks that did not come out as they should, each with the first run that shows it.
+fn told(tables: &Tables, broken_runs: usize) -> String {
+    let mut text = format!("{broken_runs} of {} runs violate a check", tables.runs.len());
+    for check in tables.checks.iter().filter(|check| check.is_unexpected()).take(TOLD_MAX) {
+        let seen = tables.violations.iter().find(|violation| violation.check == check.name);
+        // Writing to a string cannot fail.
+        let _ = match seen {
+            None => write!(text, "\n\u{2717} {}: {}", check.name, check.about),
+            Some(seen) => {
+                let at = seen.at_s.map_or_else(String::new, |at| format!(" at {at} s"));
+                let (name, seed, message) = (&check.name, seen.seed, &seen.message);
+                let command = seen.command.replacen("seedbed", &program(), 1);
+                write!(text, "\n\u{2717} {name}: seed {seed}{at}: {message}\n    {command}")
+            }
+        };
+    }
+    text
+}
+
+/// What runs the binary of the package under test, which must know its protocol: see [`cli`](crate::cli).
+fn program() -> String {
+    match std::env::var("CARGO_PKG_NAME") {
+        Ok(package) => format!("cargo run -p {package} --"),
+        Err(_) => "seedbed".into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_core_elections::raft::Raft;
+
+    use super::*;
+
+    /// An election that is not to be.
+    const SCENARIO: &str = "protocol = \"mine\"\nrun = { duration = \"2s\", heal = \"1s\" }\ncluster.nodes = 3\n[[check]]\n\
+                          metric = \"elections < 1\"\n";
+
+    #[test]
+    fn a_violation_is_told_with_the_command_that_repeats_it() {
+        let said = check_str::<Raft>(SCENARIO).set("cluster.nodes", 2).run(&(5..7)).unwrap_err();
+        let lines: Vec<&str> = said.lines().collect();
+        assert_eq!(lines[0], "2 of 2 runs violate a check");
+        assert!(lines[1].starts_with("\u{2717} elections < 1: seed 5: elections is "), "{said}");
+        let (program, arguments) = lines[2].trim().split_once(" replay ").expect("a command");
+        assert_eq!(program, "cargo run -p seedbed-framework --");
+        assert!(arguments.ends_with(".toml --seed 5 --set cluster.nodes=2 --log -"), "{said}");
+        let file = arguments.split(' ').next().expect("a file");
+        assert_eq!(std::fs::read_to_string(file).expect("it was written for the command"), SCENARIO);
+        std::fs::remove_file(file).expect("a file of the test");
+    }
+
+    #[test]
+    fn a_wrong_scenario_or_no_seed_is_told() {
+        let said = check_str::<Raft>("run.durration = \"2s\"").run(&(0..1)).unwrap_err();
+        assert!(said.contains("did you mean `duration`?"), "{said}");
+        let said = check::<Raft>("nowhere.toml").run(&(0..1)).unwrap_err();
+        assert!(said.contains("nowhere.toml"), "{said}");
+        assert!(check_str::<Raft>(SCENARIO).run(&(3..3)).unwrap_err().contains("contains no seed"));
+    }
+}

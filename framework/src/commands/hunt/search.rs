@@ -1,0 +1,194 @@
+//! `seedbed hunt`, `shrink` and `crashpoints`.
+
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use anyhow::{Context, Error, ensure};
+use clap::Args;
+use rayon::prelude::*;
+use seedbed_contract::Duration;
+use seedbed_runner::hunt::{Finding, Search, Target, crashpoints, shrink};
+use seedbed_runner::run::Registry;
+
+use super::{Chosen, duration, save};
+use crate::commands::progress::Progress;
+use crate::commands::{Done, Verdict, marked, print, program};
+
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  seedbed hunt first.toml --for 30s
+  seedbed hunt kv-flaws --set flaw=stale-reads --runs 500")]
+pub(in crate::commands) struct Hunt {
+    #[command(flatten)]
+    chosen: Chosen,
+    /// Search for this long, in all points of a sweep together. Shrinking takes its own time
+    #[arg(long = "for", value_name = "TIME", default_value = "30s", value_parser = duration)]
+    time: Duration,
+    /// Do so many runs of each point instead: the output is then the same on any machine
+    #[arg(long, value_name = "N", conflicts_with = "time", value_parser = clap::value_parser!(u64).range(1..))]
+    runs: Option<u64>,
+    /// Stop at the first failure
+    #[arg(long)]
+    first: bool,
+    /// Threads. Default: one for each core
+    #[arg(long, value_name = "J", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// The folder for the shrunk scenarios
+    #[arg(long, value_name = "FOLDER", default_value = "found")]
+    out: PathBuf,
+}
+
+/// The most points of a sweep that one hunt goes through.
+const POINTS_MAX: usize = 64;
+
+impl Hunt {
+    pub(super) fn execute(&self, registry: &Registry) -> Done {
+        let experiment = self.chosen.experiment(registry)?;
+        super::refuse_past(&experiment)?;
+        let points = experiment.points.len();
+        ensure!(points <= POINTS_MAX, "{}", crate::commands::replay::choose(&experiment));
+        ensure!(self.out.is_dir() || !self.out.exists(), "{} is not a folder", self.out.display());
+        let pool = rayon::ThreadPoolBuilder::new().num_threads(self.jobs.map_or(0, usize::from)).build()?;
+        let mut is_violated = false;
+        for (point, number) in experiment.points.iter().zip(1..) {
+            let (target, mut name) =
+                (Target::new(&experiment, point, registry).map_err(Error::msg)?, experiment.name());
+            if points > 1 {
+                let labels: Vec<_> =
+                    point.labels.iter().map(|(axis, label)| format!("{axis}={label}")).collect();
+                print(&format!("point {number} of {points}: {}\n", labels.join(", ")))?;
+                name = format!("{name}-{number}");
+            }
+            is_violated |= pool.install(|| self.search(&target, &name, points as u32))?;
+            if is_violated && self.first {
+                break;
+            }
+        }
+        conclude(is_violated)
+    }
+
+    /// Searches one of so many points. Returns whether it has found something.
+    fn search(&self, target: &Target<'_>, name: &str, points: u32) -> anyhow::Result<bool> {
+        let (mut search, began) = (Search::new(target, self.chosen.seed), Instant::now());
+        loop {
+            let known = search.findings.len();
+            let goes_on = search.advance(self.runs.unwrap_or(u64::MAX));
+            for found in &search.findings[known..] {
+                eprintln!("found {} after {:.2} s", found.failure.check, began.elapsed().as_secs_f64());
+            }
+            if !goes_on
+                || (self.runs.is_none() && self.time < (began.elapsed() * points).into())
+                || (self.first && !search.findings.is_empty())
+            {
+                break;
+            }
+        }
+        eprintln!("{:.0} runs per second", search.runs as f64 / began.elapsed().as_secs_f64());
+        if search.undecided > 0 {
+            print(&format!(
+                "note: `linearizable` had no verdict in {} runs: use more keys, or fewer clients\n",
+                search.undecided
+            ))?;
+        }
+        report(name, target, (search.runs, &search.findings), &self.out)
+    }
+}
+
+fn conclude(is_violated: bool) -> Done {
+    if !is_violated {
+        return Ok(Verdict::Holds);
+    }
+    print(&format!("see why: {} explain FILE\n", program())).map(|()| Verdict::Violated)
+}
+
+/// Shrinks and saves the findings. Returns whether there are any.
+fn report(
+    scenario: &str,
+    target: &Target<'_>,
+    (runs, findings): (u64, &[Finding]),
+    out: &Path,
+) -> anyhow::Result<bool> {
+    if findings.is_empty() {
+        return print(&marked(&format!("\u{2713} every check holds in {runs} runs\n"))).map(|()| false);
+    }
+    std::fs::create_dir_all(out).with_context(|| format!("cannot create the folder {}", out.display()))?;
+    eprintln!("shrinking, which may take a minute");
+    let all: Vec<_> = findings.par_iter().map(|it| shrink(target, &it.case, &it.failure)).collect();
+    for (Finding { failure, run, count, .. }, shrunk) in findings.iter().zip(all) {
+        let mut name = failure.check.replace(|c: char| !c.is_alphanumeric(), "-");
+        if findings.iter().any(|it| it.failure.check == failure.check && it.run < *run) {
+            name = format!("{name}-{run}");
+        }
+        let path = out.join(format!("{scenario}-{name}.toml"));
+        save(&path, &shrunk.text)?;
+        let (check, said) = (&failure.check, shrunk.failure.message.lines().next().unwrap_or_default());
+        print(&marked(&format!(
+            "\u{2717} {check}: {count} of {runs} runs, first in run {run}: {} ({shrunk})\n    {said}\n",
+            path.display()
+        )))?;
+    }
+    Ok(true)
+}
+
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  seedbed shrink kv-flaws --set flaw=old-terms --seed 1 --out small.toml")]
+pub(in crate::commands) struct Shrink {
+    #[command(flatten)]
+    chosen: Chosen,
+    /// Write the scenario to this file. Default: standard output
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+}
+
+impl Shrink {
+    pub(super) fn execute(&self, registry: &Registry) -> Done {
+        let (experiment, target) = self.chosen.load(registry)?;
+        super::refuse_past(&experiment)?;
+        let (seed, case) = (self.chosen.seed, target.seed(self.chosen.seed));
+        let failure = case.failure().with_context(|| {
+            format!(
+                "seed {seed} violates no promise and no condition: `{} hunt` searches for a run that does",
+                program()
+            )
+        })?;
+        let shrunk = shrink(&target, &case, &failure);
+        self.out.as_ref().map_or_else(|| print(&shrunk.text), |path| self.chosen.save(path, &shrunk.text))?;
+        eprintln!("{}: {shrunk}", failure.check);
+        Ok(Verdict::Holds)
+    }
+}
+
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  seedbed crashpoints first.toml --seed 3 --set run.duration=5s")]
+pub(in crate::commands) struct Crashpoints {
+    #[command(flatten)]
+    chosen: Chosen,
+    /// How long the node stays down
+    #[arg(long, value_name = "TIME", default_value = "1ms", value_parser = duration)]
+    down: Duration,
+    /// How long the run goes on after the crash, before it heals or ends
+    #[arg(long = "for", value_name = "TIME", default_value = "2s", value_parser = duration)]
+    length: Duration,
+    /// The folder for the shrunk scenarios
+    #[arg(long, value_name = "FOLDER", default_value = "found")]
+    out: PathBuf,
+}
+
+impl Crashpoints {
+    pub(super) fn execute(&self, registry: &Registry) -> Done {
+        let (experiment, target) = self.chosen.load(registry)?;
+        super::refuse_past(&experiment)?;
+        let mut progress = None;
+        let found =
+            crashpoints(&target.seed(self.chosen.seed), (self.down, self.length), &mut |done, all| {
+                progress
+                    .get_or_insert_with(|| Progress::new(&experiment.name(), all, "crashes", None))
+                    .at(done);
+            });
+        progress.inspect(Progress::finish);
+        let (runs, findings) = found.map_err(Error::msg)?;
+        conclude(report(&experiment.name(), &target, (runs, &findings), &self.out)?)
+    }
+}

@@ -1,0 +1,75 @@
+//! What an interrupted `seedbed run` says: its finished runs are not lost.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The experiment that is running.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Running(Arc<Mutex<Option<State>>>, Arc<AtomicBool>);
+
+#[derive(Debug)]
+struct State {
+    name: String,
+    folder: PathBuf,
+    /// How many of its runs are on the disk.
+    kept: Arc<AtomicUsize>,
+    all: usize,
+    /// Whether the process must end itself: another part of it may have something to remove first.
+    ends: bool,
+}
+
+impl Running {
+    /// An experiment begins, or its next round.
+    pub(super) fn begin(
+        &self,
+        name: &str,
+        folder: &Path,
+        (kept, all): (Arc<AtomicUsize>, usize),
+        ends: bool,
+    ) {
+        let (name, folder) = (name.to_owned(), folder.to_path_buf());
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some(State { name, folder, kept, all, ends });
+    }
+
+    /// Whether a signal has asked this process to stop.
+    pub(super) fn is_interrupted(&self) -> bool {
+        self.1.load(Ordering::Relaxed)
+    }
+
+    /// Nothing runs any more.
+    pub(super) fn end(&self) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+
+    /// Tells it when a signal asks this process to stop, and ends the process.
+    pub(super) fn listen(&self) -> std::io::Result<()> {
+        use std::io::Write;
+        use std::time::Duration;
+
+        /// The journal has written what it got by then.
+        const WRITTEN: Duration = Duration::from_millis(200);
+        let signals = seedbed_runner::signals::Signals::listen()?;
+        let (state, is_interrupted) = (self.clone(), Arc::clone(&self.1));
+        let wait = move || {
+            let Some(signal) = signals.next() else { return };
+            is_interrupted.store(true, Ordering::Relaxed);
+            let state = state.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+            std::thread::sleep(WRITTEN);
+            if let Some(State { name, folder, kept, all, .. }) = &state {
+                let done = kept.load(Ordering::Relaxed);
+                // Nobody may be listening.
+                let _ = writeln!(
+                    std::io::stderr(),
+                    "\n{name}: interrupted after {done} of {all} runs, which are kept in {}. The same command goes on.",
+                    folder.display()
+                );
+            }
+            if state.is_none_or(|state| state.ends) {
+                std::process::exit(128 + signal);
+            }
+        };
+        std::thread::Builder::new().name("interrupt".into()).spawn(wait).map(drop)
+    }
+}

@@ -1,0 +1,100 @@
+//! `seedbed new`: a scenario or a protocol to start from.
+
+mod protocol;
+
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use clap::Args;
+use seedbed_contract::settings::nearest;
+use seedbed_runner::library::{self, Builtin, Library};
+use seedbed_runner::run::Registry;
+
+use super::{Done, Verdict, print, program};
+
+/// Write a commented scenario, or a crate with a protocol, as a starting point.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  seedbed new first.toml
+  seedbed new regions.toml --from quickstart
+  seedbed new --protocol paxos")]
+pub(super) struct New {
+    /// The file to write. The command never overwrites a file.
+    #[arg(required_unless_present = "protocol", conflicts_with = "protocol")]
+    file: Option<PathBuf>,
+    /// The built-in scenario or cluster to copy, with the data files that it needs. `seedbed list` shows all.
+    #[arg(long, value_name = "NAME", default_value = "template")]
+    from: String,
+    /// Write a crate with this name instead, into a folder of the same name: a small protocol, a scenario and
+    /// tests.
+    #[arg(long, value_name = "NAME", conflicts_with = "from")]
+    protocol: Option<String>,
+    /// The source of seedbed for the crate's dependency. Default: the source of this program.
+    #[arg(long, value_name = "FOLDER|URL", requires = "protocol")]
+    seedbed: Option<String>,
+}
+
+impl New {
+    pub(super) fn execute(&self, registry: &Registry) -> Done {
+        match (&self.protocol, &self.file) {
+            (Some(name), _) => protocol::write(name, self.seedbed.as_deref(), registry),
+            (None, Some(file)) => self.copy(file, registry.library()),
+            (None, None) => bail!("name a file to write, or a protocol with --protocol"),
+        }
+    }
+
+    fn copy(&self, path: &Path, library: &Library) -> Done {
+        let known = |texts| library::find(texts, &self.from);
+        let (text, verb) = match (known(library.scenarios), known(library.clusters)) {
+            (Some(scenario), _) => (scenario, "run"),
+            (None, Some(cluster)) => (cluster, "up"),
+            (None, None) => bail!("{}", unknown(&self.from, library)),
+        };
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let beside = text.data().filter(|data| !is_there(&folder.join(data.name), data));
+        let files: Vec<_> = beside
+            .map(|data| (folder.join(data.name), data.text))
+            .chain([(path.to_path_buf(), text.text)])
+            .collect();
+        write(&files)?;
+        let file = path.display();
+        print(&format!("wrote {file}. Edit it, then run: {} {verb} {file}\n", program()))?;
+        Ok(Verdict::Holds)
+    }
+}
+
+fn unknown(name: &str, library: &Library) -> String {
+    if library.scenarios.is_empty() {
+        return format!("this program has no built-in scenarios: {}", library.larger_program);
+    }
+    let names = library.scenarios.iter().chain(library.clusters).map(|text| text.name);
+    let hint =
+        nearest(name, names.clone()).map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
+    let names = names.collect::<Vec<_>>().join(", ");
+    let advice = library.elsewhere().map_or_else(String::new, |advice| format!("\nhelp: {advice}"));
+    format!("unknown built-in scenario or cluster `{name}`: expected one of {names}{hint}{advice}")
+}
+
+/// Whether the file has been written before, with the same text.
+fn is_there(path: &Path, text: &Builtin) -> bool {
+    fs::read(path).is_ok_and(|there| there == text.text.as_bytes())
+}
+
+/// Writes files and the folders that they are in; if one exists, none is written.
+fn write(files: &[(PathBuf, impl AsRef<[u8]>)]) -> anyhow::Result<()> {
+    if let Some((path, _)) = files.iter().find(|(path, _)| path.symlink_metadata().is_ok()) {
+        bail!(
+            "{} exists already, and nothing was written: choose another name, or remove it",
+            path.display()
+        );
+    }
+    for (path, text) in files {
+        let cannot = || format!("cannot write {}", path.display());
+        path.parent().map_or(Ok(()), fs::create_dir_all).with_context(cannot)?;
+        let mut file = File::create_new(path).with_context(cannot)?;
+        file.write_all(text.as_ref()).with_context(cannot)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,230 @@
+//! `seedbed new --protocol NAME`: a crate of one's own, made of the example `rumour`.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use seedbed_runner::run::Registry;
+
+use crate::commands::{Done, Verdict, print};
+
+/// The files of the new crate. A package cannot hold files of another one, so three of them are copies of those in the example.
+const FILES: [(&str, &str); 7] = [
+    ("Cargo.toml", include_str!("../../../template/manifest.toml")),
+    ("README.md", include_str!("../../../template/README.md")),
+    ("rumour.toml", include_str!("../../../template/scenario.toml")),
+    ("src/main.rs", include_str!("../../../template/main.rs")),
+    ("src/protocol.rs", include_str!("../../../template/protocol.rs")),
+    ("src/tests.rs", include_str!("../../../template/tests.rs")),
+    (".gitignore", "/target\n/results\n/found\n/.seedbed\n"),
+];
+
+/// Where the example names itself; elsewhere a rumour is a rumour.
+const NAMES: [&str; 5] = ["\"rumour\"", "rumour.toml", "list rumour", "# rumour", "`rumour run"];
+
+/// A package of Seedbed on which the new crate can depend.
+struct Package {
+    /// The word that stands for it in the manifest of the template.
+    mark: &'static str,
+    name: &'static str,
+    /// Its folder in the repository.
+    folder: &'static str,
+}
+
+const PACKAGES: [Package; 2] = [
+    Package { mark: "FRAMEWORK", name: "seedbed-framework", folder: "framework" },
+    Package { mark: "REAL", name: "seedbed-real", folder: "real" },
+];
+
+/// Names of crates and folders that cargo or the compiler takes for something else.
+const TAKEN: [&str; 12] = [
+    "alloc",
+    "build",
+    "core",
+    "deps",
+    "examples",
+    "incremental",
+    "proc_macro",
+    "seedbed",
+    "serde",
+    "std",
+    "test",
+    "tokio",
+];
+
+/// Writes the crate into a new folder of its name. `seedbed` is the folder or the address where this
+/// project's source is.
+pub(super) fn write(name: &str, seedbed: Option<&str>, registry: &Registry) -> Done {
+    let is_name = name.starts_with(|first: char| first.is_ascii_lowercase())
+        && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
+    if !is_name {
+        bail!(
+            "`{name}` is not a valid crate name: begin with a lower-case letter, and use letters, digits, `-` and `_`"
+        );
+    }
+    if TAKEN.contains(&name) || registry.find(name).is_some() {
+        bail!("`{name}` is a built-in protocol or a reserved name: choose another name");
+    }
+    let source = match seedbed {
+        Some(said) => Source::of(said)?,
+        None => Source::of_this_program().context(
+            "cannot find the source of this program: name its folder, or the URL of its repository, with --seedbed",
+        )?,
+    };
+    let files =
+        FILES.map(|(path, text)| (Path::new(name).join(named(path, name)), made(text, name, &source)));
+    super::write(&files)?;
+    print(&format!(
+        "wrote {name}/: a protocol, a scenario and tests, with seedbed from {source}. Next:
+  cd {name}
+  cargo run -- run {name}.toml
+  cargo test
+The first build takes a minute or two.\n",
+    ))?;
+    Ok(Verdict::Holds)
+}
+
+/// A text of the example under another name.
+fn named(text: &str, name: &str) -> String {
+    NAMES.iter().fold(text.to_owned(), |text, place| text.replace(place, &place.replace("rumour", name)))
+}
+
+/// The same as part of a crate that stands alone.
+fn made(text: &str, name: &str, source: &Source) -> String {
+    PACKAGES.iter().fold(named(text, name), |text, package| {
+        text.replace(&format!("{{ {} }}", package.mark), &format!("{{ {} }}", source.dependency(package)))
+    })
+}
+
+/// Where a crate finds this one.
+#[derive(Debug, PartialEq)]
+enum Source {
+    Folder(PathBuf),
+    Repository { url: String, commit: Option<String> },
+}
+
+impl Source {
+    /// A folder or an address, as a person says it.
+    fn of(said: &str) -> Result<Self> {
+        if said.contains("://") || said.starts_with("git@") {
+            return Ok(Self::Repository { url: said.into(), commit: None });
+        }
+        let folder = Path::new(said).canonicalize().with_context(|| format!("--seedbed {said}"))?;
+        if !is_ours(&folder) {
+            bail!(
+                "--seedbed {said}: this folder does not hold the crate `seedbed`; name the folder of its Cargo.toml"
+            );
+        }
+        Ok(Self::Folder(folder))
+    }
+
+    /// The checkout that this program lies in or is called in, the source that `cargo install` has noted, or the checkout
+    /// that the program was built from.
+    fn of_this_program() -> Option<Self> {
+        let program = std::env::current_exe().unwrap_or_default();
+        let here = std::env::current_dir().unwrap_or_default();
+        let checkout = |folder: &Path| is_ours(folder).then(|| Self::Folder(folder.into()));
+        let installed = || {
+            Self::installed(&std::fs::read_to_string(program.parent()?.parent()?.join(".crates.toml")).ok()?)
+        };
+        let built_from = || checkout(Path::new(env!("CARGO_MANIFEST_DIR")).parent()?);
+        program.ancestors().chain(here.ancestors()).find_map(checkout).or_else(installed).or_else(built_from)
+    }
+
+    /// Reads the record of `cargo install`: a line `"NAME VERSION (SOURCE)" = [PROGRAMS]` for each package.
+    fn installed(record: &str) -> Option<Self> {
+        let line = record.lines().find_map(|line| line.strip_prefix("\"seedbed "))?;
+        let source = line.split_once('(')?.1.split_once(')')?.0;
+        if let Some(folder) = source.strip_prefix("path+file://") {
+            return Some(PathBuf::from(folder)).filter(|folder| is_ours(folder)).map(Self::Folder);
+        }
+        let address = source.strip_prefix("git+")?;
+        let (url, commit) = address.split_once('#').unzip();
+        let url = url.unwrap_or(address);
+        let url = url.split_once('?').map_or(url, |(url, _)| url);
+        Some(Self::Repository { url: url.into(), commit: commit.map(Into::into) })
+    }
+
+    /// What the manifest says of it.
+    fn dependency(&self, package: &Package) -> String {
+        // A text in JSON is one in TOML, too.
+        let text = |text: &str| serde_json::Value::from(text).to_string();
+        let place = match self {
+            Self::Folder(folder) => {
+                format!("path = {}", text(&folder.join(package.folder).to_string_lossy()))
+            }
+            Self::Repository { url, commit: None } => format!("git = {}", text(url)),
+            Self::Repository { url, commit: Some(commit) } => {
+                format!("git = {}, rev = {}", text(url), text(commit))
+            }
+        };
+        format!("package = {}, {place}", text(package.name))
+    }
+}
+
+impl std::fmt::Display for Source {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Folder(folder) => write!(f, "{}", folder.display()),
+            Self::Repository { url, .. } => f.write_str(url),
+        }
+    }
+}
+
+/// Whether the folder holds the source of this crate.
+fn is_ours(folder: &Path) -> bool {
+    let manifest = std::fs::read_to_string(folder.join("Cargo.toml"));
+    manifest.is_ok_and(|text| text.lines().any(|line| line.trim() == "name = \"seedbed\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_record_of_an_installation_names_the_source() {
+        let of = |source: &str| {
+            Source::installed(&format!("[v1]\n\"seedbed 0.1.0 ({source})\" = [\"seedbed\"]\n"))
+        };
+        let here = Path::new(env!("CARGO_MANIFEST_DIR")).parent().and_then(Path::to_str).expect("a checkout");
+        assert_eq!(of(&format!("path+file://{here}")), Some(Source::Folder(here.into())));
+        assert_eq!(of("path+file:///nowhere"), None);
+        let git = of("git+https://example.org/seedbed?branch=main#0123abc").expect("it is there");
+        assert_eq!(
+            git.dependency(&PACKAGES[1]),
+            "package = \"seedbed-real\", git = \"https://example.org/seedbed\", rev = \"0123abc\""
+        );
+        assert_eq!(of("registry+https://example.org/index"), None);
+        assert_eq!(Source::installed("[v1]\n\"other 0.1.0 (registry+https://example.org)\" = []\n"), None);
+    }
+
+    #[test]
+    fn no_part_of_the_crate_keeps_the_name_of_the_example() {
+        let source = Source::Repository { url: "https://example.org/seedbed".into(), commit: None };
+        let made = FILES.map(|(path, text)| (named(path, "paxos"), made(text, "paxos", &source)));
+        for (path, text) in &made {
+            assert!(NAMES.iter().all(|name| !text.contains(name) && !path.contains(name)), "{path}\n{text}");
+        }
+        let manifest = &made[0].1;
+        assert!(
+            manifest.contains(
+                "\nseedbed = { package = \"seedbed-framework\", git = \"https://example.org/seedbed\" }"
+            ),
+            "{manifest}"
+        );
+        assert!(manifest.contains("[workspace]") && manifest.contains("name = \"paxos\""), "{manifest}");
+    }
+
+    /// The tests of the workspace compile and run the example.
+    #[test]
+    fn the_copies_are_those_of_the_example() {
+        let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/rumour");
+        let copies = ["rumour.toml", "src/protocol.rs", "src/tests.rs"];
+        for (path, text) in FILES.iter().filter(|(path, _)| copies.contains(path)) {
+            assert_eq!(
+                &std::fs::read_to_string(example.join(path)).expect("the example is there"),
+                text,
+                "{path}"
+            );
+        }
+    }
+}

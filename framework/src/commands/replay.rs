@@ -1,0 +1,225 @@
+//! `seedbed replay`: one run again, event by event.
+
+use std::fs::File;
+use std::io::{BufWriter, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use clap::Args;
+use seedbed_reports::Drawing;
+use seedbed_runner::run::{
+    ARBITRARY, Engine, Experiment, Point, Registry, Replay as Repeat, Request, RunOutcome, Seeds,
+    read_faults, replay,
+};
+use seedbed_sim::fault::Timed;
+
+use super::repeated::earlier;
+use super::{Done, Verdict, assignment, marked, print, program};
+
+/// Repeat one run of a scenario event by event, or replay the recorded inputs of real nodes.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  seedbed replay quickstart --seed 3 --set protocol=raft --log - | less
+  seedbed replay quickstart --seed 3 --set protocol=raft --save-faults faults.jsonl
+  seedbed replay quickstart --seed 3 --set protocol=raft --faults faults.jsonl
+  seedbed replay quickstart --seed 3 --set protocol=raft --record recordings/
+  seedbed replay recordings/ --node 0
+  seedbed replay .seedbed/elections")]
+pub(super) struct Replay {
+    /// A scenario file, the name of a built-in scenario, `-` for standard input, or a folder of recordings.
+    #[arg(value_name = "FILE|FOLDER")]
+    file: PathBuf,
+    /// The seed of the run to repeat.
+    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    seed: Option<u64>,
+    /// The node whose recorded inputs are replayed. The command compares the effects of each step with the
+    /// recorded ones. Default: all nodes in or below the folder, with their messages matched.
+    #[arg(long, value_name = "K", conflicts_with_all = OF_A_RUN)]
+    node: Option<u32>,
+    /// The service whose recordings are replayed, in the folder of a cloud.
+    #[arg(long, value_name = "NAME", conflicts_with = "node", conflicts_with_all = OF_A_RUN)]
+    service: Option<String>,
+    /// Set a key of the scenario, or choose the value of an axis of its sweep.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = assignment)]
+    set: Vec<(String, String)>,
+    /// Apply the file's [quick] table, which makes runs shorter or fewer.
+    #[arg(long)]
+    quick: bool,
+    /// Apply exactly the faults in this file, one per line in JSON, instead of those of the scenario.
+    #[arg(long, value_name = "FILE")]
+    faults: Option<PathBuf>,
+    /// Write the faults of the run to this file, in the format that --faults reads.
+    #[arg(long, value_name = "FILE")]
+    save_faults: Option<PathBuf>,
+    /// Write all events, one per line, to this file, or to standard output (`-`).
+    #[arg(long, value_name = "-|PATH")]
+    log: Option<PathBuf>,
+    /// Draw a Gantt chart of the jobs on each core to this file: PNG or PDF if its name ends so, otherwise SVG.
+    #[arg(long, value_name = "PATH")]
+    gantt: Option<PathBuf>,
+    /// Include the contents of messages in the digest, which then differs from that in runs.csv.
+    #[arg(long)]
+    audit: bool,
+    /// Record the inputs of all nodes in this new folder, for `whatif` and `diverge`.
+    #[arg(long, value_name = "FOLDER", requires = "seed", conflicts_with_all = ["faults", "log", "audit"])]
+    record: Option<PathBuf>,
+    /// The engine of the run that is recorded.
+    #[arg(long, value_enum, requires = "record")]
+    engine: Option<super::run::Chosen>,
+}
+
+/// What only the run of a scenario can use.
+const OF_A_RUN: [&str; 8] = ["seed", "set", "quick", "faults", "save_faults", "log", "gantt", "audit"];
+
+impl Replay {
+    pub(super) fn execute(&self, cli: &crate::Cli) -> Done {
+        let registry = cli.registry();
+        if let Some(seed) = self.seed {
+            return self.run(seed, registry);
+        }
+        let has_option = !self.set.is_empty() || self.quick || self.audit;
+        let has_file =
+            [&self.faults, &self.save_faults, &self.log, &self.gantt].iter().any(|path| path.is_some());
+        if self.node.is_none() && (!self.file.is_dir() || has_option || has_file) {
+            bail!(
+                "name the run of a scenario with --seed <S>, or a folder of recordings without further options"
+            );
+        }
+        cli.recording_tools()?.replay(&self.file, self.node, self.service.as_deref(), registry)
+    }
+
+    /// Records the run, if that is asked. A copy of its scenario lies beside the recordings.
+    fn record(&self, experiment: &Experiment, seed: u64) -> anyhow::Result<Option<RunOutcome>> {
+        let Some(folder) = &self.record else { return Ok(None) };
+        if folder.read_dir().map_or(folder.exists(), |mut entries| entries.next().is_some()) {
+            bail!("{} is not an empty folder: choose another one for the recordings", folder.display());
+        }
+        let outcome = experiment.points[0]
+            .ready
+            .record(seed, experiment.request.engine, folder)
+            .map_err(anyhow::Error::msg)?;
+        super::results::write_copy(experiment, folder).map(|()| Some(outcome))
+    }
+
+    fn run(&self, seed: u64, registry: &Registry) -> Done {
+        let seeds = Some(Seeds(seed..seed.saturating_add(1)));
+        let (sets, is_quick) = (self.set.clone(), self.quick);
+        let engine = self.engine.map_or(Engine::Sim, Engine::from);
+        let request = Request { sets, is_quick, seeds, engine, program: program(), file: None };
+        let experiment = Experiment::load(&self.file, registry, request)?;
+        super::check::warn(&experiment);
+        let [point] = experiment.points.as_slice() else {
+            bail!("{}", choose(&experiment));
+        };
+        self.gantt.as_deref().map(check_gantt).transpose()?;
+        let nodes = point.scenario.cluster.nodes;
+        let faults = self.faults.as_deref().map(|path| read_faults(path, nodes)).transpose()?;
+        let log = self.log.as_deref().map(open_log).transpose()?;
+        let is_same_run = faults.is_none() && !self.audit && engine == Engine::Sim;
+        let (outcome, written) = match self.record(&experiment, seed)? {
+            Some(outcome) => (outcome, Ok(())),
+            None => replay(point, seed, Repeat { faults, audit: self.audit, log }),
+        };
+        match written {
+            // Its reader has seen enough.
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => {}
+            written => written.context("cannot write the log")?,
+        }
+        if let Some(path) = &self.save_faults {
+            save_faults(path, &outcome.faults)?;
+        }
+        if let Some(path) = &self.gantt {
+            let drawn = experiment.gantt(point, seed, &outcome)?;
+            save_gantt(path, drawn.with_context(|| no_bars(&point.scenario.protocol))?)?;
+        }
+        let judged = experiment.judge(point, &outcome);
+        print(&marked(&judged.to_string()))?;
+        let is_repeated = !is_same_run || is_repeated(&experiment, point, seed, &outcome)?;
+        Ok(if judged.holds() && is_repeated { Verdict::Holds } else { Verdict::Violated })
+    }
+}
+
+/// Compares a replay with the run that it repeats, where there is one among the results. False if the
+/// protocol comes to something else each time.
+fn is_repeated(
+    experiment: &Experiment,
+    point: &Point,
+    seed: u64,
+    outcome: &RunOutcome,
+) -> anyhow::Result<bool> {
+    let digest = outcome.digest.map_or_else(String::new, |digest| format!("{digest:016x}"));
+    let Some((folder, before)) = earlier(experiment, point, seed).filter(|(_, before)| *before != digest)
+    else {
+        return Ok(true);
+    };
+    let before = format!("this run had the digest {before} in {}", folder.display());
+    if replay(point, seed, Repeat::default()).0.digest == outcome.digest {
+        // It can be repeated, so something else is behind it.
+        print(&format!("note: {before}: a file that the scenario names may have changed since\n"))?;
+        return Ok(true);
+    }
+    print(&format!("\u{2717} deterministic\n    {before}. {ARBITRARY}\n"))?;
+    Ok(false)
+}
+
+/// What to say when the sweep has not been narrowed to one point.
+pub(super) fn choose(experiment: &Experiment) -> String {
+    let mut text =
+        format!("{} has {} points; choose one:", experiment.path.display(), experiment.points.len());
+    for axis in &experiment.axes {
+        let mut labels: Vec<&str> = Vec::new();
+        let all = experiment.points.iter().flat_map(|point| &point.labels);
+        for (_, label) in all.filter(|(name, _)| name == axis) {
+            if !labels.contains(&label.as_str()) {
+                labels.push(label);
+            }
+        }
+        let shown = labels.iter().take(12).copied().collect::<Vec<_>>().join(" | ");
+        let more = if labels.len() > 12 { " | ..." } else { "" };
+        text.push_str(&format!("\n  --set {axis}={shown}{more}"));
+    }
+    text
+}
+
+fn open_log(path: &Path) -> anyhow::Result<Box<dyn Write + Send>> {
+    if path == Path::new("-") {
+        return Ok(Box::new(BufWriter::new(std::io::stdout())));
+    }
+    let file = File::create(path).with_context(|| format!("cannot write the log to {}", path.display()))?;
+    Ok(Box::new(BufWriter::new(file)))
+}
+
+/// A folder that is not there is told before anything runs.
+fn check_gantt(path: &Path) -> anyhow::Result<()> {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+    if folder.is_some_and(|folder| !folder.is_dir()) || path.is_dir() {
+        bail!(
+            "cannot write the Gantt chart to {}: it must be a file in a folder that exists",
+            path.display()
+        );
+    }
+    Ok(())
+}
+
+fn no_bars(protocol: &str) -> String {
+    format!("cannot draw a Gantt chart: the nodes of `{protocol}` ran no jobs in this run; leave out --gantt")
+}
+
+fn save_gantt(path: &Path, drawn: Drawing) -> anyhow::Result<()> {
+    let ending = path.extension().map(|ending| ending.to_ascii_lowercase());
+    let bytes = match ending.as_ref().and_then(|ending| ending.to_str()) {
+        Some("png") => drawn.png,
+        Some("pdf") => drawn.pdf,
+        _ => drawn.svg.into_bytes(),
+    };
+    std::fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
+}
+
+fn save_faults(path: &Path, faults: &[Timed]) -> anyhow::Result<()> {
+    let mut text = String::new();
+    for fault in faults {
+        text.push_str(&serde_json::to_string(fault)?);
+        text.push('\n');
+    }
+    std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
+}

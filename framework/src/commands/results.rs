@@ -1,0 +1,277 @@
+//! A folder that fills with runs: a new one, one whose experiment was interrupted, or one that gets more seeds. What it
+//! holds is never replaced.
+
+use std::fs::File;
+use std::io::{Write, stderr};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use seedbed_reports as reports;
+use seedbed_runner::run::{Experiment, FinishedRun, Journal, Results, Runs, Shard, Tally};
+
+use super::folder::{self, Folder, RESULTS};
+use super::repeated::{EXPERIMENT, experiment_name};
+use super::{Verdict, marked, print};
+
+/// The runs that are finished while others are not.
+const JOURNAL: &str = "runs.journal";
+/// Its tables are whole.
+const TABLE: &str = "runs.csv";
+
+/// The results of an experiment, as far as there are any.
+pub(super) struct Filling {
+    folder: Folder,
+    /// What is finished.
+    pub(super) runs: Runs,
+    /// How many of these were there before.
+    before: usize,
+    journal: Option<Journal>,
+    /// Whether it holds a part of an experiment, which says nothing of the whole.
+    is_part: bool,
+    /// Whether it has been told that runs cannot be kept.
+    is_warned: AtomicBool,
+}
+
+impl Filling {
+    /// Opens the folder for an experiment, and takes in what it has already: the experiment then has these seeds, too.
+    pub(super) fn open(
+        experiment: &mut Experiment,
+        out: Option<&Path>,
+        shard: Option<Shard>,
+    ) -> Result<Self> {
+        let name = experiment_name(experiment);
+        let home = Path::new(RESULTS).join(experiment.name());
+        let part = shard.map(|part| home.join(format!("shard-{}-of-{}", part.index, part.count)));
+        let folder = match (out.map(PathBuf::from).or(part), interrupted(&home, &asked(experiment, &name))) {
+            (Some(path), _) => Folder::at(path)?,
+            (None, Some(path)) => Folder::again(path, &home)?,
+            (None, None) => Folder::create(&experiment.name(), None)?,
+        };
+        let is_part = shard.is_some();
+        let mut filling = Self::of(folder, is_part);
+        filling.take_in(experiment, &name)?;
+        filling.before = filling.runs.len();
+        Ok(filling)
+    }
+
+    /// A new folder, for runs that have been done elsewhere.
+    pub(super) fn new(experiment: &Experiment, out: Option<&Path>) -> Result<Self> {
+        if let Some(out) = out.filter(|out| out.join(TABLE).exists() || out.join(JOURNAL).exists()) {
+            bail!(
+                "{} holds results already, which are not replaced: name another folder with --out",
+                out.display()
+            );
+        }
+        let folder = Folder::create(&experiment.name(), out)?;
+        Ok(Self::of(folder, false))
+    }
+
+    fn of(folder: Folder, is_part: bool) -> Self {
+        let (runs, is_warned) = (Runs::default(), AtomicBool::new(false));
+        Self { folder, runs, before: 0, journal: None, is_part, is_warned }
+    }
+
+    /// Reads what is there, and refuses what is not of this experiment.
+    fn take_in(&mut self, experiment: &mut Experiment, name: &str) -> Result<()> {
+        let dir = self.folder.path().to_path_buf();
+        let (journal, table) = (dir.join(JOURNAL), dir.join(TABLE));
+        let is_ours = if journal.exists() {
+            Journal::experiment(&journal).is_some_and(|known| known.starts_with(name))
+        } else if table.exists() {
+            folder::noted(&dir, EXPERIMENT).is_some_and(|known| known == name)
+        } else {
+            return self.begin(experiment, name);
+        };
+        if !is_ours {
+            bail!(
+                "{} holds results of another scenario, setting or version of the program, which are not replaced: \
+                 choose another folder with --out, or remove this one",
+                dir.display()
+            );
+        }
+        if journal.exists() {
+            if !Journal::is_free(&journal) {
+                bail!("another process runs this experiment in {}: wait for it, or use --out", dir.display());
+            }
+            let (journal, runs) = Journal::resume(&journal)
+                .with_context(|| format!("cannot go on with the runs in {}", journal.display()))?;
+            self.journal = Some(journal);
+            self.add(runs)?;
+            return self.join_seeds(experiment);
+        }
+        let tables = reports::Experiment::read(&dir)?;
+        self.runs = Runs::of_tables(&tables, experiment).map_err(anyhow::Error::msg)?;
+        self.join_seeds(experiment)?;
+        if self.runs.missing(experiment, Shard::WHOLE).is_empty() {
+            return Ok(());
+        }
+        self.begin(experiment, name)
+    }
+
+    /// The experiment's seeds and those that are there must follow each other.
+    fn join_seeds(&self, experiment: &mut Experiment) -> Result<()> {
+        let seeds = || self.runs.iter().map(FinishedRun::seed);
+        let (Some(first), Some(last)) = (seeds().min(), seeds().max()) else { return Ok(()) };
+        let asked = experiment.seeds.clone();
+        if first > asked.end || asked.start > last + 1 {
+            bail!(
+                "{} holds the seeds {first}..{}, and {}..{} do not follow them: choose seeds that do, or another folder \
+                 with --out",
+                self.folder.path().display(),
+                last + 1,
+                asked.start,
+                asked.end
+            );
+        }
+        experiment.seeds = asked.start.min(first)..asked.end.max(last + 1);
+        Ok(())
+    }
+
+    /// Makes the folder ready for runs: from now on, an interruption loses only those under way.
+    fn begin(&mut self, experiment: &Experiment, name: &str) -> Result<()> {
+        let dir = self.folder.path();
+        write_copy(experiment, dir)?;
+        let journal = Journal::create(&dir.join(JOURNAL), &asked(experiment, name), self.runs.iter())
+            .with_context(|| format!("cannot write to {}", dir.display()))?;
+        self.journal = Some(journal);
+        Ok(())
+    }
+
+    /// The folder to show.
+    pub(super) fn shown(&self) -> &Path {
+        self.folder.shown()
+    }
+
+    /// Keeps a run as soon as it ends.
+    pub(super) fn keep(&self, run: &FinishedRun) {
+        if let Some(journal) = &self.journal {
+            journal.keep(run);
+            if journal.has_failed() && !self.is_warned.swap(true, Ordering::Relaxed) {
+                // Nobody may be listening.
+                let _ = writeln!(
+                    stderr(),
+                    "warning: runs can no longer be kept in {}, and an interruption would lose them: is the disk full?",
+                    self.folder.path().display()
+                );
+            }
+        }
+    }
+
+    /// How many runs are on the disk, now and later.
+    pub(super) fn kept(&self) -> Arc<AtomicUsize> {
+        self.journal.as_ref().map_or_else(|| Arc::new(AtomicUsize::new(self.runs.len())), Journal::kept)
+    }
+
+    pub(super) fn add(&mut self, runs: Vec<FinishedRun>) -> Result<()> {
+        self.runs.add(runs).map_err(anyhow::Error::msg)
+    }
+
+    /// Writes tables, charts and page, and shows the results.
+    pub(super) fn finish(self, experiment: &Experiment, jobs: usize, ran: Duration) -> Result<Verdict> {
+        let Self { folder, runs, before, journal, is_part, .. } = self;
+        let new = runs.len() - before;
+        // What is not in the journal is still in memory.
+        let kept = journal.map_or(Ok(()), Journal::finish);
+        let Results { tables, tally } = runs.results(experiment);
+        let path = folder.path();
+        tables.write(path).with_context(|| format!("cannot write the results to {}", path.display()))?;
+        write_copy(experiment, path)?;
+        let rendered = reports::render(path)?;
+        folder.note_run(experiment, jobs, ran, new)?;
+        // The journal is not needed once the tables are on the disk.
+        if sync(path).is_ok() {
+            let _ = std::fs::remove_file(path.join(JOURNAL));
+        }
+        if let Err(error) = kept {
+            super::tell(
+                &anyhow::Error::new(error).context("the finished runs could not be kept while others ran"),
+            );
+        }
+        if !is_part {
+            print(&marked(&rendered.terminal(folder::width())))?;
+        }
+        let shown = folder.shown();
+        let (plural, more) = (
+            if new == 1 { "" } else { "s" },
+            match before {
+                0 => String::new(),
+                before => format!(" ({before} more were there)"),
+            },
+        );
+        print(&format!(
+            "{new} run{plural} in {:.1} s{more}; results in {}\n  {}\n",
+            ran.as_secs_f64(),
+            shown.display(),
+            shown.join("report.html").display()
+        ))?;
+        Ok(if is_part { Verdict::Holds } else { verdict(tally) })
+    }
+}
+
+/// Makes the files of a folder durable.
+fn sync(dir: &Path) -> std::io::Result<()> {
+    for entry in std::fs::read_dir(dir)? {
+        let path = entry?.path();
+        if path.is_file() {
+            File::open(path)?.sync_all()?;
+        }
+    }
+    if cfg!(unix) { File::open(dir)?.sync_all() } else { Ok(()) }
+}
+
+fn verdict(tally: Tally) -> Verdict {
+    if tally.broken_runs == 0 && tally.broken_checks == 0 { Verdict::Holds } else { Verdict::Violated }
+}
+
+pub(super) fn write_copy(experiment: &Experiment, dir: &Path) -> Result<()> {
+    experiment.write_copy(dir).map_err(|(path, error)| {
+        anyhow::Error::new(error).context(format!("cannot write {}", path.display()))
+    })
+}
+
+/// An experiment with the seeds that the command asks for.
+fn asked(experiment: &Experiment, name: &str) -> String {
+    format!("{name} {}..{}", experiment.seeds.start, experiment.seeds.end)
+}
+
+/// The newest folder of a scenario in which this very command was interrupted.
+fn interrupted(home: &Path, name: &str) -> Option<PathBuf> {
+    let folders = std::fs::read_dir(home).ok()?.filter_map(|entry| Some(entry.ok()?.path()));
+    let is_ours = |path: &PathBuf| {
+        let journal = path.join(JOURNAL);
+        Journal::experiment(&journal).is_some_and(|known| known == name) && Journal::is_free(&journal)
+    };
+    folders.filter(|path| !path.is_symlink() && !is_shard(path)).filter(is_ours).max()
+}
+
+/// Whether this very command was interrupted in the midst of an experiment.
+pub(super) fn is_interrupted(experiment: &Experiment) -> bool {
+    let name = asked(experiment, &experiment_name(experiment));
+    interrupted(&Path::new(RESULTS).join(experiment.name()), &name).is_some()
+}
+
+/// The parts of an experiment have folders of their own.
+fn is_shard(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("shard-"))
+}
+
+/// Refuses a folder without tables, and says why it has none.
+pub(super) fn check_whole(dir: &Path) -> Result<()> {
+    if dir.join(JOURNAL).is_file() {
+        bail!(
+            "the experiment in {} is not finished: repeat its `seedbed run` with the same options, which goes on where it \
+             stopped",
+            dir.display()
+        );
+    }
+    if !dir.join(TABLE).is_file() {
+        bail!(
+            "{} is not a result folder, as it has no runs.csv: name a folder that `seedbed run` wrote",
+            dir.display()
+        );
+    }
+    Ok(())
+}

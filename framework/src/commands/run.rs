@@ -1,0 +1,259 @@
+//! `seedbed run`: every point with every seed, then tables, charts and a page.
+
+use std::io::{Write, stderr};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail};
+use clap::{Args, ValueEnum};
+use seedbed_runner::run::Scratch;
+use seedbed_runner::run::run_some_real;
+use seedbed_runner::run::{
+    Engine, Experiment, FinishedRun, Job, Precision, RUNS_MAX, Registry, Request, Seeds, Shard, run_some,
+};
+
+use super::interrupt::Running;
+use super::progress::{Progress, rounded};
+use super::results::{Filling, is_interrupted};
+use super::shard::Part;
+use super::{Done, Verdict, assignment, print, program, scenarios};
+
+/// Run scenarios: all points of their sweeps with all seeds, in parallel on all cores.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  seedbed run quickstart
+  seedbed run quickstart --seeds 5..25 --jobs 1 --set params.raft.pre_vote=false
+  seedbed run first.toml second.toml --quick")]
+pub struct Run {
+    /// Scenario files, names of built-in scenarios (see `list scenarios`), or `-` for standard input.
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Seeds to run: N for the seeds 0 to N-1, or A..B for the seeds A to B-1. Default: `run.seeds` of the
+    /// file.
+    #[arg(long, value_name = "N|A..B")]
+    seeds: Option<Seeds>,
+    /// Number of runs at the same time. Default: one per core for the simulator, one for the real engine.
+    /// Results of the simulator do not depend on it.
+    #[arg(long, value_name = "J", value_parser = clap::value_parser!(u16).range(1..=JOBS_MAX))]
+    jobs: Option<u16>,
+    /// Set a key of the scenario, or choose one value of an axis of its sweep.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = assignment)]
+    set: Vec<(String, String)>,
+    /// Folder for the results. Default: results/SCENARIO/TIME. If it has results of the same scenario, the missing runs
+    /// are added.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Add seeds, in rounds of 30, 45, 68, ..., until the 95 % interval of a metric is narrow enough at every point:
+    /// at most so wide on each side of its mean, .p50, .p95 or .p99.
+    #[arg(long, value_name = "METRIC=WIDTH", conflicts_with = "shard")]
+    until: Option<Precision>,
+    /// Run one of N parts, for `seedbed merge`: I is 0 to N-1, or 1 to N. `N` alone takes I from SLURM_ARRAY_TASK_ID or
+    /// JOB_COMPLETION_INDEX, `auto` also takes N from Slurm.
+    #[arg(long, value_name = "I/N|N|auto")]
+    shard: Option<Part>,
+    /// The engine that runs the scenarios.
+    #[arg(long, value_enum, default_value_t = Chosen::Sim)]
+    engine: Chosen,
+    /// Apply the file's [quick] table, which makes runs shorter or fewer.
+    #[arg(long)]
+    quick: bool,
+}
+
+/// The most runs at once: more threads than any machine has cores only cost memory.
+pub const JOBS_MAX: i64 = 1024;
+
+/// The engine that runs a scenario.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(super) enum Chosen {
+    /// The simulator.
+    Sim,
+    /// Real sockets, disks and clocks on this machine.
+    Real,
+}
+
+impl From<Chosen> for Engine {
+    fn from(chosen: Chosen) -> Self {
+        match chosen {
+            Chosen::Sim => Self::Sim,
+            Chosen::Real => Self::Real,
+        }
+    }
+}
+
+impl Run {
+    /// Runs an experiment that is loaded already.
+    pub fn loaded(experiment: &mut Experiment, jobs: Option<u16>, out: PathBuf) -> Done {
+        let (files, seeds, set, until, shard, quick) = Default::default();
+        let run = Self { files, seeds, jobs, set, out: Some(out), until, shard, engine: Chosen::Sim, quick };
+        let pool = rayon::ThreadPoolBuilder::new().num_threads(jobs.map_or(0, usize::from)).build()?;
+        let running = Running::default();
+        running.listen().context("cannot listen for signals")?;
+        run.run(experiment, &pool, &running)
+    }
+
+    pub(super) fn execute(&self, registry: &Registry) -> Done {
+        let request = Request {
+            sets: self.set.clone(),
+            is_quick: self.quick,
+            seeds: self.seeds.clone(),
+            engine: self.engine.into(),
+            program: program(),
+            file: None,
+        };
+        // All files are read before anything runs or is written.
+        let load = |file: &PathBuf| Experiment::load(file, registry, request.clone());
+        let mut experiments = scenarios(&self.files).map(load).collect::<Result<Vec<_>, _>>()?;
+        if self.out.is_some() && experiments.len() > 1 {
+            bail!("--out takes the results of one scenario, but you named several: run them one by one");
+        }
+        let usual = if Engine::from(self.engine) == Engine::Sim { 0 } else { 1 };
+        let threads = self.jobs.map_or(usual, usize::from);
+        let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
+        let running = Running::default();
+        running.listen().context("cannot listen for signals")?;
+        let mut verdict = Verdict::Holds;
+        let is_one = experiments.len() == 1;
+        // What came before an interruption is finished.
+        let first = experiments.iter().position(is_interrupted).unwrap_or(0);
+        for experiment in experiments.drain(..first) {
+            let _ = writeln!(stderr(), "{}: finished before the interruption", experiment.name());
+        }
+        for experiment in &mut experiments {
+            if !is_one {
+                print(&heading(experiment))?;
+            }
+            if self.run(experiment, &pool, &running)? == Verdict::Violated {
+                verdict = Verdict::Violated;
+            }
+        }
+        Ok(verdict)
+    }
+
+    fn run(&self, experiment: &mut Experiment, pool: &rayon::ThreadPool, running: &Running) -> Done {
+        let shard = self.shard.map(|Part(shard)| shard);
+        let seeds = experiment.seeds.end - experiment.seeds.start;
+        if let Some(precision) = &self.until {
+            precision.check(experiment).map_err(anyhow::Error::msg)?;
+            experiment.seeds.end = experiment.seeds.start + Precision::first(seeds);
+        }
+        let mut filling = Filling::open(experiment, self.out.as_deref(), shard)?;
+        if self.until.is_some() {
+            // An interrupted experiment goes on with the round in which it was.
+            let done = experiment.seeds.end - experiment.seeds.start;
+            experiment.seeds.end = experiment.seeds.start + Precision::round(seeds, done);
+        }
+        let began = Instant::now();
+        loop {
+            self.round(experiment, pool, running, &mut filling, shard.unwrap_or(Shard::WHOLE))?;
+            if !self.goes_on(experiment, &filling)? {
+                break;
+            }
+        }
+        running.end();
+        filling.finish(experiment, pool.current_num_threads(), began.elapsed())
+    }
+
+    /// Does the runs that are missing.
+    fn round(
+        &self,
+        experiment: &Experiment,
+        pool: &rayon::ThreadPool,
+        running: &Running,
+        filling: &mut Filling,
+        shard: Shard,
+    ) -> anyhow::Result<()> {
+        let jobs = filling.runs.missing(experiment, shard);
+        let (name, done, all) = (experiment.name(), filling.runs.len(), filling.runs.len() + jobs.len());
+        if done > 0 && self.until.is_none() {
+            // Nobody may be listening.
+            let _ = writeln!(stderr(), "{name}: {done} of {all} runs are in {}", filling.shown().display());
+        }
+        let expected = expected(experiment, &jobs, pool.current_num_threads());
+        if let Some(expected) = expected {
+            let (runs, plural) = (jobs.len(), if jobs.len() == 1 { "" } else { "s" });
+            let _ =
+                writeln!(stderr(), "{name}: {runs} run{plural} in real time: about {}", rounded(expected));
+        }
+        let is_sim = experiment.request.engine == Engine::Sim;
+        running.begin(&name, filling.shown(), (filling.kept(), all), is_sim);
+        let progress = Progress::new(&name, jobs.len(), "runs", expected);
+        let found = run_on(experiment, pool, &jobs, &|done| progress.at(done), &|run| {
+            // What a signal has ended is not finished.
+            if !running.is_interrupted() {
+                filling.keep(run);
+            }
+        })?;
+        progress.finish();
+        filling.add(found)
+    }
+
+    /// Whether `--until` needs more seeds, which the experiment then has.
+    fn goes_on(&self, experiment: &mut Experiment, filling: &Filling) -> anyhow::Result<bool> {
+        let Some(precision) = &self.until else { return Ok(false) };
+        let open = match precision.open(&filling.runs, experiment) {
+            Ok(open) => open,
+            Err(problem) => {
+                let _ = writeln!(stderr(), "{}: {problem}", experiment.name());
+                return Ok(false);
+            }
+        };
+        let seeds = experiment.seeds.end - experiment.seeds.start;
+        let next = Precision::next(seeds);
+        let points = experiment.points.len();
+        if open == 0 {
+            return Ok(false);
+        }
+        let at = if points == 1 { String::new() } else { format!(" at {open} of {points} points") };
+        if next * points as u64 > RUNS_MAX {
+            let _ = writeln!(
+                stderr(),
+                "{}: after {seeds} seeds the interval is still too wide{at}, and there is no room for more runs",
+                experiment.name()
+            );
+            return Ok(false);
+        }
+        let _ = writeln!(
+            stderr(),
+            "{}: after {seeds} seeds the interval is too wide{at}; going on to {next}",
+            experiment.name()
+        );
+        experiment.seeds.end = experiment.seeds.start + next;
+        Ok(true)
+    }
+}
+
+/// What stands above the results of one of several scenarios.
+fn heading(experiment: &Experiment) -> String {
+    let (title, file) = (&experiment.scenario().title, experiment.path.display().to_string());
+    let text = if title.is_empty() { file } else { format!("{title} ({file})") };
+    format!("\n{}\n\n", console::style(text.replace(char::is_control, " ")).bold())
+}
+
+/// How long all runs take, where that is known beforehand: on the real engine time passes as it does outside.
+fn expected(experiment: &Experiment, jobs: &[Job], threads: usize) -> Option<Duration> {
+    if experiment.request.engine == Engine::Sim {
+        return None;
+    }
+    let each = jobs.iter().map(|job| &experiment.points[job.point].scenario.run);
+    let all: f64 = each.map(|run| (run.duration + run.heal).as_secs_f64()).sum();
+    Some(Duration::from_secs_f64(all / threads.min(jobs.len()).max(1) as f64))
+}
+
+/// Does some runs on the engine that was asked for.
+fn run_on(
+    experiment: &Experiment,
+    pool: &rayon::ThreadPool,
+    jobs: &[Job],
+    progress: &(dyn Fn(usize) + Sync),
+    keep: &(dyn Fn(&FinishedRun) + Sync),
+) -> anyhow::Result<Vec<FinishedRun>> {
+    match experiment.request.engine {
+        Engine::Sim => Ok(pool.install(|| run_some(experiment, jobs, progress, keep))),
+        Engine::Real => {
+            let scratch = Scratch::new()
+                .context("cannot create a temporary folder; set TMPDIR to a writable folder")?;
+            scratch.remove_on_interrupt()?;
+            Ok(pool.install(|| run_some_real(experiment, &scratch, jobs, progress, keep)))
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! The program: its protocols, its subcommands, and its help.
+
+use std::process::ExitCode;
+
+use clap::builder::StyledStr;
+use clap::{ArgMatches, Command};
+use seedbed_contract::Subject;
+use seedbed_runner::run::Registry;
+
+use crate::commands::{self, Commands, Done, Heading, RecordingTools, Verdict, program, tell};
+
+const ABOUT: &str =
+    "Simulate distributed systems deterministically: run scenario files, and get tables, charts and a report";
+const WIDTH_MAX: usize = 110;
+
+const EXAMPLES: &str = "Examples:
+  seedbed run quickstart
+  seedbed run quickstart --seeds 100 --set cluster.nodes=7 --out /tmp/seven
+  seedbed replay quickstart --seed 3 --set protocol=raft --log -
+  seedbed new first.toml
+  seedbed list raft
+
+Exit codes:
+  0  every check holds
+  1  a check is violated
+  2  the command failed, for example because the input is invalid";
+
+/// The `seedbed` command, with the protocols that it can run.
+pub struct Cli {
+    registry: Registry,
+    /// In the order of their headings.
+    groups: Vec<Group>,
+    recordings: Option<&'static dyn RecordingTools>,
+}
+
+/// Some [`Commands`], without their type.
+struct Group {
+    heading: Heading,
+    add_to: fn(Command) -> Command,
+    has: fn(&str) -> bool,
+    execute: fn(&ArgMatches, &Cli) -> Done,
+}
+
+impl std::fmt::Debug for Cli {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Cli").field("registry", &self.registry).finish_non_exhaustive()
+    }
+}
+
+/// The `seedbed` command for the simulator, without any protocol.
+#[must_use]
+pub fn cli() -> Cli {
+    commands::add_to(Cli { registry: Registry::default(), groups: Vec::new(), recordings: None })
+}
+
+impl Cli {
+    /// Adds a protocol under this name.
+    #[must_use]
+    pub fn protocol<P: Subject>(self, name: &'static str) -> Self {
+        self.register(|registry| registry.with::<P>(name))
+    }
+
+    /// Changes the registry, for example to add several protocols or a library of scenarios.
+    #[must_use]
+    pub fn register(self, register: impl FnOnce(Registry) -> Registry) -> Self {
+        Self { registry: register(self.registry), ..self }
+    }
+
+    /// Adds subcommands.
+    #[must_use]
+    pub fn commands<C: Commands>(mut self) -> Self {
+        self.groups.push(Group {
+            heading: C::HEADING,
+            add_to: C::augment_subcommands,
+            has: C::has_subcommand,
+            execute: |matches, cli| {
+                C::from_arg_matches(matches).unwrap_or_else(|error| error.exit()).execute(cli)
+            },
+        });
+        self.groups.sort_by_key(|group| group.heading);
+        self
+    }
+
+    /// Lets commands read recordings.
+    #[must_use]
+    pub fn recordings(self, tools: &'static dyn RecordingTools) -> Self {
+        Self { recordings: Some(tools), ..self }
+    }
+
+    /// The protocols of the program.
+    #[must_use]
+    pub const fn registry(&self) -> &Registry {
+        &self.registry
+    }
+
+    /// The heading of the subcommand with this name.
+    #[must_use]
+    pub fn heading_of(&self, name: &str) -> Option<Heading> {
+        self.group_of(name).map(|group| group.heading)
+    }
+
+    /// The description of all arguments, from which come the parser, the help and the completions.
+    #[must_use]
+    pub fn arguments(&self) -> Command {
+        let command =
+            self.groups.iter().fold(Command::new("seedbed"), |command, group| (group.add_to)(command));
+        // This comes last, because the documentation of each group's enum has replaced the text.
+        with_negative_numbers(command)
+            .about(ABOUT)
+            .long_about(None)
+            .version(env!("CARGO_PKG_VERSION"))
+            .propagate_version(true)
+            .max_term_width(WIDTH_MAX)
+            .subcommand_required(true)
+            .arg_required_else_help(true)
+            .after_help(EXAMPLES)
+    }
+
+    /// Runs the subcommand in the arguments of this process, and returns its exit code.
+    #[must_use]
+    pub fn run(self) -> ExitCode {
+        let matches = self.with_headings(with_own_name(self.arguments(), &program())).get_matches();
+        let group = matches.subcommand_name().and_then(|name| self.group_of(name));
+        let group = group.expect("the parser demands a subcommand, and knows only those of the groups");
+        match (group.execute)(&matches, &self) {
+            Ok(Verdict::Holds) => ExitCode::SUCCESS,
+            Ok(Verdict::Violated) => ExitCode::from(1),
+            Ok(Verdict::Undecided) => ExitCode::from(3),
+            // EX_TEMPFAIL of sysexits.h.
+            Ok(Verdict::TryAgain) => ExitCode::from(75),
+            Err(error) => {
+                tell(&error);
+                ExitCode::from(2)
+            }
+        }
+    }
+
+    pub(crate) fn recording_tools(&self) -> anyhow::Result<&'static dyn RecordingTools> {
+        let advice = self.registry.library().larger_program;
+        self.recordings.ok_or_else(|| {
+            anyhow::anyhow!("this program can only simulate, so it reads no recordings: {advice}")
+        })
+    }
+
+    pub(crate) const fn has_real_engine(&self) -> bool {
+        self.recordings.is_some()
+    }
+
+    fn group_of(&self, name: &str) -> Option<&Group> {
+        self.groups.iter().find(|group| (group.has)(name))
+    }
+
+    /// Clap lists all subcommands under one heading. So each section is the help of a command that has only its subcommands.
+    fn with_headings(&self, command: Command) -> Command {
+        let mut headings: Vec<Heading> = self.groups.iter().map(|group| group.heading).collect();
+        headings.dedup();
+        let style = *command.get_styles().get_header();
+        let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n");
+        for heading in headings {
+            let listed =
+                command.get_subcommands().filter(|sub| self.heading_of(sub.get_name()) == Some(heading));
+            let lines = listed.map(|sub| {
+                Command::new(sub.get_name().to_owned()).about(sub.get_about().cloned().unwrap_or_default())
+            });
+            let section = Command::new("section").subcommands(lines).disable_help_subcommand(true);
+            let section = section.max_term_width(WIDTH_MAX).help_template("{subcommands}").render_help();
+            template += &format!("\n{style}{}:{style:#}\n{}", heading.title(), section.ansi());
+        }
+        template += &format!("\n{style}Options:{style:#}\n{{options}}{{after-help}}");
+        command.help_template(StyledStr::from(template))
+    }
+}
+
+/// Lets the examples in all help texts call the program by its own name.
+fn with_own_name(command: Command, name: &str) -> Command {
+    let examples =
+        command.get_after_help().map(|help| help.to_string().replace("  seedbed ", &format!("  {name} ")));
+    let command = match examples {
+        Some(examples) => command.after_help(examples),
+        None => command,
+    };
+    command.mut_subcommands(|sub| with_own_name(sub, name))
+}
+
+/// Lets all subcommands take a word such as `-5` as a value. No option has a digit as its name.
+fn with_negative_numbers(command: clap::Command) -> clap::Command {
+    let allow = |argument: clap::Arg| match argument.get_action().takes_values() {
+        true => argument.allow_negative_numbers(true),
+        false => argument,
+    };
+    command.mut_args(allow).mut_subcommands(with_negative_numbers)
+}

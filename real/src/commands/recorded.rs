@@ -1,0 +1,126 @@
+//! `seedbed replay FOLDER`: the recorded lives of a node or of a cluster, lived again.
+
+use std::fmt::Write;
+use std::path::Path;
+
+use anyhow::Context;
+use seedbed_contract::NodeId;
+use seedbed_framework::commands::RecordingTools;
+use seedbed_runner::explain::RecordedRun;
+use seedbed_runner::run::Registry;
+use seedbed_runtime::recording::{self, Matched, Messages, Recordings, ReplayReport};
+
+use super::{Done, Verdict, print};
+use crate::{Entry, RecordedCluster};
+
+/// Lets `replay`, `explain` and `diverge` take folders of recordings.
+pub(super) struct Tools;
+
+impl RecordingTools for Tools {
+    fn replay(&self, folder: &Path, node: Option<u32>, service: Option<&str>, registry: &Registry) -> Done {
+        let holds = match node {
+            Some(node) => replay_node(folder, NodeId(node), None, registry)?,
+            None => replay_cluster(folder, service, registry)?,
+        };
+        Ok(if holds { Verdict::Holds } else { Verdict::Violated })
+    }
+
+    fn open<'a>(&self, folder: &Path, registry: &'a Registry) -> anyhow::Result<Box<dyn RecordedRun + 'a>> {
+        let recordings = Recordings::find(folder, None)?;
+        Ok(Box::new(RecordedCluster { protocol: protocol(&recordings.about, registry)?, recordings }))
+    }
+}
+
+/// The protocol that a recording is of.
+pub(super) fn protocol<'a>(
+    about: &recording::About,
+    registry: &'a Registry,
+) -> anyhow::Result<&'a dyn Entry> {
+    crate::find(registry, &about.protocol).with_context(|| {
+        let known: Vec<&str> = registry.names().collect();
+        format!(
+            "the recording is of the protocol {}, but this program knows only {}: use the program that recorded it",
+            about.protocol,
+            known.join(", ")
+        )
+    })
+}
+
+/// Lives all recorded lives of a node again, and tells of each whether it did the same.
+fn replay_node(
+    dir: &Path,
+    node: NodeId,
+    messages: Option<&mut Messages>,
+    registry: &Registry,
+) -> anyhow::Result<bool> {
+    let about = recording::about(dir, node)?;
+    let lives = protocol(&about, registry)?.replay_with(dir, node, messages)?;
+    let mut text = format!("{} node {} of {}\n", about.protocol, node.0, about.nodes);
+    for life in &lives {
+        tell(life, &mut text);
+    }
+    print(&text)?;
+    Ok(lives.iter().all(ReplayReport::is_identical))
+}
+
+fn replay_cluster(dir: &Path, service: Option<&str>, registry: &Registry) -> anyhow::Result<bool> {
+    let (mut messages, mut holds) = (Messages::default(), true);
+    for (node, dir) in &Recordings::find(dir, service)?.folders {
+        holds &= replay_node(dir, *node, Some(&mut messages), registry)?;
+    }
+    let Matched { matched, lost, unrecorded, unaddressed, unexplained } = messages.pair();
+    let mut text =
+        format!("messages: {matched} matched, {lost} lost or under way, {unexplained} unexplained\n");
+    if unrecorded > 0 {
+        writeln!(
+            text,
+            "  {unrecorded} more are from steps that were not replayed, such as those of a node without a recording"
+        )?;
+    }
+    if unaddressed > 0 {
+        writeln!(
+            text,
+            "  {unaddressed} more are in recordings of the first release, which cannot be matched"
+        )?;
+    }
+    print(&text)?;
+    Ok(holds && unexplained == 0)
+}
+
+fn tell(replayed: &ReplayReport, text: &mut String) {
+    let ReplayReport { life, same, steps, .. } = replayed;
+    if let recording::Verdict::OtherVersion(version) = replayed.verdict {
+        let _ = writeln!(
+            text,
+            "life {}: recorded with version {version} of the protocol, so not replayed",
+            life.0
+        );
+        return;
+    }
+    let torn = match (replayed.is_damaged(), replayed.is_torn) {
+        (true, _) => "; the next recorded entry is damaged",
+        (false, true) => "; the last recorded entry is incomplete",
+        (false, false) => "",
+    };
+    // Writing to a string cannot fail.
+    let _ = writeln!(text, "life {}: effects identical {same}/{steps}{torn}", life.0);
+    if replayed.program != env!("CARGO_PKG_VERSION") {
+        let _ = writeln!(text, "  recorded by version {}", replayed.program);
+    }
+    match &replayed.verdict {
+        recording::Verdict::Identical | recording::Verdict::OtherVersion(_) => {}
+        recording::Verdict::Differs(difference) => {
+            let recording::Difference { step, input, recorded, replayed, effects } = difference;
+            let _ = writeln!(
+                text,
+                "  first difference at step {step}\n  input     {input}\n  recorded  {recorded:016x}\n  replayed  \
+                 {replayed:016x}: {effects}"
+            );
+        }
+        recording::Verdict::Panicked { step, input, message, is_new } => {
+            let then =
+                if *is_new { "the recorded node did not panic here" } else { "the recording ends here, too" };
+            let _ = writeln!(text, "  panics at step {step}: {message} ({then})\n  input     {input}");
+        }
+    }
+}

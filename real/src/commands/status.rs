@@ -1,0 +1,234 @@
+//! `seedbed status`: what nodes are at the moment.
+
+use anyhow::bail;
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::client::{Client, Endpoints, plain, words};
+use super::{Done, Verdict, print};
+
+/// Show the state of nodes: role, life, links and latest events. One node tells of the whole cluster.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  seedbed status --api http://127.0.0.1:7200
+  seedbed status --api 127.0.0.1:7200 --api 127.0.0.1:7201 --json | jq .facts.leader
+  seedbed status --api http://10.0.0.5:7200 --token-file token
+
+Exit codes:
+  0  all nodes that --api names are ready
+  1  one of them is not ready
+  2  one of them cannot be reached")]
+pub(super) struct Status {
+    #[command(flatten)]
+    endpoints: Endpoints,
+    /// Print JSON, one line per node.
+    #[arg(long)]
+    json: bool,
+}
+
+/// How many of a node's last events are shown, if it is the only one.
+const EVENTS_SHOWN: usize = 5;
+
+/// A table of these fields of each item.
+pub fn listed(items: &Value, fields: &[&str]) -> String {
+    let cell = |item: &Value, field: &str| {
+        if field == "node" { format!("n{}", item[field]) } else { plain(&words(&item[field])) }
+    };
+    let rows = items
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|item| fields.iter().map(|field| cell(item, field)).collect());
+    aligned(
+        &[fields.iter().map(|field| field.replace('_', " ")).collect()]
+            .into_iter()
+            .chain(rows)
+            .collect::<Vec<_>>(),
+    )
+}
+
+impl Status {
+    pub(super) fn execute(&self) -> Done {
+        let clients = self.endpoints.clients()?;
+        let (mut statuses, mut unreachable) = (Vec::new(), Vec::new());
+        for client in &clients {
+            match client.get("/api/v1/status") {
+                Ok(mut status) => {
+                    status["api"] = client.base().into();
+                    statuses.push(status);
+                }
+                Err(refused) => {
+                    statuses.push(json!({ "api": client.base(), "error": refused.to_string() }));
+                    unreachable.push(refused.to_string());
+                }
+            }
+        }
+        match (self.json, statuses.as_slice()) {
+            (true, _) => statuses.iter().try_for_each(|status| print(&format!("{status}\n")))?,
+            (false, [status]) if unreachable.is_empty() => {
+                let all = [statuses.clone(), others(&clients[0], status)].concat();
+                print(&(table(&all) + &last_events(status)))?;
+            }
+            (false, [_]) => {}
+            (false, _) => print(&table(&statuses))?,
+        }
+        if !unreachable.is_empty() {
+            bail!("{}", unreachable.join("\nerror: "));
+        }
+        let are_ready = statuses.iter().all(|status| status["up"] == true && status["unready"].is_null());
+        Ok(if are_ready { Verdict::Holds } else { Verdict::Violated })
+    }
+}
+
+/// The other members, as this node knows them. Nodes of earlier versions do not tell.
+fn others(client: &Client, status: &Value) -> Vec<Value> {
+    let cluster = client.get("/api/v1/cluster").unwrap_or_default();
+    let nodes = cluster["nodes"].as_array().cloned().unwrap_or_default();
+    nodes.into_iter().filter(|node| node["node"] != status["node"]).collect()
+}
+
+/// A line for each node, a column for each thing that any of them tells.
+fn table(statuses: &[Value]) -> String {
+    let mut names: Vec<&String> =
+        statuses.iter().filter_map(|s| s["facts"].as_object()).flat_map(|f| f.keys()).collect();
+    names.sort();
+    names.dedup();
+    let head = ["node", "role"].into_iter().chain(names.iter().map(|name| name.as_str()));
+    let head = head.chain(["life", "up since", "links", "last event"]).map(ToOwned::to_owned).collect();
+    let rows = statuses.iter().map(|status| row(status, &names));
+    let reasons = statuses.iter().filter(|status| status["up"] == true && status["unready"].is_string());
+    let reasons = reasons
+        .map(|status| plain(&format!("n{} is not ready: {}", status["node"], text(&status["unready"]))));
+    let reasons: String = reasons.map(|reason| format!("{reason}\n")).collect();
+    let warnings: String = statuses.iter().map(flaw_warnings).collect();
+    aligned(&std::iter::once(head).chain(rows).collect::<Vec<Vec<String>>>()) + &reasons + &warnings
+}
+
+/// A line for the protocol of a node, or for each of its services, if it runs with a deliberate bug.
+fn flaw_warnings(status: &Value) -> String {
+    let services =
+        status["services"].as_array().into_iter().flatten().map(|service| (&service["name"], service));
+    let mut lines = String::new();
+    for (name, part) in std::iter::once((&status["protocol"], status)).chain(services) {
+        if let (Some(name), Some(flaw)) = (name.as_str(), part["facts"]["flaw"].as_str()) {
+            let line =
+                format!("warning: n{} runs {name} with a deliberate bug (flaw: {flaw})", status["node"]);
+            lines += &format!("{}\n", plain(&line));
+        }
+    }
+    lines
+}
+
+fn row(status: &Value, names: &[&String]) -> Vec<String> {
+    if status.get("error").is_some() {
+        return vec![text(&status["api"]), "unreachable".into()];
+    }
+    let role = match (status["up"] == true, text(&status["role"])) {
+        (false, _) => "down".into(),
+        (true, role) if role.is_empty() => "up".into(),
+        (true, role) => role,
+    };
+    let node = match text(&status["name"]) {
+        name if name.is_empty() || name == format!("n{}", status["node"]) => format!("n{}", status["node"]),
+        name => format!("n{} {name}", status["node"]),
+    };
+    let facts = names.iter().map(|name| text(&status["facts"][name.as_str()]));
+    let links = match status["links"].as_array() {
+        Some(links) => format!("{}/{}", links.iter().filter(|link| link["up"] == true).count(), links.len()),
+        None if status["links_all"].is_null() => String::new(),
+        None => format!("{}/{}", status["links_up"], status["links_all"]),
+    };
+    let event = status["events"].as_array().and_then(|events| events.last());
+    let ends = [
+        status["life"].as_u64().map(|life| life.to_string()).unwrap_or_default(),
+        since(&text(&status["since"])),
+        links,
+        event.map(told).unwrap_or_default(),
+    ];
+    [node, role].into_iter().chain(facts).chain(ends).map(|cell| plain(&cell)).collect()
+}
+
+fn last_events(status: &Value) -> String {
+    let events = status["events"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let lines = events.iter().skip(events.len().saturating_sub(EVENTS_SHOWN));
+    let lines: String = lines.map(|event| format!("  {}\n", plain(&told(event)))).collect();
+    if lines.is_empty() { lines } else { format!("\nlast events\n{lines}") }
+}
+
+/// `09:33:00.123 notice Leading term 3`.
+fn told(event: &Value) -> String {
+    let time = text(&event["wall"]);
+    let what = match &event["what"] {
+        Value::Null => String::new(),
+        what => words(what),
+    };
+    format!("{} {} {what}", time.get(11..23).unwrap_or(&time), super::events::kind(event))
+        .trim_end()
+        .to_owned()
+}
+
+/// `2026-11-21 09:33:00Z`.
+fn since(time: &str) -> String {
+    match (time.get(..10), time.get(11..19)) {
+        (Some(day), Some(hour)) => format!("{day} {hour}Z"),
+        _ => time.to_owned(),
+    }
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+/// Columns as wide as their widest cell.
+pub fn aligned(rows: &[Vec<String>]) -> String {
+    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
+    let width = |column| {
+        // The last cell of a short row may reach into the columns that it has not.
+        let cells = rows.iter().filter(|row| row.len() > column + 1 || row.len() == columns);
+        cells.filter_map(|row| row.get(column)).map(|cell: &String| cell.chars().count()).max().unwrap_or(0)
+    };
+    let widths: Vec<usize> = (0..columns).map(width).collect();
+    let line = |row: &Vec<String>| {
+        let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
+        format!("{}\n", cells.collect::<Vec<_>>().join("  ").trim_end())
+    };
+    rows.iter().map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status(node: u32, facts: Value) -> Value {
+        json!({
+            "node": node, "name": "", "up": true, "role": "follower", "facts": facts, "life": 2,
+            "since": "2026-11-21T09:33:00.123Z",
+            "links": [{ "up": true }, { "up": false }],
+            "events": [{ "wall": "2026-11-21T09:34:00.123456789Z", "kind": "notice", "what": { "Leading": { "term": 3 } } }],
+        })
+    }
+
+    #[test]
+    fn nodes_stand_below_each_other() {
+        let statuses = [
+            status(0, json!({ "leader": "n0", "term": "3" })),
+            status(1, json!({ "chunks": "7" })),
+            json!({ "api": "http://127.0.0.1:7202", "error": "gone" }),
+        ];
+        assert_eq!(
+            table(&statuses),
+            "node                   role      chunks  leader  term  life  up since              links  last event\n\
+             n0                     follower          n0      3     2     2026-11-21 09:33:00Z  1/2    09:34:00.123 notice Leading term 3\n\
+             n1                     follower  7                     2     2026-11-21 09:33:00Z  1/2    09:34:00.123 notice Leading term 3\n\
+             http://127.0.0.1:7202  unreachable\n"
+        );
+    }
+
+    #[test]
+    fn a_status_that_makes_no_sense_is_no_trouble() {
+        for status in [json!({}), json!({ "facts": 1, "links": {}, "events": [3], "since": "é", "life": [] })]
+        {
+            assert!(table(&[status]).contains("down"));
+        }
+    }
+}

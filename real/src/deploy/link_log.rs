@@ -1,0 +1,58 @@
+//! What the link of a node tells, in the log of the node.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use seedbed_contract::NodeId;
+use seedbed_runtime::http::Lanes;
+use seedbed_runtime::identity::RosterService;
+use seedbed_runtime::link::{Event, Events, HelloError};
+
+use super::log::Log;
+
+/// Writes down what the link tells. That a peer cannot be reached is said once, not at each attempt.
+pub(super) struct LinkLog {
+    log: Log,
+    /// For the HTTP server.
+    lanes: Lanes,
+    roster_service: RosterService,
+    unreachable: Mutex<BTreeMap<NodeId, String>>,
+}
+
+impl LinkLog {
+    pub(super) fn new(log: Log, lanes: Lanes, roster_service: RosterService) -> Self {
+        Self { log, lanes, roster_service, unreachable: Mutex::default() }
+    }
+}
+
+impl Events for LinkLog {
+    fn tell(&self, event: Event) {
+        self.lanes.tell(event.clone());
+        if let Event::Refused { why: HelloError::Cluster(_), .. }
+        | Event::RefusedBy { why: HelloError::Cluster(_), .. } = &event
+        {
+            self.roster_service.note_mismatch();
+        }
+        let mut unreachable = self.unreachable.lock().unwrap_or_else(PoisonError::into_inner);
+        match &event {
+            Event::Unreachable { peer, error } => match unreachable.insert(*peer, error.clone()) {
+                Some(before) if before == *error => self.log.debug(event),
+                _ => self.log.info(event),
+            },
+            Event::Connected { peer, .. } => {
+                unreachable.remove(peer);
+                self.log.info(event);
+            }
+            Event::Ended { peer, .. } => {
+                self.roster_service.note_closed(*peer);
+                self.log.info(event);
+            }
+            Event::Failed { .. }
+            | Event::TurnedAway { .. }
+            | Event::Refused { .. }
+            | Event::RefusedBy { .. } => {
+                self.log.warn(event);
+            }
+        }
+    }
+}

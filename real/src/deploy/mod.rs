@@ -1,0 +1,53 @@
+//! Nodes as processes of their own: the file that describes one node, the file that describes a cluster, and what
+//! becomes of them.
+
+mod address;
+mod admission;
+mod api;
+mod background;
+mod backup;
+mod change;
+mod cluster;
+mod epoch;
+mod flaws;
+mod format;
+mod home;
+mod keyring;
+mod link_log;
+mod log;
+mod memory;
+mod node;
+mod operations;
+mod ports;
+mod process;
+mod reconfigure;
+mod restored;
+mod runner;
+mod serve;
+mod service;
+mod stored;
+mod written;
+
+pub use address::{Address, AddressError};
+pub use admission::{AdmissionError, JoinedNode, Joiner};
+pub use backup::{BackupError, BackupInfo, Restored, backup, restore, restore_above};
+pub use change::Change;
+pub use cluster::{ClusterFile, ClusterPlan};
+pub use epoch::EpochError;
+pub use format::FormatError;
+pub use home::{Home, HomeError, HomeLock, NodeFolder};
+pub use node::{Api, KEYS_MAX, LogLevel, MEMBERS_MAX, Member, NodeFile, NodePlan};
+pub use operations::{CLUSTER_KEY_PARAMETER, Operations, Plain, Proxy, ProxyError};
+pub use process::{Process, ProcessParseError};
+pub use seedbed_runner::signals::Signals;
+pub use seedbed_runtime::Limits;
+pub use seedbed_runtime::identity::{SecretKey, Token};
+pub use serve::{NodeRunner, ServeError};
+pub use service::{Run, Service, Services};
+pub use stored::{StoredService, StoredVoters};
+
+/// Names of version 0.1.0, for programs that use them.
+#[doc(hidden)]
+pub use self::{
+    JoinedNode as Joined, NodeFolder as Seat, NodeRunner as Hosted, ProcessParseError as NoProcess,
+};

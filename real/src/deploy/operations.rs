@@ -1,0 +1,99 @@
+//! What the commands for clusters must know of a protocol, beyond its state machine.
+
+use std::any::Any;
+use std::io;
+use std::net::SocketAddr;
+
+use seedbed_contract::settings::Problems;
+use seedbed_runner::run::Registry;
+use seedbed_runtime::http::{HostedNode, Token};
+use seedbed_runtime::store::StoreError;
+
+use super::{Change, Run, StoredService, StoredVoters};
+
+/// A protocol whose [secret](seedbed_contract::Subject::SECRET) has this name encrypts the data of users with it. `seedbed up`
+/// keeps that secret in a file of its own, and other machines can reach the nodes only with TLS.
+pub const CLUSTER_KEY_PARAMETER: &str = "cluster_key";
+
+/// The hooks of a protocol. Each has a default that suits a protocol without a replicated log.
+pub trait Operations: Send + Sync {
+    /// Whether its voters are the first nodes of the cluster, as many as its parameter `replicas` says. Otherwise, they are
+    /// the voters of the cluster.
+    fn has_hubs(&self) -> bool {
+        false
+    }
+
+    /// The voters that the logs on the disks of a stopped cluster name.
+    ///
+    /// # Errors
+    /// If no log can be read.
+    fn voters(&self, _stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
+        Ok(None)
+    }
+
+    /// Adds a problem if the data cannot do without the nodes that a change leaves out.
+    ///
+    /// # Errors
+    /// If the data cannot be read.
+    fn check_dropped_nodes(
+        &self,
+        _change: &Change<'_>,
+        _stored: &StoredService,
+        _problems: &mut Problems,
+    ) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// Refuses a cluster key that would make stored data unreadable.
+    ///
+    /// # Errors
+    /// The reason, for the operator.
+    fn check_cluster_key(&self, _change: &Change<'_>, _run: Run<'_>) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Starts a proxy with a port of its own, once all `services` of the node run. `token` is that of the node's API.
+    ///
+    /// # Errors
+    /// Why it cannot start.
+    fn start_proxy(
+        &self,
+        _services: &[HostedNode],
+        _token: Option<Token>,
+    ) -> Result<Option<Proxy>, ProxyError> {
+        Ok(None)
+    }
+}
+
+/// The operations of a protocol that needs none.
+#[derive(Clone, Copy, Debug)]
+pub struct Plain;
+
+impl Operations for Plain {}
+
+/// The operations of the protocol of this name.
+pub(super) fn operations_of(registry: &Registry, protocol: &str) -> &'static dyn Operations {
+    crate::find(registry, protocol).map_or(&Plain, |entry| entry.operations())
+}
+
+/// An HTTP proxy that runs beside the API of a node.
+#[derive(Debug)]
+pub struct Proxy {
+    /// What the node's log calls it.
+    pub name: &'static str,
+    /// Where it listens.
+    pub address: SocketAddr,
+    /// The proxy runs until this is dropped.
+    pub server: Box<dyn Any>,
+}
+
+/// Why a proxy cannot start.
+#[derive(Debug, thiserror::Error)]
+pub enum ProxyError {
+    /// The parameter `origin` is wrong.
+    #[error("the `origin` of the cache {0}")]
+    Origin(&'static str),
+    /// The port is taken, for example.
+    #[error("the cache cannot listen: {0}; see its parameter `listen`")]
+    Listen(#[from] io::Error),
+}

@@ -1,0 +1,99 @@
+//! A node that has joined follows the configuration of the voters.
+//!
+//! The operator changes the files of the voters: a new epoch, other voters, a new key. A node that has joined would refuse
+//! them from then on, or be refused. So it asks them for their configuration, writes its own file anew, and starts again. One
+//! voter alone cannot change it: more than half of those that the node knows must say the same.
+
+use std::collections::BTreeMap;
+
+use seedbed_contract::NodeId;
+use seedbed_runner::format::Document;
+use seedbed_runtime::identity::{Configuration, FIRST_JOINED, RosterService};
+
+use super::admission::settings_file;
+use super::home::{NODE_FILE, replace};
+use super::log::Log;
+use super::{NodeFile, NodePlan};
+
+/// Returns once the node has a new file. Nodes that the operator has set up never do.
+pub(super) async fn reconfigured(plan: NodePlan, roster_service: RosterService, log: Log) {
+    if *plan.file.node < FIRST_JOINED {
+        return std::future::pending().await;
+    }
+    let mut configurations = roster_service.configurations();
+    loop {
+        let voters = plan.file.member.iter().filter(|member| member.voter).count();
+        let agreed = agreed(&configurations.borrow_and_update(), voters).cloned();
+        if let Some(file) = agreed.and_then(|agreed| adopted(&plan, &roster_service, &agreed)) {
+            let head =
+                "# Written by `seedbed join`, and again after each change of the cluster's configuration.\n";
+            match replace(&plan.path(NODE_FILE), format!("{head}{}", file.document()).as_bytes()) {
+                Ok(()) => {
+                    log.info(format_args!(
+                        "the cluster has a new configuration of epoch {}: starting again with it",
+                        file.epoch
+                    ));
+                    return;
+                }
+                Err(error) => log.warn(format_args!("cannot adopt the new configuration: {error}")),
+            }
+        }
+        if configurations.changed().await.is_err() {
+            return std::future::pending().await;
+        }
+    }
+}
+
+/// The configuration that more than half of the voters have.
+fn agreed(told: &BTreeMap<NodeId, Configuration>, voters: usize) -> Option<&Configuration> {
+    told.values().find(|it| 2 * told.values().filter(|other| other == it).count() > voters)
+}
+
+/// The node's file with a new configuration; none if it has that already, or a later one.
+fn adopted(
+    plan: &NodePlan,
+    roster_service: &RosterService,
+    configuration: &Configuration,
+) -> Option<NodeFile> {
+    let before = &plan.file;
+    let [mine, theirs] = [roster_service.configuration(), configuration.clone()].map(|mut configuration| {
+        configuration.members.retain(|member| member.node.0 != *before.node);
+        configuration
+    });
+    if mine == theirs {
+        return None;
+    }
+    let text = settings_file(&before.cluster, *before.node, &before.listen, &theirs).ok()?;
+    let mut file: NodeFile = Document::parse("the configuration of the cluster", &text).ok()?.read().ok()?;
+    let me = before.member.iter().find(|member| *member.index == *before.node)?;
+    file.member.retain(|member| *member.index != *before.node);
+    file.member.push(me.clone());
+    let file = NodeFile {
+        name: before.name.clone(),
+        key: before.key.clone(),
+        data: before.data.clone(),
+        api: before.api.clone(),
+        record: before.record.clone(),
+        log: before.log,
+        ..file
+    };
+    // To start again with the same file would never end.
+    (file.epoch >= before.epoch && file.document() != before.document()).then_some(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn more_than_half_of_the_voters_decide() {
+        let configuration = |settings: &str| Configuration { members: Vec::new(), settings: settings.into() };
+        let told = |all: &[&str]| -> BTreeMap<NodeId, Configuration> {
+            all.iter().enumerate().map(|(node, it)| (NodeId(node as u32), configuration(it))).collect()
+        };
+        assert_eq!(agreed(&told(&["a", "b", "a"]), 3), Some(&configuration("a")));
+        assert_eq!(agreed(&told(&["a", "a"]), 4), None);
+        assert_eq!(agreed(&told(&["a", "b"]), 3), None);
+        assert_eq!(agreed(&told(&["a"]), 1), Some(&configuration("a")));
+    }
+}

@@ -1,0 +1,278 @@
+//! One protocol of a node, from its store to its host. A node has one, or one for each service of a cloud.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use seedbed_contract::{Life, Members, NodeId, Occasion, Restore, Subject, Tag};
+use seedbed_runtime::Limits;
+use seedbed_runtime::host::{self, ExitReason, LifeHandle, Services, Setup};
+use seedbed_runtime::http::events::{EventLog, Observer};
+use seedbed_runtime::http::{self, HostedNode, Lanes, Resources, TypedApi, typed_api};
+use seedbed_runtime::identity::RosterService;
+use seedbed_runtime::link::fault_injection::Cuts;
+use seedbed_runtime::link::{Counters, Link, Peers, ServiceVersions};
+use seedbed_runtime::recording::{About, Recorder};
+use seedbed_runtime::store::OpenedStore;
+use seedbed_runtime::store::log::{Log as StoreLog, Options};
+use seedbed_runtime::store::pack::{self, Pack};
+
+use super::background::{follow, log_damage, log_readiness, upgrade};
+use super::format::DataFormat;
+use super::log::Log;
+use super::{NodePlan, ServeError, flaws, service};
+
+/// A protocol that is ready to run.
+pub(super) struct Runner {
+    /// The name of its service, in a cloud.
+    name: Option<String>,
+    begin: Begin,
+    /// The oldest and the newest version of the protocol that it reads.
+    pub(super) versions: (u16, u16),
+    pub(super) has_short_steps: bool,
+    packs_blobs: bool,
+    /// Encodes [`Protocol::start_record`](seedbed_contract::Protocol::start_record).
+    start_record: fn(Occasion) -> Option<Vec<u8>>,
+    about: About,
+    /// The deliberate bugs in its parameters.
+    pub(super) flaws: Option<String>,
+}
+
+/// Begins a life. This alone depends on the protocol's types; all else in this file is compiled once for all
+/// protocols.
+type Begin = Box<dyn FnOnce(Foundation) -> (LifeHandle, Box<dyn TypedApi>) + Send>;
+
+/// The parts that a life needs.
+struct Foundation {
+    me: NodeId,
+    members: Members,
+    limits: Limits,
+    link: Box<dyn Link>,
+    opened: OpenedStore<StoreLog>,
+    observer: Observer,
+    recorder: Option<Recorder>,
+    version: u16,
+}
+
+/// A protocol with its store.
+pub(super) struct Opened {
+    runner: Runner,
+    path: PathBuf,
+    format: DataFormat,
+    store: OpenedStore<StoreLog>,
+    /// The latest restore of that store.
+    restore: Option<Restore>,
+    /// Segments of chunks that the disk could not read.
+    unreadable: Vec<PathBuf>,
+}
+
+/// What all protocols of a node share.
+pub(super) struct Shared<'a> {
+    pub(super) plan: &'a NodePlan,
+    pub(super) log: &'a Log,
+    pub(super) roster_service: &'a RosterService,
+    pub(super) events: EventLog,
+    pub(super) lanes: Lanes,
+    pub(super) peers: Peers,
+    pub(super) counters: Arc<Counters>,
+    pub(super) cuts: Option<Cuts>,
+}
+
+impl Runner {
+    pub(super) fn new<P: Subject>(
+        config: P::Config,
+        about: About,
+        resources: Option<Resources<P>>,
+        services: Services<P>,
+    ) -> Self {
+        let begin = move |foundation| {
+            let Foundation { me, members, limits, link, opened, observer, recorder, version } = foundation;
+            let setup = Setup::new(me, Arc::new(config));
+            let setup = Setup { members: Some(members), limits, services, version, ..setup };
+            let handle = host::start(setup, link, opened, (observer, recorder));
+            (handle.life().clone(), typed_api(handle, resources))
+        };
+        Self {
+            name: None,
+            begin: Box::new(begin),
+            versions: (P::OLDEST, P::VERSION),
+            has_short_steps: P::HAS_SHORT_STEPS,
+            packs_blobs: P::PACKS_BLOBS,
+            start_record: host::encoded_start_record::<P>,
+            about,
+            flaws: None,
+        }
+    }
+
+    /// The same as a service of a cloud.
+    pub(super) fn named(self, name: &str, protocol: &str) -> Self {
+        Self { name: Some(name.into()), about: About { protocol: protocol.into(), ..self.about }, ..self }
+    }
+
+    /// Opens its store in the data of the node. One that has run before must find it.
+    pub(super) fn open(self, mut path: PathBuf, mut has_run: bool) -> Result<Opened, ServeError> {
+        // Beside the folder of a service, which may be a disk that is not mounted.
+        let marker = self.name.as_ref().map(|name| service::folder(&path, name).with_extension("created"));
+        if let Some(name) = &self.name {
+            path = service::folder(&path, name);
+            has_run = DataFormat::is_in(&path) || marker.as_ref().is_some_and(|marker| marker.exists());
+            path.parent().into_iter().chain([&*path]).try_for_each(super::serve::make_folder)?;
+        }
+        let format = DataFormat::check(&path, &self.about.protocol, self.versions)?;
+        let mut store =
+            StoreLog::open(&path.join("store"), Options { create: !has_run, ..Options::default() })?;
+        let mut unreadable = Vec::new();
+        if self.packs_blobs {
+            let pack = Pack::open(&path.join(pack::FOLDER))?;
+            unreadable = pack.unreadable();
+            store.store.set_pack(pack);
+        }
+        format.save()?;
+        if let Some(path) = marker {
+            std::fs::write(&path, "").map_err(|error| ServeError::Failed { path, error })?;
+        }
+        let restore = super::restored::read(&path)
+            .map_err(|error| ServeError::Failed { path: path.join(super::restored::NAME), error })?;
+        Ok(Opened { runner: self, path, format, store, restore, unreadable })
+    }
+}
+
+impl Opened {
+    pub(super) const fn life(&self) -> Life {
+        self.store.life
+    }
+
+    pub(super) fn versions(&self) -> ServiceVersions {
+        let Runner { name, about, versions, .. } = &self.runner;
+        let protocol = name.as_ref().map_or(0, |name| service::number(name, &about.protocol));
+        ServiceVersions { protocol, oldest: self.format.agreed, newest: versions.1 }
+    }
+
+    fn warn_of_unreadable(&self, log: &Log) {
+        for path in &self.unreadable {
+            log.warn(format_args!(
+                "the disk could not read {}, so the node runs without its chunks: remove the file once `seedbed files health` succeeds",
+                path.display()
+            ));
+        }
+    }
+
+    /// Lets the protocol know of a restore, and of the option `--alone`.
+    fn tell_occasion(&mut self, is_alone: bool) {
+        let occasion = Occasion { restore: self.restore, is_alone };
+        if occasion != Occasion::default() {
+            self.store.log.extend((self.runner.start_record)(occasion).map(|record| (Tag(0), record)));
+        }
+    }
+
+    /// Starts its host, and the tasks beside it, which end with the runtime.
+    pub(super) fn start(
+        mut self,
+        link: Box<dyn Link>,
+        is_first: bool,
+        shared: &Shared<'_>,
+    ) -> Result<HostedNode, ServeError> {
+        self.tell_occasion(shared.plan.alone);
+        let versions = self.versions();
+        self.warn_of_unreadable(shared.log);
+        let Self {
+            runner: Runner { name, begin, has_short_steps, packs_blobs, about, flaws, .. },
+            path,
+            format,
+            store,
+            ..
+        } = self;
+        let Shared { plan, roster_service, peers, .. } = shared;
+        let (file, me) = (&plan.file, NodeId(*plan.file.node));
+        let names = http::About {
+            node: me,
+            name: file.name.clone().unwrap_or_else(|| me.to_string()),
+            cluster: file.cluster.value.clone(),
+            protocol: about.protocol.clone(),
+        };
+        let log = name.as_ref().map_or_else(|| shared.log.clone(), |name| shared.log.of(name));
+        let (mut observer, observed) = Observer::new(shared.events.clone());
+        if let Some(planted) = flaws {
+            log.warn(flaws::warning(&planted));
+            observer = observer.with_fact(flaws::FLAW, planted);
+        }
+        let foundation = Foundation {
+            me,
+            members: roster_service.roster().membership(),
+            limits: file.limits.clone(),
+            link,
+            recorder: recorder(plan, name.as_deref(), store.life, about)?,
+            opened: store,
+            observer: observer.of_service(name.clone(), is_first),
+            version: format.agreed,
+        };
+        let (life, api) = match &name {
+            Some(name) if !has_short_steps => on_own_thread(name, begin, foundation)
+                .map_err(|error| ServeError::System(error.to_string()))?,
+            _ => begin(foundation),
+        };
+        tokio::spawn(follow((*roster_service).clone(), peers.clone(), life.clone()));
+        tokio::spawn(upgrade(
+            (*roster_service).clone(),
+            peers.clone(),
+            life.clone(),
+            (format, versions),
+            log.clone(),
+        ));
+        tokio::spawn(log_readiness(observed.unready(), log.clone()));
+        if packs_blobs {
+            tokio::spawn(log_damage(observed.clone(), log.clone()));
+        }
+        if name.is_some() {
+            tokio::spawn(log_failure(life.clone(), log));
+        }
+        Ok(HostedNode {
+            about: names,
+            life,
+            api,
+            observed,
+            events: shared.events.clone(),
+            lanes: shared.lanes.clone(),
+            counters: Some(Arc::clone(&shared.counters)),
+            cuts: shared.cuts.clone(),
+            keys: None,
+            data: Some(path),
+            peers: Some(peers.clone()),
+        })
+    }
+}
+
+/// Begins a life on a thread that ends with it, so that its long steps delay no heartbeat of another service.
+fn on_own_thread(
+    name: &str,
+    begin: Begin,
+    foundation: Foundation,
+) -> std::io::Result<(LifeHandle, Box<dyn TypedApi>)> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
+    let entered = runtime.enter();
+    let (life, api) = begin(foundation);
+    drop(entered);
+    let awaited = life.clone();
+    std::thread::Builder::new().name(name.into()).spawn(move || runtime.block_on(awaited.ended()))?;
+    Ok((life, api))
+}
+
+async fn log_failure(life: LifeHandle, log: Log) {
+    match life.ended().await {
+        ExitReason::Stopped | ExitReason::Killed => {}
+        ended => log.error(format_args!("the service is down until the node starts again: {ended}")),
+    }
+}
+
+fn recorder(
+    plan: &NodePlan,
+    service: Option<&str>,
+    life: Life,
+    about: About,
+) -> Result<Option<Recorder>, ServeError> {
+    let folder = plan.record.clone().or_else(|| plan.file.record.as_ref().map(|dir| plan.path(dir)));
+    let Some(mut path) = folder else { return Ok(None) };
+    path.extend(service);
+    Recorder::create(&path, NodeId(*plan.file.node), life, about)
+        .map(Some)
+        .map_err(|error| ServeError::Failed { path, error })
+}

@@ -1,0 +1,511 @@
+//! One node as a process: its key, its peers, its store, its link, its host, its HTTP server, until it is
+//! asked to stop.
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use seedbed_contract::settings::Problem;
+use seedbed_contract::{NodeId, Subject};
+use seedbed_runner::format::Report;
+use seedbed_runtime::host::{ExitReason, LifeHandle, Services};
+use seedbed_runtime::http::events::EventLog;
+use seedbed_runtime::http::{
+    self, CertificateError, Cloud, HostedNode, HttpServer, HttpServerError, Lanes, Resources,
+};
+use seedbed_runtime::identity::{
+    KeyFileError, Node, PeerAcceptor, RosterService, RosterServiceError, SecretKey,
+};
+use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
+use seedbed_runtime::link::tls::Tls;
+use seedbed_runtime::link::{BulkRuntime, Config, Link, Multiplexer, StreamLink};
+use seedbed_runtime::recording::About;
+use seedbed_runtime::store::StoreError;
+use tokio::net::TcpListener;
+use tokio::signal::unix::{SignalKind, signal};
+
+use super::background::{follow_roster, log_refusal, membership, tell_summary};
+use super::epoch::{EpochError, Epochs};
+use super::format::{DataFormat, FormatError};
+use super::home::note_this_process;
+use super::keyring::{KeyFiles, Keyring};
+use super::link_log::LinkLog;
+use super::log::Log;
+use super::reconfigure::reconfigured;
+use super::runner::{Opened, Runner, Shared};
+use super::{Address, NodePlan, Operations, Proxy, ProxyError, api};
+
+/// Runs a node until it is asked to stop: see [`Entry::host`](crate::Entry::host).
+pub struct NodeRunner {
+    /// Its protocol, or the services of a cloud in the order of their names.
+    pub(super) services: Vec<Runner>,
+    /// The operations of each of them.
+    pub(super) operations: Vec<&'static dyn Operations>,
+    pub(super) plan: NodePlan,
+}
+
+impl std::fmt::Debug for NodeRunner {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("NodeRunner").field("protocol", &self.plan.file.protocol.value).finish_non_exhaustive()
+    }
+}
+
+impl NodeRunner {
+    /// A node of this protocol, ready to be run.
+    pub(crate) fn new<P: Subject>(
+        config: P::Config,
+        about: About,
+        resources: Option<Resources<P>>,
+        services: Services<P>,
+        operations: &'static dyn Operations,
+        plan: &NodePlan,
+    ) -> Self {
+        Self {
+            services: vec![Runner::new::<P>(config, about, resources, services)],
+            operations: vec![operations],
+            plan: plan.clone(),
+        }
+    }
+
+    /// Runs it, until SIGINT or SIGTERM stops it in good order. A second signal ends the process at once.
+    ///
+    /// # Errors
+    /// What kept it from starting, or how its life ended otherwise.
+    pub fn serve(self) -> Result<(), ServeError> {
+        // With pages of 2 MiB, buffers that come and go take three times the memory.
+        #[cfg(target_os = "linux")]
+        let _ = rustix::thread::disable_transparent_huge_pages(true);
+        // Of two cores, the disk's thread and the kernel keep one busy.
+        let is_small = std::thread::available_parallelism().is_ok_and(|cores| cores.get() <= 2);
+        // In a cloud, services with long steps have threads of their own.
+        let has_short_steps = self.plan.is_cloud() || self.services[0].has_short_steps;
+        let mut builder = match has_short_steps && is_small {
+            true => tokio::runtime::Builder::new_current_thread(),
+            false => tokio::runtime::Builder::new_multi_thread(),
+        };
+        let runtime = builder.enable_all().build();
+        let runtime = runtime.map_err(|error| ServeError::System(error.to_string()))?;
+        runtime.block_on(live(self))
+    }
+}
+
+/// Why a node does not run, or runs no more.
+#[derive(Debug, thiserror::Error)]
+pub enum ServeError {
+    /// Its file does not fit to its key.
+    #[error(transparent)]
+    Wrong(#[from] Report),
+    /// Its key.
+    #[error(transparent)]
+    Key(#[from] KeyFileError),
+    /// Its store.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// What it knows of who joined.
+    #[error(transparent)]
+    Roster(#[from] RosterServiceError),
+    /// Its data.
+    #[error(transparent)]
+    Format(#[from] FormatError),
+    /// It would go back in time.
+    #[error(transparent)]
+    Epoch(#[from] EpochError),
+    /// Its HTTP server.
+    #[error(transparent)]
+    Http(#[from] HttpServerError),
+    /// The cache cannot start.
+    #[error(transparent)]
+    Cache(#[from] ProxyError),
+    /// The certificate of its HTTP server.
+    #[error(transparent)]
+    Certificate(#[from] CertificateError),
+    /// Secrets would cross the network as plain text.
+    #[error(
+        "other machines can reach the HTTP API at {0} without TLS: set `cert` and `key` in `[api]`, or `plain = true` if \
+         the network is safe (in a cluster file: `api_cert`, `api_key`, `api_plain`)"
+    )]
+    Unencrypted(Address),
+    /// Its token file holds no token.
+    #[error("{} contains no valid token: expected one line with at least 16 letters and digits", .0.display())]
+    Token(PathBuf),
+    /// It cannot listen for its peers.
+    #[error("cannot listen on {address}: {error}")]
+    Listen {
+        /// Where.
+        address: Address,
+        /// What the system says.
+        error: io::Error,
+    },
+    /// The system refuses.
+    #[error("{}: {error}", path.display())]
+    Failed {
+        /// What was to be read or written.
+        path: PathBuf,
+        /// What the system says.
+        error: io::Error,
+    },
+    /// The system does not give what a program needs.
+    #[error("cannot run the node: {0}")]
+    System(String),
+    /// The cluster has a new configuration, which is in the file of the node now.
+    #[error("the cluster has a new configuration: start the node again")]
+    Reconfigured,
+    /// Its life ended by itself.
+    #[error("the node failed: {0}")]
+    Life(ExitReason),
+}
+
+impl ServeError {
+    /// Whether it may pass by itself, so that it is worthwhile to start the node again: an address in use or not there
+    /// yet, a store in use, a full disk.
+    #[must_use]
+    pub fn is_temporary(&self) -> bool {
+        let is_full = |error: &io::Error| {
+            matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+        };
+        match self {
+            Self::Listen { .. }
+            | Self::Reconfigured
+            | Self::Cache(ProxyError::Listen(_))
+            | Self::Http(HttpServerError::Listen { .. })
+            | Self::Store(StoreError::Full | StoreError::InUse { .. }) => true,
+            Self::Failed { error, .. } | Self::Store(StoreError::Failed { error, .. }) => is_full(error),
+            _ => false,
+        }
+    }
+
+    /// Whether it lived, and ended otherwise than it should: what it was given could be used.
+    #[must_use]
+    pub const fn is_end_of_life(&self) -> bool {
+        matches!(self, Self::Life(ended) if !matches!(ended, ExitReason::Undecodable { .. }))
+    }
+}
+
+/// The version of what the services of a cloud share.
+const CLOUD_VERSION: u16 = 1;
+/// The longest file of events; there may be two.
+const EVENTS_FILE_MAX: u64 = 16 << 20;
+
+async fn live(node: NodeRunner) -> Result<(), ServeError> {
+    let log = Log::new(node.plan.file.log);
+    let mut stop = Stop::listen().map_err(|error| ServeError::System(error.to_string()))?;
+    let plan = node.plan.clone();
+    let Running {
+        lives,
+        server,
+        multiplexer,
+        bulk_runtime: _bulk_runtime,
+        proxies: _proxies,
+        roster_service,
+    } = start(node, &log).await?;
+    let mut is_reconfigured = false;
+    let ended = tokio::select! {
+        ended = lives.ended() => ended,
+        () = reconfigured(plan, roster_service, log.clone()) => {
+            tokio::select! {
+                ended = lives.stop() => {
+                    is_reconfigured = true;
+                    ended
+                }
+                // Then the node does not start again.
+                () = stop.asked() => lives.ended().await,
+            }
+        }
+        () = stop.asked() => {
+            log.info("stopping");
+            tokio::select! {
+                ended = lives.stop() => ended,
+                () = stop.asked() => {
+                    log.warn("stopping at once, after a second signal");
+                    lives.0.iter().for_each(LifeHandle::kill);
+                    lives.ended().await
+                }
+            }
+        }
+    };
+    if let Some(multiplexer) = multiplexer.filter(|_| matches!(ended, ExitReason::Stopped)) {
+        multiplexer.close().await;
+    }
+    if let Some(server) = server {
+        server.close().await;
+    }
+    match ended {
+        ExitReason::Stopped if is_reconfigured => Err(ServeError::Reconfigured),
+        ExitReason::Stopped | ExitReason::Killed => {
+            log.info("stopped");
+            Ok(())
+        }
+        ended => Err(ServeError::Life(ended)),
+    }
+}
+
+/// A node that lives.
+struct Running {
+    proxies: Vec<Proxy>,
+    lives: Lives,
+    server: Option<HttpServer>,
+    multiplexer: Option<Multiplexer>,
+    /// Carries the bulk lanes as long as it is held.
+    bulk_runtime: BulkRuntime,
+    roster_service: RosterService,
+}
+
+/// The lives of a node's protocols.
+struct Lives(Vec<LifeHandle>);
+
+impl Lives {
+    /// Waits until all have ended. Returns the first reason that is no orderly stop.
+    async fn ended(&self) -> ExitReason {
+        let mut reason = ExitReason::Stopped;
+        for life in &self.0 {
+            let ended = life.ended().await;
+            if matches!(reason, ExitReason::Stopped) {
+                reason = ended;
+            }
+        }
+        reason
+    }
+
+    async fn stop(&self) -> ExitReason {
+        for life in self.0.clone() {
+            tokio::spawn(async move { life.stop().await });
+        }
+        self.ended().await
+    }
+}
+
+/// What a node has on its disk.
+struct Data {
+    path: PathBuf,
+    format: DataFormat,
+    files: KeyFiles,
+    /// The key that is to replace that of the node, if that was begun.
+    next_key: Option<SecretKey>,
+    roster_service: RosterService,
+    services: Vec<Opened>,
+}
+
+impl Data {
+    /// Opens it, and checks that this node can use it.
+    fn open(plan: &NodePlan, versions: (u16, u16), services: Vec<Runner>) -> Result<Self, ServeError> {
+        let files = KeyFiles::at(plan.path(&plan.file.key));
+        let path = plan.path(&plan.file.data);
+        make_folder(&path)?;
+        let format = DataFormat::check(&path, &plan.file.protocol, versions)?;
+        let epochs = Epochs::check(&path, &plan.file)?;
+        let (roster_service, next_key) = roster_service(plan, &files, &path)?;
+        let services = services.into_iter().map(|runner| runner.open(path.clone(), epochs.is_known()));
+        let services = services.collect::<Result<_, _>>()?;
+        epochs.remember()?;
+        format.save()?;
+        Ok(Self { path, format, files, next_key, roster_service, services })
+    }
+
+    fn events(&self) -> Result<EventLog, ServeError> {
+        let path = self.path.join("events.jsonl");
+        EventLog::open(&path, EVENTS_FILE_MAX).map_err(|error| ServeError::Failed { path, error })
+    }
+}
+
+/// Makes a folder for its owner alone, and syncs the one above it: a power cut must not take it away with its store.
+pub(super) fn make_folder(path: &Path) -> Result<(), ServeError> {
+    if path.is_dir() {
+        return Ok(());
+    }
+    let sync = |()| fs::File::open(path.join("..")).map_or(Ok(()), |folder| folder.sync_all());
+    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
+    made.and_then(sync).map_err(|error| ServeError::Failed { path: path.into(), error })
+}
+
+/// The connections of a node to its peers.
+struct Connections {
+    link: StreamLink,
+    lanes: Lanes,
+    acceptor: PeerAcceptor,
+    /// Carries the bulk lanes as long as it is held.
+    bulk_runtime: BulkRuntime,
+}
+
+impl Connections {
+    fn start(
+        plan: &NodePlan,
+        data: &Data,
+        listener: TcpListener,
+        newest: u16,
+        log: &Log,
+    ) -> Result<Self, ServeError> {
+        let bulk_runtime = BulkRuntime::start().map_err(|error| ServeError::System(error.to_string()))?;
+        let (file, roster_service) = (&plan.file, &data.roster_service);
+        let config = Config {
+            me: NodeId(*file.node),
+            life: data.services[0].life(),
+            // Nodes of different epochs count different voters: they must not talk.
+            cluster: format!("{} (epoch {})", *file.cluster, file.epoch),
+            protocol: file.protocol.value.clone(),
+            version: newest,
+            // Members write kinds of this version already.
+            oldest: data.format.agreed,
+            limits: file.limits.clone(),
+            bulk_runtime: bulk_runtime.handle(),
+        };
+        let tls = Tls::new(listener, roster_service.key(), roster_service.roster().clone());
+        let tls = tls.map_err(|error| ServeError::System(error.to_string()))?;
+        let tls = tls.with_others(membership(roster_service.clone(), log.clone()));
+        let (lanes, acceptor) = (Lanes::default(), tls.acceptor());
+        let events = LinkLog::new(log.clone(), lanes.clone(), roster_service.clone());
+        let services = data.services.iter().filter(|_| plan.is_cloud()).map(Opened::versions).collect();
+        let link = StreamLink::with_services(config, services, tls, Arc::new(events));
+        // At once: a member that connects before the link knows it would be refused as a stranger.
+        follow_roster(roster_service, &link.peers());
+        Ok(Self { link, lanes, acceptor, bulk_runtime })
+    }
+}
+
+/// Puts a node together, from its key to its HTTP server.
+async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
+    let NodeRunner { services, operations, ref plan } = node;
+    let file = &plan.file;
+    let versions = if plan.is_cloud() { (CLOUD_VERSION, CLOUD_VERSION) } else { services[0].versions };
+    let data = Data::open(plan, versions, services)?;
+    note_this_process(&plan.path(""));
+    if plan.alone {
+        log.warn(
+            "--alone: if this node has lost its data, it goes on without the members that do not answer. Acknowledged \
+             writes that only they hold are then lost. Leave the option out at the next start",
+        );
+    }
+    let settings = api::settings(plan, log).await?;
+    let listener = listen(&file.listen).await?;
+    let Connections { link, lanes, acceptor, bulk_runtime } =
+        Connections::start(plan, &data, listener, versions.1, log)?;
+    let events = data.events()?;
+    let Data { files, next_key, roster_service, services, .. } = data;
+    let number = services[0].life();
+    let keys = Box::new(Keyring::new(files, roster_service.clone(), acceptor, log.clone(), next_key));
+    let (peers, counters, cuts) = (link.peers(), link.counters(), file.faults.then(Cuts::default));
+    let shared = Shared { plan, log, roster_service: &roster_service, events, lanes, peers, counters, cuts };
+    let (mut hosted, multiplexer) = start_services(services, link, &shared)?;
+    let token = settings.as_ref().and_then(|settings| settings.token.clone());
+    let mut proxies = Vec::new();
+    for operations in operations {
+        proxies.extend(operations.start_proxy(&hosted, token.clone())?);
+    }
+    for Proxy { name, address, .. } in &proxies {
+        log.info(format_args!("the {name} is at http://{address}"));
+    }
+    let lives = Lives(hosted.iter().map(|service| service.life.clone()).collect());
+    let node: Arc<dyn http::Node> = match plan.is_cloud() {
+        true => Arc::new(Cloud { services: file.service.keys().cloned().zip(hosted).collect(), keys }),
+        false => Arc::new(HostedNode { keys: Some(keys), ..hosted.remove(0) }),
+    };
+    let roster = roster_service.clone();
+    tokio::spawn(log_refusal(roster.clone(), log.clone()));
+    tokio::spawn(async move { roster.spread().await });
+    if let Some(certificate) = settings.as_ref().and_then(|settings| settings.certificate.clone()) {
+        tokio::spawn(api::renew(certificate, log.clone()));
+    }
+    let server = match settings {
+        Some(settings) => Some(HttpServer::start(settings, Arc::clone(&node)).await?),
+        None => None,
+    };
+    let api = server.as_ref().map(HttpServer::address);
+    tokio::spawn(tell_summary(node, shared.peers, api));
+    log.info(format_args!(
+        "n{} of {} runs {}, epoch {}, life {}; it listens on {}{}",
+        *file.node,
+        *file.cluster,
+        *file.protocol,
+        file.epoch,
+        number.0,
+        file.listen,
+        api.map_or_else(String::new, |api| format!(", its HTTP API is {}://{api}", file.api.scheme())),
+    ));
+    Ok(Running { proxies, lives, server, multiplexer, bulk_runtime, roster_service })
+}
+
+/// Starts a single protocol on the link itself, or the services of a cloud on a share of it each.
+fn start_services(
+    services: Vec<Opened>,
+    link: StreamLink,
+    shared: &Shared<'_>,
+) -> Result<(Vec<HostedNode>, Option<Multiplexer>), ServeError> {
+    let link: Box<dyn Link> = match &shared.cuts {
+        None => Box::new(link),
+        Some(cuts) => Box::new(FaultyLink::with_cuts(link, cuts.clone())),
+    };
+    let (multiplexer, links) = if shared.plan.is_cloud() {
+        let numbers: Vec<u16> = services.iter().map(|service| service.versions().protocol).collect();
+        let (multiplexer, links) = Multiplexer::start(link, &numbers, Arc::clone(&shared.counters));
+        (Some(multiplexer), links)
+    } else {
+        (None, vec![link])
+    };
+    let started = services
+        .into_iter()
+        .zip(links)
+        .enumerate()
+        .map(|(nth, (service, link))| service.start(link, nth == 0, shared));
+    Ok((started.collect::<Result<_, _>>()?, multiplexer))
+}
+
+/// Who belongs: as the file has it, and as was heard since; and the key that is to replace the node's, if
+/// that was begun. The key must be one of this node's own.
+fn roster_service(
+    plan: &NodePlan,
+    files: &KeyFiles,
+    data: &Path,
+) -> Result<(RosterService, Option<SecretKey>), ServeError> {
+    let key = files.load()?;
+    let members = plan.members();
+    let mine = members.iter().find(|member| member.node.0 == *plan.file.node);
+    let is_mine = mine.is_some_and(|mine| mine.keys.iter().any(|validity| validity.key == key.public()));
+    let this = Node {
+        cluster: plan.file.cluster.value.clone(),
+        node: NodeId(*plan.file.node),
+        key: key.clone(),
+        members,
+        settings: plan.file.shared(),
+    };
+    let roster_service = RosterService::open(this, &data.join("roster.json"))?;
+    let (node, next) = (roster_service.node(), files.next(&roster_service)?);
+    // A key may have been changed since the file was written, and revoked since then.
+    let is_in_use = roster_service.roster().node_of(&key.public()) == Some(node);
+    let is_mine = is_mine || next.is_some() || is_in_use || roster_service.refusal().is_some();
+    if !is_mine {
+        let message = format!("the key in {} does not belong to node {}", plan.file.key, *plan.file.node);
+        let problem = Problem::new(plan.file.node.span, message);
+        let problem = problem.help(format!(
+            "use the key file of this node, or add the public key {} to its member entry",
+            key.public()
+        ));
+        return Err(plan.report(problem.into()).into());
+    }
+    Ok((roster_service, next))
+}
+
+async fn listen(address: &Address) -> Result<TcpListener, ServeError> {
+    let listener = TcpListener::bind(address.to_string()).await;
+    listener.map_err(|error| ServeError::Listen { address: address.clone(), error })
+}
+
+/// Requests to stop.
+struct Stop {
+    signals: [tokio::signal::unix::Signal; 2],
+}
+
+impl Stop {
+    fn listen() -> io::Result<Self> {
+        Ok(Self { signals: [signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?] })
+    }
+
+    /// Returns at the next one.
+    async fn asked(&mut self) {
+        let [interrupt, terminate] = &mut self.signals;
+        tokio::select! {
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+        }
+    }
+}

@@ -1,0 +1,429 @@
+//! One real run, from the first moment to the last.
+
+use std::any::Any;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
+use std::time::{Duration as Span, Instant};
+
+use seedbed_contract::{CommandId, Duration, Life, NodeId, Observation, Protocol, Purpose, Subject, Time};
+use seedbed_runner::run::RunFailure;
+use seedbed_runner::run::RunGuarantee;
+use seedbed_runner::run::RunOutcome;
+use seedbed_runner::run::driver::CORES_MAX;
+use seedbed_runner::run::driver::Clients;
+use seedbed_runner::run::driver::Conditions;
+use seedbed_runner::run::driver::Evidence;
+use seedbed_runner::run::driver::Observer;
+use seedbed_runner::run::driver::PreparedRun;
+use seedbed_runner::run::driver::caught;
+use seedbed_runtime::Limits;
+use seedbed_runtime::clock::Skew;
+use seedbed_runtime::host::Services;
+use seedbed_runtime::host::{ExitReason, Handle};
+use seedbed_runtime::recording::About;
+use seedbed_runtime::store::faulty::Settings;
+use seedbed_runtime::task;
+use seedbed_sim::DiskModel;
+use seedbed_sim::fault::Schedule;
+
+use super::cluster::{Cluster, Due, Phase};
+use super::fault_policy::SimulatedNetwork;
+use super::life::{BeginError, Disk, Lives, is_damage, table};
+use super::links::Links;
+use super::watcher::{ObservedEvent, Step};
+
+/// What is told about a life of a node.
+pub(super) struct NodeEvent {
+    node: NodeId,
+    life: Life,
+    at: Instant,
+    /// An [`Event`] of the run's protocol: the channel is compiled once for all protocols.
+    event: Box<dyn Any + Send>,
+}
+
+impl NodeEvent {
+    pub(super) fn now<P: Protocol>(node: NodeId, life: Life, event: Event<P>) -> Self {
+        Self { node, life, at: Instant::now(), event: Box::new(event) }
+    }
+}
+
+/// What can happen to a node.
+pub(super) enum Event<P: Protocol> {
+    /// It lives.
+    Up,
+    /// This handles its life.
+    Begun(Handle<P>, Disk),
+    /// It took a step.
+    Step(Box<Step<P>>),
+    /// The disk has what stands before these.
+    Kept(Vec<ObservedEvent<P>>),
+    /// A command was answered.
+    Answered(CommandId, P::Reply),
+    /// Its life is over, and its store is closed.
+    Ended(ExitReason),
+    /// Its life did not begin.
+    NotBegun(BeginError),
+}
+
+/// Runs a scenario at one point with one seed, in real time; stores lie below `scratch`. Its nodes may record to a folder.
+pub(crate) fn run<P: Subject>(
+    prepared: &PreparedRun<P>,
+    jobs: &Services<P>,
+    seed: u64,
+    scratch: &Path,
+    record: Option<(PathBuf, About)>,
+) -> RunOutcome {
+    let failed = |owed, at, message| Some(RunFailure { owed, at, message });
+    let mut play = match RealRun::new(prepared, jobs, seed, scratch) {
+        Ok(play) => play,
+        Err(error) => {
+            let failure = failed(RunGuarantee::Machine, None, error.to_string());
+            return RunOutcome { failure, ..RunOutcome::default() };
+        }
+    };
+    play.cluster.lives.record = record;
+    if let Err(message) = caught(|| play.play()) {
+        play.failure = failed(RunGuarantee::NoPanic, Some(play.cluster.elapsed()), message);
+    }
+    play.outcome()
+}
+
+/// A run under way.
+struct RealRun<'a, P: Subject> {
+    prepared: &'a PreparedRun<P>,
+    cluster: Cluster<P>,
+    observer: Observer<P>,
+    conditions: Conditions<'a>,
+    faults: Schedule,
+    news: Receiver<NodeEvent>,
+    events: u64,
+    healed: Option<Time>,
+    failure: Option<RunFailure>,
+}
+
+/// Nodes find each other again sooner than they would in earnest: in a simulation nobody has to. Nor does
+/// anybody give up a command or a job there.
+fn limits() -> Limits {
+    Limits {
+        reconnect_min: Duration::from_millis(20),
+        reconnect_max: Duration::from_millis(100),
+        command: Duration::from_secs(86_400),
+        job: Duration::from_secs(86_400),
+        ..Limits::default()
+    }
+}
+
+/// How disks behave: at least as slow as the scenario's.
+fn disk(model: &DiskModel) -> Settings {
+    Settings {
+        write: table(model.write.as_ref()),
+        sync: table(model.sync.as_ref()),
+        throughput: model.throughput,
+        capacity: model.capacity,
+        sync_error: model.sync_error,
+        seed: 0,
+    }
+}
+
+/// How long the threads of a run that is over may take to end.
+const SHUTDOWN: Span = Span::from_secs(5);
+
+impl<'a, P: Subject> RealRun<'a, P> {
+    fn new(
+        prepared: &'a PreparedRun<P>,
+        jobs: &Services<P>,
+        seed: u64,
+        scratch: &Path,
+    ) -> std::io::Result<Self> {
+        let (plan, mut network) = (&prepared.plan, prepared.plan.setup.network.clone());
+        let ((_, keys), (seed, key)) = (plan.first_keys(&plan.script, seed), plan.seed_of_nodes(seed));
+        plan.script.message.iter().for_each(|message| network.script(message.rule()));
+        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+        let folder = (0..).map(|number| scratch.join(format!("run-{number}")));
+        let folder = folder.map(|path| (std::fs::create_dir(&path), path));
+        let made = |(created, _): &(std::io::Result<()>, _)| {
+            !created.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::AlreadyExists)
+        };
+        let Some((created, folder)) = folder.into_iter().find(made) else {
+            return Err(std::io::ErrorKind::AlreadyExists.into());
+        };
+        created?;
+        let (nodes, names) = (plan.setup.nodes, plan.setup.names.clone());
+        let links = Arc::new(runtime.block_on(Links::new(nodes))?);
+        let (tell, news) = channel();
+        let lives = Lives {
+            runtime,
+            folder,
+            record: None,
+            config: prepared.config_of(seed),
+            keys: keys.clone(),
+            key,
+            began: Instant::now(),
+            network: SimulatedNetwork::new(network),
+            hints: plan.setup.hints,
+            links,
+            news: tell,
+            limits: limits(),
+            services: jobs.clone(),
+            // What a file says is checked; what a protocol says of its nodes may be more than there are
+            // threads for.
+            cores: plan.setup.cpus.iter().map(|cpu| cpu.cores.min(CORES_MAX) as usize).collect(),
+            disk: disk(&plan.setup.disk),
+        };
+        let skew = |node| {
+            let clock = plan.setup.clocks.clock(&keys, NodeId(node)).unwrap_or_default();
+            Skew { wall: clock.skew, drift_ppb: clock.drift_ppb }
+        };
+        Ok(Self {
+            prepared,
+            cluster: Cluster::new(lives, names, (0..nodes).map(skew).collect()),
+            observer: Observer::new(prepared, &keys),
+            conditions: Conditions::new(plan),
+            faults: Schedule::new(plan.generators.clone(), &keys),
+            news,
+            events: 0,
+            healed: None,
+            failure: None,
+        })
+    }
+
+    fn play(&mut self) {
+        let plan = &self.prepared.plan;
+        self.start();
+        let healing = Time::ZERO + plan.duration;
+        let warmup = Time::ZERO + plan.warmup;
+        let (before, after): (Vec<Time>, Vec<Time>) =
+            self.conditions.beginnings().into_iter().partition(|from| *from < warmup);
+        for from in before {
+            self.until(from + Duration::from_nanos(1));
+            self.look();
+        }
+        if !plan.warmup.is_zero() {
+            self.until(warmup);
+            self.observer.warm_up(&self.cluster, self.cluster.traffic(), self.cluster.tally);
+        }
+        for from in after.into_iter().filter(|from| *from < healing) {
+            self.until(from + Duration::from_nanos(1));
+            self.look();
+        }
+        self.until(healing);
+        if !plan.heal.is_zero() && self.failure.is_none() {
+            let now = self.cluster.elapsed();
+            self.healed = Some(now);
+            self.faults.clear();
+            self.cluster.heal(&mut self.observer);
+            self.observer.observe(Observation::Healed, &self.cluster);
+            self.conditions.heal(now);
+            self.look();
+            self.until(now + plan.heal);
+        }
+        self.observer.observe(Observation::End, &self.cluster);
+    }
+
+    /// Nodes begin their first lives when the scenario says so.
+    fn start(&mut self) {
+        let setup = &self.prepared.plan.setup;
+        let roll = self.cluster.lives.keys.roll(Purpose::Layout).clone();
+        self.cluster.lives.began = Instant::now();
+        for node in 0..setup.nodes {
+            let delay =
+                setup.start.as_ref().map_or(0, |distribution| distribution.draw(roll.at(u64::from(node), 1)));
+            self.cluster.schedule(Time(delay), Due::Start(NodeId(node)));
+        }
+    }
+
+    fn look(&mut self) {
+        self.conditions.look(&self.observer.probe, &self.cluster);
+    }
+
+    /// Goes on until `limit`, or until it cannot.
+    fn until(&mut self, limit: Time) {
+        while self.failure.is_none() {
+            // What has happened is known before anything new is done.
+            match self.news.try_recv() {
+                Ok(news) => {
+                    self.take(news);
+                    continue;
+                }
+                Err(TryRecvError::Empty | TryRecvError::Disconnected) => {}
+            }
+            self.cluster.advance(Instant::now());
+            let now = self.cluster.elapsed();
+            let clients = self.observer.clients.as_ref().map_or(Time::MAX, Clients::next);
+            let next = self.faults.next().min(self.cluster.next()).min(clients);
+            if next < limit && next <= now {
+                self.act(clients);
+                self.look();
+            } else if now >= limit {
+                return;
+            } else {
+                let left = Span::from_nanos(next.min(limit).since(now).as_nanos());
+                match self.news.recv_timeout(left) {
+                    Ok(news) => self.take(news),
+                    Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {}
+                }
+            }
+        }
+    }
+
+    /// Does what is due: faults strike first, then clients act, as in a simulation.
+    fn act(&mut self, clients: Time) {
+        self.count();
+        let now = self.cluster.elapsed();
+        if self.faults.next() <= now {
+            for action in self.faults.pop(&self.cluster, &self.cluster.lives.keys) {
+                self.cluster.act(action, &mut self.observer);
+            }
+        } else if clients <= now
+            && let Some(mut all) = self.observer.clients.take()
+        {
+            all.act(&self.prepared.loads, &mut self.cluster, &mut self.observer.recorder);
+            self.observer.clients = Some(all);
+        } else {
+            match self.cluster.pop() {
+                Some(Due::Start(node)) if self.cluster.members[node.0 as usize].next_life == 0 => {
+                    self.cluster.begin_life(node);
+                }
+                Some(Due::Command { node, id, command }) => self.command(node, id, command),
+                Some(Due::Start(_)) | None => {}
+            }
+        }
+    }
+
+    /// A command reaches its node.
+    fn command(&mut self, node: NodeId, id: CommandId, command: P::Command) {
+        let lives = &self.cluster.lives;
+        if let Some(Phase::Up { life, handle, .. }) =
+            self.cluster.members.get(node.0 as usize).map(|member| &member.phase)
+        {
+            let (life, handle, news): (_, _, Sender<NodeEvent>) = (*life, handle.clone(), lives.news.clone());
+            let _inside = lives.runtime.enter();
+            task::spawn(async move {
+                // Without an answer its client waits in vain.
+                if let Ok(reply) = handle.command(command).await {
+                    let _ = news.send(NodeEvent::now::<P>(node, life, Event::Answered(id, reply)));
+                }
+            });
+        } else {
+            self.observer.refused(&lives.keys, id, self.cluster.elapsed());
+        }
+    }
+
+    fn take(&mut self, news: NodeEvent) {
+        self.count();
+        let NodeEvent { node, life, at, event } = news;
+        self.cluster.advance(at);
+        let Ok(event) = event.downcast::<Event<P>>() else { return };
+        match *event {
+            Event::Up => {
+                self.cluster.up(node, life);
+                self.observer.observe(Observation::Up { node, life }, &self.cluster);
+            }
+            Event::Begun(handle, disk) => self.cluster.begun(node, life, handle, disk),
+            Event::Step(step) if self.cluster.lives(node, life) => self.step(node, at, *step),
+            Event::Kept(told) if self.cluster.lives(node, life) => self.tell(node, told),
+            // It comes from a life that is over.
+            Event::Step(_) | Event::Kept(_) => {}
+            Event::Answered(id, reply) => {
+                let now = seedbed_contract::View::<P>::now(&self.cluster);
+                self.observer.replied(&self.cluster.lives.keys, id, &reply, now);
+            }
+            Event::Ended(end) => {
+                if self.cluster.ended(node, &mut self.observer) {
+                    match self.cluster.trouble(node, &end) {
+                        None => self.cluster.tally.halts += 1,
+                        Some(message) => {
+                            let is_panic = matches!(end, ExitReason::Panicked(_));
+                            let owed = if is_panic { RunGuarantee::NoPanic } else { RunGuarantee::Machine };
+                            self.fail(owed, format!("{node}: {message}"));
+                        }
+                    }
+                }
+            }
+            Event::NotBegun(BeginError::Store(error)) if is_damage(&error) => {
+                self.cluster.tally.halts += 1;
+                self.cluster.ended(node, &mut self.observer);
+            }
+            Event::NotBegun(BeginError::Store(error)) => {
+                self.fail(RunGuarantee::Machine, format!("{node}: {error}"));
+            }
+            Event::NotBegun(BeginError::Machine(message)) => {
+                self.fail(RunGuarantee::Machine, format!("{node}: {message}"));
+            }
+        }
+        self.look();
+    }
+
+    fn step(&mut self, node: NodeId, at: Instant, step: Step<P>) {
+        let Step { state, clock, is_message, command, told } = step;
+        self.cluster.delivered += u64::from(is_message);
+        self.tell(node, command.into_iter().collect());
+        let now = Time(at.saturating_duration_since(self.cluster.lives.began).as_nanos() as u64);
+        let member = &mut self.cluster.members[node.0 as usize];
+        (member.state, member.clock) = (Some(state), (clock, now));
+        self.tell(node, told);
+    }
+
+    fn tell(&mut self, node: NodeId, all: Vec<ObservedEvent<P>>) {
+        for told in &all {
+            let what = match told {
+                ObservedEvent::Notice(notice) => Observation::Notice { node, notice },
+                ObservedEvent::Sent(to, message) => {
+                    self.cluster.sent += 1;
+                    Observation::Sent { from: node, to: *to, message }
+                }
+                ObservedEvent::Command(id, command) => Observation::Command { node, id: *id, command },
+                ObservedEvent::Reply(id, reply) => Observation::Reply { node, id: *id, reply },
+            };
+            self.observer.observe(what, &self.cluster);
+        }
+    }
+
+    fn count(&mut self) {
+        self.events += 1;
+        let events_max = self.prepared.plan.events_max;
+        if self.events > events_max {
+            let message = format!(
+                "the run was ended after {events_max} events: raise `run.events_max` if it needs more"
+            );
+            self.fail(RunGuarantee::BoundedRun, message);
+        }
+    }
+
+    fn fail(&mut self, owed: RunGuarantee, message: String) {
+        let at = Some(self.cluster.elapsed());
+        self.failure.get_or_insert(RunFailure { owed, at, message });
+    }
+
+    fn outcome(mut self) -> RunOutcome {
+        self.cluster.kill_all();
+        let end = self.cluster.elapsed();
+        let (traffic, tally) = (self.cluster.traffic(), self.cluster.tally);
+        let messages = self.cluster.lives.network.with(|network| network.applied_rules().to_vec());
+        let evidence = Evidence {
+            generators: self.faults.impacts(),
+            messages: &messages,
+            sent: traffic.sent,
+            usage: None,
+        };
+        let unused = self.prepared.plan.unused(&evidence, &self.observer);
+        let Cluster { lives: Lives { runtime, folder, .. }, trace, .. } = self.cluster;
+        runtime.shutdown_timeout(SHUTDOWN);
+        // Whoever cannot remove it will find it among the temporary files.
+        let _ = std::fs::remove_dir_all(folder);
+        let (mut findings, undecided) = self.observer.finish(end, traffic, tally);
+        unused.into_iter().for_each(|unused| unused.note(&mut findings));
+        // Nobody has counted them.
+        findings.numbers.remove("records_lost");
+        RunOutcome {
+            digest: None,
+            findings,
+            broken: self.conditions.finish(self.failure.is_none()),
+            faults: trace,
+            healed: self.healed,
+            end,
+            failure: self.failure.or(undecided),
+        }
+    }
+}

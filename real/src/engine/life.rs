@@ -1,0 +1,162 @@
+//! How the lives of nodes begin.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
+use std::time::{Duration as Span, Instant};
+
+use seedbed_contract::{Duration, Keys, Life, NodeId, Purpose, Subject};
+use seedbed_runtime::Limits;
+use seedbed_runtime::clock::Skew;
+use seedbed_runtime::host::{self, Services, Setup};
+use seedbed_runtime::link::StreamLink;
+use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
+use seedbed_runtime::recording::{About, Recorder};
+use seedbed_runtime::store::faulty::{Faults, FaultyStore, Settings};
+use seedbed_runtime::store::log::{Log, Options};
+use seedbed_runtime::store::{OpenedStore, StoreError};
+use seedbed_runtime::task;
+use seedbed_sim::distribution::Distribution;
+use tokio::runtime::Runtime;
+
+use super::conduct::{Event, NodeEvent};
+use super::fault_policy::{SimulatedFaults, SimulatedNetwork};
+use super::links::Links;
+use super::watcher::Watcher;
+
+/// What all lives of all nodes of a run share.
+pub(super) struct Lives<P: Subject> {
+    pub(super) runtime: Runtime,
+    pub(super) folder: PathBuf,
+    /// Where the nodes record their inputs, and what they say of themselves there.
+    pub(super) record: Option<(PathBuf, About)>,
+    pub(super) config: Arc<P::Config>,
+    pub(super) keys: Keys,
+    /// What the keys of this run are made from.
+    pub(super) key: [u8; 32],
+    pub(super) began: Instant,
+    pub(super) network: SimulatedNetwork,
+    pub(super) hints: Option<Duration>,
+    pub(super) links: Arc<Links>,
+    pub(super) news: Sender<NodeEvent>,
+    pub(super) limits: Limits,
+    /// Who does jobs, and how many a node does at once: the nodes take these numbers in turn.
+    pub(super) services: Services<P>,
+    pub(super) cores: Vec<usize>,
+    /// How disks behave; each has a seed of its own.
+    pub(super) disk: Settings,
+}
+
+impl<P: Subject> Lives<P> {
+    /// The folder of a node's store.
+    pub(super) fn store(&self, node: NodeId) -> PathBuf {
+        self.folder.join(node.to_string())
+    }
+
+    /// Begins a life of a node, at least its `number`-th, once it is connected with these peers: in a simulation nobody
+    /// has to connect. What becomes of it is told as news.
+    pub(super) fn begin(&self, node: NodeId, number: u32, skew: Skew, peers: BTreeSet<NodeId>) {
+        let (store, links, news) = (self.store(node), self.links.clone(), self.news.clone());
+        let policy = self.network.faults(node, &self.keys, self.began, self.hints);
+        let jobs_max = (node.0 as usize).checked_rem(self.cores.len()).map_or(1, |nth| self.cores[nth]);
+        let setup = Setup {
+            limits: Limits { jobs_max, ..self.limits.clone() },
+            key: Some(self.key),
+            services: self.services.clone(),
+            skew,
+            ..Setup::new(node, self.config.clone())
+        };
+        let seed = self.keys.roll(Purpose::Disk).at(u64::from(node.0), u64::from(number));
+        let disk = Settings { seed, ..self.disk.clone() };
+        let foundation =
+            Foundation { store, links, disk, node, number, limits: setup.limits.clone(), policy, peers };
+        let (network, record) = (self.network.clone(), self.record.clone());
+        let future = async move {
+            let tell = |life, event| {
+                // The run may be over.
+                let _ = news.send(NodeEvent::now::<P>(node, life, event));
+            };
+            let (link, opened, faults) = match foundation.lay().await {
+                Ok(parts) => parts,
+                Err(error) => return tell(Life(number), Event::NotBegun(error)),
+            };
+            let life = opened.life;
+            let recorder = record.map(|(folder, about)| Recorder::create(&folder, node, life, about));
+            let watch = match recorder.transpose() {
+                Ok(recorder) => (Watcher::new(node, life, news.clone(), network), recorder),
+                Err(error) => return tell(life, Event::NotBegun(BeginError::Machine(error.to_string()))),
+            };
+            let handle = host::start(setup, link, opened, watch);
+            tell(life, Event::Begun(handle.clone(), faults));
+            let end = handle.ended().await;
+            tell(life, Event::Ended(end));
+        };
+        let _inside = self.runtime.enter();
+        task::spawn(future);
+    }
+}
+
+/// The parts of a life that do not depend on its protocol.
+struct Foundation {
+    store: PathBuf,
+    links: Arc<Links>,
+    disk: Settings,
+    node: NodeId,
+    number: u32,
+    limits: Limits,
+    policy: SimulatedFaults,
+    peers: BTreeSet<NodeId>,
+}
+
+/// Why a life did not begin.
+#[derive(Debug)]
+pub(super) enum BeginError {
+    /// Its store could not be opened.
+    Store(StoreError),
+    /// The machine lacks what it needs.
+    Machine(String),
+}
+
+type Parts = (FaultyLink<StreamLink, SimulatedFaults>, OpenedStore<FaultyStore<Log>>, Disk);
+
+impl Foundation {
+    async fn lay(self) -> Result<Parts, BeginError> {
+        let Self { store, links, disk, node, number, limits, policy, peers } = self;
+        let machine = |error: std::io::Error| BeginError::Machine(error.to_string());
+        let options = Options { create: true, ..Options::default() };
+        let opened = tokio::task::spawn_blocking(move || Log::open(&store, options)).await;
+        let opened = opened.map_err(|error| BeginError::Machine(error.to_string()))?;
+        let (mut opened, faults) = FaultyStore::around(opened.map_err(BeginError::Store)?, disk);
+        // One whose disk was replaced counts its lives from zero, but addresses must not come again.
+        opened.life = Life(opened.life.0.max(number));
+        let link = links.join(node, opened.life, &limits).await.map_err(machine)?;
+        let mut link = FaultyLink::new(link, policy, Cuts::default()).map_err(machine)?;
+        // Whoever cannot be reached then may never be.
+        let _ = tokio::time::timeout(MEETING, link.meet(peers)).await;
+        Ok((link, opened, faults))
+    }
+}
+
+/// How long a node tries to reach the others before it begins to live.
+const MEETING: Span = Span::from_secs(1);
+
+/// A distribution as a table of values, each as likely.
+pub(super) fn table(distribution: Option<&Distribution>) -> Vec<Span> {
+    const STEPS: u64 = 512;
+    let value = |step| {
+        Span::from_nanos(
+            distribution
+                .map_or(0, |distribution| distribution.draw((2 * step + 1) * (u64::MAX / (2 * STEPS)))),
+        )
+    };
+    if distribution.is_none() { Vec::new() } else { (0..STEPS).map(value).collect() }
+}
+
+/// What a life has its disk's faults from.
+pub(super) type Disk = Faults<Log>;
+
+/// Whether a store that cannot be opened is damaged, which halts its node and nothing else.
+pub(super) const fn is_damage(error: &StoreError) -> bool {
+    matches!(error, StoreError::Damaged { .. })
+}

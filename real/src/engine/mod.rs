@@ -1,0 +1,23 @@
+//! The real engine: a scenario's nodes as hosts in this process, over real sockets, stores and clocks.
+//!
+//! What runs, what goes wrong and what is measured is said by the same values as in the simulator: the network decides
+//! what becomes of each message, the schedule of faults is resolved against live roles, clients have the same plans, and
+//! the same probe looks on. Only time is real. One thread conducts a run: it takes note of what nodes tell, strikes with
+//! faults, and lets clients act, each when it is due.
+
+mod calibrate;
+mod cluster;
+mod conduct;
+mod fault_policy;
+mod life;
+mod links;
+mod watcher;
+
+pub use calibrate::{Measurements, calibrate};
+pub use seedbed_runner::run::Scratch;
+
+/// A name of version 0.1.0, for programs that use it.
+#[doc(hidden)]
+pub use self::Measurements as Measured;
+
+pub(crate) use conduct::run;

@@ -1,0 +1,19 @@
+//! The real engine of Seedbed: scenarios on real sockets, deployed nodes, and the commands for clusters.
+//!
+//! This crate offers all that `seedbed-framework` does, under the same names. So a program gains the real engine when it
+//! depends on this crate instead, and its source stays as it is. Like the framework, it knows no protocol.
+
+pub mod commands;
+pub mod deploy;
+pub mod engine;
+mod program;
+mod recorded;
+mod recorder;
+mod registration;
+
+pub use program::{Cli, check, check_str, cli, hunt};
+pub use registration::{Entry, RecordedCluster, Registration, find};
+pub use seedbed_framework::{
+    Check, choice, contract, history, ordered, reports, scenarios, settings, sim, variants, written,
+};
+pub use seedbed_runtime as transport;

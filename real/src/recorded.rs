@@ -1,0 +1,264 @@
+//! Replays the recordings of a cluster into a world: for a `[past]`, and for those who only listen.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+
+use seedbed_contract::settings::{self, Node, Problem, Span, Table, Value};
+use seedbed_contract::{CommandId, Duration, Input, Keys, NodeId, Subject, Time, View};
+use seedbed_runner::format::Document;
+use seedbed_runner::run::driver::{Built, Earlier, Prefix, PreparedRun, Way, caught, written};
+use seedbed_runner::run::trial::{Listener, Relay};
+use seedbed_runner::run::{Options, Past};
+use seedbed_runner::scenario::{NODES_MAX, PastSpec, Scenario};
+use seedbed_runtime::recording::{About, Recorded, Recordings, Step, Timeline};
+use seedbed_sim::fault::Schedule;
+use seedbed_sim::{RecordedLife, Replaying, Services, Setup, Watch, World};
+
+/// The most nodes that are replayed together: each has a file open.
+pub(crate) const RECORDED_NODES_MAX: u32 = 500;
+/// A message that is under way for longer counts as lost.
+const UNDER_WAY_MAX: Duration = Duration::from_secs(10);
+
+pub(crate) fn open<P: Subject>(recordings: &Recordings) -> Result<Timeline<P>, String> {
+    if recordings.nodes() > RECORDED_NODES_MAX {
+        return Err(format!("the recordings are of more than {RECORDED_NODES_MAX} nodes"));
+    }
+    Timeline::open(recordings).map_err(|error| error.to_string())
+}
+
+/// The values of one table, laid over those of another. Only the upper one has places in the user's files.
+fn overlay(under: &Node, over: Option<&Node>) -> Node {
+    let (lower, upper) = match (under.table(), over.map(|over| (over, over.table()))) {
+        (_, Some((over, None))) | (None, Some((over, _))) => return over.clone(),
+        (Some(lower), upper) => (lower, upper.and_then(|(_, table)| table)),
+        (None, None) => {
+            return Node::unwritten(match &under.value {
+                Value::List(items) => Value::List(items.iter().map(|item| overlay(item, None)).collect()),
+                other => other.clone(),
+            });
+        }
+    };
+    let mut table = upper.cloned().unwrap_or_else(Table::default);
+    for entry in lower.entries() {
+        let own = table.entries().iter().find(|own| own.key == entry.key);
+        let (span, node) =
+            (own.map_or_else(Span::default, |own| own.span), overlay(&entry.node, own.map(|own| &own.node)));
+        table.insert(&entry.key, span, node);
+    }
+    Node { span: over.map_or_else(Span::default, |over| over.span), value: Value::Table(table) }
+}
+
+/// The recorded parameters, with those that a scenario changes.
+pub(crate) fn parameters(about: &About, changes: Option<&Node>) -> Result<Node, String> {
+    let document = Document::parse("parameters", &about.params)
+        .map_err(|report| format!("the recorded parameters are invalid: {}", report.render(false)))?;
+    Ok(overlay(document.root(), changes))
+}
+
+/// The configuration of what was recorded, which may say anything, and its parameters in words.
+pub(crate) fn configured<P: Subject>(
+    about: &About,
+    changes: Option<&Node>,
+) -> Result<(P::Config, String), String> {
+    let settings: P::Settings = settings::read(&parameters(about, changes)?)
+        .map_err(|problems| format!("the recorded parameters are invalid: {problems}"))?;
+    if about.nodes > NODES_MAX {
+        return Err(format!("the recording is of {} nodes, more than the limit of {NODES_MAX}", about.nodes));
+    }
+    let config = P::config(&settings, about.nodes)?;
+    let own = about.seed_of_nodes().and_then(|seed| P::config_of_run(&config, seed));
+    Ok((own.unwrap_or(config), written(&settings)))
+}
+
+/// Finds the recordings of a scenario.
+pub(crate) fn find(spec: &PastSpec, scenario: &Scenario) -> Result<Recordings, Problem> {
+    let wrong = |message| Problem::new(spec.recordings.span, message);
+    let found = Recordings::find(Path::new(&spec.recordings.value), spec.service.as_deref());
+    let found = found.map_err(|error| wrong(error.to_string()))?;
+    let (protocol, nodes) = (&found.about.protocol, found.nodes());
+    if (protocol, nodes) != (&scenario.protocol.value, scenario.cluster.nodes) {
+        return Err(wrong(format!("the recordings are of {nodes} nodes of `{protocol}`"))
+            .expected("the same in `protocol` and `cluster.nodes`"));
+    }
+    if *spec.at >= scenario.run.duration {
+        let message = format!("`run.duration` is {}, so no time is left", scenario.run.duration);
+        return Err(Problem::new(spec.at.span, message).help("both count from the start of the recordings"));
+    }
+    Ok(found)
+}
+
+/// Gives the nodes their recorded inputs before `limit`. Returns how many steps they have taken, and their commands.
+fn replay<P: Subject>(
+    timeline: &mut Timeline<P>,
+    replaying: &mut Replaying<P>,
+    (limit, changes): (Time, Option<&Node>),
+    watch: &mut dyn Watch<P>,
+) -> Result<(u64, Earlier), String> {
+    // A recording does not say when its node was killed. That was before its next timer ran out.
+    let mut killed: BTreeMap<NodeId, Time> = BTreeMap::new();
+    let (mut steps, mut commands) = (0, Earlier::default());
+    loop {
+        let next = timeline.next(limit).map_err(|error| error.to_string())?;
+        let now = next.as_ref().map_or(limit.min(timeline.end), |(at, ..)| *at);
+        for (node, at) in killed.extract_if(.., |_, at| *at < now) {
+            replaying.advance(at);
+            replaying.end(node, watch);
+        }
+        replaying.advance(now);
+        match next {
+            None if timeline.unexplained() == 0 => return Ok((steps, commands)),
+            None => {
+                return Err(
+                    "nodes have received what others have not sent: the recordings are not of one run".into(),
+                );
+            }
+            Some((_, node, Recorded::Began(life, about, key))) => {
+                killed.remove(&node);
+                let ((config, old), (changed, new)) =
+                    (configured::<P>(&about, None)?, configured::<P>(&about, changes)?);
+                let (config, changed) = (Arc::new(config), (old != new).then(|| Arc::new(changed)));
+                replaying.begin(node, RecordedLife { life, keys: Keys::new(key), config, changed }, watch);
+            }
+            Some((_, node, Recorded::Step(step, input))) => {
+                step.origin.into_iter().for_each(|(life, ordinal)| watch.decoded(life, ordinal));
+                if let Input::Command { id, .. } = input {
+                    commands.note(id);
+                }
+                if !timeline.check(
+                    node,
+                    &step,
+                    replaying.step(node, (step.clocks, step.version), input, watch),
+                ) {
+                    return Err(format!(
+                        "step {} of {node} has other effects than in its recording: `replay` shows them",
+                        step.number
+                    ));
+                }
+                replaying.carry_out(node, watch);
+                steps += 1;
+            }
+            Some((_, node, Recorded::Durable(step))) => replaying.sync(node, step, watch),
+            Some((_, node, Recorded::Ended(true))) => replaying.end(node, watch),
+            Some((_, node, Recorded::Ended(false))) => {
+                killed.extend(replaying.next_timer(node).map(|at| (node, at)))
+            }
+        }
+    }
+}
+
+fn or_panic<T>(replayed: Result<Result<T, String>, String>) -> Result<T, String> {
+    replayed.map_err(|message| format!("a recorded step panics: {message}"))?
+}
+
+/// Replays all recordings for a listener.
+pub(crate) fn listen<P: Subject>(recordings: &Recordings, listener: &mut dyn Listener) -> Result<(), String> {
+    let (mut timeline, (config, _)) = (open::<P>(recordings)?, configured::<P>(&recordings.about, None)?);
+    let setup = Setup { nodes: recordings.nodes(), ..Setup::default() };
+    let mut replaying = Replaying::new(World::new(Arc::new(config), setup, Services::none()));
+    or_panic(caught(|| replay(&mut timeline, &mut replaying, (Time::MAX, None), &mut Relay(listener))))
+        .map(drop)
+}
+
+/// Lets all runs begin at a moment of these recordings.
+pub(crate) fn with_past<P: Subject>(
+    mut prepared: PreparedRun<P>,
+    recordings: &Recordings,
+    at: Duration,
+    changes: &Node,
+) -> Result<PreparedRun<P>, String> {
+    let (told, built) = or_panic(caught(|| build(&prepared, recordings, Time::ZERO + at, changes)))?;
+    let is_repeated = |seed: &u64| {
+        let mut run = prepared.begin((*seed, false), &mut Options::default(), None);
+        run.start(&mut None);
+        run.until(told.at, &mut None);
+        run.world.has_nodes_of(&built.world)
+    };
+    let seed = recordings.about.simulated().filter(|_| told.restarted.is_empty());
+    prepared.past = Some(match seed.filter(|seed| caught(|| is_repeated(seed)) == Ok(true)) {
+        Some(seed) => Prefix { told: Past { is_repeated: true, commands: 0, ..told }, way: Way::Seed(seed) },
+        None => Prefix { told, way: Way::Built(Mutex::new(built).into()) },
+    });
+    prepared.plan.warmup = prepared.plan.warmup.max(at);
+    // Reports list the parameters.
+    let is_open = |line: &&str| P::SECRET.is_none_or(|key| !line.starts_with(&format!("{key} = ")));
+    prepared.parameters = prepared.parameters.lines().filter(is_open).collect::<Vec<_>>().join("\n");
+    Ok(prepared)
+}
+
+/// The world at this moment, with all that is under way, and its observer.
+fn build<P: Subject>(
+    prepared: &PreparedRun<P>,
+    recordings: &Recordings,
+    at: Time,
+    changes: &Node,
+) -> Result<(Past, Built<P>), String> {
+    let mut timeline = open::<P>(recordings)?;
+    if at > timeline.end || at == Time::ZERO {
+        let length = Duration::from_millis(timeline.end.since(Time::ZERO).as_millis());
+        return Err(format!("the recordings last {length}: choose a moment above 0s and up to that"));
+    }
+    let run =
+        prepared.begin((0, false), &mut Options { faults: Some(Vec::new()), ..Options::default() }, None);
+    let (mut replaying, mut observer) = (Replaying::new(run.world), run.observer);
+    (observer.clients, observer.is_in_past) = (None, true);
+    let (steps, mut commands) = replay(&mut timeline, &mut replaying, (at, Some(changes)), &mut observer)?;
+    (observer.is_in_past, commands.is_simulated) = (false, recordings.about.simulated().is_some());
+    let first = std::mem::take(&mut observer.findings.violations).into_iter().next();
+    observer.findings.violated.clear();
+    let later = later(prepared, &mut timeline, &mut replaying)?;
+    let has_older_data = replaying.has_older_data();
+    let (mut world, restarted) = replaying.finish();
+    let nodes = (0..world.nodes()).map(NodeId);
+    let told = Past {
+        at,
+        steps,
+        is_repeated: false,
+        is_simulated: commands.is_simulated,
+        has_earlier_faults: Schedule::new(prepared.plan.generators.clone(), world.keys()).next() < at,
+        unrecorded: nodes.clone().filter(|node| !recordings.folders.contains_key(node)).collect(),
+        commands: later.commands.len(),
+        down: nodes.filter(|node| !View::is_up(&world, *node)).collect(),
+        restarted,
+        has_older_data,
+        violation: first.map(|it| format!("{} at {}: {}", it.check, it.at.since(Time::ZERO), it.message)),
+    };
+    for (when, node, id, command) in later.commands {
+        observer.recorded.insert((node, id));
+        world.command(when, node, id, command);
+    }
+    Ok((told, Built { world, observer, commands, restarts: later.restarts }))
+}
+
+/// Reads on, for the messages that are under way and for all else that every future inherits.
+fn later<P: Subject>(
+    prepared: &PreparedRun<P>,
+    timeline: &mut Timeline<P>,
+    replaying: &mut Replaying<P>,
+) -> Result<Later<P>, String> {
+    let has_clients = !(prepared.plan.clients.is_empty() && prepared.plan.script.command.is_empty());
+    let (end, arrivals_end) = (Time::ZERO + prepared.plan.duration, replaying.world().now() + UNDER_WAY_MAX);
+    let mut later = Later { commands: Vec::new(), restarts: BTreeMap::new() };
+    while let Some((at, node, entry)) = timeline.next(end.max(arrivals_end)).map_err(|it| it.to_string())? {
+        match entry {
+            Recorded::Began(..) if !View::is_up(replaying.world(), node) => {
+                _ = later.restarts.entry(node).or_insert(at)
+            }
+            Recorded::Step(_, Input::Members(members)) => replaying.expect_members(node, members),
+            Recorded::Step(_, Input::Command { id, command }) if !has_clients && at < end => {
+                later.commands.push((at, node, id, command));
+            }
+            Recorded::Step(Step { origin: Some(origin), .. }, input) if at < arrivals_end => {
+                replaying.expect(at, node, origin, input);
+            }
+            _ => {}
+        }
+    }
+    Ok(later)
+}
+
+/// What the recordings hold after the end of the past.
+struct Later<P: Subject> {
+    commands: Vec<(Time, NodeId, CommandId, P::Command)>,
+    restarts: BTreeMap<NodeId, Time>,
+}

@@ -1,0 +1,230 @@
+//! Registers a protocol for both engines and for deployed nodes.
+
+use std::any::Any;
+use std::path::Path;
+use std::sync::Arc;
+
+use seedbed_contract::settings::{self, Node, Problem, Problems};
+use seedbed_contract::{Duration, NodeId, Subject};
+use seedbed_runner::explain::RecordedRun;
+use seedbed_runner::run::driver::{self, Driver, Prepare, PreparedRun, written};
+use seedbed_runner::run::trial::Listener;
+use seedbed_runner::run::{self, Engine, Registry, RunOutcome};
+use seedbed_runner::scenario::{PastSpec, Scenario};
+use seedbed_runtime::host::Services;
+use seedbed_runtime::http::Resources;
+use seedbed_runtime::recording::{self, Messages, RecordingError, Recordings, ReplayReport};
+
+use crate::deploy::{NodePlan, NodeRunner, Operations, Plain};
+use crate::{engine, recorded, recorder};
+
+/// A protocol, with what it needs outside the simulator.
+///
+/// The compiler optimises the engines of a protocol like the crate that calls [`add_to`](Self::add_to). So a library of
+/// protocols does that in a function that is not generic and has `#[inline(never)]`.
+pub struct Registration<P: Subject> {
+    resources: Option<Resources<P>>,
+    jobs: Services<P>,
+    operations: &'static dyn Operations,
+    attachment: Attachment,
+}
+
+impl<P: Subject> std::fmt::Debug for Registration<P> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Registration").field("resources", &self.resources).finish_non_exhaustive()
+    }
+}
+
+impl<P: Subject> Default for Registration<P> {
+    fn default() -> Self {
+        Self {
+            resources: None,
+            jobs: Services::registered(),
+            operations: &Plain,
+            attachment: Attachment(|entry| Some(entry.downcast_ref::<driver::Registration<P>>()?)),
+        }
+    }
+}
+
+impl<P: Subject> Registration<P> {
+    /// Gives its nodes REST resources.
+    #[must_use]
+    pub fn resources(self, resources: impl Into<Option<Resources<P>>>) -> Self {
+        Self { resources: resources.into(), ..self }
+    }
+
+    /// Sets who does its jobs on real machines.
+    #[must_use]
+    pub fn jobs(self, jobs: Services<P>) -> Self {
+        Self { jobs, ..self }
+    }
+
+    /// Tells the commands for clusters what they must know of its data.
+    #[must_use]
+    pub fn operations(self, operations: &'static dyn Operations) -> Self {
+        Self { operations, ..self }
+    }
+
+    /// Adds the protocol to a registry. A name given before means this one from now on.
+    #[must_use]
+    pub fn add_to(self, registry: Registry, name: &'static str) -> Registry {
+        registry.with_driver(name, Arc::new(self))
+    }
+}
+
+/// What is known of a protocol without its type, in a program with the real engine.
+pub trait Entry: run::Entry {
+    /// Lives the recorded lives of a node again.
+    ///
+    /// # Errors
+    /// If there is no recording of it, or none that can be used.
+    fn replay(&self, dir: &Path, node: NodeId) -> Result<Vec<ReplayReport>, RecordingError> {
+        self.replay_with(dir, node, None)
+    }
+    /// The same, and notes what the node has sent and received.
+    ///
+    /// # Errors
+    /// The same as for [`replay`](Self::replay).
+    fn replay_with(
+        &self,
+        dir: &Path,
+        node: NodeId,
+        messages: Option<&mut Messages>,
+    ) -> Result<Vec<ReplayReport>, RecordingError>;
+    /// The first and the third quartile of the delays of recorded messages, if there are any.
+    ///
+    /// # Errors
+    /// If the recordings cannot be used.
+    fn delays(&self, recordings: &Recordings) -> Result<Option<(Duration, Duration)>, String>;
+    /// Replays recordings in one order, for a listener.
+    #[doc(hidden)]
+    fn listen(&self, recordings: &Recordings, listener: &mut dyn Listener) -> Result<(), String>;
+    /// Makes one node ready to run as a process of its own.
+    ///
+    /// # Errors
+    /// What is wrong with its parameters.
+    fn host(&self, params: &Node, nodes: u32, plan: &NodePlan) -> Result<NodeRunner, Problems>;
+    /// What the commands for clusters must know of its data.
+    fn operations(&self) -> &'static dyn Operations;
+}
+
+/// The protocol of this name, unless it is registered for the simulator alone.
+#[must_use]
+pub fn find<'a>(registry: &'a Registry, name: &str) -> Option<&'a dyn Entry> {
+    let entry = registry.find(name)?;
+    let Attachment(upgrade) = entry.attachment()?.downcast_ref()?;
+    upgrade(entry)
+}
+
+/// The recordings of a cluster, with the protocol that replays them.
+pub struct RecordedCluster<'a> {
+    /// The protocol.
+    pub protocol: &'a dyn Entry,
+    /// The recordings.
+    pub recordings: Recordings,
+}
+
+impl std::fmt::Debug for RecordedCluster<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("RecordedCluster").field("recordings", &self.recordings).finish_non_exhaustive()
+    }
+}
+
+impl RecordedRun for RecordedCluster<'_> {
+    fn nodes(&self) -> u32 {
+        self.recordings.nodes()
+    }
+
+    fn replay(&self, listener: &mut dyn Listener) -> Result<(), String> {
+        self.protocol.listen(&self.recordings, listener)
+    }
+}
+
+/// The registry cannot name this crate's [`Entry`], so it keeps a function that recovers it from the registry's own entry.
+struct Attachment(fn(&dyn Any) -> Option<&dyn Entry>);
+
+impl<P: Subject> Driver<P> for Registration<P> {
+    fn run(&self, prepared: &PreparedRun<P>, seed: u64, scratch: &Path) -> RunOutcome {
+        engine::run(prepared, &self.jobs, seed, scratch, None)
+    }
+
+    fn record(
+        &self,
+        prepared: &PreparedRun<P>,
+        seed: u64,
+        engine: Engine,
+        folder: &Path,
+    ) -> Result<RunOutcome, String> {
+        recorder::record(prepared, &self.jobs, seed, engine, folder)
+    }
+
+    fn prepare_past(
+        &self,
+        past: &PastSpec,
+        scenario: &Scenario,
+        changes: &Node,
+        prepare: Prepare<'_, P>,
+    ) -> Result<PreparedRun<P>, Problems> {
+        let wrong = |message| Problem::new(past.recordings.span, message);
+        let recordings = recorded::find(past, scenario)?;
+        let parameters = recorded::parameters(&recordings.about, Some(changes)).map_err(wrong)?;
+        Ok(recorded::with_past(prepare(&parameters)?, &recordings, *past.at, changes).map_err(wrong)?)
+    }
+
+    fn attachment(&self) -> &dyn Any {
+        &self.attachment
+    }
+}
+
+/// What [`Registration::add_to`] has put into an entry.
+fn registered<P: Subject>(entry: &driver::Registration<P>) -> &Registration<P> {
+    let driver = entry.driver.as_deref().map(|driver| driver as &dyn Any);
+    driver.and_then(<dyn Any>::downcast_ref).expect("`find` returns only entries with a driver of this crate")
+}
+
+impl<P: Subject> Entry for driver::Registration<P> {
+    fn replay_with(
+        &self,
+        dir: &Path,
+        node: NodeId,
+        messages: Option<&mut Messages>,
+    ) -> Result<Vec<ReplayReport>, RecordingError> {
+        recording::replay_with::<P>(
+            dir,
+            node,
+            |about| Ok(recorded::configured::<P>(about, None)?.0),
+            messages,
+        )
+    }
+
+    fn delays(&self, recordings: &Recordings) -> Result<Option<(Duration, Duration)>, String> {
+        Ok(recorded::open::<P>(recordings)?.delays)
+    }
+
+    fn listen(&self, recordings: &Recordings, listener: &mut dyn Listener) -> Result<(), String> {
+        recorded::listen::<P>(recordings, listener)
+    }
+
+    fn host(&self, params: &Node, nodes: u32, plan: &NodePlan) -> Result<NodeRunner, Problems> {
+        let mut settings: P::Settings = settings::read(params)?;
+        P::adapt(&mut settings, &plan.place());
+        let config = P::config(&settings, nodes).map_err(|message| Problem::new(params.span, message))?;
+        let about = recording::About {
+            protocol: plan.file.protocol.value.clone(),
+            nodes,
+            params: written(&settings),
+        };
+        let Registration { resources, jobs, operations, .. } = registered(self);
+        Ok(NodeRunner::new::<P>(config, about, *resources, jobs.clone(), *operations, plan))
+    }
+
+    fn operations(&self) -> &'static dyn Operations {
+        registered(self).operations
+    }
+}
+
+/// Enough for the tests in this crate, for which all that depends on a protocol is compiled once more.
+#[cfg(test)]
+pub(crate) fn with_raft() -> Registry {
+    Registration::<seedbed_core_elections::raft::Raft>::default().add_to(Registry::default(), "raft")
+}

@@ -1,0 +1,7 @@
+//! Reports as their readers meet them, from tables to pages and charts.
+
+mod charts;
+mod compare;
+mod compute;
+mod fixture;
+mod render;

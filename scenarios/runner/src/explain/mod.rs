@@ -1,0 +1,10 @@
+//! Shows why a run fails. The manual is `docs/simulate/explaining.md`.
+
+mod diverge;
+mod exports;
+mod trace;
+mod why;
+
+pub use diverge::{RecordedRun, Side, diverge};
+pub use trace::{EVENTS_MAX, Trace};
+pub use why::{Likelihood, why};

@@ -1,0 +1,262 @@
+//! One run as a value, and its verdict.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use seedbed_contract::{Duration, Time};
+use seedbed_sim::distribution::Files;
+use seedbed_sim::fault::Timed;
+
+use super::line::{self, Line};
+use crate::run::trial::{Listener, Trial};
+use crate::run::{Experiment, Point, Ready, Registry, RunGuarantee, examine};
+use crate::scenario::{CrashSpec, Expect, NodeDice, Rule, Scenario};
+
+/// One point of a scenario, with all that it takes to vary it.
+#[derive(Debug)]
+pub struct Target<'a> {
+    pub(super) registry: &'a Registry,
+    pub(super) files: Loaded,
+    pub(super) path: PathBuf,
+    pub(super) case: Case,
+    /// The checks that the file expects to be violated at this point.
+    pub planted: Vec<String>,
+}
+
+/// The files that a scenario names.
+#[derive(Debug, Default)]
+pub(super) struct Loaded(pub(super) BTreeMap<String, String>);
+
+impl Files for Loaded {
+    fn read(&self, name: &str) -> Result<String, String> {
+        self.0.get(name).cloned().ok_or_else(|| format!("the scenario does not name {name}"))
+    }
+}
+
+/// A run that needs no seed besides.
+#[derive(Clone)]
+pub struct Case {
+    pub(crate) scenario: Arc<Scenario>,
+    ready: Arc<dyn Ready>,
+    /// They replace the scenario's script, and add to its faults.
+    pub(crate) lines: Vec<Line>,
+    pub(super) duration: Duration,
+    pub(super) heal: Duration,
+}
+
+impl fmt::Debug for Case {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Case").field("lines", &self.lines).finish_non_exhaustive()
+    }
+}
+
+/// A violated check.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Failure {
+    /// Its name.
+    pub check: String,
+    /// The simulated time.
+    pub at: Time,
+    /// What is wrong.
+    pub message: String,
+    /// Only the end of the run has shown it.
+    pub(crate) is_late: bool,
+}
+
+impl Failure {
+    /// Whether both are of one kind: the same check, or a panic at the same place.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        let [own, others] = [self, other].map(|it| it.message.rsplit(", at ").next());
+        self.check == other.check && (self.check != RunGuarantee::NoPanic.name() || own == others)
+    }
+
+    /// Each step that hangs keeps a core busy for ever, so nothing more may run after the first.
+    pub(super) fn hangs(&self) -> bool {
+        self.check == RunGuarantee::NoHang.name()
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} at {}: {}", self.check, self.at.since(Time::ZERO), self.message)
+    }
+}
+
+pub(crate) struct Ran<L> {
+    pub(crate) failures: Vec<Failure>,
+    /// `None` after a step that hangs.
+    pub(crate) listener: Option<L>,
+    pub(super) faults: Vec<Timed>,
+    /// The search for a linearization has given up.
+    pub(super) is_undecided: bool,
+    /// In events.
+    pub(super) cost: u64,
+}
+
+const EXPLORED_NODES_MAX: u32 = 32;
+
+impl<'a> Target<'a> {
+    /// Takes the checks that apply to the point, except bounds on metrics: those hold only for the faults of the file.
+    ///
+    /// # Errors
+    /// The scenario is not valid without the other checks.
+    pub fn new(experiment: &Experiment, point: &Point, registry: &'a Registry) -> Result<Self, String> {
+        let (scenario, ready) = (Arc::new(point.scenario.clone()), Arc::clone(&point.ready));
+        let case = Case {
+            lines: line::of(scenario.script.clone()),
+            duration: scenario.run.duration,
+            heal: scenario.run.heal,
+            scenario,
+            ready,
+        };
+        let mut checks = point.scenario.check.clone();
+        checks.retain(|check| {
+            let applies = check
+                .only
+                .iter()
+                .all(|(axis, label)| point.labels.contains(&(axis.clone(), label.value.clone())));
+            applies && check.metric.is_none() && check.is_for(&point.scenario.protocol)
+        });
+        let planted = checks
+            .iter()
+            .filter(|it| it.expect == Expect::Violated)
+            .filter_map(|it| Some(it.rule()?.to_string()))
+            .collect();
+        for check in &mut checks {
+            (check.name, check.only, check.protocol, check.expect) =
+                (None, BTreeMap::new(), Vec::new(), Expect::Holds);
+        }
+        let target = Self {
+            registry,
+            files: Loaded(experiment.files.clone()),
+            path: experiment.path.clone(),
+            case,
+            planted,
+        };
+        let case = target.changed(&target.case, |it| {
+            it.params = Some(registry.params(&it.protocol, it.params.as_ref()));
+            (it.check, it.run.warmup) = (checks, Duration::ZERO);
+            (it.title, it.question, it.notes, it.chart, it.table) = Default::default();
+        });
+        Ok(Self { case: case.ok_or("the scenario is not valid without its bounds on metrics")?, ..target })
+    }
+
+    /// Tries all orders of events within the bounds of `[explore]`.
+    ///
+    /// # Errors
+    /// The world is too large, or the protocol needs a clock, blobs or jobs.
+    pub fn explore(&self) -> Result<crate::explore::Explored, String> {
+        let Case { scenario, ready, .. } = &self.case;
+        if scenario.cluster.nodes > EXPLORED_NODES_MAX {
+            return Err(format!("`explore` takes at most {EXPLORED_NODES_MAX} nodes: lower `cluster.nodes`"));
+        }
+        crate::explore::explore(&mut *ready.model(&scenario.explore), &scenario.explore)
+    }
+
+    /// The run of the file with this seed.
+    #[must_use]
+    pub fn seed(&self, seed: u64) -> Case {
+        self.case.seeded(seed)
+    }
+
+    /// The case with another scenario, if that is valid.
+    pub(super) fn changed(&self, case: &Case, change: impl FnOnce(&mut Scenario)) -> Option<Case> {
+        let mut scenario = (*case.scenario).clone();
+        change(&mut scenario);
+        scenario.script = line::split(&case.lines).0;
+        let ready = self
+            .registry
+            .find(&scenario.protocol)?
+            .prepare(&scenario, scenario.params.as_ref()?, &self.files)
+            .ok()?;
+        Some(Case { scenario: scenario.into(), ready: ready.into(), ..case.clone() })
+    }
+}
+
+impl Case {
+    /// Runs it, and returns the first violation.
+    #[must_use]
+    pub fn failure(&self) -> Option<Failure> {
+        self.run().failures.into_iter().next()
+    }
+
+    pub(crate) fn with(&self, lines: Vec<Line>) -> Self {
+        Self { scenario: self.scenario.clone(), ready: self.ready.clone(), lines, ..*self }
+    }
+
+    pub(crate) fn only(&self, keep: impl Fn(&Line) -> bool) -> Self {
+        self.with(self.lines.iter().filter(|line| keep(line)).cloned().collect())
+    }
+
+    /// Without the faults among its lines.
+    pub(super) fn calm(&self) -> Self {
+        self.only(|line| matches!(line, Line::Command(_) | Line::Draw(_)))
+    }
+
+    pub(crate) fn has_seeded_nodes(&self) -> bool {
+        self.scenario.run.dice == NodeDice::Seeded
+    }
+
+    pub(super) fn seeded(&self, seed: u64) -> Self {
+        self.with([&[Line::draw(Duration::ZERO, seed, self.has_seeded_nodes())], &self.lines[..]].concat())
+    }
+
+    pub(crate) fn run(&self) -> Ran<()> {
+        self.listen(None, false)
+    }
+
+    fn trial(&self, is_wire: bool) -> Trial {
+        let (script, faults) = line::split(&self.lines);
+        let faults =
+            faults.iter().filter_map(|fault| fault.generator(&[], &Loaded::default()).ok()).collect();
+        Trial {
+            script,
+            faults,
+            duration: self.duration,
+            heal: self.heal,
+            is_wire,
+            branches: Default::default(),
+        }
+    }
+
+    /// For each crash, whether a check may be violated if the run heals `length` after it.
+    pub(super) fn branches(&self, crashes: &[CrashSpec], length: Duration) -> Vec<bool> {
+        let trial = Trial { branches: (crashes.to_vec(), length), ..self.trial(false) };
+        let mut failed = examine::<()>(&self.ready, trial, None).0.branches;
+        failed.resize(crashes.len(), true);
+        failed
+    }
+
+    pub(crate) fn listen<L: Listener + Send + 'static>(&self, listener: Option<L>, is_wire: bool) -> Ran<L> {
+        let (examined, listener) = examine(&self.ready, self.trial(is_wire), listener);
+        let (mut outcome, rules) = (examined.outcome, self.ready.rules());
+        let is_undecided =
+            outcome.failure.take_if(|it| it.owed == RunGuarantee::BoundedRun && it.at.is_none()).is_some();
+        let is_late = !examined.is_cut_short && outcome.failure.is_none();
+        let promises = outcome
+            .findings
+            .violations
+            .into_iter()
+            .filter(|it| rules.contains(&Rule::Promise(it.check.into())));
+        let all = promises
+            .map(|it| (it.check.to_owned(), Some(it.at), it.message))
+            .chain(outcome.broken.into_iter().map(|it| (rules[it.rule].to_string(), it.at, it.message)))
+            .chain(outcome.failure.map(|it| (it.owed.name().into(), it.at, it.message)));
+        let mut failures: Vec<Failure> = Vec::new();
+        for (check, at, message) in all {
+            if failures.iter().all(|known| known.check != check) {
+                failures.push(Failure { check, at: at.unwrap_or(outcome.end), message, is_late });
+            }
+        }
+        // Setting up a run takes about as long as 300 events, and each line as 5.
+        Ran {
+            failures,
+            listener,
+            faults: outcome.faults,
+            is_undecided,
+            cost: examined.events + 300 + 5 * self.lines.len() as u64,
+        }
+    }
+}

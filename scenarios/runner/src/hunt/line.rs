@@ -1,0 +1,98 @@
+//! The parts of a run that a search adds and that shrinking takes out.
+
+use seedbed_contract::Duration;
+use seedbed_sim::fault::Selector;
+
+use crate::scenario::{CommandSpec, CrashSpec, DrawSpec, Fault, MessageSpec, Script, What};
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Line {
+    /// With its beginning and its length.
+    Fault(Box<What>, Duration, Option<Duration>),
+    Message(MessageSpec),
+    Command(CommandSpec),
+    Crash(CrashSpec),
+    Draw(DrawSpec),
+}
+
+impl Line {
+    pub(crate) const fn draw(at: Duration, seed: u64, nodes: bool) -> Self {
+        Self::Draw(DrawSpec { at, seed, nodes })
+    }
+
+    pub(crate) const fn is_draw(&self) -> bool {
+        matches!(self, Self::Draw(_))
+    }
+
+    pub(crate) const fn at(&self) -> Duration {
+        match self {
+            Self::Message(_) => Duration::ZERO,
+            Self::Fault(_, at, _)
+            | Self::Command(CommandSpec { at, .. })
+            | Self::Crash(CrashSpec { at, .. })
+            | Self::Draw(DrawSpec { at, .. }) => *at,
+        }
+    }
+
+    pub(super) fn end(&self) -> Duration {
+        match self {
+            Self::Fault(_, at, Some(lasts)) => *at + *lasts,
+            other => other.at(),
+        }
+    }
+
+    /// Its time, its length and its delay, as far as it has them.
+    pub(super) fn durations(&mut self) -> [Option<&mut Duration>; 3] {
+        match self {
+            Self::Fault(what, at, lasts) => match &mut **what {
+                What::Slow { by, .. } | What::ClockJump { by, .. } => [Some(at), lasts.as_mut(), Some(by)],
+                _ => [Some(at), lasts.as_mut(), None],
+            },
+            Self::Crash(CrashSpec { at, lasts, .. }) => [Some(at), lasts.as_mut(), None],
+            Self::Command(CommandSpec { at, .. }) | Self::Draw(DrawSpec { at, .. }) => [Some(at), None, None],
+            Self::Message(message) => [None, None, Some(&mut message.by)],
+        }
+    }
+
+    pub(super) fn names(&self, node: u32) -> bool {
+        fn has(selector: &Selector, node: u32) -> bool {
+            match selector {
+                Selector::Union(all) => all.iter().any(|part| has(part, node)),
+                Selector::Except(part) => has(part, node),
+                other => *other == Selector::Index(node),
+            }
+        }
+        match self {
+            Self::Fault(what, at, _) => {
+                Fault::once((**what).clone(), *at, None).selectors().iter().any(|it| has(it, node))
+            }
+            Self::Message(message) => [*message.from, *message.to].contains(&node),
+            Self::Command(CommandSpec { to: own, .. }) | Self::Crash(CrashSpec { target: own, .. }) => {
+                **own == node
+            }
+            Self::Draw(_) => false,
+        }
+    }
+}
+
+pub(super) fn of(script: Script) -> Vec<Line> {
+    let first = script.draw.into_iter().map(Line::Draw).chain(script.message.into_iter().map(Line::Message));
+    first
+        .chain(script.command.into_iter().map(Line::Command))
+        .chain(script.crash.into_iter().map(Line::Crash))
+        .collect()
+}
+
+pub(super) fn split(lines: &[Line]) -> (Script, Vec<Fault>) {
+    let (mut script, mut faults) = (Script::default(), Vec::with_capacity(lines.len()));
+    for line in lines.iter().cloned() {
+        match line {
+            Line::Fault(what, at, lasts) => faults.push(Fault::once(*what, at, lasts)),
+            Line::Message(message) => script.message.push(message),
+            Line::Command(command) => script.command.push(command),
+            Line::Crash(crash) => script.crash.push(crash),
+            Line::Draw(draw) => script.draw.push(draw),
+        }
+    }
+    (script, faults)
+}

@@ -1,0 +1,97 @@
+//! The coverage of a run: which notices and roles it shows, in which order, and how often.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+use seedbed_contract::{Duration, NodeId, Time};
+use seedbed_sim::Digest;
+
+use crate::run::trial::{Happening, Listener};
+
+/// Later notices of a run are not read, because that takes longer than the run itself.
+const NOTICES_MAX: u32 = 2000;
+
+#[derive(Clone, Copy, Default)]
+struct Node {
+    role: &'static str,
+    last: u64,
+    has_restarted: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Coverage {
+    /// When and where each feature first showed.
+    pub(super) features: Vec<(u16, (Duration, NodeId))>,
+    /// A bit for each feature.
+    seen: Vec<u64>,
+    nodes: Vec<Node>,
+    counts: BTreeMap<u64, u32>,
+    notices: u32,
+    last: u64,
+    text: String,
+}
+
+fn mix(one: u64, other: u64) -> u64 {
+    let mut digest = Digest::new(one);
+    digest.fold(other, 0);
+    digest.value()
+}
+
+fn hash(text: &str) -> u64 {
+    text.bytes().fold(0, |hash, byte| hash.rotate_left(7) ^ u64::from(byte))
+}
+
+impl Coverage {
+    pub(super) fn new(nodes: u32) -> Self {
+        Self {
+            nodes: vec![Node::default(); nodes as usize],
+            seen: vec![0; (1 << 16) / 64],
+            ..Self::default()
+        }
+    }
+
+    fn note(&mut self, now: Time, node: NodeId, kind: u64, detail: u64) {
+        let (own, count) = (&mut self.nodes[node.0 as usize], self.counts.entry(kind).or_default());
+        *count += 1;
+        let often = if *count < 8 { *count } else { 8 + count.ilog2() };
+        let own_past = mix(hash(own.role) ^ u64::from(own.has_restarted), own.last);
+        for (context, nth) in [own_past, self.last, often.into(), detail].into_iter().zip(0..) {
+            let feature = mix(mix(kind, nth), context) as u16;
+            let (word, bit) = (&mut self.seen[usize::from(feature) / 64], 1 << (feature % 64));
+            if *word & bit == 0 {
+                *word |= bit;
+                self.features.push((feature, (now.since(Time::ZERO), node)));
+            }
+        }
+        (own.last, self.last) = (kind, kind);
+    }
+}
+
+impl Listener for Coverage {
+    fn is_coarse(&self) -> bool {
+        true
+    }
+
+    fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
+        let Some(own) = self.nodes.get_mut(node.0 as usize) else { return };
+        match what {
+            Happening::Role(role) => {
+                own.role = role;
+                let peers = self.nodes.iter().take(64).filter(|it| it.role == role).count();
+                self.note(now, node, hash(role), peers as u64);
+            }
+            Happening::Notice(notice) if self.notices < NOTICES_MAX => {
+                self.notices += 1;
+                self.text.clear();
+                let _ = write!(self.text, "{notice:?}");
+                let kind = self.text.split(|c: char| !c.is_alphabetic() && c != '(').next();
+                // A small first number is often a stage or a round.
+                let number =
+                    self.text.split(|c: char| !c.is_ascii_digit()).find_map(|part| part.parse::<u64>().ok());
+                self.note(now, node, hash(kind.unwrap_or_default()), number.unwrap_or(0).min(16));
+            }
+            Happening::Down => (own.role, own.has_restarted) = ("", true),
+            _ => {}
+        }
+    }
+}

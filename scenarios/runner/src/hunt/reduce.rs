@@ -1,0 +1,236 @@
+//! Makes one failing run smaller, by changes after which the same check still fails.
+
+use seedbed_contract::settings::Probability;
+use seedbed_contract::{Dice, Duration, Keys, Life, NodeId, Time};
+
+use super::concrete::{self, Traffic};
+use super::variants::resize;
+use super::{Case, Failure, Line, Target};
+use crate::scenario::{ClockSpec, DiskLoss, DiskSpec, NodeDice, Scenario, What};
+
+/// A run without `[[draw]]` must fail with so many seeds.
+const SEEDS: u64 = 20;
+const SECOND: Duration = Duration::from_secs(1);
+
+pub(super) struct Reducer<'a> {
+    pub(super) target: &'a Target<'a>,
+    pub(super) case: Case,
+    pub(super) failure: Failure,
+    /// The events that it may still simulate.
+    pub(super) budget: u64,
+    pub(super) has_hung: bool,
+}
+
+impl<'a> Reducer<'a> {
+    pub(super) const fn new(target: &'a Target<'a>, case: Case, failure: Failure) -> Self {
+        Self { target, case, failure, budget: 0, has_hung: false }
+    }
+
+    pub(super) fn reduce(&mut self, budget: u64) {
+        self.budget = budget;
+        self.shorten(SECOND);
+        self.write_out_faults();
+        self.remove_lines();
+        for _ in 0..4 {
+            let before = self.case.lines.clone();
+            self.write_out_traffic();
+            self.remove_lines();
+            self.simplify_world();
+            self.simplify_faults();
+            self.close_gaps();
+            self.shorten(SECOND);
+            self.round();
+            if self.case.lines == before {
+                break;
+            }
+        }
+        self.shorten(Duration::ZERO);
+        // In a simpler and shorter world, some may never strike.
+        self.remove_faults_of_file();
+        self.remove_lines();
+        // Without a line that says otherwise, all these runs had seed 0.
+        let has_seed = self.case.lines.iter().any(|line| line.is_draw() && line.at().is_zero());
+        if !has_seed && !(1..SEEDS).all(|seed| self.run(&self.case.seeded(seed)).is_some()) {
+            self.case = self.case.seeded(0);
+        }
+    }
+
+    fn run(&mut self, case: &Case) -> Option<Failure> {
+        let ran = case.run();
+        self.has_hung |= ran.failures.iter().any(Failure::hangs);
+        self.budget = if self.has_hung { 0 } else { self.budget.saturating_sub(ran.cost) };
+        ran.failures.into_iter().find(|it| it.is_like(&self.failure))
+    }
+
+    fn attempt(&mut self, case: Case) -> bool {
+        let Some(failure) = (self.budget > 0).then(|| self.run(&case)).flatten() else { return false };
+        // A file may be invalid without a line: `linearizable` needs a command.
+        if self.target.changed(&case, |_| ()).is_none() {
+            return false;
+        }
+        (self.case, self.failure) = (case, failure);
+        true
+    }
+
+    /// A world that is too small or too short may fail without any fault, and that would be another failure.
+    fn attempt_world(&mut self, case: Case) -> bool {
+        self.budget > 0
+            && (self.run(&case.calm()).is_none() || self.run(&self.case.calm()).is_some())
+            && self.attempt(case)
+    }
+
+    fn change(&mut self, change: impl FnOnce(&mut Scenario)) -> bool {
+        self.target.changed(&self.case, change).is_some_and(|case| self.attempt_world(case))
+    }
+
+    /// Puts lines in the place of others, and of a part of the scenario. A scenario file holds at most `max` of them.
+    fn replace(&mut self, old: fn(&Line) -> bool, new: Vec<Line>, max: usize, change: fn(&mut Scenario)) {
+        if new.len() <= max {
+            let mut case = self.case.only(|line| !old(line));
+            case.lines.extend(new);
+            self.target.changed(&case, change).map(|case| self.attempt(case));
+        }
+    }
+
+    fn write_out_faults(&mut self) {
+        let faults = concrete::faults(&self.case, &self.case.run().faults);
+        self.replace(|line| matches!(line, Line::Fault(..)), faults, 1000, |it| it.fault.clear());
+        self.remove_faults_of_file();
+    }
+
+    fn remove_faults_of_file(&mut self) {
+        for index in (0..self.case.scenario.fault.len()).rev() {
+            self.change(|it| drop(it.fault.remove(index)));
+        }
+    }
+
+    fn write_out_traffic(&mut self) {
+        let Traffic { commands, lost, .. } =
+            self.case.listen(Some(Traffic::default()), false).listener.unwrap_or_default();
+        let loses = |line: &Line| match line {
+            Line::Fault(what, ..) => matches!(**what, What::Lossy { .. }),
+            other => matches!(other, Line::Message(message) if message.rule().delay.is_none()),
+        };
+        self.replace(loses, lost, 1000, |it| {
+            (it.network.loss, it.network.burst) = (Probability::NEVER, None)
+        });
+        if !self.case.scenario.workload.is_empty() {
+            self.replace(
+                |line| matches!(line, Line::Command(_)),
+                commands,
+                10_000,
+                |it| it.workload.0.clear(),
+            );
+        }
+    }
+
+    /// Delta debugging: it ends when no single line can go.
+    fn remove_lines(&mut self) {
+        let mut size = self.case.lines.len();
+        while size > 0 && self.budget > 0 {
+            let before = self.case.lines.len();
+            for end in (1..=before).rev().step_by(size) {
+                let lines = &self.case.lines;
+                self.attempt(self.case.with([&lines[..end.saturating_sub(size)], &lines[end..]].concat()));
+            }
+            size = (size / 2).max((self.case.lines.len() < before).into());
+        }
+    }
+
+    fn simplify_world(&mut self) {
+        let (target, keys) = (self.target, Keys::from_seed(0));
+        let _ = (0..4)
+            .any(|nth| self.change(|it| target.plain(it, &mut Dice::new(&keys, NodeId(0), Life(0), nth))));
+        self.change(|it| it.params.clone_from(&target.case.scenario.params));
+        self.change(|it| it.disk = DiskSpec::default());
+        self.change(|it| it.clocks = ClockSpec::default());
+        self.change(|it| it.network.reorder = None);
+        self.change(|it| it.run.dice = NodeDice::Staggered);
+        // With fewer than three nodes, one fault is a majority.
+        for last in (3..self.case.scenario.cluster.nodes).rev() {
+            if self.case.lines.iter().any(|line| line.names(last)) || !self.change(|it| resize(it, last)) {
+                break;
+            }
+        }
+    }
+
+    fn simplify_faults(&mut self) {
+        for index in 0..self.case.lines.len() {
+            let Line::Fault(what, at, lasts) = self.case.lines[index].clone() else { continue };
+            let simpler = match *what {
+                What::Crash { target, disk: DiskLoss::Torn | DiskLoss::Everything } => {
+                    What::Crash { target, disk: DiskLoss::Unsynced }
+                }
+                What::Lossy { from, to, .. }
+                | What::Slow { from, to, .. }
+                | What::Cut { from, to, both: false } => What::Cut { from, to, both: true },
+                _ => continue,
+            };
+            let mut case = self.case.clone();
+            case.lines[index] = Line::Fault(simpler.into(), at, lasts);
+            self.attempt(case);
+        }
+    }
+
+    /// Ends the run soon after its failure, or heals it soon after its last line.
+    fn shorten(&mut self, slack: Duration) {
+        let last = self.case.lines.iter().map(Line::at).max().unwrap_or_default();
+        let failed = self.failure.at.since(Time::ZERO);
+        for end in if self.failure.is_late { vec![last, last + SECOND, failed] } else { vec![failed] } {
+            let duration = Duration::from_millis(((end + slack).as_millis() / 100 + 1) * 100);
+            let mut case = self.case.only(|line| line.at() < duration);
+            (case.duration, case.heal) =
+                (duration, if self.failure.is_late { case.heal } else { Duration::ZERO });
+            if case.scenario.check.iter().any(|check| check.eventually.is_some()) {
+                case.heal = self.case.heal;
+            }
+            if case.duration + case.heal < self.case.duration + self.case.heal && self.attempt_world(case) {
+                return;
+            }
+        }
+    }
+
+    /// Cuts time out of the stretches in which no line begins or ends.
+    fn close_gaps(&mut self) {
+        let mut times: Vec<_> =
+            self.case.lines.iter().flat_map(|line| [line.at(), line.end()]).chain([Duration::ZERO]).collect();
+        times.sort_unstable();
+        for pair in times.windows(2).rev() {
+            let gap = (pair[1] - pair[0]).as_millis();
+            // Whole periods of timers are the most likely to go unnoticed.
+            let cuts = [1, 300, 1000, gap / 2]
+                .map(|left| Duration::from_millis(gap.saturating_sub(left) / 100 * 100));
+            let _ = cuts.into_iter().filter(|cut| !cut.is_zero()).any(|cut| {
+                let mut case = self.case.clone();
+                for line in &mut case.lines {
+                    match (line.end(), line.durations()) {
+                        (_, [Some(at), ..]) if *at >= pair[1] => *at = *at - cut,
+                        (end, [_, Some(lasts), _]) if end >= pair[1] => *lasts = *lasts - cut,
+                        _ => {}
+                    }
+                }
+                self.attempt(case)
+            });
+        }
+    }
+
+    fn round(&mut self) {
+        for (index, part) in (0..self.case.lines.len()).flat_map(|index| [0, 1, 2].map(|part| (index, part)))
+        {
+            for (unit, up) in (3..=9).rev().flat_map(|power| [0, 1].map(|up| (10_u64.pow(power), up))) {
+                let mut case = self.case.clone();
+                let Some(value) = case.lines[index].durations()[part]
+                    .take()
+                    .filter(|it| self.budget > 0 && it.as_nanos() % unit > 0)
+                else {
+                    break;
+                };
+                let units = value.as_nanos() / unit;
+                *value = Duration::from_nanos((units + up) * unit);
+                if units > 0 && self.attempt(case) {
+                    break;
+                }
+            }
+        }
+    }
+}

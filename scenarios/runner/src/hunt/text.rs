@@ -1,0 +1,91 @@
+//! A run as a scenario file, without the keys that have their defaults.
+
+use std::fmt::Write;
+
+use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
+
+use super::{Case, Failure, Target, line};
+use crate::scenario::{HuntSpec, Scenario};
+
+impl Target<'_> {
+    pub(super) fn text(&self, case: &Case, failure: &Failure) -> String {
+        let (mut scenario, (script, faults)) = ((*case.scenario).clone(), line::split(&case.lines));
+        scenario.fault.extend(faults);
+        (scenario.script, scenario.hunt) = (script, HuntSpec::default());
+        scenario.explore = Default::default();
+        (scenario.run.duration, scenario.run.heal, scenario.run.seeds) = (case.duration, case.heal, 1);
+        let said: String = failure.to_string().chars().take_while(|c| !c.is_control()).take(300).collect();
+        let mut text =
+            format!("# Violates {said}\nprotocol = {}\n", Value::Text(scenario.protocol.value.clone()));
+        let mut blocks = String::new();
+        let Some(Value::Table(root)) = scenario.write() else { return text };
+        for (key, value) in root.entries().iter().map(|entry| (&entry.key, &entry.node.value)) {
+            match value {
+                Value::Table(table) => {
+                    let table = pruned(key, table, |node| node.value);
+                    if !table.is_empty() {
+                        let _ = writeln!(text, "{key} = {table}");
+                    }
+                }
+                Value::List(items) => {
+                    for table in items.iter().filter_map(Node::table) {
+                        let _ = writeln!(blocks, "\n[[{key}]]");
+                        for entry in pruned(key, table, |node| Value::List(vec![node])).entries() {
+                            let _ = writeln!(blocks, "{} = {}", entry.key, literal(&entry.node.value));
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+        // The new file may lie in another folder than the files that it names.
+        self.files.0.keys().fold(text + &blocks, |text, name| {
+            match self.path.with_file_name(name).canonicalize() {
+                Ok(path) => text.replace(
+                    &Value::Text(name.clone()).to_string(),
+                    &Value::Text(path.display().to_string()).to_string(),
+                ),
+                Err(_) => text,
+            }
+        })
+    }
+}
+
+/// JSON is easier to read between single quotes.
+fn literal(value: &Value) -> String {
+    match value {
+        Value::Text(text) if text.contains('"') && !text.contains(|c: char| c == '\'' || c.is_control()) => {
+            format!("'{text}'")
+        }
+        other => other.to_string(),
+    }
+}
+
+fn pruned(key: &str, whole: &Table, wrap: fn(Node) -> Value) -> Table {
+    let meaning = |table: &Table| {
+        let mut root = Table::default();
+        root.insert("protocol", Span::default(), Node::unwritten(Value::Text("any".into())));
+        root.insert(
+            key,
+            Span::default(),
+            Node::unwritten(wrap(Node::unwritten(Value::Table(table.clone())))),
+        );
+        read::<Scenario>(&Node::unwritten(Value::Table(root))).ok()
+    };
+    let meant = meaning(whole);
+    let mut whole = whole.clone();
+    for entry in whole.entries().to_vec() {
+        // A constant distribution is written as its value.
+        let Some(value) = entry.node.table().and_then(|it| it.find("value")) else { continue };
+        let mut shorter = whole.clone();
+        shorter.insert(&entry.key, entry.span, value.clone());
+        if meant.is_some() && meaning(&shorter) == meant {
+            whole = shorter;
+        }
+    }
+    whole.entries().iter().fold(whole.clone(), |table, entry| {
+        let mut shorter = table.clone();
+        shorter.remove(&entry.key);
+        if meant.is_some() && meaning(&shorter) == meant { shorter } else { table }
+    })
+}

@@ -1,0 +1,97 @@
+//! The commands and seeds that a scenario writes out, in the order of their times.
+
+use seedbed_contract::settings::Problem;
+use seedbed_contract::{CommandId, Keys, NodeId, Subject, Time};
+use seedbed_sim::World;
+
+use super::prepare::Plan;
+use super::recorder::Recorder;
+use crate::scenario::{CommandSpec, DrawSpec, NodeDice, Script};
+
+/// The ids of these commands begin above those of all workloads.
+pub(super) const FIRST_ID: u64 = 1 << 52;
+
+#[derive(Clone)]
+enum Item<'a> {
+    Draw(&'a DrawSpec),
+    Keys(Box<Keys>),
+    Command(u64, &'a CommandSpec),
+}
+
+/// The last item is the next.
+#[derive(Clone)]
+pub(super) struct Agenda<'a>(Vec<(Time, Item<'a>)>);
+
+pub(crate) fn command<P: Subject>(spec: &CommandSpec) -> Result<P::Command, Problem> {
+    serde_json::from_value((*spec.what.0).clone())
+        .map_err(|error| Problem::new(spec.what.span, format!("the protocol has no such command: {error}")))
+}
+
+impl Plan {
+    /// The seed of the nodes, and its run key.
+    pub fn seed_of_nodes(&self, seed: u64) -> (u64, [u8; 32]) {
+        match self.dice {
+            NodeDice::Seeded => (seed, Keys::run_key(seed)),
+            NodeDice::Staggered => (0, Keys::staggered_key(self.setup.nodes)),
+        }
+    }
+
+    /// The seed of the nodes, and all keys, at the start of a run.
+    pub fn first_keys(&self, script: &Script, seed: u64) -> (u64, Keys) {
+        let (of_nodes, key) = self.seed_of_nodes(seed);
+        script.draw.iter().filter(|draw| draw.at.is_zero()).fold(
+            (of_nodes, Keys::new(key).redrawn(seed, false)),
+            |(of_nodes, keys), draw| {
+                (if draw.nodes { draw.seed } else { of_nodes }, keys.redrawn(draw.seed, draw.nodes))
+            },
+        )
+    }
+}
+
+impl<'a> Agenda<'a> {
+    pub(super) fn new(script: &'a Script) -> Self {
+        let draws = script
+            .draw
+            .iter()
+            .filter(|draw| !draw.at.is_zero())
+            .map(|draw| (Time::ZERO + draw.at, Item::Draw(draw)));
+        let commands = script
+            .command
+            .iter()
+            .zip(1..)
+            .map(|(spec, nth)| (Time::ZERO + spec.at, Item::Command(nth, spec)));
+        let mut items: Vec<_> = draws.chain(commands).collect();
+        items.sort_by_key(|(at, _)| *at);
+        items.reverse();
+        Self(items)
+    }
+
+    /// The world takes these keys at that time, before anything else happens.
+    pub(super) fn change_keys(&mut self, at: Time, keys: Keys) {
+        let place = self.0.partition_point(|(other, _)| *other >= at);
+        self.0.insert(place, (at, Item::Keys(keys.into())));
+    }
+
+    /// Leaves out what comes before this time.
+    pub(super) fn skip(&mut self, to: Time) {
+        self.0.retain(|(at, _)| *at >= to);
+    }
+
+    pub(super) fn next(&self) -> Time {
+        self.0.last().map_or(Time::MAX, |(at, _)| *at)
+    }
+
+    #[cold]
+    pub(super) fn act<P: Subject>(&mut self, world: &mut World<P>, recorder: &mut Option<Recorder<P>>) {
+        match self.0.pop() {
+            Some((_, Item::Draw(draw))) => world.set_keys(world.keys().redrawn(draw.seed, draw.nodes)),
+            Some((_, Item::Keys(keys))) => world.set_keys(*keys),
+            Some((at, Item::Command(nth, spec))) => {
+                let (id, Ok(command)) = (CommandId(FIRST_ID + nth), command::<P>(spec)) else { return };
+                recorder.iter_mut().for_each(|recorder| recorder.sent(format!("c{nth}"), id, at, &command));
+                world.command(at, NodeId(*spec.to), id, command);
+            }
+            None => {}
+        }
+    }
+}

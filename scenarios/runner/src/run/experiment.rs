@@ -1,0 +1,435 @@
+//! All points with all seeds, over all cores; what they came to, as tables.
+
+use std::fmt;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use rayon::prelude::*;
+use seedbed_contract::Time;
+use seedbed_reports as reports;
+
+use super::execute::{RuleViolation, RunOutcome};
+use super::failure::{RunFailure, RunGuarantee};
+use super::metrics::{Column, figure};
+use super::monitor::FirstPart;
+use super::no_effect::{Part, Reason, Unused};
+use super::plan::{Engine, Experiment, Point};
+use super::runs::{FinishedRun, Runs, Shard};
+use super::timeline::Timeline;
+use super::{supervise, tables};
+use crate::scenario::{ChartSpec, Expect, Kind, Rule};
+
+/// The most values of one metric that are kept of one run: of more, every second, third, ... is kept. Fewer,
+/// where all runs together would come to more than the second number.
+const SAMPLES_MAX: usize = 10_000;
+const SAMPLES_ALL_MAX: usize = 8_000_000;
+/// The same for the stretches and faults of timelines.
+const ROWS_MAX: usize = 20_000;
+const ROWS_ALL_MAX: usize = 400_000;
+
+/// One run to be done.
+#[derive(Clone, Copy, Debug)]
+pub struct Job {
+    /// Which point.
+    pub point: usize,
+    /// Which seed.
+    pub seed: u64,
+}
+
+/// What an experiment came to.
+#[derive(Debug)]
+pub struct Results {
+    /// All tables.
+    pub tables: reports::Experiment,
+    /// How many runs there were, and how many of them broke a check.
+    pub tally: Tally,
+}
+
+/// Counts over an experiment.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Tally {
+    /// Runs done.
+    pub runs: usize,
+    /// Runs in which some check did not hold.
+    pub broken_runs: usize,
+    /// Checks that do not come out as expected.
+    pub broken_checks: usize,
+}
+
+/// Runs everything in the simulator, on the current thread pool; `progress` is told how many runs are done.
+#[must_use]
+pub fn run_all(experiment: &Experiment, progress: &(dyn Fn(usize) + Sync)) -> Results {
+    let runs = run_some(experiment, &Runs::default().missing(experiment, Shard::WHOLE), progress, &|_| ());
+    results(experiment, runs)
+}
+
+/// Does some runs in the simulator, on the current thread pool; `keep` gets each run when it ends.
+pub fn run_some(
+    experiment: &Experiment,
+    jobs: &[Job],
+    progress: &(dyn Fn(usize) + Sync),
+    keep: &(dyn Fn(&FinishedRun) + Sync),
+) -> Vec<FinishedRun> {
+    run_each(experiment, jobs, (progress, keep), &|point, seed| simulate(experiment, point, seed))
+}
+
+fn results(experiment: &Experiment, runs: Vec<FinishedRun>) -> Results {
+    let mut all = Runs::default();
+    // Each is there once, so none can differ from another.
+    let _ = all.add(runs);
+    all.results(experiment)
+}
+
+/// Runs one point with one seed. The first run of each protocol is begun a second time, to see whether it
+/// comes out the same.
+fn simulate(experiment: &Experiment, point: &Point, seed: u64) -> RunOutcome {
+    let protocol = &point.scenario.protocol.value;
+    let is_first = || {
+        let first = experiment.points.iter().find(|first| first.scenario.protocol.value == *protocol);
+        first.is_some_and(|first| std::ptr::eq(first, point))
+    };
+    if seed != experiment.seeds.start || !is_first() {
+        return supervise::run(&point.ready, seed, FirstPart::Ignored).0;
+    }
+    let (mut outcome, digest) = supervise::run(&point.ready, seed, FirstPart::Told);
+    if outcome.failure.is_none() && supervise::run(&point.ready, seed, FirstPart::Alone).1 != digest {
+        let message = format!("`{protocol}` gave another digest when this run was repeated. {ARBITRARY}");
+        outcome.failure = Some(RunFailure { owed: RunGuarantee::Deterministic, at: None, message });
+    }
+    outcome
+}
+
+/// What to look for in a protocol whose runs cannot be repeated.
+pub const ARBITRARY: &str = "This protocol is not deterministic: check whether it iterates over a HashMap, reads a \
+                             clock, or has a random generator of its own.";
+
+/// Runs everything for real, as many runs at once as the current thread pool has threads.
+#[must_use]
+pub fn run_all_real(
+    experiment: &Experiment,
+    scratch: &crate::run::Scratch,
+    progress: &(dyn Fn(usize) + Sync),
+) -> Results {
+    let jobs = Runs::default().missing(experiment, Shard::WHOLE);
+    results(experiment, run_some_real(experiment, scratch, &jobs, progress, &|_| ()))
+}
+
+/// Does some runs for real; `keep` gets each run when it ends.
+pub fn run_some_real(
+    experiment: &Experiment,
+    scratch: &crate::run::Scratch,
+    jobs: &[Job],
+    progress: &(dyn Fn(usize) + Sync),
+    keep: &(dyn Fn(&FinishedRun) + Sync),
+) -> Vec<FinishedRun> {
+    run_each(experiment, jobs, (progress, keep), &|point, seed| point.ready.run_real(seed, scratch))
+}
+
+/// Is told how many runs are done.
+type Progress<'a> = &'a (dyn Fn(usize) + Sync);
+/// Gets each run when it ends.
+type Keep<'a> = &'a (dyn Fn(&FinishedRun) + Sync);
+
+fn run_each(
+    experiment: &Experiment,
+    jobs: &[Job],
+    (progress, keep): (Progress<'_>, Keep<'_>),
+    run: &(dyn Fn(&Point, u64) -> RunOutcome + Sync),
+) -> Vec<FinishedRun> {
+    let done = AtomicUsize::new(0);
+    jobs.par_iter()
+        .with_max_len(1)
+        .map(|&job| {
+            let run = run_one(experiment, job, run);
+            keep(&run);
+            progress(done.fetch_add(1, Ordering::Relaxed) + 1);
+            run
+        })
+        .collect()
+}
+
+fn run_one(experiment: &Experiment, job: Job, run: &dyn Fn(&Point, u64) -> RunOutcome) -> FinishedRun {
+    let point = &experiment.points[job.point];
+    let mut outcome = run(point, job.seed);
+    note_undefined_bounds(experiment, point, &mut outcome);
+    let (broken, held) = judge(experiment, point, &outcome);
+    row(experiment, job, outcome, broken, held)
+}
+
+/// Lists the bounds whose figures have no value in this run: they hold without saying anything.
+fn note_undefined_bounds(experiment: &Experiment, point: &Point, outcome: &mut RunOutcome) {
+    for (rule, check) in point.ready.rules().iter().zip(&point.checks) {
+        if let Rule::Metric(threshold) = rule
+            && check.applies
+            && figure(&experiment.columns, outcome, &threshold.metric).is_none()
+        {
+            Unused { part: Part::Check(check.index), reason: Reason::Undefined }.note(&mut outcome.findings);
+        }
+    }
+}
+
+/// What one run came to, judged by the checks of its point.
+#[derive(Debug)]
+pub struct Judgement {
+    digest: Option<u64>,
+    figures: Vec<(String, String)>,
+    /// Each check with what was seen against it, and whether that is as expected.
+    checks: Vec<(String, Vec<RuleViolation>, bool)>,
+}
+
+impl Experiment {
+    /// The Gantt chart of one run; none if nothing was told of what ran.
+    ///
+    /// # Errors
+    /// If it cannot be drawn.
+    pub fn gantt(
+        &self,
+        point: &Point,
+        seed: u64,
+        outcome: &RunOutcome,
+    ) -> reports::Result<Option<reports::Drawing>> {
+        if outcome.findings.bar_nodes.is_empty() {
+            return Ok(None);
+        }
+        let timeline = Timeline { point: 0, seed, cluster: &point.scenario.cluster, rows_max: ROWS_MAX };
+        let run = reports::Run {
+            point: 0,
+            keys: point.labels.iter().map(|(_, label)| label.clone()).collect(),
+            seed,
+            digest: String::new(),
+            verdict: reports::Verdict::Holds,
+            violated: Vec::new(),
+            values: Vec::new(),
+        };
+        let tables = reports::Experiment {
+            columns: tables::keys(self),
+            runs: vec![run],
+            bars: timeline.bars(outcome, ROWS_MAX),
+            bar_nodes: timeline.bar_nodes(outcome, ROWS_ALL_MAX),
+            faults: timeline.faults(outcome),
+            ..reports::Experiment::default()
+        };
+        reports::draw(&tables, &tables::gantt(self)).map(Some)
+    }
+
+    /// Judges one run of one of its points.
+    #[must_use]
+    pub fn judge(&self, point: &Point, outcome: &RunOutcome) -> Judgement {
+        let (broken, held) = judge(self, point, outcome);
+        let names = self.columns.iter().flat_map(|column| column.rows());
+        let names = names.filter(|row| row.role != reports::Role::Sample).map(|row| row.name);
+        let values =
+            self.columns.iter().flat_map(|column| column.values(outcome)).map(|value| value.to_string());
+        let checks = point.checks.iter().zip(held).enumerate().filter_map(|(index, (check, held))| {
+            let seen = broken.iter().filter(|broken| broken.rule == index).cloned().collect();
+            // A flaw that must be seen need not be seen in every run.
+            Some((check.label.clone(), seen, held? || check.expect == Expect::Violated))
+        });
+        let mut checks: Vec<_> = checks.collect();
+        if let Some(RunFailure { owed, at, message }) = outcome.failure.clone() {
+            checks.push((
+                owed.name().into(),
+                vec![RuleViolation { rule: point.checks.len(), at, message }],
+                false,
+            ));
+        }
+        Judgement { digest: outcome.digest, figures: names.zip(values).collect(), checks }
+    }
+}
+
+impl Judgement {
+    /// Whether every check came out as expected.
+    #[must_use]
+    pub fn holds(&self) -> bool {
+        self.checks.iter().all(|(.., holds)| *holds)
+    }
+}
+
+/// Digest, figures and checks, a line each.
+impl fmt::Display for Judgement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(digest) = self.digest {
+            writeln!(f, "digest {digest:016x}")?;
+        }
+        let width = self.figures.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+        for (name, value) in self.figures.iter().filter(|(_, value)| !value.is_empty()) {
+            writeln!(f, "{name:<width$}  {value}")?;
+        }
+        for (label, seen, holds) in &self.checks {
+            match (holds, seen.is_empty()) {
+                (true, true) => writeln!(f, "\u{2713} {label}")?,
+                (true, false) => writeln!(f, "\u{2713} {label}: broken, as expected")?,
+                (false, _) => writeln!(f, "\u{2717} {label}")?,
+            }
+            for broken in seen {
+                let at = broken.at.map_or_else(String::new, |at| format!("{at}: "));
+                writeln!(f, "    {at}{}", broken.message)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Which rules did not hold, with what was seen; and for each rule whether it held. Of a run that came to no
+/// proper end nobody can say that something held.
+fn judge(
+    experiment: &Experiment,
+    point: &Point,
+    outcome: &RunOutcome,
+) -> (Vec<RuleViolation>, Vec<Option<bool>>) {
+    let mut broken = outcome.broken.clone();
+    for (index, rule) in point.ready.rules().iter().enumerate() {
+        match rule {
+            Rule::Promise(name) => {
+                let seen = outcome.findings.violations.iter().filter(|violation| violation.check == name);
+                broken.extend(seen.map(|violation| RuleViolation {
+                    rule: index,
+                    at: Some(violation.at),
+                    message: violation.message.clone(),
+                }));
+            }
+            Rule::Metric(threshold) => {
+                // What is undefined breaks no bound: a run without an interval has no 95th percentile of it.
+                let seen = figure(&experiment.columns, outcome, &threshold.metric);
+                if let Some(seen) = seen.filter(|seen| !threshold.holds(*seen)) {
+                    broken.push(RuleViolation {
+                        rule: index,
+                        at: None,
+                        message: format!("{} is {seen}", threshold.metric),
+                    });
+                }
+            }
+            Rule::Always(..) | Rule::Eventually(..) => {}
+        }
+    }
+    let held = point.checks.iter().enumerate().map(|(index, check)| {
+        let holds = broken.iter().all(|broken| broken.rule != index);
+        (check.applies && !(holds && outcome.failure.is_some())).then_some(holds)
+    });
+    let held = held.collect();
+    broken.sort_by_key(|broken| broken.rule);
+    broken.retain(|broken| point.checks.get(broken.rule).is_some_and(|check| check.applies));
+    (broken, held)
+}
+
+fn row(
+    experiment: &Experiment,
+    job: Job,
+    outcome: RunOutcome,
+    broken: Vec<RuleViolation>,
+    held: Vec<Option<bool>>,
+) -> FinishedRun {
+    let point = &experiment.points[job.point];
+    let (index, seed) = (job.point as u32, job.seed);
+    let must_hold = |broken: &&RuleViolation| point.checks[broken.rule].expect == Expect::Holds;
+    let mut violated: Vec<String> =
+        broken.iter().filter(must_hold).map(|broken| point.checks[broken.rule].label.clone()).collect();
+    violated.dedup();
+    violated.extend(outcome.failure.as_ref().map(|failure| failure.owed.name().to_owned()));
+    let command = tables::replay_command(experiment, point, seed);
+    let violation = |check: String, at: Option<Time>, message: String| reports::Violation {
+        check,
+        point: index,
+        seed,
+        at_s: at.map(seconds),
+        message,
+        command: command.clone(),
+    };
+    let mut violations: Vec<_> = broken
+        .iter()
+        .filter(must_hold)
+        .map(|broken| violation(point.checks[broken.rule].label.clone(), broken.at, broken.message.clone()))
+        .collect();
+    violations.extend(
+        outcome
+            .failure
+            .as_ref()
+            .map(|failure| violation(failure.owed.name().into(), failure.at, failure.message.clone())),
+    );
+    // A timeline shows one run of each point: the first.
+    let is_first = seed == experiment.seeds.start;
+    let rows_max = if is_first { (ROWS_ALL_MAX / experiment.points.len()).clamp(1, ROWS_MAX) } else { 0 };
+    let timeline = Timeline { point: index, seed, cluster: &point.scenario.cluster, rows_max };
+    let bars_max = if is_first { bars_max(experiment, job.point) } else { 0 };
+    let kept = samples_max(experiment);
+    let findings = &outcome.findings;
+    let finished = findings.samples.iter().map(|(metric, values)| (*metric, values, false));
+    let unfinished = findings.unfinished.iter().map(|(metric, values)| (*metric, values, true));
+    let samples = finished.chain(unfinished).flat_map(|(metric, values, censored)| {
+        let counts = [&findings.samples, &findings.unfinished]
+            .map(|all| all.get(metric).map_or(0, |it| finite(it).count()));
+        finite(values).step_by(thinned_alike(counts, kept)).map(move |value| reports::Sample {
+            point: index,
+            seed,
+            metric: metric.into(),
+            value,
+            censored,
+        })
+    });
+    FinishedRun {
+        samples: samples.collect(),
+        spans: timeline.spans(&outcome),
+        bars: timeline.bars(&outcome, bars_max.min(ROWS_MAX)),
+        bar_nodes: timeline.bar_nodes(&outcome, bars_max),
+        series: timeline.series(&outcome, kept),
+        faults: timeline.faults(&outcome),
+        run: reports::Run {
+            point: index,
+            keys: point.labels.iter().map(|(_, label)| label.clone()).collect(),
+            seed,
+            digest: match (outcome.digest, experiment.request.engine) {
+                (Some(digest), _) => format!("{digest:016x}"),
+                // It came to no end.
+                (None, Engine::Sim) => String::new(),
+                (None, Engine::Real) => "real".into(),
+            },
+            verdict: if violated.is_empty() { reports::Verdict::Holds } else { reports::Verdict::Violated },
+            violated,
+            values: experiment.columns.iter().flat_map(|column| column.values(&outcome)).collect(),
+        },
+        violations,
+        held,
+        failed: outcome.failure.map(|failure| failure.owed),
+    }
+}
+
+/// How many bars may be kept of a point: none, unless a Gantt chart shows it. Each shows the first of its
+/// points.
+fn bars_max(experiment: &Experiment, point: usize) -> usize {
+    let gantts = experiment.scenario().chart.iter().filter(|spec| spec.kind == Kind::Gantt);
+    let first = |spec: &ChartSpec| experiment.points.iter().position(|at| spec.selects(&at.labels));
+    match gantts.clone().any(|spec| first(spec) == Some(point)) {
+        true => ROWS_ALL_MAX / gantts.count().max(1),
+        false => 0,
+    }
+}
+
+/// Every how many of so many values one is kept, so that at most `most` are: a power of two, so that fewer can still be
+/// kept of those that were, and the same ones remain.
+pub(super) fn thinned(count: usize, most: usize) -> usize {
+    count.div_ceil(most).max(1).next_power_of_two()
+}
+
+/// The same for the finished and the censored values of a metric. Both need the same step, or the share of the censored
+/// ones would change. The first of each kind is always kept.
+pub(super) fn thinned_alike(counts: [usize; 2], most: usize) -> usize {
+    let mut step = 1;
+    while counts.iter().map(|count| count.div_ceil(step)).sum::<usize>() > most.max(counts.len()) {
+        step *= 2;
+    }
+    step
+}
+
+fn finite(values: &[f64]) -> impl Iterator<Item = f64> {
+    values.iter().copied().filter(|value| value.is_finite())
+}
+
+/// How many values of one metric are kept of each run.
+pub(super) fn samples_max(experiment: &Experiment) -> usize {
+    let sampled = experiment.columns.iter().filter(|column| matches!(column, Column::Samples(_))).count();
+    let runs = experiment.points.len() * (experiment.seeds.end - experiment.seeds.start) as usize;
+    (SAMPLES_ALL_MAX / (runs * sampled).max(1)).clamp(1, SAMPLES_MAX)
+}
+
+pub(super) fn seconds(at: Time) -> f64 {
+    at.since(Time::ZERO).as_secs_f64()
+}

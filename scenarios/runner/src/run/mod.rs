@@ -1,0 +1,81 @@
+//! Runs a scenario: every point of its sweep with every seed.
+
+#![allow(
+    missing_debug_implementations,
+    reason = "the parts of a run that `driver` offers hold protocols, which have none"
+)]
+
+mod agenda;
+mod branches;
+mod charts;
+mod clients;
+mod conditions;
+mod copy;
+pub mod driver;
+mod execute;
+mod experiment;
+mod failure;
+mod faults;
+mod ignored;
+mod journal;
+mod leaves;
+mod log;
+mod metrics;
+mod monitor;
+mod no_effect;
+mod observer;
+mod past;
+mod plan;
+mod prepare;
+mod recorder;
+mod references;
+mod refuse;
+mod registration;
+mod registry;
+mod runs;
+mod scratch;
+mod sets;
+mod setup;
+mod source;
+mod supervise;
+mod tables;
+mod target;
+mod timeline;
+pub mod trial;
+mod until;
+mod warnings;
+
+pub(crate) use {agenda::command, failure::caught, prepare::Plan};
+
+pub use copy::{Asked, COPY, CopiedFile};
+pub use execute::{Options, Ready, RuleViolation, RunOutcome};
+pub use experiment::{ARBITRARY, Job, Judgement, Results, Tally, run_all, run_some};
+pub use experiment::{run_all_real, run_some_real};
+pub use failure::{RunFailure, RunGuarantee};
+pub use faults::read_faults;
+pub use journal::Journal;
+pub use log::EventLog;
+pub use monitor::Monitor;
+pub use past::Past;
+pub use plan::{Engine, Experiment, Point, RUNS_MAX, Request, Seeds};
+pub use registry::{Entry, Registry};
+pub use runs::{FinishedRun, Runs, Shard};
+pub use scratch::Scratch;
+pub use source::Source;
+pub(crate) use supervise::examine;
+pub use supervise::{Replay, replay};
+pub use tables::{quoted, replay_command};
+pub use until::Precision;
+
+/// The older name of [`RunOutcome`].
+#[deprecated = "use `RunOutcome`"]
+pub type Outcome = RunOutcome;
+/// The older name of [`RunFailure`].
+#[deprecated = "use `RunFailure`"]
+pub type Failure = RunFailure;
+/// The older name of [`RunGuarantee`].
+#[deprecated = "use `RunGuarantee`"]
+pub type Owed = RunGuarantee;
+/// The older name of [`RuleViolation`].
+#[deprecated = "use `RuleViolation`"]
+pub type Broken = RuleViolation;

@@ -1,0 +1,219 @@
+//! Looks on while a world runs: tells the probe, minds the clients, keeps the log.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use seedbed_contract::{
+    CommandId, Declared, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe, Subject, Time,
+    View, expect_role,
+};
+use seedbed_sim::fault::Action;
+use seedbed_sim::network::Traffic;
+use seedbed_sim::{Down, Tally, Watch, World};
+
+use super::agenda::FIRST_ID;
+use super::clients::Clients;
+use super::execute::PreparedRun;
+use super::failure::RunFailure;
+use super::metrics::{EVERY_RUN, open_commands};
+use super::monitor::Monitor;
+use super::recorder::Recorder;
+
+/// Looks on for one run.
+#[derive(Clone)]
+pub struct Observer<P: Subject> {
+    /// The protocol's own observer.
+    pub probe: P::Probe,
+    /// What has been measured and violated so far.
+    pub findings: Findings,
+    /// The clients, if the scenario has a workload.
+    pub clients: Option<Clients>,
+    /// What clients saw, if the scenario asks whether it is linearizable.
+    pub recorder: Option<Recorder<P>>,
+    /// What was measured in the warm-up, which is left out.
+    warm_up: Option<WarmUp>,
+    /// Tells another thread that the run gets on.
+    pub(super) monitor: Arc<Monitor>,
+    /// Commands from recordings that have no reply yet.
+    pub recorded: BTreeSet<(NodeId, CommandId)>,
+    /// Whether all commands come from recordings.
+    pub is_in_past: bool,
+    /// The commands of `[[command]]` that have reached their nodes.
+    pub(super) delivered: BTreeSet<CommandId>,
+}
+
+/// What was known when the warm-up ended.
+#[derive(Clone)]
+struct WarmUp {
+    /// Every number, as if the run had ended then.
+    numbers: BTreeMap<&'static str, f64>,
+    /// Both parts of each ratio.
+    ratios: BTreeMap<&'static str, (f64, f64)>,
+    /// How many values each metric had.
+    samples: BTreeMap<&'static str, usize>,
+    /// How many censored values each metric had.
+    unfinished: BTreeMap<&'static str, usize>,
+}
+
+impl<P: Subject> Observer<P> {
+    /// Before the first moment.
+    pub fn new(prepared: &PreparedRun<P>, keys: &Keys) -> Self {
+        Self {
+            probe: P::Probe::new(&prepared.config, prepared.plan.setup.nodes),
+            findings: Findings::of(Declared { metrics: P::metrics(), checks: P::checks() }),
+            clients: Some(&prepared.plan.clients)
+                .filter(|plans| !plans.is_empty())
+                .map(|plans| Clients::new(plans, keys)),
+            recorder: prepared.plan.is_recorded::<P>().then(Recorder::new),
+            warm_up: None,
+            monitor: Arc::default(),
+            recorded: BTreeSet::new(),
+            is_in_past: false,
+            delivered: BTreeSet::new(),
+        }
+    }
+
+    /// The warm-up is over: what was measured so far is left out.
+    pub fn warm_up(&mut self, view: &dyn View<P>, traffic: Traffic, tally: Tally) {
+        let counts = |all: &BTreeMap<&'static str, Vec<f64>>| -> BTreeMap<&'static str, usize> {
+            all.iter().map(|(name, values)| (*name, values.len())).collect()
+        };
+        let (samples, unfinished) = (counts(&self.findings.samples), counts(&self.findings.unfinished));
+        let mut findings = self.findings.clone();
+        self.probe.clone().observe(Observation::End, view, &mut findings);
+        findings.declared = None;
+        count(&mut findings, traffic, tally);
+        self.warm_up =
+            Some(WarmUp { numbers: findings.numbers, ratios: findings.ratios, samples, unfinished });
+        if let Some(clients) = &mut self.clients {
+            clients.warm_up();
+        }
+    }
+
+    /// What was found, with what every run counts; and what could not be found out.
+    pub fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
+        let Self { mut findings, clients, recorder, warm_up, .. } = self;
+        // What every run counts is declared by no protocol.
+        findings.declared = None;
+        count(&mut findings, traffic, tally);
+        if let Some(warm_up) = warm_up {
+            let metrics = P::metrics();
+            warm_up
+                .leave_out(&mut findings, metrics.iter().chain(&EVERY_RUN).filter(|metric| metric.is_total));
+        }
+        if let Some(clients) = clients {
+            clients.finish(end, open_commands(&P::metrics()), &mut findings);
+        }
+        let failure = recorder.and_then(|recorder| recorder.finish(&mut findings));
+        (findings, failure)
+    }
+
+    /// A node answered a command.
+    pub fn replied(&mut self, keys: &Keys, id: CommandId, reply: &P::Reply, now: Time) {
+        let at = self.clients.as_mut().and_then(|clients| clients.replied(keys, id, P::answer(reply), now));
+        if let (Some(at), Some(recorder)) = (at.or((id.0 >= FIRST_ID).then_some(now)), &mut self.recorder) {
+            recorder.answered(id, at, reply);
+        }
+    }
+
+    /// A command found no node.
+    pub fn refused(&mut self, keys: &Keys, id: CommandId, now: Time) {
+        let at = self.clients.as_mut().and_then(|clients| clients.refused(keys, id, now));
+        if let (Some(at), Some(recorder)) = (at.or((id.0 >= FIRST_ID).then_some(now)), &mut self.recorder) {
+            recorder.refused(id, at);
+        }
+    }
+
+    /// Shows an event to the probe.
+    pub fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>) {
+        if matches!(what, Observation::Healed | Observation::End) {
+            let states = (0..view.nodes()).filter_map(|node| view.state(NodeId(node)));
+            states.for_each(|state| expect_role(state.role(), P::roles()));
+        }
+        self.probe.observe(what, view, &mut self.findings);
+    }
+}
+
+/// Each real node numbers its commands by itself, and probes need one number for each command.
+const fn unique(node: NodeId, id: CommandId) -> CommandId {
+    CommandId(1 << 63 | (node.0 as u64) << 53 ^ id.0)
+}
+
+/// Adds what every run counts.
+fn count(findings: &mut Findings, traffic: Traffic, tally: Tally) {
+    findings.number("sent", traffic.sent as f64);
+    findings.number("delivered", traffic.delivered as f64);
+    let dropped = traffic.lost + traffic.cut + traffic.overflowed + traffic.damaged + traffic.unheard;
+    findings.number("dropped", dropped as f64);
+    findings.number("crashes", tally.crashes as f64);
+    findings.number("halts", tally.halts as f64);
+    findings.number("records_lost", tally.records_lost as f64);
+}
+
+impl WarmUp {
+    fn leave_out<'m>(&self, findings: &mut Findings, totals: impl Iterator<Item = &'m Metric>) {
+        for total in totals {
+            if let (Some(number), Some(before)) =
+                (findings.numbers.get_mut(total.name), self.numbers.get(total.name))
+            {
+                *number -= before;
+            }
+        }
+        for (metric, (part, whole)) in &findings.ratios {
+            let (before, all_before) = self.ratios.get(metric).copied().unwrap_or_default();
+            let whole = whole - all_before;
+            match whole > 0.0 {
+                true => drop(findings.numbers.insert(metric, (part - before) / whole)),
+                false => drop(findings.numbers.remove(metric)),
+            }
+        }
+        for (all, counts) in
+            [(&mut findings.samples, &self.samples), (&mut findings.unfinished, &self.unfinished)]
+        {
+            for (metric, values) in all {
+                values.drain(..counts.get(metric).copied().unwrap_or(0).min(values.len()));
+            }
+        }
+    }
+}
+
+impl<P: Subject> Watch<P> for Observer<P> {
+    fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
+        self.monitor.step(|| (world.now(), format!("{node} with the input {input:?}")));
+    }
+    fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
+        self.observe(Observation::Sent { from, to, message }, world);
+    }
+    fn command(&mut self, world: &World<P>, node: NodeId, mut id: CommandId, command: &P::Command) {
+        if self.is_in_past || self.recorded.contains(&(node, id)) {
+            self.recorded.insert((node, id));
+            id = unique(node, id);
+            self.recorder.iter_mut().for_each(|it| it.sent(format!("r{:x}", id.0), id, world.now(), command));
+        } else if id.0 >= FIRST_ID {
+            self.delivered.insert(id);
+        }
+        self.observe(Observation::Command { node, id, command }, world);
+    }
+    fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
+        self.observe(Observation::Notice { node, notice }, world);
+    }
+    fn reply(&mut self, world: &World<P>, node: NodeId, id: CommandId, reply: &P::Reply) {
+        let id = if self.recorded.remove(&(node, id)) { unique(node, id) } else { id };
+        self.observe(Observation::Reply { node, id, reply }, world);
+        self.replied(world.keys(), id, reply, world.now());
+    }
+    fn refused(&mut self, world: &World<P>, _: NodeId, id: CommandId) {
+        Self::refused(self, world.keys(), id, world.now());
+    }
+    fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
+        self.observe(Observation::Up { node, life }, world);
+    }
+    fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
+        self.observe(Observation::Down { node }, world);
+    }
+    fn fault(&mut self, world: &World<P>, action: &Action) {
+        if matches!(action, Action::Disturb { .. } | Action::Calm { .. }) {
+            self.observe(Observation::Links, world);
+        }
+    }
+}

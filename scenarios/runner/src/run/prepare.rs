@@ -1,0 +1,514 @@
+//! From what a person wrote to what a world is made of; everything that can be wrong is found here, before a
+//! run.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use seedbed_contract::import;
+use seedbed_contract::settings::{Problem, Problems, Span, Spanned};
+use seedbed_contract::{Duration, NodeId};
+use seedbed_reports::sample_columns;
+use seedbed_sim::clock::Clocks;
+use seedbed_sim::distribution::{Distribution, DistributionSpec, Files};
+use seedbed_sim::fault::{Generator, Selector, When};
+use seedbed_sim::network::{Link, Network};
+use seedbed_sim::table::{self, ARRIVALS_MAX, Columns};
+use seedbed_sim::topology::{Map, TopologyError};
+use seedbed_sim::{DiskModel, Setup};
+
+use super::metrics::{self, Column};
+use super::no_effect::Parts;
+use super::recorder::LINEARIZABLE;
+use super::registry::Entry;
+use crate::scenario::{
+    Arrivals, Cluster, Exception, Fault, NodeDice, Rule, Scenario, Script, Ties, What, Workload, distribution,
+};
+
+/// A scenario at one point of its sweep, checked and ready.
+#[derive(Debug)]
+pub struct Plan {
+    /// The name of the protocol.
+    pub protocol: String,
+    /// The world of each run, but for its seed.
+    pub setup: Setup,
+    /// What the faults are drawn from.
+    pub generators: Vec<Generator>,
+    /// The time with faults.
+    pub duration: Duration,
+    /// The time without faults that follows.
+    pub heal: Duration,
+    /// The time at the start that is not measured.
+    pub warmup: Duration,
+    /// A run ends after so many events.
+    pub events_max: u64,
+    /// What must hold.
+    pub rules: Vec<Rule>,
+    /// One for each workload.
+    pub clients: Vec<ClientPlan>,
+    /// The commands, crashes, messages and draws that the scenario names one by one.
+    pub script: Script,
+    /// The seed from which nodes draw.
+    pub dice: NodeDice,
+    /// The parts of the scenario that may turn out to have no effect.
+    pub parts: Parts,
+}
+
+/// The workload, ready.
+#[derive(Clone, Debug)]
+pub struct ClientPlan {
+    pub arrivals: ArrivalPlan,
+    pub to: Selector,
+    pub access: Option<Distribution>,
+    pub loss: u64,
+    pub timeout: Duration,
+    pub start: Duration,
+    pub stop: Duration,
+    pub count: u64,
+}
+
+#[derive(Clone, Debug)]
+pub enum ArrivalPlan {
+    Open(Distribution),
+    Trace(Arc<[Duration]>),
+    Closed(u32, Distribution),
+}
+
+/// Collects problems while values are built.
+struct Builder<'a> {
+    files: &'a dyn Files,
+    problems: Problems,
+}
+
+pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files) -> Result<Plan, Problems> {
+    let mut builder = Builder { files, problems: Problems::default() };
+    let (network, regions) = builder.network(scenario);
+    let mut fault_of = Vec::new();
+    let generators = builder.faults(scenario, entry, network.as_ref(), &regions, &mut fault_of);
+    scenario.script.check(scenario.cluster.nodes, &mut builder.problems);
+    let rules = builder.rules(scenario, entry);
+    let clients = scenario.workload.iter();
+    let clients =
+        clients.filter_map(|workload| builder.clients(workload, scenario, entry, &regions)).collect();
+    // A scenario with problems may select more links than are allowed.
+    let setup = builder.setup(scenario, network).filter(|_| builder.problems.is_empty());
+    let plan = setup.map(|setup| Plan {
+        parts: Parts::new(scenario, fault_of, &setup.network),
+        protocol: scenario.protocol.value.clone(),
+        setup,
+        generators,
+        duration: scenario.run.duration,
+        heal: scenario.run.heal,
+        warmup: scenario.run.warmup,
+        events_max: scenario.run.events_max,
+        rules,
+        clients,
+        script: scenario.script.clone(),
+        dice: scenario.run.dice,
+    });
+    plan.ok_or(builder.problems)
+}
+
+impl Builder<'_> {
+    fn distribution(&mut self, spec: Option<&Spanned<DistributionSpec>>) -> Option<Distribution> {
+        self.sound(distribution(spec?, self.files))
+    }
+
+    fn sound<T>(&mut self, built: Result<T, Problem>) -> Option<T> {
+        built.map_err(|problem| self.problems.push(problem)).ok()
+    }
+
+    fn checked<T>(&mut self, built: Result<T, impl ToString>, span: Span) -> Option<T> {
+        self.sound(built.map_err(|error| Problem::new(span, error.to_string())))
+    }
+
+    fn setup(&mut self, scenario: &Scenario, network: Option<Network>) -> Option<Setup> {
+        let (disk, clocks) = (&scenario.disk, &scenario.clocks);
+        Some(Setup {
+            nodes: scenario.cluster.nodes,
+            names: scenario.cluster.names.clone(),
+            seed: 0,
+            disk: DiskModel {
+                write: self.distribution(disk.write.as_ref()),
+                sync: self.distribution(disk.sync.as_ref()),
+                throughput: disk.throughput.map(|rate| rate.0 / 8),
+                capacity: disk.capacity.map(|bytes| bytes.0),
+                is_blocking: disk.blocking,
+                sync_error: disk.sync_error.parts(),
+            },
+            clocks: Clocks {
+                skew: self.distribution(clocks.skew.as_ref()),
+                drift_ppb: u64::from(clocks.drift_ppm) * 1000,
+                slack: self.distribution(clocks.slack.as_ref()),
+            },
+            step_cost: self.distribution(scenario.cpu.step.as_ref()),
+            cpus: scenario.cpu.models(),
+            start: self.distribution(scenario.cluster.start.as_ref()),
+            is_wire: scenario.run.wire,
+            is_audit: false,
+            shuffles_ties: scenario.run.ties == Ties::Keyed,
+            hints: scenario.network.hints,
+            network: network?,
+        })
+    }
+
+    fn network(&mut self, scenario: &Scenario) -> (Option<Network>, Vec<String>) {
+        let spec = &scenario.network;
+        let Some(usual) = self.sound(spec.link(self.files)) else {
+            return (None, Vec::new());
+        };
+        let (mut network, regions) = match &spec.map {
+            None => {
+                for named in spec.regions.iter().chain(&scenario.cluster.place) {
+                    let problem = Problem::new(named.span, "there are no regions: they need a `network.map`");
+                    self.problems.push(problem);
+                }
+                (Network::uniform(usual.clone()), Vec::new())
+            }
+            Some(map) => match self.regions(scenario, map, &usual) {
+                None => return (None, Vec::new()),
+                Some(found) => found,
+            },
+        };
+        let plain = network.clone();
+        for exception in &spec.link {
+            // What the exception does not say stays as it is between these regions.
+            let mut alike: BTreeMap<(&str, &str), Vec<(NodeId, NodeId)>> = BTreeMap::new();
+            for (from, to) in self.ends(exception, &scenario.cluster, &plain, &regions) {
+                alike.entry((plain.region(from), plain.region(to))).or_default().push((from, to));
+            }
+            for ends in alike.into_values() {
+                let (from, to) = ends[0];
+                let latency = usual.latency.clone().shifted(plain.map_latency(from, to));
+                if let Some(link) = self.sound(exception.link(&Link { latency, ..usual.clone() }, self.files))
+                {
+                    network = network.with_exceptions(ends, link);
+                }
+            }
+        }
+        if let Some(overhead) = self.distribution(spec.overhead.as_ref()) {
+            network = network.with_overhead(overhead);
+        }
+        (Some(network), regions)
+    }
+
+    /// The links that an exception is about.
+    fn ends(
+        &mut self,
+        exception: &Exception,
+        cluster: &Cluster,
+        network: &Network,
+        regions: &[String],
+    ) -> Vec<(NodeId, NodeId)> {
+        let from = self.fixed(&exception.from, cluster, network, regions);
+        let to = self.fixed(&exception.to, cluster, network, regions);
+        if from.len().saturating_mul(to.len()) > EXCEPTIONS_MAX {
+            let message = format!("these are {} x {} links", from.len(), to.len());
+            let problem = Problem::new(exception.from.span, message);
+            self.problems.push(problem.expected(format!("at most {EXCEPTIONS_MAX} in one `network.link`")));
+            return Vec::new();
+        }
+        let there = from.iter().flat_map(|from| to.iter().map(move |to| (*from, *to)));
+        let apart = there.filter(|(from, to)| from != to);
+        if exception.both {
+            apart.flat_map(|(from, to)| [(from, to), (to, from)]).collect()
+        } else {
+            apart.collect()
+        }
+    }
+
+    fn regions(
+        &mut self,
+        scenario: &Scenario,
+        map: &Spanned<String>,
+        usual: &Link,
+    ) -> Option<(Network, Vec<String>)> {
+        let (files, spec) = (self.files, &scenario.network);
+        let told = |error: TopologyError| Problem::new(map.span, format!("{}: {error}", map.value));
+        let source = format!("{:?} {:?}", map.value, spec.keys);
+        let parse = || Map::parse(&text(map, files)?, &spec.keys).map(Arc::new).map_err(told);
+        let file = self.sound(files.shared(&source, parse))?;
+        let names: Vec<&str> = file.regions().iter().map(String::as_str).collect();
+        let mut index = |name: &Spanned<String>, among: &[&str]| {
+            let found = among.iter().position(|known| *known == name.value);
+            if found.is_none() {
+                self.problems.push(Problem::unknown(name.span, "region", name, among.iter().copied()));
+            }
+            found
+        };
+        let used: Vec<usize> = if scenario.network.regions.is_empty() {
+            (0..names.len()).collect()
+        } else {
+            scenario.network.regions.iter().filter_map(|name| index(name, &names)).collect()
+        };
+        let used_names: Vec<&str> = used.iter().map(|&region| names[region]).collect();
+        let place: Vec<usize> =
+            scenario.cluster.place.iter().filter_map(|name| index(name, &used_names)).collect();
+        if used.is_empty() || place.len() < scenario.cluster.place.len() {
+            return None;
+        }
+        let of = (0..scenario.cluster.nodes as usize).map(|node| match place.as_slice() {
+            [] => (node % used.len()) as u16,
+            place => place[node % place.len()] as u16,
+        });
+        let key = format!("{source} {used:?} {:?}", file.needs_local().then_some(spec.local));
+        let matrix =
+            self.sound(files.shared(&key, || file.matrix(&used, spec.local).map(Arc::new).map_err(told)))?;
+        let names = matrix.regions.clone();
+        Some((Network::on_map(matrix, of.collect(), spec.local, usual.clone()), names))
+    }
+
+    /// The nodes of a selector that does not depend on the moment.
+    fn fixed(
+        &mut self,
+        selector: &Spanned<Selector>,
+        cluster: &Cluster,
+        network: &Network,
+        regions: &[String],
+    ) -> Vec<NodeId> {
+        if !self.fits(selector, cluster.nodes, regions) {
+            return Vec::new();
+        }
+        let nodes = selector.fixed(cluster.nodes, &cluster.names, &|node| network.region(node));
+        if nodes.is_none() {
+            let message = format!("the nodes of `{}` can change during a run", selector.value);
+            self.problems.push(
+                Problem::new(selector.span, message).expected(
+                    "a fixed choice of nodes: an index, a name, `all`, `region(..)` or `except(..)`",
+                ),
+            );
+        }
+        nodes.unwrap_or_default()
+    }
+
+    fn fits(&mut self, selector: &Spanned<Selector>, nodes: u32, regions: &[String]) -> bool {
+        self.sound(fit(selector, selector.span, nodes, regions)).is_some()
+    }
+
+    /// A selector that is resolved while the run goes on.
+    fn target(
+        &mut self,
+        selector: &Spanned<Selector>,
+        scenario: &Scenario,
+        entry: &dyn Entry,
+        regions: &[String],
+    ) {
+        self.fits(selector, scenario.cluster.nodes, regions);
+        let names = scenario.cluster.names.iter().map(String::as_str);
+        let known: Vec<&str> = entry.roles().iter().copied().chain(names).collect();
+        for role in selector.roles().into_iter().filter(|role| !known.contains(role)) {
+            let valid = known.iter().chain(&["all", "minority", "majority"]).copied();
+            self.problems.push(Problem::unknown(selector.span, "role or selector", role, valid));
+        }
+        let is_both = |name: &&str| {
+            entry.roles().contains(name) && scenario.cluster.names.iter().any(|known| known == name)
+        };
+        for name in selector.roles().into_iter().filter(is_both) {
+            let message = format!("`{name}` is both a role and a name in `cluster.names`");
+            self.problems.push(Problem::new(selector.span, message).expected("another name for the node"));
+        }
+    }
+
+    /// Adds to `fault_of`, for each generator, the index of its fault.
+    fn faults(
+        &mut self,
+        scenario: &Scenario,
+        entry: &dyn Entry,
+        network: Option<&Network>,
+        regions: &[String],
+        fault_of: &mut Vec<usize>,
+    ) -> Vec<Generator> {
+        let mut generators = Vec::new();
+        for (index, fault) in scenario.fault.iter().enumerate() {
+            for selector in fault.selectors() {
+                self.target(selector, scenario, entry, regions);
+            }
+            let nodes = match (fault.target().filter(|_| fault.is_by_node()), network) {
+                (Some(target), Some(network)) => self.fixed(target, &scenario.cluster, network, regions),
+                _ => Vec::new(),
+            };
+            let Some(generator) = self.sound(fault.generator(&nodes, self.files)) else { continue };
+            if fault.is_by_node() && nodes.is_empty() {
+                continue; // Nobody, or it has been told why.
+            }
+            self.strikes_in_time(fault, &generator);
+            let generator = Generator { when: fault.delayed(generator.when), ..generator };
+            if fault.each {
+                generators.extend(nodes.into_iter().map(|node| generator.at_node(node)));
+            } else {
+                generators.push(generator);
+            }
+            fault_of.resize(generators.len(), index);
+        }
+        generators
+    }
+
+    /// Time must pass between two strikes, and a trace must strike somebody.
+    fn strikes_in_time(&mut self, fault: &Fault, generator: &Generator) {
+        match (&generator.when, &fault.what, &fault.every) {
+            (When::Repeatedly { gap: distribution, .. }, _, Some(span))
+            | (When::Alternating { up: distribution, .. }, What::Churn { up: Some(span), .. }, _)
+                if distribution.longest().is_zero() =>
+            {
+                let problem = Problem::new(span.span, "the fault would occur endlessly at the same time");
+                self.problems.push(problem.expected("a time above 0s"));
+            }
+            (When::Recorded(outages), What::ChurnTrace { file, .. }, _) if outages.is_empty() => {
+                let message =
+                    format!("{}: the trace has no outages for these nodes and this time", file.value);
+                self.problems.push(Problem::new(file.span, message).help("check `target` and `from`"));
+            }
+            _ => {}
+        }
+    }
+
+    fn rules(&mut self, scenario: &Scenario, entry: &dyn Entry) -> Vec<Rule> {
+        let mut rules = Vec::new();
+        for check in scenario.check.iter().filter(|check| check.is_for(&scenario.protocol)) {
+            let known = |problems: &mut Problems, name: &Spanned<String>, what, all: Vec<&'static str>| {
+                if !all.contains(&name.as_str()) {
+                    problems.push(Problem::unknown(name.span, what, name, all));
+                }
+            };
+            if let Some(name) = check.check.as_ref().filter(|name| name.value != LINEARIZABLE.name) {
+                let all = entry.checks().iter().map(|check| check.name).collect();
+                known(&mut self.problems, name, "check of this protocol", all);
+            }
+            for name in check.always.iter().chain(&check.eventually) {
+                let all = entry.conditions().iter().map(|condition| condition.name).collect();
+                known(&mut self.problems, name, "condition of this protocol", all);
+            }
+            if let (Some(name), true) = (&check.eventually, scenario.run.heal.is_zero()) {
+                let message = "the run ends without healing: `run.heal` is zero";
+                self.problems
+                    .push(Problem::new(name.span, message).help("set `run.heal`, such as `heal = \"10s\"`"));
+            }
+            if let Some(within) = check.within.as_ref().filter(|within| within.value > scenario.run.heal) {
+                let problem =
+                    Problem::new(within.span, format!("{} is longer than `run.heal`", within.value));
+                self.problems.push(problem.expected(format!("at most {}", scenario.run.heal)));
+            }
+            if let Some(threshold) = &check.metric {
+                let figures = figures(&metrics::columns(entry, !scenario.workload.is_empty()));
+                if !figures.contains(&threshold.metric) {
+                    let names = figures.iter().map(String::as_str);
+                    let problem = Problem::unknown(threshold.span, "figure", &threshold.metric, names);
+                    let mean = format!("{}.mean", threshold.metric);
+                    self.problems.push(match figures.contains(&mean) {
+                        true => Problem { nearest: None, ..problem }.help(format!(
+                            "it has many values per run: set the bound for one of its figures, such as `{mean}`"
+                        )),
+                        false => problem,
+                    });
+                }
+            }
+            rules.extend(check.rule());
+        }
+        if scenario.check.is_empty() {
+            rules.extend(entry.checks().iter().map(|check| Rule::Promise(check.name.into())));
+        }
+        rules
+    }
+
+    fn clients(
+        &mut self,
+        workload: &Workload,
+        scenario: &Scenario,
+        entry: &dyn Entry,
+        regions: &[String],
+    ) -> Option<ClientPlan> {
+        self.target(&workload.to, scenario, entry, regions);
+        let arrivals = match &workload.arrivals {
+            Arrivals::Constant { every } => {
+                ArrivalPlan::Open(self.checked(Distribution::constant(every.value), every.span)?)
+            }
+            Arrivals::Poisson { every } => {
+                ArrivalPlan::Open(self.checked(Distribution::exponential(every.value), every.span)?)
+            }
+            Arrivals::Trace { file, columns } => {
+                let files = self.files;
+                let times = files.shared(&format!("{:?} {columns:?}", file.value), || {
+                    let times = arrival_times(file, &text(file, files)?, columns);
+                    times.map(Arc::from).map_err(|error| Problem::new(file.span, error))
+                });
+                ArrivalPlan::Trace(self.sound(times)?)
+            }
+            Arrivals::Closed { clients, think } => {
+                ArrivalPlan::Closed(*clients, self.distribution(Some(think))?)
+            }
+        };
+        Some(ClientPlan {
+            arrivals,
+            to: workload.to.value.clone(),
+            access: self.distribution(workload.access.as_ref()),
+            loss: workload.loss.parts(),
+            timeout: workload.timeout,
+            start: workload.start,
+            stop: workload.stop.unwrap_or(Duration::MAX),
+            count: workload.count,
+        })
+    }
+}
+
+/// The text of a file that the scenario names.
+fn text(name: &Spanned<String>, files: &dyn Files) -> Result<String, Problem> {
+    files
+        .read(name)
+        .map_err(|error| Problem::new(name.span, error).expected("a file, relative to the scenario's folder"))
+}
+
+/// The most links that one exception may be about.
+const EXCEPTIONS_MAX: usize = 1_000_000;
+
+/// Whether a selector can mean something in this cluster; if not, what could.
+fn fit(selector: &Selector, span: Span, nodes: u32, regions: &[String]) -> Result<(), Problem> {
+    match selector {
+        Selector::Index(index) if *index >= nodes => {
+            let problem = Problem::new(span, format!("there is no node {index}: the cluster has {nodes}"));
+            Err(problem.expected(format!("a node from 0 to {}", nodes.saturating_sub(1))))
+        }
+        Selector::Region(name) if !regions.is_empty() && !regions.contains(name) => {
+            Err(Problem::unknown(span, "region", name, regions.iter().map(String::as_str)))
+        }
+        Selector::Except(inner) => fit(inner, span, nodes, regions),
+        Selector::Union(parts) => parts.iter().try_for_each(|part| fit(part, span, nodes, regions)),
+        other => other.check(nodes, regions).map_err(|error| Problem::new(span, error.to_string())),
+    }
+}
+
+/// The figures that a threshold can name: the number columns of `runs.csv`.
+pub(crate) fn figures(columns: &[Column]) -> Vec<String> {
+    let mut names = Vec::new();
+    for column in columns {
+        match column {
+            Column::Number(metric) => names.push(metric.name.to_owned()),
+            Column::Samples(metric) => {
+                names.extend(
+                    sample_columns(&metrics::row(metric, seedbed_reports::Role::Sample))
+                        .into_iter()
+                        .map(|column| column.name),
+                );
+            }
+            Column::Word(_) | Column::Series(_) => {}
+        }
+    }
+    names
+}
+
+/// The times of a file: of a log in the Standard Workload Format, those at which jobs were submitted; else those of a
+/// table.
+fn arrival_times(file: &str, text: &str, columns: &Columns) -> Result<Vec<Duration>, String> {
+    if !is_job_log(text) {
+        return table::arrivals(text, columns).map_err(|error| format!("{file}, {error}"));
+    }
+    let jobs = import::swf(text).map_err(|error| format!("{file}: {error}"))?;
+    if jobs.is_empty() || jobs.len() > ARRIVALS_MAX || !jobs.is_sorted_by_key(|job| job.submit) {
+        return Err(format!("{file}: expected 1 to {ARRIVALS_MAX} jobs in the order in which they came"));
+    }
+    Ok(jobs.into_iter().map(|job| job.submit).collect())
+}
+
+/// Whether a text is in the Standard Workload Format: it begins with a comment after `;`, or with 18 numbers.
+fn is_job_log(text: &str) -> bool {
+    let line = text.lines().map(str::trim_start).find(|line| !line.is_empty()).unwrap_or_default();
+    line.starts_with(';') || line.split_whitespace().filter(|word| word.parse::<f64>().is_ok()).count() == 18
+}

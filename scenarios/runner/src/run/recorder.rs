@@ -1,0 +1,109 @@
+//! The check `linearizable`: what clients asked and were told, judged when the run is over.
+
+use seedbed_contract::history::{History, Outcome, Verdict};
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Check, CommandId, Dice, Findings, Keys, Life, NodeId, Subject, Time, Turn};
+
+use super::failure::{RunFailure, RunGuarantee};
+use super::prepare::Plan;
+use crate::scenario::Rule;
+
+/// The check, which every protocol has that names its operations.
+pub(super) const LINEARIZABLE: Check = Check {
+    name: "linearizable",
+    about: "every operation of a client seems to happen at one moment between its call and its answer",
+};
+
+/// The most operations of a run that are recorded, and the most memory for them.
+const OPERATIONS_MAX: usize = 1_000_000;
+const MEMORY_MAX: usize = 256 << 20;
+/// The commands that are looked at to see whether a protocol names its operations.
+const SAMPLE: u64 = 100;
+
+/// Records the operations of one run.
+#[derive(Clone)]
+pub struct Recorder<P: Subject> {
+    history: History,
+    /// The commands whose clients wait for an answer, with the numbers of their operations.
+    waiting: OrderedMap<CommandId, (u32, P::Command)>,
+    /// Whether there were more operations than are recorded.
+    is_full: bool,
+}
+
+impl Plan {
+    /// Whether the scenario asks for the check, and not for one of the protocol's own with the same name.
+    pub(super) fn is_recorded<P: Subject>(&self) -> bool {
+        let is_asked = |rule: &Rule| matches!(rule, Rule::Promise(name) if name == LINEARIZABLE.name);
+        self.rules.iter().any(is_asked) && P::checks().iter().all(|check| check.name != LINEARIZABLE.name)
+    }
+}
+
+/// Whether the protocol names what these commands are.
+pub(super) fn is_named<P: Subject>(loads: &[P::Load]) -> bool {
+    let keys = Keys::from_seed(0);
+    let command = |load, nth| {
+        let turn = Turn { number: nth, client: 0, nth };
+        P::command(load, turn, &mut Dice::new(&keys, NodeId(u32::MAX), Life(0), nth))
+    };
+    loads.iter().any(|load| {
+        let mut commands = (0..SAMPLE).map_while(|nth| command(load, nth));
+        commands.any(|command| P::operation(&command, None).is_some())
+    })
+}
+
+impl<P: Subject> Recorder<P> {
+    pub(super) fn new() -> Self {
+        Self { history: History::default(), waiting: OrderedMap::new(), is_full: false }
+    }
+
+    /// A client sends a command.
+    pub(super) fn sent(&mut self, client: String, id: CommandId, at: Time, command: &P::Command) {
+        let Some(operation) = P::operation(command, None) else { return };
+        self.is_full |= self.history.len() >= OPERATIONS_MAX || self.history.memory() > MEMORY_MAX;
+        if !self.is_full {
+            let number = self.history.call(client, at, &operation);
+            self.waiting.insert(id, (number, command.clone()));
+        }
+    }
+
+    /// The answer reaches the client.
+    pub(crate) fn answered(&mut self, id: CommandId, at: Time, reply: &P::Reply) {
+        if let Some((number, command)) = self.waiting.remove(&id)
+            && let Some(operation) = P::operation(&command, Some(reply))
+        {
+            self.history.answer(number, at, &operation);
+        }
+    }
+
+    /// The client learns that no node has got the command.
+    pub(crate) fn refused(&mut self, id: CommandId, at: Time) {
+        if let Some((number, command)) = self.waiting.remove(&id)
+            && let Some(operation) = P::operation(&command, None)
+        {
+            self.history.answer(number, at, &operation.with(Outcome::Failed));
+        }
+    }
+
+    /// The client waits no longer. It will never know what has happened.
+    pub(super) fn gave_up(&mut self, id: CommandId) {
+        self.waiting.remove(&id);
+    }
+
+    /// Judges what was recorded. A failure says why there is no verdict.
+    pub(super) fn finish(self, findings: &mut Findings) -> Option<RunFailure> {
+        let name = LINEARIZABLE.name;
+        let why = match self.history.judge() {
+            Verdict::Violation(violation) => {
+                findings.violation(name, violation.at, || violation.line());
+                return None;
+            }
+            Verdict::Linearizable if !self.is_full => return None,
+            Verdict::Linearizable => format!("the run has more than {} operations", self.history.len()),
+            Verdict::Undecided { why } => why,
+        };
+        let message = format!(
+            "the check `{name}` has no verdict: {why}. Shorten the run, or use fewer clients for each key"
+        );
+        Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message })
+    }
+}

@@ -1,0 +1,189 @@
+//! One registered protocol: what the registry knows of it while its type is still at hand.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value};
+use seedbed_contract::{Check, Metric, NodeId, Subject};
+use seedbed_sim::CpuModel;
+use seedbed_sim::distribution::Files;
+
+use super::driver::Driver;
+use super::execute::{NO_REAL_ENGINE, PreparedRun, Ready};
+use super::prepare::prepare;
+use super::recorder::{self, LINEARIZABLE};
+use super::registry::Entry;
+use crate::scenario::{Scenario, Workload, speed_of};
+
+/// The [`Entry`] of a protocol.
+pub struct Registration<P: Subject> {
+    /// The real engine, if the program has it.
+    pub driver: Option<Arc<dyn Driver<P>>>,
+}
+
+impl<P: Subject> Registration<P> {
+    fn prepared(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<PreparedRun<P>, Problems> {
+        let mut problems = Problems::default();
+        let settings = P::Settings::read(params, &mut problems);
+        let Some(settings) = settings.filter(|_| problems.is_empty()) else { return Err(problems) };
+        let mut loads = Vec::new();
+        for workload in scenario.workload.iter() {
+            loads.push(load::<P>(workload, &settings, params, files)?);
+        }
+        let config = P::config(&settings, scenario.cluster.nodes)
+            .map_err(|message| Problem::new(params.span, message))?;
+        loads.iter_mut().for_each(|load| P::fit(load, &config));
+        let mut plan = prepare(scenario, self, files)?;
+        scenario.script.command.iter().try_for_each(|spec| super::agenda::command::<P>(spec).map(drop))?;
+        let has_commands = !scenario.script.command.is_empty() || scenario.past.is_some();
+        if plan.is_recorded::<P>() && !has_commands && !recorder::is_named::<P>(&loads) {
+            return Err(unnamed(scenario).into());
+        }
+        if let Some(cpus) = cpus::<P>(&config, scenario) {
+            plan.setup.cpus = cpus;
+        }
+        Ok(PreparedRun {
+            config: Arc::new(config),
+            parameters: written(&settings),
+            past: None,
+            loads,
+            plan,
+            driver: self.driver.clone(),
+        })
+    }
+}
+
+impl<P: Subject> Entry for Registration<P> {
+    fn about(&self) -> &'static str {
+        P::ABOUT
+    }
+    fn params(&self) -> Shape {
+        P::Settings::shape()
+    }
+    fn secret(&self) -> Option<&'static str> {
+        P::SECRET
+    }
+    fn load(&self) -> Shape {
+        P::Load::shape()
+    }
+    fn metrics(&self) -> Vec<Metric> {
+        P::metrics()
+    }
+    fn checks(&self) -> Vec<Check> {
+        P::checks()
+    }
+    fn conditions(&self) -> Vec<Check> {
+        P::conditions()
+    }
+    fn caveats(&self) -> &'static [&'static str] {
+        P::caveats()
+    }
+    fn roles(&self) -> &'static [&'static str] {
+        P::roles()
+    }
+    fn unreal(&self, scenario: &Scenario) -> Option<(&'static str, String)> {
+        // What cannot be read is told elsewhere.
+        let read = |node: &Node| P::Load::read(node, &mut Problems::default());
+        let of = |workload: &Workload| match &workload.command {
+            Some(command) => read(command),
+            None => Some(P::Load::default()),
+        };
+        scenario.workload.iter().filter_map(of).find_map(|load| P::unreal(&load))
+    }
+    fn prepare(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<Box<dyn Ready>, Problems> {
+        let Some(past) = &scenario.past else { return Ok(Box::new(self.prepared(scenario, params, files)?)) };
+        let driver =
+            self.driver.as_ref().ok_or_else(|| Problem::new(past.recordings.span, NO_REAL_ENGINE))?;
+        let prepare = |all: &Node| self.prepared(scenario, all, files);
+        Ok(Box::new(driver.prepare_past(past, scenario, params, &prepare)?))
+    }
+    fn accepts(&self, params: &Node, nodes: u32) -> Result<(), Problems> {
+        let settings: P::Settings = seedbed_contract::settings::read(params)?;
+        P::config(&settings, nodes).map(drop).map_err(|message| Problem::new(params.span, message).into())
+    }
+    fn attachment(&self) -> Option<&dyn Any> {
+        self.driver.as_ref().map(|driver| driver.attachment())
+    }
+}
+
+/// The check `linearizable` cannot judge these commands.
+fn unnamed(scenario: &Scenario) -> Problem {
+    let names = scenario.check.iter().filter_map(|check| check.check.as_ref());
+    let span = names
+        .clone()
+        .find(|name| name.value == LINEARIZABLE.name)
+        .map_or(scenario.protocol.span, |name| name.span);
+    if scenario.workload.is_empty() {
+        return Problem::new(span, "there are no clients whose operations could be judged")
+            .help("add a `[workload]`");
+    }
+    let message =
+        format!("`{}` does not name the operations that these commands are", scenario.protocol.value);
+    Problem::new(span, message).help("the protocol names them in `Subject::operation`")
+}
+
+/// The commands of a workload, with the files that they name.
+fn load<P: Subject>(
+    workload: &Workload,
+    settings: &P::Settings,
+    params: &Node,
+    files: &dyn Files,
+) -> Result<P::Load, Problems> {
+    let command = workload.command.as_ref();
+    let mut load = match command {
+        None => P::Load::default(),
+        Some(node) => seedbed_contract::settings::read(node)?,
+    };
+    let written = |key: &str| {
+        let key = command.and_then(|command| command.table()?.find(key));
+        key.or(command).unwrap_or(params).span
+    };
+    P::supply_shared(&mut load, files).map_err(|(key, message)| {
+        Problem::new(written(key), message).expected("a file, relative to the scenario's folder")
+    })?;
+    match P::mismatch(settings, &load) {
+        Some((key, problem)) => Err(Problem { span: written(key), ..problem }.into()),
+        None => Ok(load),
+    }
+}
+
+/// The CPUs of nodes that the protocol knows, where the scenario says nothing of them.
+fn cpus<P: Subject>(config: &P::Config, scenario: &Scenario) -> Option<Vec<CpuModel>> {
+    let discipline = scenario.cpu.discipline;
+    let nodes = scenario.cluster.nodes;
+    let known = |node| {
+        P::cores(config, NodeId(node)).map(|(cores, speed)| CpuModel {
+            cores,
+            speed: speed_of(speed),
+            discipline,
+        })
+    };
+    // Who knows of any knows of the last.
+    known(nodes.checked_sub(1)?).filter(|_| scenario.cpu.is_unsaid())?;
+    Some(
+        (0..nodes)
+            .map(|node| known(node).unwrap_or(CpuModel { discipline, ..CpuModel::default() }))
+            .collect(),
+    )
+}
+
+/// Settings as a scenario would write them, one per line.
+pub fn written<S: Setting>(settings: &S) -> String {
+    match settings.write() {
+        Some(Value::Table(table)) => {
+            let pairs = table.entries().iter().map(|entry| format!("{} = {}", entry.key, entry.node.value));
+            pairs.collect::<Vec<_>>().join("\n")
+        }
+        other => other.map_or_else(String::new, |value| value.to_string()),
+    }
+}

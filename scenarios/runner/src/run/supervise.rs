@@ -1,0 +1,238 @@
+//! Simulated runs on threads of their own. A step that never returns ends its run, not the experiment: no
+//! thread can be ended from outside, so it is left alone and a new one takes its place.
+
+use std::cell::Cell;
+use std::io::{self, Write};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use seedbed_sim::fault::Timed;
+
+use super::execute::{Options, Ready, RunOutcome};
+use super::failure::{RunFailure, RunGuarantee};
+use super::log::EventLog;
+use super::monitor::{FirstPart, Monitor};
+use super::plan::Point;
+use super::trial::{Examined, Listener, Trial};
+
+/// How often a run is looked at, and how often it may be seen in one and the same step: some ten seconds,
+/// where a step takes microseconds. Looks are counted, not seconds: a busy machine delays both.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+const LOOKS_MAX: u32 = if cfg!(test) { 2 } else { 40 };
+/// How many looks it may take to find the input of a step that does not return.
+const RETRACE_MAX: u32 = 240;
+/// The longest input that is told, in bytes.
+const INPUT_MAX: usize = 500;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+thread_local! {
+    /// Carries out the runs of this thread, one after the other.
+    static RUNNER: Cell<Option<Sender<Job>>> = const { Cell::new(None) };
+}
+
+fn runner() -> Sender<Job> {
+    let (give, jobs) = channel::<Job>();
+    std::thread::spawn(move || jobs.into_iter().for_each(|job| job()));
+    give
+}
+
+/// Does something on another thread. None if a step does not return there, or if it takes more than so many
+/// looks.
+fn apart<T: Send + 'static>(
+    monitor: &Monitor,
+    looks_max: u32,
+    act: impl FnOnce() -> T + Send + 'static,
+) -> Option<T> {
+    let (tell, told) = channel();
+    let runner = RUNNER.take().unwrap_or_else(runner);
+    // If it has ended, nobody tells anything, either.
+    let _ = runner.send(Box::new(move || drop(tell.send(act()))));
+    let (mut looks, mut still, mut last) = (0, 0, None);
+    loop {
+        match told.recv_timeout(LOOK_EVERY) {
+            Ok(done) => {
+                RUNNER.set(Some(runner));
+                return Some(done);
+            }
+            Err(RecvTimeoutError::Disconnected) => panic!("the thread of a run has ended"),
+            Err(RecvTimeoutError::Timeout) => {
+                let step = monitor.under_way();
+                still = if step.is_some() && step == last { still + 1 } else { 0 };
+                (looks, last) = (looks + 1, step);
+                if still >= LOOKS_MAX || looks >= looks_max {
+                    return None;
+                }
+            }
+        }
+    }
+}
+
+/// Runs one point with one seed, and tells its digest after the first part if that is asked, or at its end if
+/// it came before.
+pub(super) fn run(ready: &Arc<dyn Ready>, seed: u64, first_part: FirstPart) -> (RunOutcome, Option<u64>) {
+    let monitor = Arc::new(Monitor::new(first_part, u64::MAX));
+    let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
+    let ran = apart(&monitor, u32::MAX, move || there.run_watched(seed, Options::default(), &seen));
+    let outcome = ran.unwrap_or_else(|| stuck(ready, seed, None, &monitor));
+    let digest = monitor.digest().or(outcome.digest);
+    (outcome, digest)
+}
+
+/// Runs a trial, unless a step hangs: then the listener is lost.
+pub(crate) fn examine<L: Listener + Send + 'static>(
+    ready: &Arc<dyn Ready>,
+    trial: Trial,
+    mut listener: Option<L>,
+) -> (Examined, Option<L>) {
+    let monitor = Arc::new(Monitor::default());
+    let (ready, seen) = (Arc::clone(ready), Arc::clone(&monitor));
+    let ran = apart(&monitor, u32::MAX, move || {
+        (ready.examine(&trial, listener.as_mut().map(|it| it as _), &seen), listener)
+    });
+    ran.unwrap_or_else(|| {
+        let failure = Some(RunFailure {
+            owed: RunGuarantee::NoHang,
+            at: None,
+            message: "a step does not return".into(),
+        });
+        (RunOutcome { failure, ..RunOutcome::default() }.into(), None)
+    })
+}
+
+/// How `seedbed replay` repeats a run.
+#[derive(Default)]
+pub struct Replay {
+    /// Exactly these faults, instead of what the scenario's generators come to.
+    pub faults: Option<Vec<Timed>>,
+    /// The digest takes in the contents of messages, too.
+    pub audit: bool,
+    /// Takes every event in a line.
+    pub log: Option<Box<dyn Write + Send>>,
+}
+
+impl std::fmt::Debug for Replay {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Replay")
+            .field("faults", &self.faults)
+            .field("audit", &self.audit)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Runs one point with one seed, and says whether the log could be written. It is whole up to a step that
+/// does not return.
+pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<()>) {
+    let monitor = Arc::new(Monitor::default());
+    let (ready, seen) = (Arc::clone(&point.ready), Arc::clone(&monitor));
+    let Replay { faults, audit, log } = how;
+    let log = log.map(|log| Shared(Arc::new(Mutex::new(log)), Arc::clone(&monitor)));
+    let (there, struck) = (log.clone(), faults.clone());
+    let ran = apart(&monitor, u32::MAX, move || {
+        let mut log = there.map(|log| EventLog::new(Box::new(log)));
+        let outcome = ready.run_watched(seed, Options { faults: struck, log: log.as_mut(), audit }, &seen);
+        (outcome, log.map_or(Ok(()), |log| log.finish().map(drop)))
+    });
+    ran.unwrap_or_else(|| {
+        let written = log.map_or(Ok(()), |mut log| log.flush());
+        (stuck(&point.ready, seed, faults, &monitor), written)
+    })
+}
+
+/// A log that two threads can reach. Its reader may take its time, which is no step's fault.
+#[derive(Clone)]
+struct Shared(Arc<Mutex<Box<dyn Write + Send>>>, Arc<Monitor>);
+
+impl Write for Shared {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.1.rest();
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).write(bytes)
+    }
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).flush()
+    }
+}
+
+/// What a run came to whose step does not return. The same run comes to the same step: it is repeated up to
+/// there, to tell the input.
+fn stuck(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, seen: &Monitor) -> RunOutcome {
+    let step = seen.under_way().unwrap_or(u64::MAX);
+    let monitor = Arc::new(Monitor::new(FirstPart::Ignored, step));
+    let (there, told) = (Arc::clone(ready), Arc::clone(&monitor));
+    apart(&monitor, RETRACE_MAX, move || {
+        drop(there.run_watched(seed, Options { faults, ..Options::default() }, &told));
+    });
+    let (at, mut input) = match monitor.input() {
+        Some((at, input)) => (Some(at), input),
+        None => {
+            (None, "its input is unknown, because a repetition of the run did not reach this step".into())
+        }
+    };
+    // It may still be on its way there.
+    monitor.end();
+    input.truncate(input.floor_char_boundary(INPUT_MAX));
+    let seconds = (LOOK_EVERY * LOOKS_MAX).as_secs();
+    let message = format!("a step did not return within {seconds} s: {input}");
+    RunOutcome {
+        failure: Some(RunFailure { owed: RunGuarantee::NoHang, at, message }),
+        ..RunOutcome::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_contract::Time;
+
+    use super::*;
+    use crate::scenario::Rule;
+
+    /// A run whose third step returns only if its seed is even.
+    struct Stubborn;
+
+    impl Ready for Stubborn {
+        fn model<'a>(&'a self, _: &'a crate::scenario::ExploreSpec) -> Box<dyn crate::explore::Model + 'a> {
+            unreachable!("nothing explores this run")
+        }
+
+        fn examine(&self, _: &Trial, _: Option<&mut dyn Listener>, monitor: &Arc<Monitor>) -> Examined {
+            self.run_watched(0, Options::default(), monitor).into()
+        }
+
+        fn run_watched(&self, seed: u64, _: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome {
+            let steps = || {
+                for step in 1..=5 {
+                    monitor.step(|| (Time(step), format!("step {step}")));
+                    if step == 3 && seed % 2 == 1 {
+                        loop {
+                            std::thread::park();
+                        }
+                    }
+                }
+            };
+            let ran = super::super::failure::caught(steps);
+            monitor.rest();
+            RunOutcome { digest: ran.ok().map(|()| seed), ..RunOutcome::default() }
+        }
+        fn run_real(&self, _: u64, _: &crate::run::Scratch) -> RunOutcome {
+            RunOutcome::default()
+        }
+        fn rules(&self) -> &[Rule] {
+            &[]
+        }
+        fn parameters(&self) -> &str {
+            ""
+        }
+    }
+
+    #[test]
+    fn a_step_that_does_not_return_ends_its_run_alone() {
+        let ready: Arc<dyn Ready> = Arc::new(Stubborn);
+        let run = |seed| run(&ready, seed, FirstPart::Ignored).0;
+        assert_eq!(run(2).digest, Some(2));
+        let failure = run(3).failure.expect("it never returns");
+        assert_eq!((failure.owed, failure.at), (RunGuarantee::NoHang, Some(Time(3))));
+        assert!(failure.message.ends_with(" s: step 3"), "{}", failure.message);
+        assert_eq!(run(4).digest, Some(4), "another thread takes its place");
+    }
+}

@@ -1,0 +1,386 @@
+//! The tables of a run folder, from what all runs came to.
+
+use std::collections::BTreeMap;
+
+use seedbed_reports as reports;
+use seedbed_reports::Section;
+
+use super::charts;
+use super::experiment::{Results, Tally};
+use super::failure::RunGuarantee;
+use super::metrics::{self, Column};
+use super::plan::{Engine, Experiment, NamedCheck, Point};
+use super::runs::FinishedRun;
+use super::setup::{parameters, protocols, setup};
+use super::warnings::warnings;
+use crate::scenario::{ChartSpec, Expect};
+
+/// The most violations that are listed; all are counted.
+const VIOLATIONS_MAX: usize = 1_000;
+
+pub(super) fn assemble(experiment: &Experiment, rows: Vec<FinishedRun>) -> Results {
+    let mut tables = reports::Experiment {
+        about: about(experiment),
+        parameters: protocols(experiment).iter().flat_map(|name| parameters(experiment, name)).collect(),
+        columns: columns(experiment),
+        checks: checks(experiment, &rows),
+        flaws: flaws(experiment, &rows),
+        settings: settings(experiment),
+        charts: charts::drawn(experiment).map(ChartSpec::chart).collect(),
+        references: charts::drawn(experiment).flat_map(ChartSpec::references).collect(),
+        ..reports::Experiment::default()
+    };
+    tables.about.extend(warnings(experiment, &rows).into_iter().map(reports::About::warning));
+    let mut tally = Tally { runs: rows.len(), ..Tally::default() };
+    for row in rows {
+        tally.broken_runs += usize::from(!row.run.violated.is_empty());
+        tables.runs.push(row.run);
+        tables.samples.extend(row.samples);
+        tables.spans.extend(row.spans);
+        tables.bars.extend(row.bars);
+        tables.bar_nodes.extend(row.bar_nodes);
+        tables.series.extend(row.series);
+        tables.faults.extend(row.faults);
+        tables.violations.extend(row.violations);
+    }
+    tables.violations.truncate(VIOLATIONS_MAX);
+    expected(experiment, &mut tables);
+    idle(experiment, &mut tables);
+    tally.broken_checks = tables.checks.iter().filter(|check| check.is_unexpected()).count();
+    Results { tables, tally }
+}
+
+/// The axes of the sweep, as columns.
+pub(super) fn keys(experiment: &Experiment) -> Vec<reports::Column> {
+    let key = |name: &String| reports::Column {
+        name: name.clone(),
+        role: reports::Role::Key,
+        unit: String::new(),
+        about: format!("the value of `{name}` at this point of the sweep"),
+    };
+    experiment.axes.iter().map(key).collect()
+}
+
+fn columns(experiment: &Experiment) -> Vec<reports::Column> {
+    let measured = experiment.columns.iter().flat_map(|column| match column {
+        Column::Series(metric) => vec![metrics::row(metric, reports::Role::Series)],
+        column => column.rows(),
+    });
+    keys(experiment).into_iter().chain(measured).collect()
+}
+
+/// A Gantt chart of one run, beside all others.
+pub(super) fn gantt(experiment: &Experiment) -> reports::Chart {
+    let scenario = experiment.scenario();
+    let title = if scenario.title.is_empty() { experiment.name() } else { scenario.title.clone() };
+    reports::Chart {
+        name: "gantt".into(),
+        kind: reports::ChartKind::Gantt,
+        title,
+        ..reports::Chart::default()
+    }
+}
+
+/// Whether any run measures this metric, or what it is a figure of: a sweep of several protocols may have
+/// been narrowed to one.
+pub(super) fn is_measured(experiment: &Experiment, name: &str) -> bool {
+    let metric = name.split_once('.').map_or(name, |(metric, _)| metric);
+    experiment.columns.iter().any(|column| column.metric().name == metric)
+}
+
+/// How often each check held and did not, over all points; in the order in which points first name them.
+fn checks(experiment: &Experiment, rows: &[FinishedRun]) -> Vec<reports::Check> {
+    let mut counts: Vec<(reports::Check, Expect)> = Vec::new();
+    let mut failures: BTreeMap<RunGuarantee, u64> = BTreeMap::new();
+    for row in rows {
+        row.failed.iter().for_each(|owed| *failures.entry(*owed).or_default() += 1);
+        let point = &experiment.points[row.run.point as usize];
+        for (check, held) in point.checks.iter().zip(&row.held) {
+            let Some(held) = held else { continue };
+            let is_same = |(count, expect): &(reports::Check, Expect)| {
+                count.name == check.label && *expect == check.expect
+            };
+            let place = counts.iter().position(is_same).unwrap_or_else(|| {
+                let (name, about) = (check.label.clone(), check.about.clone());
+                counts.push((reports::Check { name, about, holds: 0, violated: 0 }, check.expect));
+                counts.len() - 1
+            });
+            counts[place].0.holds += u64::from(*held);
+            counts[place].0.violated += u64::from(!held);
+        }
+    }
+    let checks = counts.into_iter().map(|(check, expect)| match expect {
+        Expect::Holds => check,
+        Expect::Violated => flaw(experiment, rows, &check),
+    });
+    let failures = failures.into_iter().map(|(owed, violated)| reports::Check {
+        name: owed.name().into(),
+        about: owed.about().into(),
+        holds: rows.len() as u64 - violated,
+        violated,
+    });
+    checks.chain(failures).collect()
+}
+
+/// A flaw that must be seen, with the first run that shows it.
+fn flaw(experiment: &Experiment, rows: &[FinishedRun], check: &reports::Check) -> reports::Check {
+    let looked_at = rows.iter().filter_map(|row| {
+        let point = &experiment.points[row.run.point as usize];
+        let is_meant = |named: &NamedCheck| named.label == check.name && named.expect == Expect::Violated;
+        let held = point.checks.iter().zip(&row.held).find(|(named, held)| is_meant(named) && held.is_some());
+        Some((point, row.run.seed, !(*held?.1)?))
+    });
+    let looked_at: Vec<_> = looked_at.collect();
+    let runs = check.holds + check.violated;
+    let Some((point, seed, _)) = looked_at.iter().find(|(.., is_broken)| *is_broken) else {
+        let seen = format!("held in all {runs} runs, but was expected to be violated");
+        return reports::Flaw { name: &check.name, seen: &seen, command: None }.check(0, runs);
+    };
+    let axes: Vec<&str> = experiment.axes.iter().map(String::as_str).collect();
+    let only = reports::only_at(
+        &axes,
+        looked_at.iter().map(|(point, _, is_broken)| {
+            (point.labels.iter().map(|(_, label)| label.as_str()).collect(), *is_broken)
+        }),
+    );
+    let seen = format!("broken in {} of {runs} runs, as expected{only}; see seed {seed}:", check.violated);
+    let command = replay_command(experiment, point, *seed);
+    reports::Flaw { name: &check.name, seen: &seen, command: Some(&command) }.check(check.violated, runs)
+}
+
+/// The runs that showed a known flaw.
+fn flaws(experiment: &Experiment, rows: &[FinishedRun]) -> Vec<reports::SeenFlaw> {
+    let of_run = |row: &FinishedRun| {
+        let checks = experiment.points[row.run.point as usize].checks.iter().zip(&row.held);
+        let seen = checks.filter(|(check, held)| check.expect == Expect::Violated && **held == Some(false));
+        let flaw = |check: &NamedCheck| reports::SeenFlaw {
+            point: row.run.point,
+            seed: row.run.seed,
+            check: check.label.clone(),
+        };
+        seen.map(|(check, _)| flaw(check)).collect::<Vec<_>>()
+    };
+    rows.iter().flat_map(of_run).collect()
+}
+
+/// What the sweep sets at each point.
+fn settings(experiment: &Experiment) -> Vec<reports::PointSetting> {
+    let of_point = |(point, at): (u32, &Point)| {
+        let sets = at.overlay.iter().map(move |(key, value)| reports::PointSetting {
+            point,
+            key: key.clone(),
+            value: value.clone(),
+        });
+        sets.collect::<Vec<_>>()
+    };
+    (0..).zip(&experiment.points).flat_map(of_point).collect()
+}
+
+/// The check that fails if clients were to send commands and none did.
+const COMMANDS: &str = "clients-send-commands";
+
+/// An experiment whose clients sent nothing at some point says nothing about it.
+fn idle(experiment: &Experiment, tables: &mut reports::Experiment) {
+    let columns = tables.columns_of(&[reports::Role::Metric, reports::Role::Text]);
+    let Some(commands) = columns.into_iter().position(|column| column.name == "commands") else { return };
+    let mut points: BTreeMap<u32, (u64, u64, bool)> = BTreeMap::new();
+    for run in &tables.runs {
+        let is_idle = run.values[commands] == reports::Value::Number(0.0);
+        let point = points.entry(run.point).or_insert((run.seed, 0, true));
+        (point.1, point.2) = (point.1 + 1, point.2 && is_idle);
+    }
+    let has_clients = |point: &u32| {
+        // In a recorded past, they may have sent all that they had.
+        let scenario = &experiment.points[*point as usize].scenario;
+        !scenario.workload.is_empty() && scenario.past.is_none()
+    };
+    let idle = points.iter().filter(|(point, (.., is_idle))| *is_idle && has_clients(point));
+    let mut violated = 0;
+    for (point, (seed, runs, _)) in idle {
+        violated += runs;
+        let at = &experiment.points[*point as usize];
+        tables.violations.push(reports::Violation {
+            check: COMMANDS.into(),
+            point: *point,
+            seed: *seed,
+            at_s: None,
+            message: format!(
+                "no client sent a command in {runs} runs of {}: compare the times in [workload] with `run.duration`",
+                at.scenario.run.duration
+            ),
+            command: replay_command(experiment, at, *seed),
+        });
+    }
+    if violated > 0 {
+        let (name, about) = (COMMANDS.into(), "clients send at least one command at each point".into());
+        let holds = tables.runs.len() as u64 - violated;
+        tables.checks.push(reports::Check { name, about, holds, violated });
+    }
+}
+
+/// Tables of verdicts, with what each cell should say; a cell that says otherwise counts as violated.
+fn expected(experiment: &Experiment, tables: &mut reports::Experiment) {
+    let specs = experiment.scenario().table.iter();
+    for spec in specs.filter(|spec| is_measured(experiment, &spec.cell)) {
+        let name = spec.name.value.clone();
+        let columns = spec.columns.as_ref().map_or_else(String::new, |columns| columns.value.clone());
+        tables.tables.push(reports::Table {
+            name: name.clone(),
+            title: spec.title.clone(),
+            rows: spec.rows.value.clone(),
+            columns: columns.clone(),
+            cell: spec.cell.value.clone(),
+            label: spec.label.clone(),
+            baseline: spec.baseline.as_ref().map_or_else(String::new, |baseline| baseline.value.clone()),
+        });
+        let (mut holds, mut violated) = (0, 0);
+        for (row, cells) in &spec.expected {
+            for (column, expected) in cells {
+                let place = [(&spec.rows.value, row), (&columns, column)];
+                // A cell that this run of the sweep leaves out says nothing.
+                let Some((seen, seed, point)) = commonest(experiment, tables, &place, &spec.cell) else {
+                    continue;
+                };
+                tables.expected.push(reports::Expected {
+                    table: name.clone(),
+                    row: row.clone(),
+                    column: column.clone(),
+                    expected: expected.value.clone(),
+                });
+                if seen == expected.value {
+                    holds += 1;
+                    continue;
+                }
+                violated += 1;
+                tables.violations.push(reports::Violation {
+                    check: format!("{name} as expected"),
+                    point: point as u32,
+                    seed,
+                    at_s: None,
+                    message: format!("{row}, {column}: expected {}, found {seen}", expected.value),
+                    command: replay_command(experiment, &experiment.points[point], seed),
+                });
+            }
+        }
+        if holds + violated > 0 {
+            let about = "every cell of the table has its expected value".into();
+            tables.checks.push(reports::Check {
+                name: format!("{name} as expected"),
+                about,
+                holds,
+                violated,
+            });
+        }
+    }
+}
+
+/// The commonest word in a cell, with the point and the first seed that said it.
+fn commonest(
+    experiment: &Experiment,
+    tables: &reports::Experiment,
+    place: &[(&String, &String)],
+    metric: &str,
+) -> Option<(String, u64, usize)> {
+    let values: Vec<_> = tables
+        .columns_of(&[reports::Role::Metric, reports::Role::Text])
+        .map(|column| column.name.as_str())
+        .collect();
+    let index = values.iter().position(|name| *name == metric)?;
+    let is_in_cell = |point: &Point| {
+        place
+            .iter()
+            .filter(|(axis, _)| !axis.is_empty())
+            .all(|(axis, label)| point.labels.iter().any(|(name, value)| name == *axis && value == *label))
+    };
+    let mut counts: BTreeMap<String, (usize, u64, usize)> = BTreeMap::new();
+    for run in tables.runs.iter().filter(|run| is_in_cell(&experiment.points[run.point as usize])) {
+        let word = run.values[index].to_string();
+        counts.entry(word).or_insert((0, run.seed, run.point as usize)).0 += 1;
+    }
+    // Of equally common words the first in alphabetical order, whatever the order of runs.
+    let (word, (_, seed, point)) = counts.into_iter().rev().max_by_key(|(_, (count, ..))| *count)?;
+    Some((word, seed, point))
+}
+
+/// What the command is called: a binary with protocols of its own has a name of its own.
+fn program(experiment: &Experiment) -> String {
+    match experiment.request.program.as_str() {
+        "" => "seedbed".into(),
+        name => quoted(name),
+    }
+}
+
+/// The command that shows one run again.
+#[must_use]
+pub fn replay_command(experiment: &Experiment, point: &Point, seed: u64) -> String {
+    let (program, file) = (program(experiment), quoted(&experiment.path.display().to_string()));
+    let sets = sets(experiment, &experiment.plain_sets, &point.arguments);
+    match experiment.request.engine {
+        Engine::Sim => format!("{program} replay {file} --seed {seed}{sets} --log -"),
+        // It will not happen in the same way again, but perhaps in a similar one.
+        Engine::Real => {
+            let end = seed.saturating_add(1);
+            format!("{program} run {file} --engine real --seeds {seed}..{end}{sets}")
+        }
+    }
+}
+
+/// `--quick` and `--set`, as asked and for the axes of a point.
+fn sets(experiment: &Experiment, asked: &[(String, String)], axes: &[(String, String)]) -> String {
+    let quick = if experiment.request.is_quick { " --quick" } else { "" };
+    let sets: String = asked
+        .iter()
+        .chain(axes)
+        .map(|(key, value)| format!(" --set {}", quoted(&format!("{key}={value}"))))
+        .collect();
+    format!("{quick}{sets}")
+}
+
+/// An argument as a POSIX shell takes it.
+#[must_use]
+pub fn quoted(argument: &str) -> String {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=./:,+%@".contains(letter);
+    if argument.chars().all(is_plain) {
+        argument.into()
+    } else {
+        format!("'{}'", argument.replace('\'', "'\\''"))
+    }
+}
+
+fn about(experiment: &Experiment) -> Vec<reports::About> {
+    let scenario = experiment.scenario();
+    let mut rows = Vec::new();
+    let mut add = |section, key: &str, value: String| {
+        rows.push(reports::About { section, key: key.into(), value });
+    };
+    let title = if scenario.title.is_empty() { experiment.name() } else { scenario.title.clone() };
+    add(Section::Head, "title", title);
+    if !scenario.question.is_empty() {
+        add(Section::Head, "question", scenario.question.clone());
+    }
+    rows.extend(setup(experiment));
+    let mut add = |section, key: &str, value: String| {
+        rows.push(reports::About { section, key: key.into(), value });
+    };
+    let seeds = &experiment.seeds;
+    for note in &scenario.notes {
+        add(Section::Note, "", note.clone());
+    }
+    for protocol in protocols(experiment) {
+        let point = experiment.points.iter().find(|point| point.scenario.protocol.as_str() == protocol);
+        for caveat in point.map_or(&[][..], |point| point.caveats) {
+            add(Section::Note, protocol, (*caveat).into());
+        }
+    }
+    let range = format!(" --seeds {}..{}", seeds.start, seeds.end);
+    let run = format!(
+        "{} run {}{}{range}",
+        program(experiment),
+        quoted(&experiment.path.display().to_string()),
+        sets(experiment, &experiment.request.sets, &[])
+    );
+    add(Section::Reproduce, "the whole experiment", run);
+    let first = &experiment.points[0];
+    add(Section::Reproduce, "one run, event by event", replay_command(experiment, first, seeds.start));
+    rows
+}

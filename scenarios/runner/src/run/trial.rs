@@ -1,0 +1,243 @@
+//! Runs for the tools that [hunt](crate::hunt) and [explain](crate::explain). Those do not know the types of a protocol, so
+//! they are compiled once.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Debug;
+
+use seedbed_contract::{
+    CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time, View,
+};
+use seedbed_sim::fault::{Action, Generator};
+use seedbed_sim::{Digest, Down, Drop, Watch, World};
+
+use super::RunOutcome;
+use crate::scenario::{CrashSpec, Script};
+
+/// What differs from a prepared scenario. The seed is 0, unless the script has another one.
+#[derive(Debug)]
+pub struct Trial {
+    /// In the place of the scenario's.
+    pub(crate) script: Script,
+    /// Besides the scenario's.
+    pub(crate) faults: Vec<Generator>,
+    pub(crate) duration: Duration,
+    pub(crate) heal: Duration,
+    /// Only then does a listener learn which message arrives.
+    pub(crate) is_wire: bool,
+    /// If there are any, the run branches at each of these crashes, which are in order, and each branch lasts so long.
+    pub(crate) branches: (Vec<CrashSpec>, Duration),
+}
+
+/// The end of a trial.
+#[derive(Debug)]
+pub struct Examined {
+    /// What the run has found.
+    pub outcome: RunOutcome,
+    pub(crate) events: u64,
+    pub(crate) is_cut_short: bool,
+    /// For each branch that has run, whether it violates a check.
+    pub(crate) branches: Vec<bool>,
+}
+
+impl From<RunOutcome> for Examined {
+    fn from(outcome: RunOutcome) -> Self {
+        Self { outcome, events: 0, is_cut_short: true, branches: Vec::new() }
+    }
+}
+
+/// What happens at a node.
+#[derive(Clone, Copy)]
+#[expect(missing_debug_implementations, reason = "it borrows closures")]
+pub enum Happening<'a> {
+    /// A step begins: the sort of its input, the sender if any, and the content.
+    Step(&'static str, Option<NodeId>, &'a dyn Debug),
+    /// It has ended.
+    Stepped(&'a dyn Stepped),
+    /// It has changed the node's role. Only a coarse listener hears this.
+    Role(&'static str),
+    /// A message leaves: its receiver and its ordinal.
+    Sent(NodeId, u64, &'a dyn Debug),
+    /// The sender's life and the ordinal of the next message. Time and node mean nothing.
+    Decoded(Life, u64),
+    /// The message that has just left is lost by chance.
+    Lost,
+    /// A command must wait. The node means nothing.
+    Queued(CommandId),
+    /// The node takes a command. The function returns it as JSON.
+    Command(CommandId, &'a dyn Fn() -> serde_json::Value),
+    /// The node reports something.
+    Notice(&'a dyn Debug),
+    /// A life begins.
+    Up(Life),
+    /// It ends.
+    Down,
+    /// A fault, at node 0 if it has none.
+    Fault(&'a Action),
+}
+
+/// A node after a step.
+pub trait Stepped {
+    /// Its role.
+    fn role(&self) -> &'static str;
+    /// The effects of the step, in words.
+    fn effects(&self) -> Vec<String>;
+    /// The numbers of effects after which a crash makes a difference, each with whether something is not synced then.
+    fn crash_points(&self) -> Vec<(u32, bool)>;
+    /// A hash of its state.
+    fn digest(&self) -> u64;
+    /// The values in its state, by their paths.
+    fn leaves(&self) -> BTreeMap<String, String>;
+}
+
+/// Hears what happens in a trial.
+pub trait Listener {
+    /// One thing.
+    fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>);
+
+    /// Whether it hears nothing but roles, notices and the ends of lives. That is faster.
+    fn is_coarse(&self) -> bool {
+        false
+    }
+}
+
+impl Listener for () {
+    fn hear(&mut self, _: Time, _: NodeId, _: Happening<'_>) {}
+}
+
+/// The state, the effects, and whether earlier writes are not synced.
+struct After<'a, P: Subject>(&'a P, &'a VecDeque<EffectOf<P>>, bool);
+
+impl<P: Subject> Stepped for After<'_, P> {
+    fn role(&self) -> &'static str {
+        self.0.role()
+    }
+
+    fn effects(&self) -> Vec<String> {
+        let when = |durable: &bool| if *durable { "" } else { " at once" };
+        let words = |effect: &EffectOf<P>| match effect {
+            Effect::Send { to, durable, message, .. } => {
+                format!("send{} to {to}: {message:?}", when(durable))
+            }
+            Effect::Reply { durable, reply, .. } => format!("reply{}: {reply:?}", when(durable)),
+            Effect::SetTimer { timer, after } => format!("set {timer:?} to {after}"),
+            Effect::CancelTimer { timer } => format!("cancel {timer:?}"),
+            Effect::Persist { record, .. } => format!("write {record:?}"),
+            Effect::Notify { notice } => format!("notice: {notice:?}"),
+            other => format!("{other:?}"),
+        };
+        self.1.iter().map(words).collect()
+    }
+
+    fn crash_points(&self) -> Vec<(u32, bool)> {
+        let (mut points, mut is_unsynced) = (vec![(0, self.2)], self.2);
+        for (effect, count) in self.1.iter().zip(1..) {
+            is_unsynced |= matches!(
+                effect,
+                Effect::Persist { .. } | Effect::Checkpoint { .. } | Effect::StoreBlob { .. }
+            );
+            // Timers end with the node.
+            if !matches!(effect, Effect::SetTimer { .. } | Effect::CancelTimer { .. }) {
+                points.push((count, is_unsynced));
+            }
+        }
+        points
+    }
+
+    fn digest(&self) -> u64 {
+        let mut digest = Digest::new(0);
+        digest.encode(self.0);
+        digest.value()
+    }
+
+    fn leaves(&self) -> BTreeMap<String, String> {
+        super::leaves::of(self.0)
+    }
+}
+
+/// Serves a coarse listener. It remembers the role of each node.
+pub(super) struct CoarseRelay<'a>(pub &'a mut dyn Listener, pub(super) Vec<&'static str>);
+
+impl<P: Subject> Watch<P> for CoarseRelay<'_> {
+    fn stepped(&mut self, world: &World<P>, node: NodeId, _: &VecDeque<EffectOf<P>>) {
+        let (role, known) = (world.state(node).map_or("", P::role), &mut self.1[node.0 as usize]);
+        if !std::ptr::eq(role, *known) && role != std::mem::replace(known, role) {
+            self.0.hear(world.now(), node, Happening::Role(role));
+        }
+    }
+
+    fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
+        self.0.hear(world.now(), node, Happening::Notice(notice));
+    }
+
+    fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
+        self.1[node.0 as usize] = "";
+        self.0.hear(world.now(), node, Happening::Down);
+    }
+}
+
+/// Tells a listener every event of a world, in words.
+pub struct Relay<'a>(pub &'a mut dyn Listener);
+
+impl<P: Subject> Watch<P> for Relay<'_> {
+    fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
+        let what = match input {
+            Input::Message { from, message, .. } => Happening::Step("message", Some(*from), message),
+            Input::Timer { timer } => Happening::Step("timer", None, timer),
+            Input::Command { command, .. } => Happening::Step("command", None, command),
+            other => Happening::Step("input", None, other),
+        };
+        self.0.hear(world.now(), node, what);
+    }
+
+    fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
+        if let Some(state) = world.state(node) {
+            self.0.hear(
+                world.now(),
+                node,
+                Happening::Stepped(&After(state, effects, world.has_unsynced(node))),
+            );
+        }
+    }
+
+    fn decoded(&mut self, life: Life, ordinal: u64) {
+        self.0.hear(Time::ZERO, NodeId(0), Happening::Decoded(life, ordinal));
+    }
+
+    fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
+        self.0.hear(world.now(), from, Happening::Sent(to, ordinal, message));
+    }
+
+    fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: Drop) {
+        if why == Drop::Lost && to.0 < world.nodes() {
+            self.0.hear(world.now(), from, Happening::Lost);
+        }
+    }
+
+    fn command(&mut self, world: &World<P>, node: NodeId, id: CommandId, command: &P::Command) {
+        self.0.hear(
+            world.now(),
+            node,
+            Happening::Command(id, &|| serde_json::to_value(command).unwrap_or_default()),
+        );
+    }
+
+    fn queued(&mut self, world: &World<P>, id: CommandId) {
+        self.0.hear(world.now(), NodeId(0), Happening::Queued(id));
+    }
+
+    fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
+        self.0.hear(world.now(), node, Happening::Notice(notice));
+    }
+
+    fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
+        self.0.hear(world.now(), node, Happening::Up(life));
+    }
+
+    fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
+        self.0.hear(world.now(), node, Happening::Down);
+    }
+
+    fn fault(&mut self, world: &World<P>, action: &Action) {
+        self.0.hear(world.now(), action.node().unwrap_or_default(), Happening::Fault(action));
+    }
+}

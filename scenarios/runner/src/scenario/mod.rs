@@ -1,0 +1,250 @@
+//! A scenario file: what runs, where, what clients do, what goes wrong, what must hold, what varies, what to
+//! plot.
+//!
+//! Each section is a struct whose fields are its keys; messages, schema and listings come from the same
+//! declarations.
+
+mod check;
+mod cpu;
+mod fault;
+mod network;
+mod reference;
+mod report;
+mod script;
+mod workload;
+
+use seedbed_contract::choice;
+use seedbed_contract::settings;
+use seedbed_contract::settings::{Bytes, Node, Probability, Problem, Rate, Spanned};
+use seedbed_contract::{Duration, NodeId};
+use seedbed_sim::distribution::{Distribution, DistributionSpec, DistributionSpecError, Files};
+use seedbed_sim::fault::Selector;
+
+pub use check::{Check, Comparison, Expect, Rule, Threshold};
+pub use cpu::{CpuOf, CpuSpec, speed_of};
+pub use fault::{DiskLoss, Fault, What};
+pub use network::{BurstSpec, Exception, NetworkSpec, ReorderSpec};
+pub use reference::{ReferenceSpec, Several};
+pub use report::{ChartSpec, Kind, Statistic, TableSpec};
+pub use script::{
+    AddedFault, CommandSpec, CrashSpec, DrawSpec, ExploreSpec, HuntSpec, Json, MessageFate, MessageSpec,
+    PastSpec, Script,
+};
+pub use workload::{Arrivals, Workload, Workloads};
+
+use crate::format::{Assignments, Axis};
+
+/// The most nodes a scenario may have.
+pub const NODES_MAX: u32 = 10_000_000;
+/// The most seeds a run may have.
+pub const SEEDS_MAX: u64 = 1_000_000;
+
+settings! {
+    /// A scenario: one file, one experiment.
+    pub struct Scenario {
+        /// The heading of the report.
+        pub title: String = String::new(), in 0..=200;
+        /// The question that the experiment answers.
+        pub question: String = String::new(), in 0..=4000;
+        /// Paragraphs for the report, such as assumptions and explanations.
+        pub notes: Vec<String> = Vec::new(), in 0..=50;
+        /// The protocol that runs: see `seedbed list`.
+        pub protocol: Spanned<String>;
+        /// The parameters of the protocol. A table with a protocol's name is for that protocol alone:
+        /// `[params.raft]`.
+        pub params: Option<Node> = None;
+        /// The length of a run, and the number of seeds.
+        pub run: RunSpec = RunSpec::default();
+        /// The nodes of the system.
+        pub cluster: Cluster = Cluster::default();
+        /// The network between the nodes.
+        pub network: NetworkSpec = NetworkSpec::default();
+        /// The disks of the nodes.
+        pub disk: DiskSpec = DiskSpec::default();
+        /// The clocks of the nodes.
+        pub clocks: ClockSpec = ClockSpec::default();
+        /// The CPUs of the nodes.
+        pub cpu: CpuSpec = CpuSpec::default();
+        /// The clients and their commands. `[[workload]]` makes several groups of clients, such as one that writes first
+        /// and one that reads later.
+        pub workload: Workloads = Workloads::default();
+        /// The faults.
+        pub fault: Vec<Fault> = Vec::new(), in 0..=1000;
+        /// What is written out one by one.
+        pub script: Script, flat;
+        /// The recorded past, as `seedbed whatif` sets it.
+        pub past: Option<PastSpec> = None;
+        /// What `seedbed hunt` may vary.
+        pub hunt: HuntSpec = HuntSpec::default();
+        /// The bounds of `seedbed explore`.
+        pub explore: ExploreSpec = ExploreSpec::default();
+        /// The checks. Without any, all checks of the protocol apply.
+        pub check: Vec<Check> = Vec::new(), in 0..=100;
+        /// The keys that vary.
+        pub sweep: Vec<Axis> = Vec::new(), in 0..=16;
+        /// The charts of the report.
+        pub chart: Vec<ChartSpec> = Vec::new(), in 0..=100;
+        /// Tables of the report: one metric over one or two axes of the sweep.
+        pub table: Vec<TableSpec> = Vec::new(), in 0..=50;
+        /// The keys and values that `--quick` sets: small sizes for a quick look or for continuous
+        /// integration.
+        pub quick: Assignments = Assignments::default();
+    }
+}
+
+settings! {
+    /// How long a run lasts, and how often it is repeated.
+    pub struct RunSpec {
+        /// The simulated time before all faults are healed.
+        pub duration: Duration = Duration::from_secs(60), in Duration::from_nanos(1)..=DURATION_MAX;
+        /// The simulated time after all faults are healed, in which `eventually` checks apply.
+        pub heal: Duration = Duration::ZERO, in Duration::ZERO..=DURATION_MAX;
+        /// The time at the beginning that metrics leave out, so that they describe the steady state. Checks apply to it.
+        pub warmup: Duration = Duration::ZERO, in Duration::ZERO..=DURATION_MAX;
+        /// The number of seeds for each point of the sweep: 0, 1, 2, ...
+        pub seeds: u64 = 10, in 1..=SEEDS_MAX;
+        /// Whether messages are encoded and decoded, as over a socket.
+        pub wire: bool = false;
+        /// The order of simultaneous events.
+        pub ties: Ties = Ties::Insertion;
+        /// Whether the draws of nodes follow the seed.
+        pub dice: NodeDice = NodeDice::Seeded;
+        /// The greatest number of events and faults in a run. A run with more ends, and violates
+        /// `bounded-run`.
+        pub events_max: u64 = 1_000_000_000, in 1..=u64::MAX >> 1;
+    }
+    verify = RunSpec::consistent;
+}
+/// Keyed ties leave 56 bits for the time, which last for 2.28 years.
+const DURATION_MAX: Duration = Duration::from_secs(2 * 365 * 86_400);
+
+choice! {
+    /// Where the draws of nodes come from.
+    pub enum NodeDice {
+        /// From the seed.
+        Seeded,
+        /// Node k of n takes (2k + 1) / 2n of each range of time. Its other draws are the same with every seed.
+        Staggered,
+    }
+}
+
+impl RunSpec {
+    fn consistent(&self) -> Result<(), (&'static str, String)> {
+        if self.duration + self.heal > DURATION_MAX {
+            let message = format!("and `duration` must not be longer than {DURATION_MAX} together");
+            return Err(("heal", message));
+        }
+        if self.warmup >= self.duration {
+            return Err(("warmup", format!("must be shorter than `duration` = {}", self.duration)));
+        }
+        Ok(())
+    }
+}
+
+choice! {
+    /// The order of simultaneous events.
+    pub enum Ties {
+        /// The order in which they were caused.
+        Insertion,
+        /// A random order, to explore other histories.
+        Keyed,
+    }
+}
+
+settings! {
+    /// The nodes of the system.
+    pub struct Cluster {
+        /// The number of nodes.
+        pub nodes: u32 = 5, in 1..=NODES_MAX;
+        /// The names of the nodes, from the first on. Faults and commands can select nodes by name.
+        pub names: Vec<String> = Vec::new();
+        /// The regions of the nodes: the entries apply to the nodes in turn. Default: the regions of the map
+        /// in turn.
+        pub place: Vec<Spanned<String>> = Vec::new();
+        /// How long after the beginning of the run each node starts.
+        pub start: Option<Spanned<DistributionSpec>> = None;
+    }
+    verify = Cluster::consistent;
+}
+
+impl Cluster {
+    fn consistent(&self) -> Result<(), (&'static str, String)> {
+        let is_name = |name: &String| {
+            name.starts_with(|first: char| first.is_ascii_alphabetic())
+                && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter))
+                && matches!(name.parse(), Ok(Selector::One(_)))
+        };
+        let mut names: Vec<&String> = self.names.iter().collect();
+        names.sort_unstable();
+        match names.windows(2).find(|pair| pair[0] == pair[1]) {
+            _ if names.len() > self.nodes as usize => Err((
+                "names",
+                format!("has more names than there are nodes: {} for {}", names.len(), self.nodes),
+            )),
+            Some(pair) => Err(("names", format!("gives two nodes the name `{}`", pair[0]))),
+            None => match names.into_iter().find(|name| !is_name(name)) {
+                Some(name) => Err((
+                    "names",
+                    format!(
+                        "contains `{name}`, which is not a valid name: begin with a letter, use letters, digits, `-` and \
+                         `_`, and avoid selectors such as `all`"
+                    ),
+                )),
+                None => Ok(()),
+            },
+        }
+    }
+
+    /// What a node is called in reports.
+    #[must_use]
+    pub fn name(&self, node: NodeId) -> String {
+        self.names.get(node.0 as usize).cloned().unwrap_or_else(|| node.to_string())
+    }
+}
+
+settings! {
+    /// The disks of the nodes. By default, they take no time.
+    pub struct DiskSpec {
+        /// How long it takes to write a record or blob, or to read a blob.
+        pub write: Option<Spanned<DistributionSpec>> = None;
+        /// How long a sync takes, which makes the written records durable.
+        pub sync: Option<Spanned<DistributionSpec>> = None;
+        /// The bits that the disk reads or writes per second.
+        pub throughput: Option<Rate> = None, in Rate(8)..=Rate::MAX;
+        /// The size of the disk.
+        pub capacity: Option<Bytes> = None;
+        /// Whether the node takes no input while a sync runs.
+        pub blocking: bool = false;
+        /// The probability that a sync fails, which stops the node.
+        pub sync_error: Probability = Probability::NEVER;
+    }
+}
+
+settings! {
+    /// The clocks of the nodes. By default, they are exact.
+    pub struct ClockSpec {
+        /// The error of the wall clocks, ahead or behind at random.
+        pub skew: Option<Spanned<DistributionSpec>> = None;
+        /// The greatest deviation of a clock's rate, faster or slower, in parts per million.
+        pub drift_ppm: u32 = 0, in 0..=100_000;
+        /// How late timers run out. `seedbed calibrate` measures it.
+        pub slack: Option<Spanned<DistributionSpec>> = None;
+    }
+}
+
+/// The distribution that was written.
+///
+/// # Errors
+/// If its file cannot be read or holds no samples, at the place where the distribution was written.
+pub fn distribution(spec: &Spanned<DistributionSpec>, files: &dyn Files) -> Result<Distribution, Problem> {
+    spec.build(files).map_err(|error| {
+        let problem = Problem::new(spec.span, error.to_string());
+        match error {
+            DistributionSpecError::Unreadable { .. } => {
+                problem.expected("a text file, relative to the scenario's folder")
+            }
+            DistributionSpecError::Malformed { .. } => problem.expected("a file with one number per line"),
+            DistributionSpecError::Distribution(_) => problem,
+        }
+    })
+}

@@ -1,0 +1,116 @@
+//! `[workload]`: what clients ask, how often, and of whom.
+
+use seedbed_contract::Duration;
+use seedbed_contract::settings;
+use seedbed_contract::settings::{Node, Probability, Problem, Problems, Setting, Shape, Spanned, Value};
+use seedbed_contract::variants;
+use seedbed_sim::distribution::DistributionSpec;
+use seedbed_sim::fault::Selector;
+use seedbed_sim::table::Columns;
+
+settings! {
+    /// The clients: which commands they send, how often, and to which nodes.
+    pub struct Workload {
+        /// The name for sweeps and `--set`, as in `workload.NAME.every`.
+        pub name: Option<Spanned<String>> = None, in 1..=100;
+        /// The times at which clients send commands.
+        pub arrivals: Arrivals, flat;
+        /// The node that each command goes to.
+        pub to: Spanned<Selector> = Selector::Random(1).into();
+        /// How long a command or reply takes between client and node.
+        pub access: Option<Spanned<DistributionSpec>> = None;
+        /// The probability that a command or reply is lost between client and node.
+        pub loss: Probability = Probability::NEVER;
+        /// How long a client waits for a reply.
+        pub timeout: Duration = Duration::from_secs(10), in Duration::from_nanos(1)..=Duration::from_secs(86_400);
+        /// The time at which the clients start.
+        pub start: Duration = Duration::ZERO;
+        /// The time at which the clients stop. Default: the end of the run.
+        pub stop: Option<Duration> = None;
+        /// The greatest number of commands in a run.
+        pub count: u64 = u64::MAX >> 1, in 1..=u64::MAX >> 1;
+        /// The commands that the clients send. `seedbed list NAME` shows the protocol's keys.
+        pub command: Option<Node> = None;
+    }
+    verify = Workload::consistent;
+}
+
+/// The most workloads of a scenario.
+const WORKLOADS_MAX: usize = 16;
+
+/// One workload, or several.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Workloads(pub(crate) Vec<Workload>);
+
+impl std::ops::Deref for Workloads {
+    type Target = [Workload];
+    fn deref(&self) -> &[Workload] {
+        &self.0
+    }
+}
+
+impl Setting for Workloads {
+    fn shape() -> Shape {
+        Shape::Either(vec![Workload::shape(), Vec::<Workload>::shape()])
+    }
+    fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
+        let Value::List(all) = &node.value else {
+            return Workload::read(node, problems).map(|workload| Self(vec![workload]));
+        };
+        if all.len() > WORKLOADS_MAX {
+            let problem = Problem::new(node.span, format!("there are {} workloads", all.len()));
+            problems.push(problem.expected(format!("at most {WORKLOADS_MAX}")));
+            return None;
+        }
+        Vec::read(node, problems).map(Self)
+    }
+    fn write(&self) -> Option<Value> {
+        match self.0.as_slice() {
+            [] => None,
+            [only] => only.write(),
+            _ => self.0.write(),
+        }
+    }
+}
+
+impl Workload {
+    fn consistent(&self) -> Result<(), (&'static str, String)> {
+        match self.stop {
+            Some(stop) if stop <= self.start => {
+                Err(("stop", format!("must be after `start` = {}, or clients send no commands", self.start)))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+variants! {
+    /// The times at which clients send commands.
+    pub enum Arrivals by "kind" {
+        /// Clients send commands at a fixed rate, and do not wait for replies.
+        Constant {
+            /// The time between two commands.
+            every: Spanned<Duration>, in Duration::from_nanos(1)..=Duration::from_secs(86_400 * 365);
+        }
+        /// Clients send commands as a Poisson process, and do not wait for replies.
+        Poisson {
+            /// The mean time between two commands.
+            every: Spanned<Duration>, in Duration::from_nanos(1)..=Duration::from_secs(86_400 * 365);
+        }
+        /// Clients send commands at the times of a file: a table with times in seconds or dates, or a log in the
+        /// Standard Workload Format.
+        Trace {
+            /// The file with the times.
+            file: Spanned<String>;
+            /// How to read the table.
+            columns: Columns, flat;
+        }
+        /// Each client waits for its reply, thinks, and sends the next command.
+        Closed {
+            /// The number of clients.
+            clients: u32, in 1..=1_000_000;
+            /// How long a client thinks.
+            think: Spanned<DistributionSpec> = DistributionSpec::constant(Duration::from_secs(1)).into();
+        }
+    }
+}

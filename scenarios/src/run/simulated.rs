@@ -1,0 +1,48 @@
+//! The registry of a program without the real engine. The crates of the systems need that engine, so the protocols are listed
+//! here once more, and a test compares both lists.
+
+use super::Registry;
+
+macro_rules! protocols {
+    ($($name:literal => $protocol:ty,)*) => {
+        #[cfg(not(feature = "real"))]
+        impl Registry {
+            /// Our own protocols.
+            #[must_use]
+            pub fn ours() -> Self {
+                Self::default()$(.with::<$protocol>($name))*
+            }
+
+            /// Knows one more; a name given before means this one from now on.
+            #[must_use]
+            pub fn with<P: seedbed_core::contract::Subject>(self, name: &'static str) -> Self {
+                Self(self.0.with::<P>(name))
+            }
+        }
+
+        #[test]
+        fn both_builds_have_the_same_protocols() {
+            let ours = Registry::ours();
+            let registered: Vec<_> = ours.entries().map(|(name, entry)| (name, entry.about())).collect();
+            assert_eq!(registered, [$(($name, <$protocol as seedbed_core::contract::Subject>::ABOUT)),*]);
+        }
+    };
+}
+
+protocols! {
+    "access" => seedbed_core::access::Access,
+    "bully" => seedbed_core::election::bully::Bully,
+    "cache" => seedbed_core::cache::Cache,
+    "chunks" => seedbed_core::chunks::Chunks,
+    "distri" => seedbed_core::distri::Distri,
+    "districloud" => seedbed_core::districloud::DistriCloud,
+    "documents" => seedbed_core::sync::replica::Replica,
+    "edges" => seedbed_core::edges::Edges,
+    "files" => seedbed_core::objects::Files,
+    "kv" => seedbed_core::kv::Kv,
+    "raft" => seedbed_core::election::raft::Raft,
+    "ring" => seedbed_core::election::ring::Ring,
+    "scheduler" => seedbed_core::scheduler::cluster::Cluster,
+    "services" => seedbed_core::services::Services,
+    "swim" => seedbed_core::swim::Swim,
+}

@@ -1,1 +1,0 @@
-../../../../examples/rumour/src/api.rs

@@ -1,1 +1,0 @@
-../../../../examples/rumour/src/main.rs

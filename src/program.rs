@@ -1,0 +1,111 @@
+//! The command line and the tests of a crate that has all built-in protocols beside its own.
+
+use std::path::Path;
+use std::process::ExitCode;
+
+use seedbed_core::contract::Subject;
+use seedbed_framework::Check;
+use seedbed_scenarios::run::Registry;
+#[cfg(feature = "real")]
+use seedbed_transport::{host::Services, http::Resources};
+
+/// The `seedbed` command, with the protocols that it can run.
+#[derive(Debug)]
+pub struct Cli {
+    registry: Registry,
+}
+
+/// The `seedbed` command with the built-in protocols.
+#[must_use]
+pub fn cli() -> Cli {
+    Cli { registry: Registry::ours() }
+}
+
+impl Cli {
+    /// Adds a protocol under this name.
+    #[must_use]
+    pub fn protocol<P: Subject>(mut self, name: &'static str) -> Self {
+        self.registry = self.registry.with::<P>(name);
+        self
+    }
+
+    /// Adds a protocol under this name, with REST resources for its nodes and services for its jobs.
+    ///
+    /// The module [`http::rest`](seedbed_transport::http::rest) shows how to write resources. A protocol
+    /// without resources and services of its own takes [`Resources::none`] and [`Services::registered`].
+    #[cfg(feature = "real")]
+    #[must_use]
+    pub fn protocol_with<P: Subject>(
+        mut self,
+        name: &'static str,
+        resources: Resources<P>,
+        services: Services<P>,
+    ) -> Self {
+        self.registry = self.registry.with_services(name, resources, services);
+        self
+    }
+
+    /// Sets the functions of this program that `seedbed call` can run. All nodes of the cloud need the same ones.
+    ///
+    /// ```no_run
+    /// use seedbed::transport::services::{Functions, Repeat};
+    ///
+    /// let functions = Functions::default().with("shout", Repeat::Allowed, |input| Ok(input.bytes.to_ascii_uppercase()));
+    /// let exit_code = seedbed::cli().functions(functions).run();
+    /// ```
+    #[cfg(feature = "real")]
+    #[must_use]
+    pub fn functions(self, functions: seedbed_transport::services::Functions) -> Self {
+        Self { registry: self.registry.with_functions(functions) }
+    }
+
+    /// Runs the subcommand in the arguments of this process, and returns its exit code.
+    #[must_use]
+    pub fn run(self) -> ExitCode {
+        commands().register(|_| self.registry.into()).run()
+    }
+}
+
+/// All subcommands, without any protocol.
+#[cfg(feature = "real")]
+pub(crate) fn commands() -> seedbed_framework::Cli {
+    seedbed_real::commands::add_to(seedbed_framework::cli())
+        .commands::<seedbed_system_log::Command>()
+        .commands::<seedbed_system_kv::Command>()
+        .commands::<seedbed_system_documents::Command>()
+        .commands::<seedbed_system_files::Command>()
+        .commands::<seedbed_system_tasks::Command>()
+        .commands::<seedbed_system_functions::Command>()
+        .commands::<seedbed_system_cache::Command>()
+        .commands::<seedbed_system_users::Command>()
+}
+
+#[cfg(not(feature = "real"))]
+fn commands() -> seedbed_framework::Cli {
+    seedbed_framework::cli()
+}
+
+/// Tests a protocol with the scenario of a file.
+///
+/// The path is relative to the folder of the package. The scenario's key `protocol` sets the name of the protocol.
+pub fn check<P: Subject>(file: impl AsRef<Path>) -> Check {
+    Check::of_file(file.as_ref(), registry_with::<P>)
+}
+
+/// Tests a protocol with a scenario that is given as text.
+pub fn check_str<P: Subject>(scenario: &str) -> Check {
+    Check::of_text(scenario, registry_with::<P>)
+}
+
+/// Does what `seedbed hunt FILE --runs N` does, at every point of the scenario. Short for `check(file).hunt(runs)`.
+///
+/// # Panics
+/// If a check is violated. The message contains the shrunk scenario.
+#[track_caller]
+pub fn hunt<P: Subject>(file: impl AsRef<Path>, runs: u64) {
+    check::<P>(file).hunt(runs);
+}
+
+fn registry_with<P: Subject>(name: &'static str) -> seedbed_framework::scenarios::run::Registry {
+    Registry::ours().with::<P>(name).into()
+}

@@ -1,0 +1,109 @@
+use std::convert::Infallible;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use seedbed_contract::NodeId;
+use seedbed_core_cache::Cache;
+use seedbed_runtime::http::{ApiState, HostedNode, Token, WriteTimeout};
+use tokio::net::{TcpListener, TcpSocket};
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::Semaphore;
+
+use super::CacheError;
+use super::edge::Edge;
+use super::origin::Origin;
+
+const CONNECTIONS_MAX: u64 = 10_000;
+const HEAD_MAX: usize = 32 << 10;
+/// How long a client may be silent, or not read.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The running cache of a node. It ends when this is dropped.
+#[derive(Debug)]
+pub struct CacheServer {
+    runtime: Option<Runtime>,
+    /// Where it listens.
+    pub address: SocketAddr,
+}
+
+impl CacheServer {
+    /// Starts the cache, if it is one of these services. It keeps the API token from the origin.
+    ///
+    /// # Errors
+    /// If the origin is invalid, or the address cannot be used.
+    pub fn start(services: &[HostedNode], token: Option<Token>) -> Result<Option<Self>, CacheError> {
+        let Some(api) = services.iter().find_map(HostedNode::handle::<Cache>).map(ApiState::internal) else {
+            return Ok(None);
+        };
+        let (me, parameters) = (services[0].about.node, &api.config().parameters);
+        let files = services.iter().find_map(HostedNode::handle).map(ApiState::internal);
+        let origin = Origin::new(parameters, files, token).map_err(CacheError::Origin)?;
+        let listener = listen(parameters.listen.parse().map_err(io::Error::other)?, me)?.into_std()?;
+        let address = listener.local_addr()?;
+        let runtime = Builder::new_multi_thread().thread_name("cache").enable_all().build()?;
+        let edge = Arc::new(Edge::new(me, api, origin, address));
+        runtime.spawn(Arc::clone(&edge).follow());
+        runtime.spawn(accept(listener, edge));
+        Ok(Some(Self { runtime: Some(runtime), address }))
+    }
+}
+
+impl Drop for CacheServer {
+    fn drop(&mut self) {
+        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+    }
+}
+
+fn listen(first: SocketAddr, node: NodeId) -> io::Result<TcpListener> {
+    let bind = |port| {
+        let socket = if first.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        socket.set_reuseaddr(true)?;
+        // With little unsent data in the kernel, large responses take turns.
+        #[cfg(target_os = "linux")]
+        let _ = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(32 << 10);
+        socket
+            .bind(SocketAddr::new(first.ip(), port))
+            .map_err(|error| io::Error::other(format!("port {port}: {error}")))?;
+        socket.listen(4096)
+    };
+    match u16::try_from(node.0) {
+        Ok(number) if first.port() > 0 => bind(first.port().saturating_add(number)),
+        // A machine that has joined has a very high number.
+        _ => bind(first.port()).or_else(|_| bind(0)),
+    }
+}
+
+async fn accept(listener: std::net::TcpListener, edge: Arc<Edge>) -> io::Result<()> {
+    // Each client may need a connection to the origin, and the other services need files, too.
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+    let room = CONNECTIONS_MAX.min(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) / 3);
+    let (listener, room) = (TcpListener::from_std(listener)?, Arc::new(Semaphore::new(room as usize)));
+    while let Ok(place) = Arc::clone(&room).acquire_owned().await {
+        let Ok((stream, client)) = listener.accept().await else {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+            continue;
+        };
+        let edge = Arc::clone(&edge);
+        tokio::spawn(async move {
+            let (_place, _, edge) = (place, stream.set_nodelay(true), &edge);
+            let service = service_fn(move |request| async move {
+                Ok::<_, Infallible>(edge.serve(request, client.ip()).await)
+            });
+            let stream = TokioIo::new(WriteTimeout::new(stream, PATIENCE));
+            http1::Builder::new()
+                .timer(TokioTimer::new())
+                .header_read_timeout(PATIENCE)
+                .max_header_size(HEAD_MAX)
+                .serve_connection(stream, service)
+                .await
+        });
+    }
+    Ok(())
+}

@@ -1,0 +1,33 @@
+//! Replicated documents: the registration of the protocol `documents`, its REST resources and its command.
+
+mod commands;
+pub mod rest;
+
+use clap::Subcommand;
+use seedbed_real::Registration;
+use seedbed_real::commands::{Cli, Commands, Done, Heading};
+use seedbed_runner::run::Registry;
+
+/// Adds `documents` to a registry.
+#[must_use]
+#[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
+pub fn register(registry: Registry) -> Registry {
+    Registration::default().resources(rest::resources()).add_to(registry, "documents")
+}
+
+/// The commands of this system.
+#[derive(Debug, Subcommand)]
+#[allow(missing_docs, reason = "a comment on a variant would replace the help of its command")]
+pub enum Command {
+    Docs(commands::Docs),
+}
+
+impl Commands for Command {
+    const HEADING: Heading = Heading::Services;
+
+    fn execute(self, _: &Cli) -> Done {
+        match self {
+            Self::Docs(command) => command.execute(),
+        }
+    }
+}

@@ -1,0 +1,262 @@
+//! What is written: collections and single documents.
+
+use std::collections::BTreeMap;
+
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use seedbed_core_documents::replica::{Command, Replica, Reply};
+use seedbed_core_documents::{Deletes, FieldKind, Name, Pointer, Schema};
+use seedbed_runtime::http::conditions::{self, Conditions};
+use seedbed_runtime::http::rest::{self, json_text};
+use seedbed_runtime::http::{ApiState, Problem};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::condition::{self, Precondition, Write};
+use super::copies::Copies;
+use super::errors;
+use super::target::{self, InCollection, InDocument, Key};
+
+/// What a new collection may say of itself.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, rename_all = "snake_case", default)]
+pub(super) struct Plan {
+    deletes: DeletesPlan,
+    /// Kinds by path.
+    fields: BTreeMap<Pointer, KindPlan>,
+}
+
+#[derive(Default, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum DeletesPlan {
+    #[default]
+    Win,
+    YieldToUpdates,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum KindPlan {
+    MultiValue,
+    Counter,
+    Set,
+}
+
+impl Plan {
+    fn schema(self) -> Result<Schema, Problem> {
+        let deletes = match self.deletes {
+            DeletesPlan::Win => Deletes::Win,
+            DeletesPlan::YieldToUpdates => Deletes::YieldToUpdates,
+        };
+        let fields = self.fields.into_iter().map(|(path, kind)| {
+            let kind = match kind {
+                KindPlan::MultiValue => FieldKind::MultiValue,
+                KindPlan::Counter => FieldKind::Counter,
+                KindPlan::Set => FieldKind::Set,
+            };
+            (path, kind)
+        });
+        Schema::new(deletes, fields).map_err(|refusal| errors::problem(&refusal))
+    }
+}
+
+impl From<&Schema> for Plan {
+    fn from(schema: &Schema) -> Self {
+        let deletes = match schema.deletes() {
+            Deletes::Win => DeletesPlan::Win,
+            Deletes::YieldToUpdates => DeletesPlan::YieldToUpdates,
+        };
+        let fields = schema.fields().map(|(path, kind)| {
+            let kind = match kind {
+                FieldKind::MultiValue => KindPlan::MultiValue,
+                FieldKind::Counter => KindPlan::Counter,
+                FieldKind::Set => KindPlan::Set,
+            };
+            (path.clone(), kind)
+        });
+        Self { deletes, fields: fields.collect() }
+    }
+}
+
+pub(super) async fn create(
+    State(api): State<ApiState<Replica>>,
+    path: InCollection,
+    request: Request,
+) -> Result<Response, Problem> {
+    let collection = target::collection(path)?;
+    let plan = match target::optional(&api, request).await? {
+        None => Plan::default(),
+        // A list would pass for the fields in their order.
+        Some(body) if !body.as_str().starts_with('{') => {
+            return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "the schema must be a JSON object"));
+        }
+        Some(body) => serde_json::from_str(body.as_str()).map_err(|error| {
+            Problem::new(
+                StatusCode::UNPROCESSABLE_ENTITY,
+                format!("the schema of the collection is invalid: {error}"),
+            )
+        })?,
+    };
+    let schema = plan.schema()?;
+    let body = format!("{{\"collection\":\"{collection}\"}}");
+    match api.ask(Command::CreateCollection { collection, schema }).await? {
+        Reply::Done => Ok((StatusCode::CREATED, json_text(body)).into_response()),
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+pub(super) async fn drop(
+    State(api): State<ApiState<Replica>>,
+    path: InCollection,
+) -> Result<StatusCode, Problem> {
+    let collection = target::collection(path)?;
+    match api.ask(Command::DeleteCollection { collection }).await? {
+        Reply::Done => Ok(StatusCode::NO_CONTENT),
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+pub(super) async fn add(
+    State(api): State<ApiState<Replica>>,
+    path: InCollection,
+    request: Request,
+) -> Result<Response, Problem> {
+    let (collection, copies) = (target::collection(path)?, Copies::read(request.uri())?);
+    let document = target::json(&api, request, &["application/json"]).await?;
+    let key = Key::of(&document)?;
+    let reply = copies.ask(&api, Command::AddDocument { collection: collection.clone(), document }).await?;
+    added(&collection, key, reply)
+}
+
+/// What is told of a new document. `key` is the `_id` that the request has named.
+fn added(collection: &Name, key: Option<Key>, reply: Reply) -> Result<Response, Problem> {
+    let Reply::Written { id, .. } = reply else { return Err(errors::unexpected(reply)) };
+    let key = Key::written(id, key);
+    let location = format!("/api/v1/collections/{collection}/documents/{}", rest::escaped(&key.to_string()));
+    let mut response = written(StatusCode::CREATED, &key, reply)?;
+    if let Ok(location) = HeaderValue::try_from(location) {
+        response.headers_mut().insert(header::LOCATION, location);
+    }
+    Ok(response)
+}
+
+/// What is told of a write.
+fn written(status: StatusCode, key: &Key, reply: Reply) -> Result<Response, Problem> {
+    match reply {
+        Reply::Written { version, .. } => {
+            let body = json_text(format!("{{\"_id\":{},\"version\":\"{version}\"}}", key.json()));
+            Ok((status, [(header::ETAG, conditions::tag(version))], body).into_response())
+        }
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+pub(super) async fn put(
+    State(api): State<ApiState<Replica>>,
+    path: InDocument,
+    headers: HeaderMap,
+    request: Request,
+) -> Result<Response, Problem> {
+    let ((collection, key), copies) = (target::document(path)?, Copies::read(request.uri())?);
+    let (document, is_canonical) = target::json_as_sent(&api, request, &["application/json"]).await?;
+    let sent = is_canonical.then(|| document.clone());
+    let document = if key.is_name() { key.put_into(&document)? } else { document };
+    let id = key.id;
+    let conditions = Conditions::strict(&headers)?;
+    let write = Write { api: &api, collection: &collection, id, conditions, copies };
+    let command = |precondition: Precondition| {
+        let collection = collection.clone();
+        Ok(match precondition {
+            // Where there must be nothing, a document is added under its name: whoever is faster wins.
+            Precondition::Absence => Command::AddDocument { collection, document: key.put_into(&document)? },
+            other => Command::PutDocument {
+                collection,
+                id,
+                document: document.clone(),
+                expected: other.of_existing()?,
+            },
+        })
+    };
+    let mut response = match write.run(command).await? {
+        (Precondition::Absence, reply) => added(&collection, Some(key), reply)?,
+        (_, reply) => {
+            let is_new = matches!(reply, Reply::Written { is_new: true, .. });
+            written(if is_new { StatusCode::CREATED } else { StatusCode::OK }, &key, reply)?
+        }
+    };
+    // RFC 9110, section 9.3.4: an entity tag says that a reader gets what was sent, byte by byte.
+    let is_kept = match sent {
+        None => false,
+        // The write is on disk, whatever comes of this question.
+        Some(sent) => condition::found(&api, &collection, id).await.ok().flatten().is_some_and(|found| {
+            let tag = conditions::tag(found.version);
+            found.document == Some(sent) && response.headers().get(header::ETAG) == Some(&tag)
+        }),
+    };
+    if !is_kept {
+        response.headers_mut().remove(header::ETAG);
+    }
+    Ok(response)
+}
+
+/// The media types of a patch: the right one, and what many clients send.
+pub(super) const PATCHES: [&str; 2] = ["application/merge-patch+json", "application/json"];
+
+pub(super) async fn patch(
+    State(api): State<ApiState<Replica>>,
+    path: InDocument,
+    headers: HeaderMap,
+    request: Request,
+) -> Result<Response, Problem> {
+    let ((collection, key), copies) = (target::document(path)?, Copies::read(request.uri())?);
+    let id = key.id;
+    let patch = match target::json(&api, request, &PATCHES).await {
+        // RFC 5789, section 2.2.
+        Err(problem) if problem.status == StatusCode::UNSUPPORTED_MEDIA_TYPE => {
+            return Ok(([("accept-patch", PATCHES[0])], problem).into_response());
+        }
+        read => read?,
+    };
+    let conditions = Conditions::strict(&headers)?;
+    let write = Write { api: &api, collection: &collection, id, conditions, copies };
+    let command = |precondition: Precondition| {
+        let expected = precondition.of_existing()?;
+        Ok(Command::UpdateDocument { collection: collection.clone(), id, patch: patch.clone(), expected })
+    };
+    let (_, reply) = write.run(command).await?;
+    written(StatusCode::OK, &key, reply)
+}
+
+pub(super) async fn delete(
+    State(api): State<ApiState<Replica>>,
+    path: InDocument,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Result<StatusCode, Problem> {
+    let ((collection, Key { id, .. }), copies) = (target::document(path)?, Copies::read(&uri)?);
+    let conditions = Conditions::strict(&headers)?;
+    let write = Write { api: &api, collection: &collection, id, conditions, copies };
+    let command = |precondition: Precondition| {
+        let expected = precondition.of_existing()?;
+        Ok(Command::DeleteDocument { collection: collection.clone(), id, expected })
+    };
+    let (_, reply) = write.run(command).await?;
+    match reply {
+        Reply::Deleted { .. } => Ok(StatusCode::NO_CONTENT),
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+pub(super) async fn delete_matching(
+    State(api): State<ApiState<Replica>>,
+    path: InCollection,
+    request: Request,
+) -> Result<Response, Problem> {
+    let (collection, copies) = (target::collection(path)?, Copies::read(request.uri())?);
+    let document = target::json(&api, request, &["application/json"]).await?;
+    match copies.ask(&api, Command::DeleteMatching { collection, document }).await? {
+        Reply::Deleted { ids, .. } => Ok(rest::json(&json!({ "ids": ids }))),
+        other => Err(errors::unexpected(other)),
+    }
+}

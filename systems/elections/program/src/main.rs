@@ -1,0 +1,42 @@
+//! A small Seedbed: the simulator with the elections and SWIM. It builds in a fraction of the time that the whole takes.
+
+use std::path::Path;
+use std::process::ExitCode;
+
+use seedbed_core_elections::{bully, raft, ring, swim};
+use seedbed_framework::scenarios::library::{Builtin, Library};
+
+/// The scenarios of the library that need no other protocol, in the order of their names.
+const SCENARIOS: [&str; 6] = [
+    "election-partitions",
+    "election-raft-figure-16",
+    "election-raft-timeouts",
+    "quickstart",
+    "swim-lifeguard",
+    "template",
+];
+
+const THE_WHOLE: &str = "this small program only simulates elections and SWIM. To build and run the whole of Seedbed, give \
+                         the same arguments to `cargo run --release --`";
+
+fn main() -> ExitCode {
+    seedbed_framework::cli()
+        .protocol::<raft::Raft>("raft")
+        .protocol::<bully::Bully>("bully")
+        .protocol::<ring::Ring>("ring")
+        .protocol::<swim::Swim>("swim")
+        .register(|registry| registry.with_library(library()))
+        .run()
+}
+
+/// A package cannot include files from outside its folder. So the program reads its scenarios from the checkout that it was
+/// built from, and has none if that is gone.
+fn library() -> Library {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../scenarios");
+    let read = |name: &'static str| {
+        let text = std::fs::read_to_string(folder.join(name).with_extension("toml")).ok()?;
+        Some(Builtin { name, text: text.leak() })
+    };
+    let scenarios: Vec<Builtin> = SCENARIOS.into_iter().filter_map(read).collect();
+    Library { scenarios: scenarios.leak(), clusters: &[], larger_program: THE_WHOLE }
+}

@@ -1,0 +1,211 @@
+//! The commands of the store's operator.
+
+use clap::Subcommand;
+use indicatif::HumanBytes;
+use seedbed_contract::settings::Bytes;
+use seedbed_real::commands::client::{Endpoint, plain, words};
+use seedbed_real::commands::status::aligned;
+use seedbed_real::commands::{Done, Verdict, print};
+use seedbed_runtime::http::rest::escaped;
+use serde_json::{Value, json};
+use ureq::http::Method;
+
+use super::remote::folder;
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Verb {
+    /// Print how many chunks have how many good copies, and how far repair is.
+    Health {
+        #[command(flatten)]
+        endpoint: Endpoint,
+        /// Print JSON.
+        #[arg(long)]
+        json: bool,
+        /// Also list the files that cannot be read, each with the reason.
+        #[arg(long)]
+        damaged: bool,
+    },
+    /// List the quotas, or set that of a folder.
+    Quota {
+        #[command(flatten)]
+        endpoint: Endpoint,
+        /// The folder; `/` for the whole store.
+        #[arg(requires = "limit")]
+        name: Option<String>,
+        /// The most bytes in it, such as 10GiB, or `none`.
+        limit: Option<String>,
+    },
+    /// Change where a node is and how much it stores. Chunks then move by themselves.
+    Node {
+        #[command(flatten)]
+        endpoint: Endpoint,
+        /// The node, such as n3.
+        #[arg(value_parser = seedbed_system_log::commands::node)]
+        node: u32,
+        /// What may fail together, such as a rack.
+        #[arg(long)]
+        zone: Option<String>,
+        /// Its share of the chunks; 0 empties it.
+        #[arg(long)]
+        weight: Option<u32>,
+        /// The most bytes on it, such as 500GiB.
+        #[arg(long, value_parser = size)]
+        capacity: Option<u64>,
+    },
+    /// Let all nodes verify their chunks now.
+    Scrub {
+        #[command(flatten)]
+        endpoint: Endpoint,
+    },
+    /// Wrap the keys of all files with the present cluster key.
+    Rekey {
+        #[command(flatten)]
+        endpoint: Endpoint,
+    },
+}
+
+fn size(text: &str) -> anyhow::Result<u64> {
+    text.parse().map(|Bytes(size)| size).map_err(|_| anyhow::anyhow!("expected a size, such as 10GiB"))
+}
+
+fn bytes(value: &Value) -> String {
+    value.as_u64().map_or("-".into(), |bytes| HumanBytes(bytes).to_string())
+}
+
+fn post(endpoint: &Endpoint, route: &str, body: &Value) -> anyhow::Result<()> {
+    endpoint.client()?.send(
+        Method::POST,
+        &format!("/api/v1/storage/{route}"),
+        &[("Content-Type", "application/json")],
+        &body.to_string(),
+    )?;
+    Ok(())
+}
+
+impl Verb {
+    pub(super) fn execute(&self) -> Done {
+        match self {
+            Self::Health { endpoint, json, damaged } => return health(endpoint, *json, *damaged),
+            Self::Quota { endpoint, name, limit } => {
+                if let Some(name) = name {
+                    let limit = limit.as_deref().filter(|limit| *limit != "none").map(size).transpose()?;
+                    post(endpoint, "quotas", &json!({ "folder": folder(name), "limit": limit }))?;
+                }
+                for quota in endpoint.client()?.get("/api/v1/storage/quotas")?["quotas"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                {
+                    print(&format!(
+                        "/{}: {} of {}\n",
+                        plain(&words(&quota["folder"])),
+                        bytes(&quota["used"]),
+                        bytes(&quota["limit"])
+                    ))?;
+                }
+            }
+            Self::Node { endpoint, node, zone, weight, capacity } => post(
+                endpoint,
+                "nodes",
+                &json!({ "node": node, "zone": zone, "weight": weight, "capacity": capacity }),
+            )?,
+            Self::Scrub { endpoint } => post(endpoint, "scrub", &json!({}))?,
+            Self::Rekey { endpoint } => {
+                let (client, mut page, mut changed) = (endpoint.client()?, json!({ "next": "" }), 0);
+                while let Some(from) = page["next"].as_str() {
+                    page =
+                        client.post(&format!("/api/v1/storage/rekey?from={}", escaped(from)), &json!({}))?;
+                    changed += page["changed"].as_u64().unwrap_or_default();
+                }
+                print(&format!("files that had an earlier key: {changed}\n"))?;
+            }
+        }
+        Ok(Verdict::Holds)
+    }
+}
+
+fn health(endpoint: &Endpoint, is_json: bool, lists_damaged: bool) -> Done {
+    let client = endpoint.client()?;
+    let mut health = client.get("/api/v1/storage/health")?;
+    let mut damaged = Vec::new();
+    if lists_damaged {
+        let mut page = json!({ "next": "" });
+        while let Some(from) = page["next"].as_str() {
+            page = client.get(&format!("/api/v1/storage/damaged?from={}", escaped(from)))?;
+            damaged.extend(page["files"].as_array().into_iter().flatten().cloned());
+        }
+        health["damaged_files"] = damaged.clone().into();
+    }
+    if is_json {
+        print(&format!("{health}\n"))?;
+    } else {
+        print(&described(&health))?;
+        if lists_damaged {
+            print(&listed(&damaged))?;
+        }
+    }
+    let is_well = health["state"] != "degraded" && health["state"] != "unavailable" && damaged.is_empty();
+    Ok(if is_well { Verdict::Holds } else { Verdict::Violated })
+}
+
+/// A line for each file that cannot be read.
+fn listed(damaged: &[Value]) -> String {
+    let mut text = format!("\nfiles that cannot be read: {}\n", damaged.len());
+    for file in damaged {
+        let nodes = file["nodes"].as_array().into_iter().flatten().map(|node| format!("n{node}"));
+        let reason = match file["damage"].as_str() {
+            Some("undecryptable") => "no cluster key opens it".into(),
+            Some("lost") => "no node has a copy of a chunk".into(),
+            Some("unreachable") => format!("a chunk is only on {}", nodes.collect::<Vec<_>>().join(" ")),
+            _ => words(&file["damage"]),
+        };
+        text += &format!("{}: {}\n", plain(file["name"].as_str().unwrap_or_default()), plain(&reason));
+    }
+    text
+}
+
+fn described(health: &Value) -> String {
+    let mut text = format!(
+        "{}; files: {} ({})\n",
+        plain(&words(&health["state"])),
+        health["files"],
+        bytes(&health["bytes"])
+    );
+    let counts = health["chunks_by_copies"].as_array().map_or(&[][..], Vec::as_slice);
+    for (copies, chunks) in counts.iter().enumerate().rev().filter(|(_, chunks)| **chunks != 0) {
+        text += &format!("chunks with {copies} of {} good copies: {chunks}\n", counts.len() - 1);
+    }
+    let undecryptable = health["undecryptable_files"].as_u64().unwrap_or_default();
+    if undecryptable > 0 {
+        text += &format!(
+            "files that no cluster key opens: {undecryptable}; add the earlier key to `cluster-key`, and restart the nodes\n"
+        );
+    }
+    if health["state"] == "unavailable" && health["damaged_files"].is_null() {
+        text += "`seedbed files health --damaged` lists the files that cannot be read\n";
+    }
+    if health["missing_bytes"] != 0 || health["misplaced"] != 0 {
+        let left = health["remaining_s"]
+            .as_u64()
+            .map_or("repair needs more nodes or room".into(), |seconds| format!("about {seconds} s left"));
+        text += &format!(
+            "missing: {}; misplaced chunks: {}; copies under way: {}; {left}\n",
+            bytes(&health["missing_bytes"]),
+            health["misplaced"],
+            health["copying"]
+        );
+    }
+    let mut rows = vec![
+        ["node", "state", "zone", "weight", "chunks", "damaged", "used", "of"].map(String::from).to_vec(),
+    ];
+    for node in health["nodes"].as_array().into_iter().flatten() {
+        let mut row = vec![format!("n{}", node["node"])];
+        row.extend(
+            ["state", "zone", "weight", "chunks", "damaged"]
+                .map(|name| if node[name].is_null() { "-".into() } else { plain(&words(&node[name])) }),
+        );
+        row.extend([bytes(&node["bytes"]), bytes(&node["limit_bytes"])]);
+        rows.push(row);
+    }
+    format!("{text}\n{}", aligned(&rows))
+}

@@ -1,0 +1,166 @@
+//! Downloads. Below the target folder, each part of a path is opened by itself, and never through a symbolic link.
+//!
+//! A download replaces only regular files. If the user names a link as the target of one file, the file behind the link is the
+//! target.
+
+use std::fs::{self, File};
+use std::io::{Seek, Write};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use rustix::fs::{AtFlags, FileType, Mode, OFlags, mkdirat, openat, renameat, statat, unlinkat};
+use rustix::io::Errno;
+use seedbed_core_files::check_name;
+use seedbed_real::commands::client::plain;
+use seedbed_real::commands::{Done, Verdict};
+use ureq::http::Method;
+
+use super::remote::{self, PIECE, Remote, StoredFile, folder};
+use super::transfer::{Extent, Outcome, Transfer};
+use super::{checksum, last_part};
+
+pub(super) fn get(remote: &mut Remote, name: &str, path: Option<&Path>) -> Done {
+    let files = remote.find(name)?;
+    let (single, prefix) = (files.first().filter(|file| file.name == name), folder(name));
+    let target;
+    // What the files are called below the root. A name from the store is never a part of the root.
+    let (root, own) = match (path, single) {
+        (Some(path), _) if path == "-" => {
+            let file = single.context("a folder cannot go to standard output")?;
+            fetch(remote, file, 0, &mut std::io::stdout(), &|_| {})?;
+            return Ok(Verdict::Holds);
+        }
+        (None, _) => (Path::new(""), last_part(name)),
+        (Some(path), None) => (path, ""),
+        (Some(path), _) if path.is_dir() || path.to_string_lossy().ends_with('/') => (path, last_part(name)),
+        (Some(path), _) => {
+            target = behind_link(path)?;
+            let own = target.file_name().and_then(|own| own.to_str());
+            target.parent().zip(own).context("the path names no file, or is not UTF-8")?
+        }
+    };
+    let opened = fs::create_dir_all(root)
+        .and_then(|()| File::open(root.join(".")))
+        .with_context(|| format!("cannot use the folder {}", root.display()))?;
+    let extent = if single.is_some() { Extent::File } else { Extent::Folder };
+    let mut transfer = Transfer::new(extent, files.iter().map(|file| file.size))?;
+    for file in &files {
+        let below = file.name.strip_prefix(&prefix).map_or(own.to_owned(), |rest| folder(own) + rest);
+        transfer.file(remote, &file.name, file.size, |remote, report| {
+            save(remote, file, &opened, &below, report)
+                .with_context(|| plain(&format!("cannot download {}", file.name)))
+        })?;
+    }
+    transfer.finish("downloaded")
+}
+
+/// The path itself, or what it points to if it is a symbolic link. Like `cp`, this refuses a link that points to nothing.
+fn behind_link(path: &Path) -> anyhow::Result<PathBuf> {
+    if !path.is_symlink() {
+        return Ok(path.into());
+    }
+    path.canonicalize()
+        .with_context(|| format!("{} is a symbolic link that leads to no file", path.display()))
+}
+
+/// Refuses a name that something other than a regular file has, because the download would replace it.
+fn check_replaceable(folder: &File, name: &str) -> anyhow::Result<()> {
+    let kind = match statat(folder, name, AtFlags::SYMLINK_NOFOLLOW) {
+        Ok(found) => FileType::from_raw_mode(found.st_mode),
+        Err(Errno::NOENT) => return Ok(()),
+        Err(error) => return Err(error.into()),
+    };
+    match kind {
+        FileType::RegularFile => Ok(()),
+        FileType::Symlink => bail!("a symbolic link has its name: remove the link, or name it as the target"),
+        FileType::Directory => bail!("a folder has its name"),
+        _ => bail!(
+            "a pipe, socket or device has its name: with `-` as the path, the file goes to standard output"
+        ),
+    }
+}
+
+fn open(folder: &File, name: &str, flags: OFlags) -> std::io::Result<File> {
+    Ok(openat(
+        folder,
+        name,
+        flags | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC,
+        Mode::from(0o666),
+    )?
+    .into())
+}
+
+fn save(
+    remote: &mut Remote,
+    file: &StoredFile,
+    root: &File,
+    below: &str,
+    report: &dyn Fn(u64),
+) -> anyhow::Result<Outcome> {
+    check_name(below)?;
+    let (mut parts, mut folder) = (below.split('/'), root.try_clone()?);
+    let own = parts.next_back().unwrap_or(below);
+    for part in parts {
+        // Opening it tells what is wrong.
+        let _ = mkdirat(&folder, part, Mode::from(0o777));
+        folder = open(&folder, part, OFlags::DIRECTORY)
+            .with_context(|| format!("cannot open {} as a folder, without following links", plain(part)))?;
+    }
+    let expected: blake3::Hash = file
+        .blake3
+        .as_ref()
+        .and_then(|hash| hash.parse().ok())
+        .context("it was written under another cluster key")?;
+    check_replaceable(&folder, own)?;
+    if let Ok(old) = open(&folder, own, OFlags::RDONLY)
+        && old.metadata()?.len() == file.size
+        && checksum(&old)? == expected.to_string()
+    {
+        return Ok(Outcome::Unchanged);
+    }
+    let partial = format!(".{expected}.partial");
+    let mut out = open(&folder, &partial, OFlags::RDWR | OFlags::CREATE | OFlags::APPEND)?;
+    out.try_lock().context("another process downloads it")?;
+    if let Ok(old) = open(&folder, own, OFlags::RDONLY) {
+        out.set_permissions(old.metadata()?.permissions())?;
+    }
+    if let Err(error) = fetch(remote, file, out.metadata()?.len(), &mut out, report) {
+        if out.metadata()?.len() == 0 {
+            // There is nothing to resume.
+            unlinkat(&folder, &partial, AtFlags::empty())?;
+        }
+        return Err(error);
+    }
+    out.rewind()?;
+    if checksum(&out)? != expected.to_string() {
+        unlinkat(&folder, &partial, AtFlags::empty())?;
+        bail!("the download has a wrong checksum, and was removed: try again");
+    }
+    out.sync_data()?;
+    // The download may have taken hours.
+    check_replaceable(&folder, own)?;
+    renameat(&folder, &partial, &folder, own)?;
+    Ok(Outcome::Transferred)
+}
+
+fn fetch(
+    remote: &mut Remote,
+    file: &StoredFile,
+    from: u64,
+    out: &mut dyn Write,
+    report: &dyn Fn(u64),
+) -> anyhow::Result<()> {
+    let (path, version) = (remote::path("files", &file.name), format!("\"{}\"", file.version));
+    for offset in (from..file.size).step_by(PIECE as usize) {
+        let range = format!("bytes={offset}-{}", offset + PIECE - 1);
+        let piece = remote.0.ask(|client| {
+            let mut answer =
+                client.asked(Method::GET, &path, &[("Range", &range), ("If-Match", &version)], &[])?;
+            let piece = answer.body_mut().with_config().limit(PIECE + 1).read_to_vec();
+            piece.map_err(|error| client.unreachable(&error).help("if it runs, see `seedbed files health`"))
+        })?;
+        out.write_all(&piece)?;
+        report(offset + piece.len() as u64);
+    }
+    Ok(out.flush()?)
+}

@@ -1,0 +1,178 @@
+//! Uploads. The store finds an interrupted one by its name and checksum, so the client keeps no state.
+
+use std::fs::{self, DirEntry, File};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Error, Result, bail};
+use seedbed_core_files::CHUNK;
+use seedbed_real::commands::Done;
+use seedbed_real::commands::client::{ClientError, plain, status_of};
+use ureq::http::Method;
+
+use super::checksum;
+use super::remote::{self, PIECE, Remote, StoredFile, folder};
+use super::transfer::{Extent, Outcome, Transfer};
+use crate::rest::CHECKSUM;
+
+/// How often an upload is tried while others keep replacing its file.
+const ATTEMPTS_MAX: usize = 100;
+
+/// Uploads a file or a folder, without the files that are `stored` already.
+pub(super) fn put(
+    remote: &mut Remote,
+    path: &Path,
+    name: &str,
+    expect: Option<u64>,
+    stored: &[StoredFile],
+) -> Done {
+    let unreadable = || format!("cannot read {}", shown(path));
+    let metadata = path.metadata().with_context(unreadable)?;
+    let mut found = Found::default();
+    let extent = if metadata.is_file() {
+        found.files.push(LocalFile { name: name.into(), path: path.into(), size: metadata.len() });
+        Extent::File
+    } else {
+        found.add_folder(path, name).with_context(unreadable)?;
+        Extent::Folder
+    };
+    found.files.sort();
+    let mut transfer = Transfer::new(extent, found.files.iter().map(|file| file.size))?;
+    for failure in &found.failures {
+        transfer.fail(failure);
+    }
+    for file in &found.files {
+        let old = stored.binary_search_by(|it| it.name.cmp(&file.name)).ok().map(|at| &stored[at]);
+        transfer.file(remote, &file.name, file.size, |remote, report| {
+            file.upload(remote, expect, old, report).with_context(|| cannot_upload(&file.path))
+        })?;
+    }
+    transfer.finish("uploaded")
+}
+
+/// A path for a message. Bytes that are not UTF-8 appear as escapes, so that the user can find the file.
+pub(super) fn shown(path: &Path) -> String {
+    path.to_str().map_or_else(|| path.as_os_str().as_bytes().escape_ascii().to_string(), plain)
+}
+
+fn cannot_upload(path: &Path) -> String {
+    format!("cannot upload {}", shown(path))
+}
+
+/// The regular files below a folder, and what could not be read there.
+#[derive(Default)]
+struct Found {
+    files: Vec<LocalFile>,
+    failures: Vec<Error>,
+}
+
+impl Found {
+    /// Adds the content of a folder. It follows no symbolic link below `path`.
+    fn add_folder(&mut self, path: &Path, name: &str) -> Result<()> {
+        for entry in fs::read_dir(path)? {
+            let entry = entry?;
+            if let Err(error) = self.add_entry(&entry, name) {
+                self.failures.push(error.context(cannot_upload(&entry.path())));
+            }
+        }
+        Ok(())
+    }
+
+    fn add_entry(&mut self, entry: &DirEntry, parent: &str) -> Result<()> {
+        let (metadata, path) = (entry.metadata()?, entry.path());
+        if !metadata.is_file() && !metadata.is_dir() {
+            eprintln!("skipped {}: it is no regular file", shown(&path));
+            return Ok(());
+        }
+        let name = folder(parent) + entry.file_name().to_str().context("its name is not UTF-8: rename it")?;
+        if metadata.is_dir() {
+            return self.add_folder(&path, &name);
+        }
+        self.files.push(LocalFile { name, path, size: metadata.len() });
+        Ok(())
+    }
+}
+
+/// A file of this machine. Such files are ordered by their names in the store.
+#[derive(Eq, Ord, PartialEq, PartialOrd)]
+struct LocalFile {
+    name: String,
+    path: PathBuf,
+    size: u64,
+}
+
+impl LocalFile {
+    /// Uploads it, unless `old` has the same content. `expect` is the version that the user wants to replace.
+    fn upload(
+        &self,
+        remote: &mut Remote,
+        expect: Option<u64>,
+        old: Option<&StoredFile>,
+        report: &dyn Fn(u64),
+    ) -> Result<Outcome> {
+        let file = File::open(&self.path)?;
+        let hash = checksum(&file)?;
+        let is_same = |stored: &StoredFile| stored.blake3.as_ref() == Some(&hash);
+        if old.is_some_and(is_same) {
+            return Ok(Outcome::Unchanged);
+        }
+        for _ in 0..ATTEMPTS_MAX {
+            // If a node fails, the next one gets the same request. The first may have written the file, and somebody else
+            // may have replaced it since. A condition on the present version lets at most one of the requests succeed.
+            let version = match expect {
+                None if remote.0.may_repeat() => Some(remote.stat(&self.name)?.map_or(0, |it| it.version)),
+                _ => expect,
+            };
+            let condition = seedbed_real::commands::client::condition(version);
+            let mut headers = vec![(CHECKSUM, hash.as_str())];
+            headers.extend(condition.iter().map(|(field, value)| (*field, value.as_str())));
+            let Err(error) = send(remote, (&file, self.size), &self.name, &headers, report) else {
+                return Ok(Outcome::Transferred);
+            };
+            if error.downcast_ref::<ClientError>().is_some_and(|error| error.may_take_effect) {
+                // The answer is lost, but the store shows whether the file has arrived.
+                let has_arrived = remote.stat(&self.name).ok().flatten().as_ref().is_some_and(is_same);
+                return if has_arrived { Ok(Outcome::Transferred) } else { Err(error) };
+            }
+            let has_lost_race = expect.is_none() && status_of(&error) == Some(412);
+            if !has_lost_race {
+                return Err(error);
+            }
+        }
+        bail!("others replace the file too often: try again")
+    }
+}
+
+pub(super) fn send(
+    remote: &mut Remote,
+    (file, size): (&File, u64),
+    name: &str,
+    headers: &[(&str, &str)],
+    report: &dyn Fn(u64),
+) -> Result<()> {
+    let (mut upload, mut offset) = (None, 0);
+    if size > CHUNK as u64 {
+        let found = remote
+            .0
+            .change(
+                Method::POST,
+                &format!("{}?size={size}", remote::path("storage/uploads", name)),
+                headers,
+                &[],
+            )?
+            .json()?;
+        (upload, offset) = (found["upload"].as_u64(), found["offset"].as_u64().unwrap_or_default().min(size));
+    }
+    loop {
+        let mut piece = vec![0; PIECE.min(size - offset) as usize];
+        file.read_exact_at(&mut piece, offset)?;
+        let query = upload.map(|upload| format!("?upload={upload}&offset={offset}")).unwrap_or_default();
+        remote.0.change(Method::PUT, &(remote::path("files", name) + &query), headers, &piece)?;
+        offset += piece.len() as u64;
+        report(offset);
+        if offset == size {
+            return Ok(());
+        }
+    }
+}

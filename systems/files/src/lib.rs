@@ -1,0 +1,44 @@
+//! Files and shares: the registration of the protocol `files`, its REST resources and its commands.
+
+mod commands;
+mod operations;
+pub mod rest;
+
+use clap::Subcommand;
+use seedbed_real::Registration;
+use seedbed_real::commands::client::settle;
+use seedbed_real::commands::{Cli, Commands, Done, Heading};
+use seedbed_runner::run::Registry;
+
+/// Adds `files` to a registry.
+#[must_use]
+#[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
+pub fn register(registry: Registry) -> Registry {
+    Registration::default()
+        .resources(rest::resources())
+        .operations(&operations::FilesOperations)
+        .add_to(registry, seedbed_core_files::NAME)
+}
+
+/// The commands of this system.
+#[derive(Debug, Subcommand)]
+#[allow(missing_docs, reason = "a comment on a variant would replace the help of its command")]
+pub enum Command {
+    Files(commands::files::Files),
+    Share(commands::files::Share),
+    Shares(commands::files::Shares),
+    View(commands::view::View),
+}
+
+impl Commands for Command {
+    const HEADING: Heading = Heading::Services;
+
+    fn execute(self, _: &Cli) -> Done {
+        match self {
+            Self::Files(command) => command.execute(),
+            Self::Share(command) => settle(command.execute()),
+            Self::Shares(command) => settle(command.execute()),
+            Self::View(command) => settle(command.execute()),
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! Listing, deleting and renaming files.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use axum::extract::rejection::PathRejection;
+use axum::extract::{Path, RawQuery, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::IntoResponse;
+use seedbed_contract::users::Level;
+use seedbed_core_files::{Answer, Command, Entry, Metadata, Query};
+use seedbed_runtime::http::conditions::Conditions;
+use seedbed_runtime::http::{Caller, Problem, rest};
+use serde_json::{Value, json};
+
+use super::conditions::write_if;
+use super::crypto::Envelope;
+use super::{Answered, Api, ask};
+
+/// The end of the year 9999.
+const LAST_SECOND: u64 = 253_402_300_799;
+
+pub(super) fn time(seconds: u64) -> SystemTime {
+    UNIX_EPOCH + Duration::from_secs(seconds.min(LAST_SECOND))
+}
+
+pub(super) fn described(api: &Api, name: &str, version: u64, metadata: &Metadata) -> Value {
+    let modified = humantime::format_rfc3339_seconds(time(metadata.modified)).to_string();
+    let checksum = Envelope::open(api, &metadata.envelope).ok().map(|envelope| envelope.checksum.to_string());
+    json!({ "name": name, "size": metadata.size, "version": version, "modified": modified, "blake3": checksum })
+}
+
+pub(super) async fn list(State(api): State<Api>, RawQuery(query): RawQuery) -> Answered {
+    rest::pairs(query.as_deref(), &["prefix", "from", "limit", "folders"])?;
+    let value = |name, default: &str| {
+        rest::value(query.as_deref(), name).map_or_else(|| default.to_owned(), String::from)
+    };
+    let (limit, folders) =
+        (rest::limit(&value("limit", "1000"))?, rest::flag("folders", &value("folders", "false"))?);
+    let Answer::Listing(page) =
+        ask(&api, Query::List { prefix: value("prefix", ""), from: value("from", ""), limit, folders })
+            .await?
+    else {
+        return Err(Problem::unexpected_reply());
+    };
+    let files: Value =
+        page.files.iter().map(|(name, file)| described(&api, name, file.version, &file.metadata)).collect();
+    Ok(rest::json(&json!({ "files": files, "folders": page.folders, "next": page.next })))
+}
+
+pub(super) async fn change(api: &Api, entry: impl Into<Command>) -> Answered {
+    ask(api, entry).await.map(|_| StatusCode::NO_CONTENT.into_response())
+}
+
+/// The same with one effect, however often the client repeats it under an `Idempotency-Key`.
+async fn change_once(api: &Api, entry: Entry, headers: &HeaderMap) -> Answered {
+    let hash = |key| blake3::hash(&postcard::to_allocvec(&(key, &entry)).unwrap_or_default());
+    let key =
+        rest::request_key(headers)?.map(|key| u64::from_le_bytes(hash(key).as_bytes().as_chunks().0[0]));
+    change(api, Command::Log(seedbed_core_log::Command::Change { entry: entry.into(), key })).await
+}
+
+pub(super) async fn delete(
+    State(api): State<Api>,
+    name: Result<Path<String>, PathRejection>,
+    headers: HeaderMap,
+) -> Answered {
+    let (name, conditions) = (name?.0, Conditions::strict(&headers)?);
+    let delete = |condition| change_once(&api, Entry::Delete(name.clone(), condition), &headers);
+    write_if(&api, &name, &conditions, delete).await
+}
+
+pub(super) async fn rename(
+    State(api): State<Api>,
+    name: Result<Path<String>, PathRejection>,
+    RawQuery(query): RawQuery,
+    caller: Caller,
+    headers: HeaderMap,
+) -> Answered {
+    let to = rest::value(query.as_deref(), "to")
+        .ok_or_else(|| Problem::bad_request("expected the new name in the parameter `to`"))?;
+    caller.require(Level::Write, &to)?;
+    let (name, conditions) = (name?.0, Conditions::strict(&headers)?);
+    let rename =
+        |condition| change_once(&api, Entry::Move(name.clone(), to.to_string(), condition), &headers);
+    write_if(&api, &to, &conditions, rename).await
+}

@@ -1,0 +1,4 @@
+//! The commands for functions.
+
+pub(crate) mod call;
+pub(crate) mod function;

@@ -1,0 +1,46 @@
+//! Replicated keys and values: the registration of the protocol `kv`, its REST resources and its command.
+
+mod commands;
+pub mod rest;
+
+use clap::Subcommand;
+use seedbed_contract::Protocol;
+use seedbed_core_kv::Kv;
+use seedbed_real::Registration;
+use seedbed_real::commands::{Cli, Commands, Done, Heading};
+use seedbed_real::deploy::{Operations, StoredService, StoredVoters};
+use seedbed_runner::run::Registry;
+use seedbed_runtime::store::StoreError;
+use seedbed_system_log::stored::stored_voters;
+
+/// Adds `kv` to a registry.
+#[must_use]
+#[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
+pub fn register(registry: Registry) -> Registry {
+    Registration::default().resources(rest::resources()).operations(&KvOperations).add_to(registry, "kv")
+}
+
+/// The commands of this system.
+#[derive(Debug, Subcommand)]
+#[allow(missing_docs, reason = "a comment on a variant would replace the help of its command")]
+pub enum Command {
+    Kv(commands::Kv),
+}
+
+impl Commands for Command {
+    const HEADING: Heading = Heading::Services;
+
+    fn execute(self, _: &Cli) -> Done {
+        match self {
+            Self::Kv(command) => command.execute(),
+        }
+    }
+}
+
+struct KvOperations;
+
+impl Operations for KvOperations {
+    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
+        stored_voters::<<Kv as Protocol>::Record, _>(stored, Some)
+    }
+}

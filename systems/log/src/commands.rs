@@ -1,0 +1,128 @@
+//! `seedbed members`: who replicates the log of a running cluster.
+
+use clap::{Args, Subcommand};
+use seedbed_real::commands::client::Endpoint;
+use seedbed_real::commands::client::settle;
+use seedbed_real::commands::{Done, Verdict, print};
+use serde_json::{Value, json};
+
+/// List, add and remove the members of a replicated log, while the cluster runs.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples, with the nodes that `seedbed up kv --detach` starts:
+  export SEEDBED_API=http://127.0.0.1:7400 SEEDBED_TOKEN_FILE=.seedbed/kv/token
+  seedbed members list
+  seedbed members remove n2
+  seedbed members add n2
+  seedbed members lead n1
+
+Exit codes:
+  0  done
+  1  the change did not end in time, or another one is under way
+  2  the request is invalid, or the node cannot be reached")]
+pub struct Members {
+    #[command(subcommand)]
+    verb: Verb,
+    /// In a cloud: the service whose log is meant.
+    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access", "files", "cache", "services", "tasks"])]
+    service: String,
+}
+
+#[derive(Debug, Subcommand)]
+enum Verb {
+    /// Print the members, the leader, and how much of the log each one has.
+    List {
+        #[command(flatten)]
+        endpoint: Endpoint,
+        /// Print JSON.
+        #[arg(long)]
+        json: bool,
+    },
+    /// Let a node of the cluster replicate the log. It gets a vote once it has caught up.
+    Add {
+        #[command(flatten)]
+        endpoint: Endpoint,
+        /// The node, such as n3.
+        #[arg(value_parser = node)]
+        node: u32,
+        /// Give the node no vote.
+        #[arg(long)]
+        learner: bool,
+    },
+    /// Take a node out of the log. It stays in the cluster, and forwards requests.
+    Remove {
+        #[command(flatten)]
+        endpoint: Endpoint,
+        /// The node, such as n3.
+        #[arg(value_parser = node)]
+        node: u32,
+    },
+    /// Let a voter lead, for example before the machine of the leader is stopped.
+    Lead {
+        #[command(flatten)]
+        endpoint: Endpoint,
+        /// The node, such as n3.
+        #[arg(value_parser = node)]
+        node: u32,
+    },
+}
+
+/// A node as people write it: `n3` or `3`.
+pub fn node(text: &str) -> Result<u32, String> {
+    text.strip_prefix('n').unwrap_or(text).parse().map_err(|_| "expected a node, such as n3".to_owned())
+}
+
+impl Members {
+    pub(crate) fn execute(&self) -> Done {
+        let path = match self.service.as_str() {
+            "access" => "/api/v1/access/voters",
+            "files" => "/api/v1/storage/voters",
+            "cache" => "/api/v1/cache/voters",
+            "services" => "/api/v1/calls/voters",
+            "tasks" => "/api/v1/hubs/voters",
+            _ => "/api/v1/voters",
+        };
+        settle(match &self.verb {
+            Verb::List { endpoint, json } => list(endpoint, path, *json),
+            Verb::Add { endpoint, node, learner: false } => change(endpoint, path, &json!({ "add": node })),
+            Verb::Add { endpoint, node, .. } => change(endpoint, path, &json!({ "add_learner": node })),
+            Verb::Remove { endpoint, node } => change(endpoint, path, &json!({ "remove": node })),
+            Verb::Lead { endpoint, node } => lead(endpoint, path, *node),
+        })
+    }
+}
+
+fn list(endpoint: &Endpoint, path: &str, json: bool) -> Done {
+    let group = endpoint.client()?.get(path)?;
+    print(&if json { format!("{group}\n") } else { table(&group) })?;
+    Ok(Verdict::Holds)
+}
+
+fn change(endpoint: &Endpoint, path: &str, change: &Value) -> Done {
+    print(&table(&endpoint.client()?.post(path, change)?))?;
+    Ok(Verdict::Holds)
+}
+
+fn lead(endpoint: &Endpoint, path: &str, node: u32) -> Done {
+    endpoint.client()?.post(path, &json!({ "lead": node }))?;
+    print(&format!("n{node} takes over\n"))?;
+    Ok(Verdict::Holds)
+}
+
+/// The members as lines.
+fn table(group: &Value) -> String {
+    let committed = group["committed"].as_u64().unwrap_or_default();
+    let row = |member: &Value| {
+        let role = match (member["node"] == group["leader"], &member["votes"], &member["joining"]) {
+            (true, ..) => "leader",
+            (_, Value::Bool(true), _) => "voter",
+            (.., Value::Bool(true)) => "joining",
+            _ => "learner",
+        };
+        let behind = member["stored"]
+            .as_u64()
+            .map_or_else(|| "unknown".to_owned(), |stored| committed.saturating_sub(stored).to_string());
+        format!("n{:<4}  {role:<8}  {behind}\n", member["node"].to_string())
+    };
+    let rows = group["members"].as_array().into_iter().flatten().map(row);
+    std::iter::once("node   role      entries behind\n".to_owned()).chain(rows).collect()
+}

@@ -1,0 +1,205 @@
+//! `seedbed task`: tasks for the workers of a hub, over the hub's HTTP API.
+
+mod show;
+mod submit;
+mod workflow;
+
+use std::fs;
+use std::io::Write;
+use std::path::PathBuf;
+
+use anyhow::Context;
+use clap::{Args, Subcommand};
+use seedbed_core_tasks::call::MODULE_BYTES_MAX;
+use seedbed_real::commands::client::settle;
+use seedbed_real::commands::client::{Endpoints, plain};
+use seedbed_real::commands::nodes::Nodes;
+use seedbed_real::commands::{Done, Verdict, print};
+use serde_json::Value;
+use ureq::http::Method;
+
+/// Submit tasks to a hub, which lets workers compute them, and read the results.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub struct Tasks {
+    #[command(subcommand)]
+    verb: Verb,
+}
+
+const EXAMPLES: &str = "Examples, with the hub and workers that `seedbed up compute` starts:
+  export SEEDBED_API=http://127.0.0.1:7300 SEEDBED_TOKEN_FILE=.seedbed/compute/token
+  seedbed task submit --program primes --argument 1000000 --wait
+  seedbed task submit --file tasks.json
+  seedbed task submit --workflow montage.json --scale 0.01 --wait
+  seedbed task module program.wasm
+  seedbed task list --stage running
+  seedbed task result 17
+  seedbed events --follow
+
+With several hubs, as in --api http://127.0.0.1:7300 --api http://127.0.0.1:7301, the next one is asked if one is
+down.
+
+Exit codes:
+  0  done
+  1  the task failed or was cancelled, does not exist, or has no answer yet;
+     or the hub is down, or did not answer in time
+  2  the request is invalid, or no hub can be reached";
+
+#[derive(Debug, Subcommand)]
+enum Verb {
+    /// Submit tasks, and print their numbers, or, with --wait, their results.
+    Submit(Box<submit::Submit>),
+    /// Print the stage of a task, and all that the hub knows of it.
+    Status(TaskTarget),
+    /// Print tasks, one per line.
+    List(show::List),
+    /// Cancel a task and all tasks that depend on it.
+    Cancel(Cancel),
+    /// Print the accepted answer of a task, byte for byte.
+    Result(Answer),
+    /// Print the workers, one per line, with their trust and free cores.
+    Workers(show::Workers),
+    /// Store a WebAssembly module at the hub, and print its ID for --module.
+    Module(Module),
+}
+
+#[derive(Args, Debug)]
+struct TaskTarget {
+    #[command(flatten)]
+    hubs: Endpoints,
+    /// Number of the task.
+    task: u64,
+    /// Wait until the task has ended.
+    #[arg(long)]
+    wait: bool,
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Args, Debug)]
+struct Cancel {
+    #[command(flatten)]
+    hubs: Endpoints,
+    /// Number of the task.
+    task: u64,
+    /// Number of the user who submitted the task.
+    #[arg(long, value_name = "NUMBER", default_value_t = 0)]
+    user: u64,
+}
+
+#[derive(Args, Debug)]
+struct Answer {
+    #[command(flatten)]
+    hubs: Endpoints,
+    /// Number of the task.
+    task: u64,
+    /// The file to write. Default: standard output.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+}
+
+#[derive(Args, Debug)]
+struct Module {
+    #[command(flatten)]
+    hubs: Endpoints,
+    /// A WebAssembly module in the binary format, without imports.
+    file: PathBuf,
+}
+
+impl Tasks {
+    pub(crate) fn execute(&self) -> Done {
+        settle(match &self.verb {
+            Verb::Submit(submit) => submit.execute(),
+            Verb::Status(status) => status.execute(),
+            Verb::List(list) => list.execute(),
+            Verb::Cancel(cancel) => cancel.execute(),
+            Verb::Result(answer) => answer.execute(),
+            Verb::Workers(workers) => workers.execute(),
+            Verb::Module(module) => module.execute(),
+        })
+    }
+}
+
+impl TaskTarget {
+    fn execute(&self) -> Done {
+        let mut hubs = Nodes::new(&self.hubs)?;
+        let task = match self.wait {
+            true => ended(&mut hubs, self.task)?,
+            false => hubs.get(&format!("/api/v1/tasks/{}", self.task))?,
+        };
+        match self.json {
+            true => print(&format!("{task}\n"))?,
+            false => print(&show::lines(&task))?,
+        }
+        Ok(Verdict::Holds)
+    }
+}
+
+impl Cancel {
+    fn execute(&self) -> Done {
+        let path = format!("/api/v1/tasks/{}?user={}", self.task, self.user);
+        let mut hubs = Nodes::new(&self.hubs)?;
+        let answer = hubs.ask(|hub| hub.send(Method::DELETE, &path, &[], ""));
+        if hubs.has_repeated() && answer.as_ref().is_err_and(|error| error.status == Some(409)) {
+            // The first request may have cancelled it, and its answer got lost with the hub.
+            let task = hubs.get(&format!("/api/v1/tasks/{}", self.task))?;
+            if task["stage"] == "cancelled" && (self.user == 0 || task["user"] == self.user) {
+                return Ok(Verdict::Holds);
+            }
+        }
+        answer?;
+        Ok(Verdict::Holds)
+    }
+}
+
+impl Answer {
+    fn execute(&self) -> Done {
+        let path = format!("/api/v1/tasks/{}/result", self.task);
+        let answer = Nodes::new(&self.hubs)?.ask(|hub| hub.download(&path))?;
+        match &self.out {
+            Some(file) => {
+                fs::write(file, answer).with_context(|| format!("cannot write {}", file.display()))?
+            }
+            None => std::io::stdout()
+                .lock()
+                .write_all(&answer)
+                .context("cannot write the answer to standard output")?,
+        }
+        Ok(Verdict::Holds)
+    }
+}
+
+impl Module {
+    fn execute(&self) -> Done {
+        let module = fs::read(&self.file).with_context(|| format!("cannot read {}", self.file.display()))?;
+        // A hub ends the connection as soon as a body is too long.
+        if module.len() > MODULE_BYTES_MAX {
+            let most = MODULE_BYTES_MAX >> 20;
+            anyhow::bail!("{} is too long: a module has at most {most} MiB", self.file.display());
+        }
+        let headers = [("Content-Type", "application/wasm")];
+        let answer = Nodes::new(&self.hubs)?
+            .ask(|hub| hub.send_bytes(Method::POST, "/api/v1/modules", &headers, &module))?;
+        print(&format!("{}\n", plain(answer.json()?["module"].as_str().unwrap_or_default())))?;
+        Ok(Verdict::Holds)
+    }
+}
+
+/// The stages in which a task's life is over.
+const FINAL: [&str; 3] = ["validated", "failed", "cancelled"];
+
+/// Waits for the end of a task.
+fn ended(hubs: &mut Nodes, task: u64) -> anyhow::Result<Value> {
+    loop {
+        let status = hubs.get(&format!("/api/v1/tasks/{task}?wait=true"))?;
+        match status["stage"].as_str() {
+            Some(stage) if FINAL.contains(&stage) => return Ok(status),
+            Some(_) => {}
+            None => anyhow::bail!(
+                "the answer of {} has no stage for task {task}: check that the address is that of a hub",
+                hubs.base()
+            ),
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Tasks: the registration of the protocol `scheduler`, its REST resources, its command, and the programs that compute tasks.
+
+mod commands;
+pub mod compute;
+pub mod rest;
+
+use clap::Subcommand;
+use seedbed_core_tasks::cluster::Record;
+use seedbed_real::Registration;
+use seedbed_real::commands::{Cli, Commands, Done, Heading};
+use seedbed_real::deploy::{Operations, StoredService, StoredVoters};
+use seedbed_runner::run::Registry;
+use seedbed_runtime::store::StoreError;
+use seedbed_system_log::stored::stored_voters;
+
+/// Adds `scheduler` to a registry.
+#[must_use]
+#[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
+pub fn register(registry: Registry) -> Registry {
+    Registration::default()
+        .resources(rest::resources())
+        .jobs(rest::services())
+        .operations(&HubOperations)
+        .add_to(registry, "scheduler")
+}
+
+/// The commands of this system.
+#[derive(Debug, Subcommand)]
+#[allow(missing_docs, reason = "a comment on a variant would replace the help of its command")]
+pub enum Command {
+    Task(commands::Tasks),
+}
+
+impl Commands for Command {
+    const HEADING: Heading = Heading::Services;
+
+    fn execute(self, _: &Cli) -> Done {
+        match self {
+            Self::Task(command) => command.execute(),
+        }
+    }
+}
+
+struct HubOperations;
+
+impl Operations for HubOperations {
+    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
+        stored_voters(stored, |record: Record| match record {
+            Record::Log(record) => Some(record),
+            _ => None,
+        })
+    }
+
+    fn has_hubs(&self) -> bool {
+        true
+    }
+}

@@ -1,0 +1,251 @@
+//! Handlers of the operations on tasks, modules and workers.
+
+use std::time::Duration;
+
+use axum::extract::rejection::PathRejection;
+use axum::extract::{Path, Request, State};
+use axum::http::{StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use seedbed_contract::users::Level;
+use seedbed_core_tasks::call::MODULE_BYTES_MAX;
+use seedbed_core_tasks::cluster::{Cluster, Command, Refusal, Reply, TaskStatus};
+use seedbed_core_tasks::hub::{TaskId, TaskStage, UserId};
+use seedbed_runtime::http::{ApiState, Caller, NodeError, Problem, rest};
+use serde_json::{Value, json};
+
+use super::{answers, errors, submission};
+
+/// How long a request waits for tasks to end at most: less than a node may take for one command.
+pub const WAIT_MAX: Duration = Duration::from_secs(8);
+
+/// Tasks of a page where nothing else is asked.
+const LIMIT: u32 = 100;
+/// Another thread reads longer submissions, because this one may carry heartbeats.
+const READ_IN_PLACE_MAX: usize = 256 << 10;
+
+pub(super) type TaskPath = Result<Path<String>, PathRejection>;
+type Answer = Result<Response, Problem>;
+
+/// The task that a path names.
+fn named(path: TaskPath) -> Result<TaskId, Problem> {
+    let Path(text) = path?;
+    rest::natural("the task", &text).map(TaskId)
+}
+
+/// The parameters in a query string.
+struct Query {
+    wait: bool,
+    user: Option<UserId>,
+    stage: Option<String>,
+    from: TaskId,
+    limit: u32,
+}
+
+impl Query {
+    fn read(text: Option<&str>, known: &[&str]) -> Result<Self, Problem> {
+        let mut query = Self { wait: false, user: None, stage: None, from: TaskId(0), limit: LIMIT };
+        for (name, value) in rest::pairs(text, known)? {
+            match name.as_ref() {
+                "wait" => query.wait = rest::flag(&name, &value)?,
+                "user" => query.user = Some(UserId(rest::natural("`user`:", &value)?)),
+                "from" => query.from = TaskId(rest::natural("`from`:", &value)?),
+                "limit" => query.limit = rest::limit(&value)?,
+                _ => query.stage = Some(value.into_owned()),
+            }
+        }
+        Ok(query)
+    }
+}
+
+/// The user for whom a caller acts. Without a number, or with 0, users act for themselves.
+fn acting_for(caller: &Caller, named: Option<UserId>) -> Result<UserId, Problem> {
+    let own = UserId(caller.user().map_or(0, |user| user.number));
+    match named.filter(|named| named.0 != 0 && *named != own) {
+        Some(other) => caller.require(Level::Admin, "").map(|()| other),
+        None => Ok(own),
+    }
+}
+
+/// To a user, the tasks of others do not exist.
+fn visible(caller: &Caller, status: TaskStatus) -> Result<TaskStatus, Problem> {
+    match caller.may(Level::Admin, "") || acting_for(caller, None)? == status.user {
+        true => Ok(status),
+        false => Err(errors::unexpected(Reply::Refused(Refusal::NoTask(status.task)))),
+    }
+}
+
+pub(super) async fn submit(State(api): State<ApiState<Cluster>>, caller: Caller, request: Request) -> Answer {
+    let Query { wait, user, .. } = Query::read(request.uri().query(), &["wait", "user"])?;
+    let key = rest::request_key(request.headers())?.map(str::to_owned);
+    let payload = api.body(request, &["application/json"], submission::BODY_MAX).await?;
+    let is_long = payload.bytes.len() > READ_IN_PLACE_MAX;
+    let read = move || submission::read(&{ payload }.bytes);
+    let (tasks, edges) = match is_long {
+        true => tokio::task::spawn_blocking(read)
+            .await
+            .map_err(|error| NodeError::Failed(error.to_string()))??,
+        false => read()?,
+    };
+    let user = acting_for(&caller.confirmed().await?, user)?;
+    // The ids come first, even to who waits: the end may be further away than an answer may be.
+    let command = match key {
+        None => Command::Submit { user, tasks, edges, wait: false },
+        Some(key) => Command::SubmitOnce { user, key, tasks, edges },
+    };
+    let (first, count) = match api.ask(command).await? {
+        Reply::Submitted { first, count } => (first, count),
+        other => return Err(errors::unexpected(other)),
+    };
+    let taken =
+        (StatusCode::CREATED, rest::json(&json!({ "first": first.0, "count": count }))).into_response();
+    if !wait {
+        return Ok(taken);
+    }
+    // They are taken, whatever comes of the waiting: an error would make the client send them again.
+    Ok(outcome(&api, user, first, count).await.unwrap_or(taken))
+}
+
+/// What came of tasks that were taken together.
+async fn outcome(api: &ApiState<Cluster>, user: UserId, first: TaskId, count: u32) -> Answer {
+    let last = ended(api, (first.0..).take(count as usize).map(TaskId)).await?;
+    let status = if count == 0 || last.is_some() { StatusCode::OK } else { StatusCode::ACCEPTED };
+    if count == 1 {
+        let tasks = [answers::task_with_answer(&found(api, last, first).await?)];
+        return Ok((status, rest::json(&json!({ "tasks": tasks, "next": null }))).into_response());
+    }
+    page(api, status, Command::List { from: first, limit: count, user: Some(user), stage: None }).await
+}
+
+/// Waits for tasks to end, but not for ever; how the last one is once all have.
+async fn ended(
+    api: &ApiState<Cluster>,
+    tasks: impl Iterator<Item = TaskId>,
+) -> Result<Option<TaskStatus>, Problem> {
+    let all = async {
+        let mut last = None;
+        for task in tasks {
+            last = match api.ask(Command::Await { task }).await? {
+                Reply::Task(status) if status.stage.is_final() => Some(*status),
+                // Too many wait: it is told how the task is instead.
+                Reply::Task(_) => return Ok(None),
+                other => return Err(errors::unexpected(other)),
+            };
+        }
+        Ok(last)
+    };
+    tokio::time::timeout(WAIT_MAX, all).await.unwrap_or(Ok(None))
+}
+
+/// How a task is, unless that was told already.
+async fn found(
+    api: &ApiState<Cluster>,
+    told: Option<TaskStatus>,
+    task: TaskId,
+) -> Result<TaskStatus, Problem> {
+    match told {
+        Some(status) => Ok(status),
+        None => find(api, task).await,
+    }
+}
+
+async fn find(api: &ApiState<Cluster>, task: TaskId) -> Result<TaskStatus, Problem> {
+    match api.ask(Command::Status { task }).await? {
+        Reply::Task(status) => Ok(*status),
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+async fn page(api: &ApiState<Cluster>, status: StatusCode, command: Command) -> Answer {
+    match api.ask(command).await? {
+        Reply::Tasks { tasks, next } => {
+            let tasks: Vec<Value> = tasks.iter().map(answers::task).collect();
+            Ok((status, rest::json(&json!({ "tasks": tasks, "next": next.map(|next| next.0) })))
+                .into_response())
+        }
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+pub(super) async fn list(State(api): State<ApiState<Cluster>>, caller: Caller, uri: Uri) -> Answer {
+    let asked = Query::read(uri.query(), &["from", "limit", "user", "stage"])?;
+    let Query { from, limit, user, stage, .. } = asked;
+    let user = if caller.may(Level::Admin, "") { user } else { Some(acting_for(&caller, user)?) };
+    page(&api, StatusCode::OK, Command::List { from, limit, user, stage }).await
+}
+
+pub(super) async fn status(
+    State(api): State<ApiState<Cluster>>,
+    caller: Caller,
+    path: TaskPath,
+    uri: Uri,
+) -> Answer {
+    let task = named(path)?;
+    let has_ended = match Query::read(uri.query(), &["wait"])?.wait {
+        true => ended(&api, std::iter::once(task)).await?,
+        false => None,
+    };
+    let status = visible(&caller, found(&api, has_ended, task).await?)?;
+    Ok(rest::json(&answers::task_with_answer(&status)))
+}
+
+pub(super) async fn result(State(api): State<ApiState<Cluster>>, caller: Caller, path: TaskPath) -> Answer {
+    let task = named(path)?;
+    let status = visible(&caller, find(&api, task).await?)?;
+    let reason = status.reason();
+    match (status.stage, status.answer) {
+        (TaskStage::Validated(_), Some(answer)) => {
+            Ok(([(header::CONTENT_TYPE, "application/octet-stream")], answer).into_response())
+        }
+        (stage, _) => {
+            let why = match stage {
+                TaskStage::Failed(_) => format!("failed: {}", reason.unwrap_or_default()),
+                TaskStage::Validated(_) => "validated, but the hub no longer has its answer".into(),
+                TaskStage::Cancelled => "cancelled".into(),
+                other => format!("{}, and has no answer yet", other.name()),
+            };
+            Err(Problem::new(StatusCode::CONFLICT, format!("task {} is {why}", task.0)))
+        }
+    }
+}
+
+pub(super) async fn cancel(
+    State(api): State<ApiState<Cluster>>,
+    caller: Caller,
+    path: TaskPath,
+    uri: Uri,
+) -> Answer {
+    let task = named(path)?;
+    let user = acting_for(&caller, Query::read(uri.query(), &["user"])?.user)?;
+    match api.ask(Command::Cancel { user, task }).await? {
+        Reply::Cancelled => Ok(StatusCode::NO_CONTENT.into_response()),
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+pub(super) async fn workers(State(api): State<ApiState<Cluster>>) -> Answer {
+    match api.ask(Command::Workers).await? {
+        Reply::Workers(workers) => {
+            let workers: Vec<Value> = workers.iter().map(answers::worker).collect();
+            Ok(rest::json(&json!({ "workers": workers })))
+        }
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+pub(super) async fn summary(State(api): State<ApiState<Cluster>>) -> Answer {
+    match api.ask(Command::Summary).await? {
+        Reply::Summary(summary) => Ok(rest::json(&answers::summary(&summary))),
+        other => Err(errors::unexpected(other)),
+    }
+}
+
+pub(super) async fn store(State(api): State<ApiState<Cluster>>, request: Request) -> Answer {
+    let payload = api.body(request, &["application/wasm"], MODULE_BYTES_MAX).await?;
+    match api.ask(Command::Store { module: payload.bytes.clone() }).await? {
+        Reply::Stored { module } => {
+            Ok((StatusCode::CREATED, rest::json(&json!({ "module": answers::module(module) })))
+                .into_response())
+        }
+        other => Err(errors::unexpected(other)),
+    }
+}

@@ -1,0 +1,47 @@
+//! The users of a cloud: the registration of the protocol `access`, its REST resources and its command.
+
+pub mod commands;
+pub mod encryption;
+pub mod rest;
+
+use clap::Subcommand;
+use seedbed_contract::Protocol;
+use seedbed_core_users::{Access, NAME};
+use seedbed_real::Registration;
+use seedbed_real::commands::{Cli, Commands, Done, Heading};
+use seedbed_real::deploy::{Operations, StoredService, StoredVoters};
+use seedbed_runner::run::Registry;
+use seedbed_runtime::store::StoreError;
+use seedbed_system_log::stored::stored_voters;
+
+/// Adds `access` to a registry.
+#[must_use]
+#[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
+pub fn register(registry: Registry) -> Registry {
+    Registration::default().resources(rest::resources()).operations(&UsersOperations).add_to(registry, NAME)
+}
+
+/// The commands of this system.
+#[derive(Debug, Subcommand)]
+#[allow(missing_docs, reason = "a comment on a variant would replace the help of its command")]
+pub enum Command {
+    User(commands::Users),
+}
+
+impl Commands for Command {
+    const HEADING: Heading = Heading::Services;
+
+    fn execute(self, _: &Cli) -> Done {
+        match self {
+            Self::User(command) => command.execute(),
+        }
+    }
+}
+
+struct UsersOperations;
+
+impl Operations for UsersOperations {
+    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
+        stored_voters::<<Access as Protocol>::Record, _>(stored, Some)
+    }
+}

@@ -1,0 +1,289 @@
+//! What the outside has of a node.
+
+use std::fmt;
+use std::ops::Deref;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+use seedbed_contract::{Members, Protocol};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::{AbortHandle, JoinError};
+
+use super::Counters;
+use crate::store::StoreError;
+
+/// One life of a node as its protocol's clients see it. It is a [`LifeHandle`], too. Dropping it changes
+/// nothing.
+pub struct Handle<P: Protocol> {
+    life: LifeHandle,
+    ask: mpsc::Sender<CommandRequest<P>>,
+    limit: Duration,
+    pub(crate) config: Arc<P::Config>,
+}
+
+/// One life of a node, whatever its protocol. Clones are the same life; dropping them changes nothing.
+#[derive(Clone)]
+pub struct LifeHandle {
+    /// Few and small, from whoever runs the node, and taken before all else: hence without a bound.
+    control: mpsc::UnboundedSender<Control>,
+    counters: Arc<Mutex<Counters>>,
+    ended: watch::Receiver<Option<ExitReason>>,
+    task: Arc<OnceLock<AbortHandle>>,
+}
+
+/// Derived, it would ask the protocol for it.
+impl<P: Protocol> Clone for Handle<P> {
+    fn clone(&self) -> Self {
+        Self {
+            life: self.life.clone(),
+            ask: self.ask.clone(),
+            limit: self.limit,
+            config: Arc::clone(&self.config),
+        }
+    }
+}
+
+impl<P: Protocol> Deref for Handle<P> {
+    type Target = LifeHandle;
+    fn deref(&self) -> &LifeHandle {
+        self.life()
+    }
+}
+
+impl<P: Protocol> fmt::Debug for Handle<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Handle").field("life", &self.life).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for LifeHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LifeHandle").field("ended", &*self.ended.borrow()).finish_non_exhaustive()
+    }
+}
+
+/// What whoever runs a node wants of it.
+#[derive(Debug)]
+pub(super) enum Control {
+    Members(Members),
+    Pause,
+    Resume,
+    Jump(i64),
+    Drift(i64),
+    Speak(u16),
+    FillDisk(bool),
+    Stop,
+}
+
+/// A command, and where its reply goes.
+pub(super) struct CommandRequest<P: Protocol> {
+    pub(super) command: P::Command,
+    pub(super) reply: oneshot::Sender<Result<P::Reply, CommandError>>,
+}
+
+/// Why a command has no reply.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum CommandError {
+    /// It was not answered in time. Nobody knows whether it was carried out.
+    #[error("the node did not reply in time")]
+    TimedOut,
+    /// The life of the node is over. Nobody knows whether it was carried out.
+    #[error("the node stopped before it replied")]
+    Ended,
+    /// The disk had no room for what the command writes. The node may write it later.
+    #[error("the disk of the node is full")]
+    DiskFull,
+}
+
+/// Why a command has no reply, for those who must know whether it may have had an effect.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Unanswered {
+    /// The life of the node was over before it got the command. The command has had no effect.
+    Undelivered,
+    /// The node may have got the command.
+    Delivered(CommandError),
+}
+
+/// Why a life is over.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum ExitReason {
+    /// It was stopped, and all that waited has left.
+    #[error("stopped")]
+    Stopped,
+    /// It was killed.
+    #[error("killed")]
+    Killed,
+    /// The disk failed, or is damaged: nobody knows what of the last writes is durable.
+    #[error("{0}")]
+    Disk(Arc<StoreError>),
+    /// A record of the log is none of this protocol.
+    #[error(
+        "cannot decode record {place} of the log: it is damaged, or from another version of the protocol"
+    )]
+    Undecodable {
+        /// Its place in the log, from zero.
+        place: usize,
+    },
+    /// The link closed by itself.
+    #[error("the link to the other nodes closed unexpectedly")]
+    Unlinked,
+    /// The protocol panicked.
+    #[error("the protocol panicked: {0}")]
+    Panicked(String),
+    /// The system lacks what a life needs.
+    #[error("cannot start: {0}")]
+    Equipment(Arc<std::io::Error>),
+}
+
+impl ExitReason {
+    pub(super) fn from_join(error: JoinError) -> Self {
+        match error.try_into_panic() {
+            Err(_) => Self::Killed,
+            Ok(panic) => {
+                let text = panic.downcast_ref::<&str>().map(ToString::to_string);
+                Self::Panicked(text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_default())
+            }
+        }
+    }
+}
+
+impl<P: Protocol> Handle<P> {
+    pub(super) fn new(
+        life: LifeHandle,
+        ask: mpsc::Sender<CommandRequest<P>>,
+        limit: Duration,
+        config: Arc<P::Config>,
+    ) -> Self {
+        Self { life, ask, limit, config }
+    }
+
+    /// The life without the protocol's types.
+    #[must_use]
+    pub const fn life(&self) -> &LifeHandle {
+        &self.life
+    }
+
+    /// Asks something of the node. While too much waits there, this waits, too.
+    ///
+    /// # Errors
+    /// If there is no answer within the knob `command`, or the life ends before.
+    pub async fn command(&self, command: P::Command) -> Result<P::Reply, CommandError> {
+        self.command_within(self.limit, command).await
+    }
+
+    /// The same, if this time is shorter than the knob.
+    ///
+    /// # Errors
+    /// As of [`command`](Self::command).
+    pub async fn command_within(
+        &self,
+        limit: Duration,
+        command: P::Command,
+    ) -> Result<P::Reply, CommandError> {
+        self.deliver(self.bounded(limit), command).await.map_err(|unanswered| match unanswered {
+            Unanswered::Undelivered => CommandError::Ended,
+            Unanswered::Delivered(error) => error,
+        })
+    }
+
+    /// This time, or the knob `command` if that is shorter.
+    pub(crate) fn bounded(&self, limit: Duration) -> Duration {
+        limit.min(self.limit)
+    }
+
+    /// Gives the node a command, and waits so long for the reply, whatever the knob says.
+    pub(crate) async fn deliver(&self, limit: Duration, command: P::Command) -> Result<P::Reply, Unanswered> {
+        let (reply, answer) = oneshot::channel();
+        let answered = async {
+            self.ask.send(CommandRequest { command, reply }).await.map_err(|_| Unanswered::Undelivered)?;
+            answer.await.unwrap_or(Err(CommandError::Ended)).map_err(Unanswered::Delivered)
+        };
+        let late = Unanswered::Delivered(CommandError::TimedOut);
+        tokio::time::timeout(limit, answered).await.unwrap_or(Err(late))
+    }
+}
+
+impl LifeHandle {
+    pub(super) fn new(
+        control: mpsc::UnboundedSender<Control>,
+        counters: Arc<Mutex<Counters>>,
+        ended: watch::Receiver<Option<ExitReason>>,
+    ) -> Self {
+        Self { control, counters, ended, task: Arc::default() }
+    }
+
+    pub(super) fn attach(&self, task: AbortHandle) {
+        let _ = self.task.set(task);
+    }
+
+    /// Tells the node who belongs to the system now.
+    pub fn members(&self, members: Members) {
+        self.control(Control::Members(members));
+    }
+
+    /// Stops the node where it stands: it takes nothing in and gives nothing out until
+    /// [`resume`](Self::resume). Its disk and its connections work on.
+    pub fn pause(&self) {
+        self.control(Control::Pause);
+    }
+
+    /// Lets a paused node go on.
+    pub fn resume(&self) {
+        self.control(Control::Resume);
+    }
+
+    /// Lets its wall clock jump by so many nanoseconds.
+    pub fn jump(&self, by: i64) {
+        self.control(Control::Jump(by));
+    }
+
+    /// Lets its clocks run so many parts per billion faster than the machine's.
+    pub fn drift(&self, ppb: i64) {
+        self.control(Control::Drift(ppb));
+    }
+
+    /// Lets the disk have no room for records from now on, or have room again.
+    pub fn fill_disk(&self, is_full: bool) {
+        self.control(Control::FillDisk(is_full));
+    }
+
+    /// Tells the node that all members read this version of the protocol now.
+    pub fn speak(&self, version: u16) {
+        self.control(Control::Speak(version));
+    }
+
+    /// Ends the life at once: what waits is lost, the link is torn down.
+    pub fn kill(&self) {
+        if let Some(task) = self.task.get() {
+            task.abort();
+        }
+    }
+
+    /// Ends the life in good order: the node takes nothing in any more, what waits for the disk leaves,
+    /// outboxes empty, all within the knob `stop`. A paused node stops, too.
+    pub async fn stop(&self) -> ExitReason {
+        self.control(Control::Stop);
+        self.ended().await
+    }
+
+    /// What the node has done so far; at most a batch of inputs late.
+    #[must_use]
+    pub fn counters(&self) -> Counters {
+        *self.counters.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits for the end of the life: by then the store is closed, and the watchers know.
+    pub async fn ended(&self) -> ExitReason {
+        let mut ended = self.ended.clone();
+        match ended.wait_for(Option::is_some).await {
+            Ok(end) => end.clone().unwrap_or(ExitReason::Killed),
+            // The runtime shuts down.
+            Err(_) => ExitReason::Killed,
+        }
+    }
+
+    fn control(&self, control: Control) {
+        // After the end of the life there is nobody to hear it.
+        let _ = self.control.send(control);
+    }
+}

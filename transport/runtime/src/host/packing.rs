@@ -1,0 +1,116 @@
+//! The threads for packed blobs: one writes with group commit, one reads. Neither delays a sync of the log.
+
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use seedbed_contract::{BlobId, BlobInput, Tag};
+
+use super::disk::{BlobTask, Report, Shared};
+use crate::store::StoreError;
+use crate::store::pack::Pack;
+
+/// The most tasks before a sync.
+const BATCH: usize = 256;
+/// While several clients write blobs up to this size, the writer waits for more of them, for as long as its last commit took.
+const SHORT: usize = 256 << 10;
+const DELAY_MAX: Duration = Duration::from_millis(2);
+/// The pause before another attempt to read, or to free room.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// The node's side of the threads, which end with it.
+pub(super) struct Packing {
+    pub(super) pack: Arc<Pack>,
+    writes: Sender<BlobTask>,
+    reads: Sender<(Tag, BlobId)>,
+}
+
+impl Packing {
+    /// Also returns the thread that writes. The store must stay locked until it has ended.
+    pub(super) fn start(pack: Pack, shared: &Arc<Shared>) -> io::Result<(Self, thread::JoinHandle<()>)> {
+        let (pack, (writes, tasks), (reads, loads)) = (Arc::new(pack), channel(), channel());
+        let [writer, reader] = [(); 2].map(|()| (Arc::clone(&pack), Arc::clone(shared)));
+        thread::Builder::new()
+            .name("pack-read".into())
+            .spawn(move || loads.iter().for_each(|(tag, id)| read(&reader.0, &reader.1, tag, id)))?;
+        let thread = thread::Builder::new().name("pack-write".into()).spawn(move || {
+            if let Err(error) = write(&writer.0, &writer.1, &tasks) {
+                writer.1.report(Report::Failed(error));
+            }
+        })?;
+        Ok((Self { pack, writes, reads }, thread))
+    }
+
+    /// If a thread is gone, it has reported why, and the life ends.
+    pub(super) fn submit(&self, task: BlobTask) {
+        match task {
+            BlobTask::Load { tag, id } => _ = self.reads.send((tag, id)),
+            task => _ = self.writes.send(task),
+        }
+    }
+}
+
+fn read(pack: &Pack, shared: &Shared, tag: Tag, id: BlobId) {
+    let loaded = match pack.load(id) {
+        Err(StoreError::Failed { .. }) => {
+            thread::sleep(PAUSE);
+            pack.load(id)
+        }
+        loaded => loaded,
+    };
+    shared.report(match loaded {
+        Ok(Some(blob)) => Report::Blob(BlobInput::Loaded { tag, blob }),
+        Ok(None) => Report::Blob(BlobInput::Missing { tag, id }),
+        Err(StoreError::Damaged { .. }) => Report::Blob(BlobInput::Damaged { tag, id }),
+        Err(error) => Report::Failed(error),
+    });
+}
+
+fn write(pack: &Pack, shared: &Shared, tasks: &Receiver<BlobTask>) -> Result<(), StoreError> {
+    let (mut batch, mut delay) = (Vec::new(), Duration::ZERO);
+    loop {
+        // What cannot be freed is listed again in the next life, which deletes it anew.
+        let pause = if pack.reclaim().unwrap_or(false) { Duration::ZERO } else { PAUSE };
+        if batch.is_empty() {
+            match tasks.recv_timeout(pause) {
+                Err(RecvTimeoutError::Disconnected) => return Ok(()),
+                first => batch.extend(first.ok()),
+            }
+        }
+        thread::sleep(delay);
+        batch.extend(tasks.try_iter().take(BATCH));
+        let bytes: usize = batch.iter().map(BlobTask::size).sum();
+        let began = Instant::now();
+        let stored = commit(pack, shared, std::mem::take(&mut batch))?;
+        batch.extend(tasks.try_recv().ok());
+        // One client never waits for company, and neither do long blobs, whose sync is worth its time.
+        let has_company = stored > 0 && stored + batch.len() > 1 && bytes / stored <= SHORT;
+        delay = if has_company { began.elapsed().min(DELAY_MAX) } else { Duration::ZERO };
+    }
+}
+
+/// Carries out tasks with one sync. Returns the number of blobs among them.
+fn commit(pack: &Pack, shared: &Shared, tasks: Vec<BlobTask>) -> Result<usize, StoreError> {
+    let mut results = Vec::new();
+    for task in tasks {
+        match task {
+            BlobTask::Store { tag, blob, caching } => {
+                let stored = if shared.is_full() { Err(StoreError::Full) } else { pack.put(&blob, caching) };
+                results.push(match stored {
+                    Ok(()) => BlobInput::Stored { tag, id: blob.id() },
+                    Err(StoreError::Full) => BlobInput::Refused { tag, id: blob.id() },
+                    Err(error) => return Err(error),
+                })
+            }
+            BlobTask::Drop { id } => pack.remove(id),
+            BlobTask::Load { .. } | BlobTask::Show { .. } => {}
+        }
+    }
+    if !results.is_empty() {
+        pack.sync()?;
+    }
+    let count = results.len();
+    results.into_iter().for_each(|news| shared.report(Report::Blob(news)));
+    Ok(count)
+}

@@ -1,0 +1,196 @@
+//! How a life begins.
+
+use std::collections::{HashMap, VecDeque};
+use std::pin::Pin;
+use std::sync::{Arc, Mutex};
+
+use ring::rand::{SecureRandom, SystemRandom};
+use seedbed_contract::{Keys, Members, NodeId, Protocol, Subject};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::AbortHandle;
+
+use super::disk::Disk;
+use super::gate::Gate;
+use super::handle::{ExitReason, Handle, LifeHandle};
+use super::jobs::{JobLimits, Jobs, Services};
+use super::lazy::LazyRecords;
+use super::node::{Inbox, Node, Watcher};
+use super::timers::Timers;
+use super::{Counters, Watch};
+use crate::Limits;
+use crate::clock::{Alarm, Clock, Skew};
+use crate::link::Link;
+use crate::store::{OpenedStore, Store};
+
+/// What a host is to know of its node.
+pub struct Setup<P: Protocol> {
+    /// Which node it is.
+    pub me: NodeId,
+    /// The protocol's configuration.
+    pub config: Arc<P::Config>,
+    /// Who belongs to the system, if that is to be told when the life begins.
+    pub members: Option<Members>,
+    /// JobLimits and times.
+    pub limits: Limits,
+    /// The run key of this life: its draws follow from it. Drawn from the operating system if none is given.
+    pub key: Option<[u8; 32]>,
+    /// Who does its jobs.
+    pub services: Services<P>,
+    /// How its clocks are wrong.
+    pub skew: Skew,
+    /// The version of the protocol that all members read.
+    pub version: u16,
+}
+
+impl<P: Subject> Setup<P> {
+    /// A node with its protocol's own services, the default limits, a key from the operating system and true
+    /// clocks.
+    #[must_use]
+    pub fn new(me: NodeId, config: Arc<P::Config>) -> Self {
+        let (limits, services, skew) = (Limits::default(), Services::registered(), Skew::default());
+        Self { me, config, members: None, limits, key: None, services, skew, version: P::VERSION }
+    }
+}
+
+impl<P: Protocol> std::fmt::Debug for Setup<P> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        // No configuration, which need not be printable, and no key, which is a secret.
+        f.debug_struct("Setup").field("me", &self.me).field("limits", &self.limits).finish_non_exhaustive()
+    }
+}
+
+/// Begins a life of a node. What is wrong at the start ends it at once: see [`LifeHandle::ended`].
+///
+/// # Panics
+/// Outside a tokio runtime.
+pub fn start<P: Protocol>(
+    setup: Setup<P>,
+    link: impl Link,
+    opened: OpenedStore<impl Store>,
+    watch: impl Watch<P>,
+) -> Handle<P> {
+    let OpenedStore { store, log, life } = opened;
+    begin(setup, Box::new(link), OpenedStore { store: Box::new(store), log, life }, Box::new(watch))
+}
+
+/// Compiled once for each protocol, whatever it stands on.
+fn begin<P: Protocol>(
+    setup: Setup<P>,
+    link: Box<dyn Link>,
+    opened: OpenedStore<Box<dyn Store>>,
+    watch: Box<dyn Watch<P>>,
+) -> Handle<P> {
+    let (control, controls) = mpsc::unbounded_channel();
+    let (ask, asks) = mpsc::channel(setup.limits.inbox_max.max(1));
+    let (ended, is_ended) = watch::channel(None);
+    let counters = Arc::new(Mutex::new(Counters::default()));
+    let inbox = Inbox { controls, asks, _control: control.clone(), _ask: ask.clone() };
+    let handle = Handle::new(
+        LifeHandle::new(control, Arc::clone(&counters), is_ended),
+        ask,
+        setup.limits.command.into(),
+        Arc::clone(&setup.config),
+    );
+    match equip(setup, link, opened, watch, inbox, counters) {
+        Err(end) => drop(ended.send(Some(end))),
+        Ok((node, log, closed)) => handle.attach(run(Box::pin(node.live(log)), closed, ended)),
+    }
+    handle
+}
+
+/// Runs a life as a task, and tells of its end.
+fn run(
+    life: Pin<Box<dyn Future<Output = ExitReason> + Send>>,
+    closed: oneshot::Receiver<()>,
+    ended: watch::Sender<Option<ExitReason>>,
+) -> AbortHandle {
+    let task = tokio::spawn(life);
+    let abort = task.abort_handle();
+    tokio::spawn(async move {
+        let end = task.await.unwrap_or_else(ExitReason::from_join);
+        // The store is closed before anybody hears that the life is over, so that the next may open it.
+        let _ = closed.await;
+        let _ = ended.send(Some(end));
+    });
+    abort
+}
+
+/// The record of [`Protocol::start_record`] as a store holds it, for the end of [`OpenedStore::log`].
+#[must_use]
+pub fn encoded_start_record<P: Protocol>(occasion: seedbed_contract::Occasion) -> Option<Vec<u8>> {
+    postcard::to_allocvec(&P::start_record(occasion)?).ok()
+}
+
+type PreparedNode<P> = (Node<P>, Vec<<P as Protocol>::Record>, oneshot::Receiver<()>);
+
+/// Puts together what a node needs.
+fn equip<P: Protocol>(
+    setup: Setup<P>,
+    link: Box<dyn Link>,
+    opened: OpenedStore<Box<dyn Store>>,
+    mut watch: Box<dyn Watch<P>>,
+    inbox: Inbox<P>,
+    shared: Arc<Mutex<Counters>>,
+) -> Result<PreparedNode<P>, ExitReason> {
+    let Setup { me, config, members, limits, key, services, skew, version } = setup;
+    let OpenedStore { store, log, life } = opened;
+    // Each record gives back its bytes at once, so that a long log takes no more memory than necessary.
+    let log = log
+        .into_iter()
+        .enumerate()
+        .map(|(place, (_, record))| {
+            postcard::from_bytes(&record).map_err(|_| ExitReason::Undecodable { place })
+        })
+        .collect::<Result<Vec<P::Record>, _>>()?;
+    let key = key.map_or_else(draw_key, Ok)?;
+    let keys = Keys::new(key);
+    let alarm = Alarm::new().map_err(|error| ExitReason::Equipment(Arc::new(error)))?;
+    let (disk, closed) = Disk::new(store).map_err(|error| ExitReason::Equipment(Arc::new(error)))?;
+    let job_limits =
+        JobLimits { running: limits.jobs_max, waiting: limits.jobs_waiting_max, time: limits.job.into() };
+    watch.up(me, life, &key);
+    let node = Node {
+        protocol: link.protocol(),
+        link,
+        state: P::boot(&config, me),
+        me,
+        life,
+        clock: Clock::new(&keys, me, life, skew),
+        keys,
+        members,
+        limits,
+        steps: 0,
+        now: seedbed_contract::Time::ZERO,
+        effects: VecDeque::new(),
+        timers: Timers::default(),
+        turned: seedbed_contract::Time::ZERO,
+        overdue: seedbed_contract::Time::ZERO,
+        alarm,
+        gate: Gate::default(),
+        lazy: LazyRecords::default(),
+        disk,
+        own: VecDeque::new(),
+        asked: HashMap::new(),
+        asked_max: 0,
+        commands: 0,
+        jobs: Jobs::new(services, config, job_limits),
+        counters: Counters::default(),
+        shared,
+        inbox,
+        is_paused: false,
+        version,
+        origin: None,
+        watch: Watcher::new(watch, me, life),
+    };
+    Ok((node, log, closed))
+}
+
+fn draw_key() -> Result<[u8; 32], ExitReason> {
+    let mut key = [0; 32];
+    SystemRandom::new().fill(&mut key).map_err(|_| {
+        ExitReason::Equipment(Arc::new(std::io::Error::other(
+            "the operating system provides no random bytes",
+        )))
+    })?;
+    Ok(key)
+}

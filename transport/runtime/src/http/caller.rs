@@ -1,0 +1,104 @@
+//! Who has sent a request, and what their grants allow.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::RequestExt;
+use axum::extract::{FromRequestParts, RawPathParams, Request};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use seedbed_contract::users::{Credential, Grant, Level, User};
+
+use super::guard::Claim;
+use super::problem::Problem;
+use super::rest;
+use super::route::{Operation, Scope};
+
+/// What grants call the routes that belong to no service: status, events, metrics.
+pub const CLUSTER: &str = "cluster";
+
+/// Who has sent a request: a user, or somebody whom no grants limit, such as the administrator. Handlers take it as an
+/// argument.
+#[derive(Clone, Debug, Default)]
+pub struct Caller(Option<Admitted>);
+
+/// A user whom the guard has let in.
+#[derive(Clone, Debug)]
+struct Admitted {
+    credential: Arc<Credential>,
+    claim: Arc<Claim>,
+}
+
+impl Caller {
+    /// The user who makes this claim.
+    pub(super) const fn of(credential: Arc<Credential>, claim: Arc<Claim>) -> Self {
+        Self(Some(Admitted { credential, claim }))
+    }
+
+    /// The user, if it is one.
+    #[must_use]
+    pub fn user(&self) -> Option<&User> {
+        self.0.as_ref().map(|admitted| &admitted.credential.user)
+    }
+
+    /// The same caller with the grants of this moment. A client decides how long its body takes, so a handler asks this
+    /// between the body and the write. [`ApiState::body`](super::ApiState::body) does so, for the grant of the operation.
+    ///
+    /// # Errors
+    /// If the key is removed or has expired (401), or if no grant covers the operation any more (403).
+    pub async fn confirmed(&self) -> Result<Self, Problem> {
+        match &self.0 {
+            None => Ok(Self(None)),
+            // In a box, so that requests without a user do not carry its state.
+            Some(admitted) => Box::pin(admitted.claim.check()).await,
+        }
+    }
+
+    /// Whether the caller may do so much with the thing of this name. The empty name stands for the whole service.
+    #[must_use]
+    pub fn may(&self, level: Level, name: &str) -> bool {
+        self.0.as_ref().is_none_or(|Admitted { credential, claim }| {
+            credential.user.grants.iter().any(|grant| grant.allows(claim.service(), level, name))
+        })
+    }
+
+    /// The same as a result.
+    ///
+    /// # Errors
+    /// If the caller may not: 403, with the missing grant.
+    pub fn require(&self, level: Level, name: &str) -> Result<(), Problem> {
+        let Some(Admitted { credential, claim }) = self.0.as_ref().filter(|_| !self.may(level, name)) else {
+            return Ok(());
+        };
+        let needed = Grant { service: claim.service().into(), level, prefix: rest::excerpt(name).into() };
+        let detail = format!("the user {} has no grant that covers `{needed}`", credential.user.name);
+        Err(Problem::new(StatusCode::FORBIDDEN, detail))
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Caller {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(parts.extensions.get().cloned().unwrap_or_default())
+    }
+}
+
+/// The name that a grant must cover for this request, decoded as its handler does; none if the handler decides.
+pub(super) async fn named(operation: &Operation, request: &mut Request) -> Option<String> {
+    let name = match operation.scope {
+        Scope::Handler => return None,
+        Scope::Service => None,
+        Scope::Path(parameter) => {
+            let parameters = request.extract_parts::<RawPathParams>().await;
+            parameters.iter().flatten().find(|(key, _)| *key == parameter).map(|(_, name)| name.to_owned())
+        }
+        Scope::Query(parameter) => {
+            let query = request.uri().query().unwrap_or_default();
+            let mut values = form_urlencoded::parse(query.as_bytes()).filter(|(key, _)| key == parameter);
+            values.next().filter(|_| values.next().is_none()).map(|(_, name)| name.into_owned())
+        }
+    };
+    // If the name is missing or unclear, only a grant for everything is sure to cover it.
+    Some(name.unwrap_or_default())
+}

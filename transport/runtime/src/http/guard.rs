@@ -1,0 +1,229 @@
+//! Who may come in.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::uri::Authority;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Version, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use futures_util::StreamExt;
+use seedbed_contract::users::Level;
+
+use super::app::App;
+use super::caller::{self, CLUSTER, Caller};
+use super::cors;
+use super::credentials::{FRESH, ShownKey};
+use super::keys::Keys;
+use super::linger::Unread;
+use super::problem::Problem;
+use super::rest;
+use super::route::{Access, Operation};
+
+/// Stands before an operation, or before the answer that there is none.
+#[derive(Clone, Debug)]
+pub(super) struct Guard {
+    pub(super) app: Arc<App>,
+    pub(super) operation: Option<&'static Operation>,
+    /// The service of the operation, or [`CLUSTER`].
+    pub(super) service: Arc<str>,
+}
+
+/// Refuses requests that are not addressed to this server, and those that need the token and do not show it;
+/// adds the headers that tell browsers what they may do with answers.
+pub(super) async fn guard(State(guard): State<Guard>, mut request: Request, next: Next) -> Response {
+    let app = &guard.app;
+    let origin = cors::origin(app, request.headers());
+    let unread = Unread::watch(&mut request);
+    let is_readable = is_for_us(app, &request).and_then(|()| rest::check_transfer_coding(request.headers()));
+    let mut response = match is_readable {
+        Err(problem) => {
+            // That hands its body to `unread`.
+            drop(request);
+            problem.into_response()
+        }
+        Ok(()) if cors::is_preflight(&request) => cors::preflight(origin.is_some()),
+        Ok(()) => {
+            let began = Instant::now();
+            let response = guard.pass(request, next).await.unwrap_or_else(IntoResponse::into_response);
+            if let Some(operation) = guard.operation {
+                let (status, took) = (response.status(), began.elapsed());
+                app.requests().count(operation.path, status, took);
+                if *guard.service != *CLUSTER {
+                    app.history().count(&guard.service, began, status, took);
+                }
+            }
+            response
+        }
+    };
+    // A client whose body was too slow has had its time.
+    if let Some(unread) = unread.filter(|_| response.status() != StatusCode::REQUEST_TIMEOUT) {
+        unread.discard(app.limits().request);
+    }
+    cors::allow(app, origin, response.headers_mut());
+    for (name, value) in HEADERS {
+        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+    }
+    response
+}
+
+impl Guard {
+    /// Runs the handler if the caller may.
+    async fn pass(&self, request: Request, next: Next) -> Result<Response, Problem> {
+        let Some(operation) = self.operation else { return Ok(next.run(request).await) };
+        if let Some(key) = may_pass(&self.app, operation.access, request.headers())? {
+            return Box::pin(self.pass_user(operation, key, request, next)).await;
+        }
+        may_change(&self.app, operation)?;
+        Ok(next.run(request).await)
+    }
+
+    async fn pass_user(
+        &self,
+        operation: &Operation,
+        key: ShownKey,
+        mut request: Request,
+        next: Next,
+    ) -> Result<Response, Problem> {
+        if *self.service == *CLUSTER && operation.access == Access::Writer {
+            // Commands go past all grants.
+            return Err(Problem::new(
+                StatusCode::FORBIDDEN,
+                "this request needs the API token, not the key of a user",
+            ));
+        }
+        let name = caller::named(operation, &mut request).await;
+        let claim = Arc::new(Claim { guard: self.clone(), key, level: operation.level, name });
+        let caller = claim.check().await?;
+        may_change(&self.app, operation)?;
+        request.extensions_mut().insert(caller);
+        let response = next.run(request).await;
+        if response.headers().get(header::CONTENT_TYPE).is_none_or(|kind| kind != "text/event-stream") {
+            return Ok(response);
+        }
+        // A stream must not outlast its key or grant.
+        let revoked = async move {
+            while claim.check().await.is_ok() {
+                tokio::time::sleep(FRESH).await;
+            }
+        };
+        Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(revoked))))
+    }
+}
+
+/// The key that a request shows, and the grant that it needs. It is checked before the handler runs, and again while a slow
+/// request or a stream lasts.
+#[derive(Debug)]
+pub(super) struct Claim {
+    guard: Guard,
+    key: ShownKey,
+    level: Level,
+    /// What the grant must cover; none if the handler decides.
+    name: Option<String>,
+}
+
+impl Claim {
+    pub(super) fn service(&self) -> &str {
+        &self.guard.service
+    }
+
+    /// The caller, if the key is valid and has the grant at this moment.
+    pub(super) async fn check(self: &Arc<Self>) -> Result<Caller, Problem> {
+        let app = &self.guard.app;
+        let access = app
+            .access()
+            .ok_or_else(|| Problem::new(StatusCode::UNAUTHORIZED, "this cluster has no users"))?;
+        let caller = Caller::of(app.credentials().check(access, self.key).await?, Arc::clone(self));
+        if let Some(name) = &self.name {
+            caller.require(self.level, name)?;
+        }
+        Ok(caller)
+    }
+}
+
+const HEADERS: [(HeaderName, &str); 4] = [
+    (header::CACHE_CONTROL, "no-store"),
+    (header::REFERRER_POLICY, "no-referrer"),
+    (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    (HeaderName::from_static("cross-origin-resource-policy"), "same-origin"),
+];
+
+fn is_for_us(app: &App, request: &Request) -> Result<(), Problem> {
+    let mut hosts = request.headers().get_all(header::HOST).iter();
+    let hosts = (hosts.next(), hosts.next());
+    // RFC 9112, section 3.2: HTTP/1.0 has no such header, and load balancers use it for their health checks.
+    // Browsers, which this protects, always send one.
+    if hosts.0.is_none() && request.version() == Version::HTTP_10 {
+        return Ok(());
+    }
+    let (Some(host), None) = hosts else {
+        return Err(Problem::bad_request("expected exactly one `Host` header"));
+    };
+    let host: Option<Authority> = host.to_str().ok().and_then(|host| host.parse().ok());
+    let Some(host) = host.filter(|host| !host.as_str().contains('@')) else {
+        return Err(Problem::bad_request("the `Host` header is not a valid host name or address"));
+    };
+    let is_known = |authority: &Authority| {
+        let host = authority.host();
+        let literal = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+        literal.parse::<IpAddr>().is_ok()
+            || host.eq_ignore_ascii_case("localhost")
+            || app.settings().names.iter().any(|name| name.eq_ignore_ascii_case(host))
+    };
+    if is_known(&host) && request.uri().authority().is_none_or(is_known) {
+        return Ok(());
+    }
+    let detail = format!(
+        "this node does not serve the host name `{}`: use an IP address, `localhost`, or a name in `[api] hosts` of its file",
+        host.host()
+    );
+    Err(Problem::new(StatusCode::MISDIRECTED_REQUEST, detail))
+}
+
+/// Lets a request pass that needs no token, or shows it. Returns the key of a user, which is still to be checked.
+fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Option<ShownKey>, Problem> {
+    let is_free = match access {
+        Access::Anyone => true,
+        Access::Reader => app.is_private(),
+        Access::Writer => false,
+    };
+    if is_free {
+        return Ok(None);
+    }
+    let mut all = headers.get_all(header::AUTHORIZATION).iter();
+    let shown = all.next().filter(|_| all.next().is_none()).and_then(|shown| bearer(shown.as_bytes()));
+    let (status, detail) = match (&app.settings().token, shown.and_then(ShownKey::parse)) {
+        (Some(token), _) if shown.is_some_and(|shown| token.is(shown)) => return Ok(None),
+        (_, Some(key)) => return Ok(Some(key)),
+        _ if app.access().is_some() => (
+            StatusCode::UNAUTHORIZED,
+            "expected the header `Authorization: Bearer TOKEN` with the key of a user or the API token",
+        ),
+        (Some(_), _) => (
+            StatusCode::UNAUTHORIZED,
+            "expected the header `Authorization: Bearer TOKEN` with the API token of this node",
+        ),
+        (None, _) => (
+            StatusCode::FORBIDDEN,
+            "this node has no API token, so it refuses all changes: name a token file in `[api] token` of its file",
+        ),
+    };
+    Err(Problem::new(status, detail))
+}
+
+/// Refuses changes that no other node would take. The keys of the node can still change.
+fn may_change(app: &App, operation: &Operation) -> Result<(), Problem> {
+    let is_change = operation.access == Access::Writer && !operation.path.starts_with("/api/v1/keys/");
+    let refusal = if is_change { app.node().keys().and_then(Keys::refusal) } else { None };
+    refusal.map_or(Ok(()), |refusal| Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, refusal)))
+}
+
+fn bearer(header: &[u8]) -> Option<&[u8]> {
+    let (scheme, rest) = header.split_at_checked(SCHEME.len())?;
+    scheme.eq_ignore_ascii_case(SCHEME).then(|| rest.trim_ascii())
+}
+
+const SCHEME: &[u8] = b"Bearer ";

@@ -1,0 +1,84 @@
+//! The page for browsers, and the two routes that exist for it.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::extract::State;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use serde_json::{Value, json};
+
+use super::app::App;
+use super::{Body, Caller, Operation, Route, Scope, rest};
+
+/// The page runs its own script and no other, cannot turn text into markup, and connects to its own server only.
+const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data: blob:; \
+                      base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
+const CSS: &str = "text/css; charset=utf-8";
+const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
+const SCRIPT: &str = concat!(
+    include_str!("elements.js"),
+    include_str!("nodes.js"),
+    include_str!("services.js"),
+    include_str!("files.js"),
+    include_str!("shares.js"),
+    include_str!("traffic.js"),
+    include_str!("events.js"),
+    include_str!("main.js"),
+);
+
+pub(super) const ROUTES: &[Route<Arc<App>>] = &[
+    Route {
+        operation: Operation::read("/", "A live page about the cluster.", &[(200, "The page.", Body::Html)])
+            .open(),
+        handler: || get(async || file("text/html; charset=utf-8", include_str!("page.html"))),
+    },
+    Route {
+        operation: Operation::read(
+            "/page.css",
+            "The page's style.",
+            &[(200, "The style.", Body::Bytes(CSS))],
+        )
+        .open(),
+        handler: || get(async || file(CSS, include_str!("page.css"))),
+    },
+    Route {
+        operation: Operation::read(
+            "/page.js",
+            "The page's script.",
+            &[(200, "The script.", Body::Bytes(JAVASCRIPT))],
+        )
+        .open(),
+        handler: || get(async || file(JAVASCRIPT, SCRIPT)),
+    },
+    Route {
+        operation: Operation::read(
+            "/api/v1/whoami",
+            "The user whose key the request shows, and the services of the cluster.",
+            &[(200, "`cluster`, `node`, `services`, and `user`: null without a key.", Body::AnyJson)],
+        )
+        .within(Scope::Handler),
+        handler: || get(whoami),
+    },
+    Route {
+        operation: Operation::read(
+            "/api/v1/traffic",
+            "The requests that each service of this node has answered in the last hour.",
+            &[(200, "For each service, the intervals of ten seconds that had requests.", Body::AnyJson)],
+        ),
+        handler: || get(async |State(app): State<Arc<App>>| rest::json(&app.history().json(Instant::now()))),
+    },
+];
+
+fn file(kind: &'static str, text: &'static str) -> Response {
+    ([(header::CONTENT_TYPE, kind), (header::CONTENT_SECURITY_POLICY, POLICY)], text).into_response()
+}
+
+async fn whoami(State(app): State<Arc<App>>, caller: Caller) -> Response {
+    let services = app.services().into_iter();
+    let services: Value =
+        services.map(|(name, it)| json!({ "name": name, "protocol": it.status().protocol })).collect();
+    let (status, user) = (app.node().status(), caller.user().map(super::users::described));
+    rest::json(&json!({ "cluster": status.cluster, "node": status.name, "services": services, "user": user }))
+}

@@ -1,0 +1,228 @@
+//! Accepts connections, within bounds, and ends them in an orderly way.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::Request;
+use axum::http::StatusCode;
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
+use hyper::server::conn::http1;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use seedbed_contract::users;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Semaphore, watch};
+use tokio::task::{JoinHandle, JoinSet};
+
+use super::app::App;
+use super::node::Node;
+use super::problem::{PROBLEM_JSON, Problem};
+use super::routes;
+use super::settings::{HttpLimits, Settings};
+use super::stop::StopSignal;
+use super::write_timeout::WriteTimeout;
+
+/// The buffer of a connection grows to this size while a long body arrives.
+const READ_MAX: usize = 256 << 10;
+
+/// A running HTTP server. Dropping it stops it without waiting for the requests under way;
+/// [`close`](Self::close) waits.
+#[derive(Debug)]
+pub struct HttpServer {
+    address: SocketAddr,
+    stop: watch::Sender<bool>,
+    task: JoinHandle<()>,
+}
+
+/// Why an HTTP server cannot start.
+#[derive(Debug, thiserror::Error)]
+pub enum HttpServerError {
+    /// Someone else may listen there.
+    #[error("the HTTP API cannot listen on {address}: {error}")]
+    Listen {
+        /// Where.
+        address: SocketAddr,
+        /// What the system says.
+        error: io::Error,
+    },
+    /// Anybody could read it.
+    #[error(
+        "other machines can reach {address}, so the HTTP API needs a token: set a token file, or listen on 127.0.0.1"
+    )]
+    NeedsToken {
+        /// Where it would have listened.
+        address: SocketAddr,
+    },
+}
+
+impl HttpServer {
+    /// Starts the HTTP server of a node.
+    ///
+    /// # Errors
+    /// If it cannot listen there, or must not without a token.
+    pub async fn start(settings: Settings, node: Arc<dyn Node>) -> Result<Self, HttpServerError> {
+        let address = settings.listen;
+        if !address.ip().is_loopback() && settings.token.is_none() && node.service(users::SERVICE).is_none() {
+            return Err(HttpServerError::NeedsToken { address });
+        }
+        let failed = |error| HttpServerError::Listen { address, error };
+        let listener = TcpListener::bind(address).await.map_err(failed)?;
+        let address = listener.local_addr().map_err(failed)?;
+        Ok(Self::spawn(listener, address, settings, node))
+    }
+
+    /// Not `async`, so that this crate compiles the server, and not each one that starts it.
+    fn spawn(listener: TcpListener, address: SocketAddr, settings: Settings, node: Arc<dyn Node>) -> Self {
+        let (stop, signal) = StopSignal::new();
+        let app = Arc::new(App::new(settings, address, node, signal.clone()));
+        let task = tokio::spawn(serve(listener, routes::router(&app), app, signal));
+        Self { address, stop, task }
+    }
+
+    /// Where it listens.
+    #[must_use]
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Takes no more requests, ends event streams, and gives requests under way their time to end.
+    pub async fn close(mut self) {
+        self.stop.send_replace(true);
+        // Its end is all that is waited for: a panic in there was told already.
+        let _ = (&mut self.task).await;
+    }
+}
+
+impl Drop for HttpServer {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+async fn serve(listener: TcpListener, router: Router, app: Arc<App>, mut stop: StopSignal) {
+    let room = Arc::new(Semaphore::new(app.limits().connections_max));
+    let spare = Arc::new(Semaphore::new(SPARE_CONNECTIONS));
+    let probes = router.clone().layer(middleware::from_fn(probes_only));
+    let mut connections = JoinSet::new();
+    loop {
+        let accepted = tokio::select! {
+            biased;
+            () = stop.given() => break,
+            Some(_) = connections.join_next() => continue,
+            accepted = listener.accept() => accepted,
+        };
+        let Ok((stream, _)) = accepted else {
+            // No file is left, say. Others may close theirs in a moment.
+            tokio::time::sleep(PAUSE).await;
+            continue;
+        };
+        let place = Arc::clone(&room).try_acquire_owned().map(|place| (place, &router, true));
+        let place =
+            place.or_else(|_| Arc::clone(&spare).try_acquire_owned().map(|place| (place, &probes, false)));
+        let Ok((place, router, keep_alive)) = place else {
+            app.connections().refused();
+            // A client of TLS would conclude from a plain answer that the port speaks none.
+            if app.settings().certificate.is_none() {
+                turn_away(&stream);
+            }
+            continue;
+        };
+        let connection = converse(stream, Arc::clone(&app), (router.clone(), keep_alive), stop.clone());
+        app.connections().opened();
+        connections.spawn(async move {
+            connection.await;
+            drop(place);
+        });
+    }
+    drop(listener);
+    let ended = async { while connections.join_next().await.is_some() {} };
+    let _ = tokio::time::timeout(app.limits().grace, ended).await;
+}
+
+/// Before accepting again after an error.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Connections beyond the greatest number, for whoever checks that the node is well.
+const SPARE_CONNECTIONS: usize = 8;
+
+/// Answers only requests that check a node; the others when there is room again.
+async fn probes_only(request: Request, next: Next) -> Response {
+    match request.uri().path() {
+        "/healthz" | "/readyz" | "/metrics" => next.run(request).await,
+        _ => crowded().into_response(),
+    }
+}
+
+fn crowded() -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections: close some, or try again later")
+}
+
+/// Answers the requests of a connection. If it is not kept alive, it ends after the first.
+async fn converse(
+    stream: TcpStream,
+    app: Arc<App>,
+    (router, keep_alive): (Router, bool),
+    mut stop: StopSignal,
+) {
+    // Answers are small and someone waits for them.
+    let _ = stream.set_nodelay(true);
+    let HttpLimits { head_max, headers_max, head, write, .. } = *app.limits();
+    let secured = tokio::select! {
+        secured = tokio::time::timeout(head, secure(stream, &app, router)) => secured,
+        () = stop.given() => return,
+    };
+    let Ok(Ok((stream, router))) = secured else { return };
+    let service = TowerToHyperService::new(router);
+    let connection = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .keep_alive(keep_alive)
+        .header_read_timeout(head)
+        .max_header_size(head_max.max(8 << 10))
+        .max_buf_size(head_max.max(READ_MAX))
+        .max_headers(headers_max)
+        .serve_connection(TokioIo::new(WriteTimeout::new(stream, write)), service);
+    tokio::pin!(connection);
+    // What a client does wrong ends its connection, and nothing else.
+    tokio::select! {
+        _ = connection.as_mut() => {}
+        () = stop.given() => {
+            connection.as_mut().graceful_shutdown();
+            let _ = connection.await;
+        }
+    }
+}
+
+trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+
+/// The first byte of a TLS handshake.
+const HANDSHAKE: u8 = 22;
+
+/// Begins TLS if the server has a certificate. A client without TLS then gets a router that only says so.
+async fn secure(stream: TcpStream, app: &App, router: Router) -> io::Result<(Box<dyn Stream>, Router)> {
+    let Some(certificate) = &app.settings().certificate else { return Ok((Box::new(stream), router)) };
+    let mut first = [0];
+    stream.peek(&mut first).await?;
+    if first != [HANDSHAKE] {
+        let refuse = async || Problem::bad_request("this port speaks TLS: begin the address with https://");
+        return Ok((Box::new(stream), Router::new().fallback(refuse)));
+    }
+    Ok((Box::new(Box::pin(certificate.acceptor().accept(stream)).await?), router))
+}
+
+/// Says why, if that can be said at once.
+fn turn_away(stream: &TcpStream) {
+    let body = crowded().json();
+    let head = format!(
+        "HTTP/1.1 503 Service Unavailable\r\ncontent-type: {PROBLEM_JSON}\r\ncontent-length: {}\r\n\
+         retry-after: 1\r\nconnection: close\r\n\r\n",
+        body.len()
+    );
+    let _ = stream.try_write((head + &body).as_bytes());
+}

@@ -1,0 +1,114 @@
+//! Accepts connections, sorted by their ALPN protocol before any key is checked.
+
+use std::io;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use rustls::ServerConfig;
+use rustls::server::Acceptor;
+use seedbed_contract::NodeId;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio_rustls::LazyConfigAcceptor;
+use tokio_rustls::server::TlsStream;
+
+use super::membership_exchange::{Caller, MembershipExchange};
+use super::{
+    ALPN_JOIN, ALPN_PEER, ALPN_ROSTER, PublicKey, Roster, SecretKey, Trust, peer_key, server_config, serving,
+};
+
+/// Accepts connections of members, and, with another TLS configuration, of machines that want to join. Clones
+/// share it.
+#[derive(Clone, Debug)]
+pub struct PeerAcceptor {
+    roster: Roster,
+    shown: Arc<RwLock<ServerTls>>,
+}
+
+/// The server's key, and the TLS configurations made from it.
+#[derive(Clone, Debug)]
+struct ServerTls {
+    key: SecretKey,
+    peers: Arc<ServerConfig>,
+    joiners: Arc<ServerConfig>,
+}
+
+/// A connection after its handshake.
+#[derive(Debug)]
+pub enum AcceptedConnection<IO> {
+    /// A member.
+    Peer(NodeId, PublicKey, TlsStream<IO>),
+    /// A membership exchange.
+    MembershipExchange(MembershipExchange<IO>),
+}
+
+impl PeerAcceptor {
+    /// Of the node with this key.
+    ///
+    /// # Errors
+    /// If the TLS library refuses the key; it has no reason to.
+    pub fn new(key: &SecretKey, roster: &Roster) -> Result<Self, rustls::Error> {
+        let shown = Arc::new(RwLock::new(ServerTls::new(key, roster)?));
+        Ok(Self { roster: roster.clone(), shown })
+    }
+
+    /// The key that is shown.
+    #[must_use]
+    pub fn key(&self) -> SecretKey {
+        self.shown().key
+    }
+
+    /// Shows another key from now on. Connections that there are stay.
+    ///
+    /// # Errors
+    /// As [`new`](Self::new).
+    pub fn show(&self, key: &SecretKey) -> Result<(), rustls::Error> {
+        let shown = ServerTls::new(key, &self.roster)?;
+        *self.shown.write().unwrap_or_else(PoisonError::into_inner) = shown;
+        Ok(())
+    }
+
+    fn shown(&self) -> ServerTls {
+        self.shown.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Shakes hands. Whoever calls this limits the time it may take.
+    ///
+    /// # Errors
+    /// If the other end is a stranger, or anything fails.
+    pub async fn admit<IO: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        io: IO,
+    ) -> io::Result<AcceptedConnection<IO>> {
+        let start = LazyConfigAcceptor::new(Acceptor::default(), io).await?;
+        let wants_to_join = start
+            .client_hello()
+            .alpn()
+            .is_some_and(|mut offers| offers.next() == Some(ALPN_JOIN) && offers.next().is_none());
+        let ServerTls { peers, joiners, .. } = self.shown();
+        let stream = start.into_stream(if wants_to_join { joiners } else { peers }).await?;
+        let (key, spoken) = (peer_key(stream.get_ref().1), stream.get_ref().1.alpn_protocol());
+        let Some(key) = key else { return Err(io::Error::other("the other node presented no key")) };
+        if wants_to_join && spoken == Some(ALPN_JOIN) {
+            return Ok(AcceptedConnection::MembershipExchange(MembershipExchange {
+                who: Caller::Joiner(key),
+                stream,
+            }));
+        }
+        let lost = || io::Error::other("the key of the other node became invalid during the handshake");
+        let node = self.roster.node_of(&key).ok_or_else(lost)?;
+        match spoken {
+            Some(ALPN_PEER) => Ok(AcceptedConnection::Peer(node, key, stream)),
+            Some(ALPN_ROSTER) => Ok(AcceptedConnection::MembershipExchange(MembershipExchange {
+                who: Caller::Member(node, key),
+                stream,
+            })),
+            _ => Err(io::Error::other("the two ends have no application protocol in common")),
+        }
+    }
+}
+
+impl ServerTls {
+    fn new(key: &SecretKey, roster: &Roster) -> Result<Self, rustls::Error> {
+        let joiners = serving(key, Trust::Anyone, &[ALPN_JOIN])?;
+        Ok(Self { key: key.clone(), peers: server_config(key, roster)?, joiners })
+    }
+}

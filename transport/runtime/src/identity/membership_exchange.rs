@@ -1,0 +1,281 @@
+//! Short connections about membership, beside the lasting ones of peers: a machine asks to join, or two
+//! members exchange what they know of all members.
+//!
+//! What a node learns, it tells every other member, until each has heard it: so all come to know the same,
+//! those too that were away. Statements are signed, and count whoever passes them on. That keys are revoked
+//! is no statement, because it must hold when the key of whoever said it is long gone: it is believed if a
+//! member that votes says so here.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::io;
+use std::time::Duration;
+
+use futures_util::{StreamExt, stream};
+use seedbed_contract::NodeId;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::server::TlsStream;
+
+use super::{
+    ALPN_ROSTER, JoinError, Member, PublicKey, RosterService, SecretKey, SignedStatement, StatementError,
+    Trust, dialling, nobody, peer_key,
+};
+
+/// A connection about membership that waits for its answer: see [`RosterService::run`].
+pub struct MembershipExchange<IO> {
+    pub(super) who: Caller,
+    pub(super) stream: TlsStream<IO>,
+}
+
+/// The other end of a membership exchange.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Caller {
+    /// A stranger with this key, who wants to join.
+    Joiner(PublicKey),
+    /// A member with this key, who wants to tell and to hear.
+    Member(NodeId, PublicKey),
+}
+
+/// The outcome of a membership exchange.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum ExchangeOutcome {
+    /// This node has been let in.
+    Joined(NodeId),
+    /// So many statements were news to this node.
+    Heard(usize),
+}
+
+/// What one member tells another: all that it knows of members, beside its configuration.
+#[derive(Debug, Deserialize, Serialize)]
+struct MembershipUpdate {
+    /// Revocations are heeded after them: what a key said before counts.
+    statements: Vec<SignedStatement>,
+    revoked: Vec<PublicKey>,
+    /// Earlier versions do not tell it. Later ones may add fields behind it, but no kinds of statements, which this one could
+    /// not read.
+    #[serde(deserialize_with = "told")]
+    configuration: Configuration,
+}
+
+/// The configuration, if it was told.
+fn told<'de, D: Deserializer<'de>>(from: D) -> Result<Configuration, D::Error> {
+    Ok(Configuration::deserialize(from).unwrap_or_default())
+}
+
+/// The configuration of a member: what it was started with, and other members may lack.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub struct Configuration {
+    /// The members.
+    pub members: Vec<Member>,
+    /// What else all nodes have in common.
+    pub settings: String,
+}
+
+/// Exchanges at once, with members and with strangers each; further ones are refused.
+pub(super) const EXCHANGES_MAX: usize = 16;
+/// The longest frame with news: all that a node keeps.
+const NEWS_SIZE_MAX: usize = 2 << 20;
+/// An exchange with another member takes no longer.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// Members that are told at once.
+const TELLING_MAX: usize = 8;
+/// The pauses before members are told that could not be reached.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(30));
+
+impl<IO> MembershipExchange<IO> {
+    /// Who it is.
+    #[must_use]
+    pub fn who(&self) -> Caller {
+        self.who
+    }
+}
+
+impl<IO> fmt::Debug for MembershipExchange<IO> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("MembershipExchange").field(&self.who).finish()
+    }
+}
+
+impl RosterService {
+    /// Answers a membership exchange, within a few seconds. It holds up no other connection: give it a task
+    /// of its own.
+    ///
+    /// # Errors
+    /// If it comes to nothing.
+    pub async fn run<IO: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        mut exchange: MembershipExchange<IO>,
+    ) -> Result<ExchangeOutcome, JoinError> {
+        let Ok(_place) = self.places(exchange.who).try_acquire() else {
+            return Err(io::Error::other("too many concurrent exchanges: try again later").into());
+        };
+        match exchange.who {
+            Caller::Joiner(key) => self.welcome(key, &mut exchange.stream).await.map(ExchangeOutcome::Joined),
+            Caller::Member(_, key) => {
+                let exchange = async {
+                    let told = read_frame(&mut exchange.stream, NEWS_SIZE_MAX).await?;
+                    if self.roster().node_of(&key).is_none() {
+                        return Err(io::Error::other("the key of the other node became invalid meanwhile"));
+                    }
+                    let heard = self.hear(&key, told).await;
+                    if heard == Err(StatementError::Unkept) {
+                        // Who gets no answer tells again.
+                        return Err(io::Error::other(StatementError::Unkept));
+                    }
+                    write_frame(&mut exchange.stream, &self.news(), NEWS_SIZE_MAX).await?;
+                    exchange.stream.shutdown().await?;
+                    heard.map_err(io::Error::other)
+                };
+                Ok(timeout(PATIENCE, exchange).await.map_err(io::Error::from)?.map(ExchangeOutcome::Heard)?)
+            }
+        }
+    }
+
+    /// Tells every other member what this node has heard, and hears what they have: now, whenever there is news,
+    /// and when a member has closed a connection. Never returns.
+    pub async fn spread(&self) {
+        let (mut changes, mut closed) = (self.roster().changes(), self.closed().subscribe());
+        let (mut pause, mut unasked) = (PAUSE.0, BTreeSet::new());
+        loop {
+            unasked.extend(self.closed().send_replace(BTreeSet::new()));
+            let others = self.others();
+            unasked.retain(|member| others.contains(member));
+            let behind = self.behind();
+            let telling = behind.union(&unasked).copied().map(|node| async move {
+                // Before it is known what there is to tell, so that nothing that comes meanwhile is taken for
+                // told.
+                let version = self.roster().version();
+                self.tell(node).await.ok()?;
+                self.note_told(node, version);
+                Some(node)
+            });
+            let telling = stream::iter(telling.collect::<Vec<_>>()).buffer_unordered(TELLING_MAX);
+            let told: BTreeSet<NodeId> = telling.filter_map(async |told| told).collect().await;
+            unasked.retain(|member| !told.contains(member));
+            let again = async {
+                match self.behind().is_empty() && unasked.is_empty() {
+                    true => std::future::pending().await,
+                    false => tokio::time::sleep(pause).await,
+                }
+            };
+            tokio::select! {
+                () = changes.next() => pause = PAUSE.0,
+                _ = closed.wait_for(|closed| !closed.is_empty()) => {}
+                () = again => pause = (pause * 2).min(PAUSE.1),
+            }
+        }
+    }
+
+    /// Tells one member, and hears it: with the key that is to come if the member takes no other.
+    async fn tell(&self, node: NodeId) -> io::Result<usize> {
+        let key = self.key();
+        let mut told = self.tell_with(&key, node).await;
+        let is_revoked = told.as_ref().is_err_and(is_revocation);
+        if let (true, Some(next)) = (told.is_err(), self.next_key()) {
+            told = self.tell_with(&next, node).await;
+        }
+        let votes = self.roster().member(node).is_some_and(|member| member.votes);
+        if is_revoked && told.is_err() && votes {
+            let service = self.clone();
+            // If the disk fails, the key is revoked for this life.
+            let _ = tokio::task::spawn_blocking(move || service.revoke(&[key.public()])).await;
+        }
+        told
+    }
+
+    async fn tell_with(&self, key: &SecretKey, node: NodeId) -> io::Result<usize> {
+        let Some(Member { address, .. }) = self.roster().member(node) else { return Ok(0) };
+        let trust = Trust::Member(self.roster().clone(), node);
+        let config = dialling(key, trust, ALPN_ROSTER).map_err(io::Error::other)?;
+        let exchange = async {
+            let stream = TcpStream::connect(&address).await?;
+            // Until the other node has shown its key, anybody could have sent an alert.
+            let connected = TlsConnector::from(config).connect(nobody(), stream).await;
+            let mut stream = connected.map_err(|error| io::Error::other(error.to_string()))?;
+            let key = peer_key(stream.get_ref().1)
+                .ok_or_else(|| io::Error::other("the other node presented no key"))?;
+            // A member that refuses this key closes at once, but its alert can still be read.
+            let sent = write_frame(&mut stream, &self.news(), NEWS_SIZE_MAX).await;
+            let told = read_frame::<MembershipUpdate>(&mut stream, NEWS_SIZE_MAX).await?;
+            sent.map(|()| (key, told))
+        };
+        let (key, told) = timeout(PATIENCE, exchange).await.map_err(io::Error::from)??;
+        // What is refused here would be refused again.
+        Ok(self.hear(&key, told).await.unwrap_or(0))
+    }
+
+    fn news(&self) -> MembershipUpdate {
+        MembershipUpdate {
+            statements: self.statements(),
+            revoked: self.roster().revoked(),
+            configuration: self.configuration(),
+        }
+    }
+
+    /// The member with this key has told this. Returns how much of it was news, once that is durable.
+    async fn hear(&self, from: &PublicKey, told: MembershipUpdate) -> Result<usize, StatementError> {
+        let MembershipUpdate { mut statements, mut revoked, configuration } = told;
+        let from = self.roster().node_of(from).and_then(|node| self.roster().member(node));
+        match from.filter(|member| member.votes) {
+            Some(_) if configuration.members.is_empty() => {}
+            Some(voter) => self.note_configuration(voter.node, configuration),
+            None => revoked.clear(),
+        }
+        self.forget_known(&mut statements, &mut revoked);
+        if statements.is_empty() && revoked.is_empty() {
+            return Ok(0);
+        }
+        let service = self.clone();
+        let hear = move || {
+            let learnt = service.learn(statements);
+            // Whatever becomes of statements: who is revoked is out.
+            let heeded = service.revoke(&revoked);
+            Ok(learnt? + heeded?)
+        };
+        tokio::task::spawn_blocking(hear).await.unwrap_or(Err(StatementError::Unkept))
+    }
+}
+
+/// Whether the other end of a TLS connection has refused the key of this one as revoked.
+fn is_revocation(error: &io::Error) -> bool {
+    let error = error.get_ref().and_then(|error| error.downcast_ref::<rustls::Error>());
+    matches!(error, Some(rustls::Error::AlertReceived(rustls::AlertDescription::CertificateRevoked)))
+}
+
+pub(super) async fn write_frame<W: AsyncWrite + Unpin>(
+    writer: &mut W,
+    body: &impl Serialize,
+    size_max: usize,
+) -> io::Result<()> {
+    let mut bytes = postcard::to_extend(body, vec![0; 4]).map_err(io::Error::other)?;
+    let size = bytes.len() - 4;
+    let length = u32::try_from(size).ok().filter(|_| size <= size_max);
+    let length = length.ok_or_else(|| io::Error::other("the message is too long"))?;
+    bytes[..4].copy_from_slice(&length.to_le_bytes());
+    writer.write_all(&bytes).await?;
+    writer.flush().await
+}
+
+/// A length, a u32, little-endian, and a body in postcard. The length is checked before anything is
+/// allocated.
+pub(super) async fn read_frame<T: DeserializeOwned>(
+    reader: &mut (impl AsyncRead + Unpin),
+    size_max: usize,
+) -> io::Result<T> {
+    let size = reader.read_u32_le().await? as usize;
+    if size > size_max {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "the frame is too long"));
+    }
+    let mut body = vec![0; size];
+    reader.read_exact(&mut body).await?;
+    match postcard::take_from_bytes(&body) {
+        // Later versions may say more.
+        Ok((value, _)) => Ok(value),
+        Err(_) => Err(io::Error::new(io::ErrorKind::InvalidData, "cannot decode the frame")),
+    }
+}

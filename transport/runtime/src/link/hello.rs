@@ -1,0 +1,244 @@
+//! The hello: both ends of a connection say who they are and what they speak before anything else.
+//!
+//! Who dials speaks first. Who hears something that does not fit answers with the reason, so that both ends
+//! can log it.
+
+use bytes::{Buf, BytesMut};
+use seedbed_contract::{Lane, Life, NodeId};
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+
+use super::control::{self, HELLO, OWN_MAX, REFUSE};
+
+/// The version of everything between two links: the frame, the hello, kinds of their own, credits. Since 2 a
+/// frame's check covers its header alone.
+const LINK_VERSION: u16 = 2;
+
+/// What a node says first.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Hello {
+    pub(super) cluster: String,
+    pub(super) protocol: String,
+    pub(super) version: u16,
+    pub(super) node: NodeId,
+    pub(super) life: Life,
+    pub(super) lane: Lane,
+    /// Bulk frames that it takes before it has to give credits.
+    pub(super) credits: u32,
+    /// The oldest version of the protocol with which it works. Stands behind the rest: earlier versions did not say it, and
+    /// worked with their own version alone.
+    #[serde(skip)]
+    pub(super) oldest: u16,
+    /// The services of a cloud. They stand behind that.
+    #[serde(skip)]
+    pub(super) services: Vec<ServiceVersions>,
+}
+
+/// The versions of one service with which a node works.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct ServiceVersions {
+    /// The number in the header of the service's frames.
+    pub protocol: u16,
+    /// The oldest version.
+    pub oldest: u16,
+    /// The newest one.
+    pub newest: u16,
+}
+
+/// Why a hello is refused, in the words of who refuses.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, thiserror::Error)]
+pub enum HelloError {
+    /// The ends of the connection speak different versions.
+    #[error("the refusing node speaks version {0} of the link protocol")]
+    Link(u16),
+    /// It belongs elsewhere.
+    #[error("the refusing node belongs to the cluster `{0}`")]
+    Cluster(String),
+    /// It runs something else.
+    #[error("the refusing node runs the protocol `{0}`")]
+    Protocol(String),
+    /// It runs another version.
+    #[error("the refusing node runs version {0} of the protocol, which does not work with this one")]
+    Version(u16),
+    /// It is not who it claims to be, or not who was dialled.
+    #[error("{0} has a different key, or is not the expected node")]
+    NotThatNode(NodeId),
+    /// No such node belongs to the cluster.
+    #[error("{0} is not a member of the cluster")]
+    Stranger(NodeId),
+    /// It means another lane.
+    #[error("the two ends name different lanes")]
+    Lane,
+    /// That is no hello.
+    #[error("the first frame is not a valid hello")]
+    Nonsense,
+}
+
+/// Why there is no connection.
+#[derive(Debug)]
+pub(super) enum ConnectError {
+    /// The network or the handshake failed.
+    Io(std::io::Error),
+    /// It took too long.
+    Late,
+    /// What the other end said does not fit.
+    Refused(HelloError),
+    /// The other end says that what we said does not fit.
+    RefusedBy(HelloError),
+}
+
+impl From<std::io::Error> for ConnectError {
+    fn from(error: std::io::Error) -> Self {
+        Self::Io(error)
+    }
+}
+
+/// Speaks first. `spare` holds what came after the hello.
+pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
+    stream: &mut S,
+    me: &Hello,
+    peer: NodeId,
+    spare: &mut BytesMut,
+) -> Result<Hello, ConnectError> {
+    say(stream, me).await?;
+    let other = match hear(stream, spare).await? {
+        HelloAnswer::Hello(other) => other,
+        HelloAnswer::Refusal(why) => return Err(ConnectError::RefusedBy(why)),
+        HelloAnswer::Other(why) => return refuse(stream, why).await,
+    };
+    let why = match differs(me, &other) {
+        None if other.node != peer => Some(HelloError::NotThatNode(other.node)),
+        None if other.lane != me.lane => Some(HelloError::Lane),
+        differs => differs,
+    };
+    match why {
+        Some(why) => refuse(stream, why).await,
+        None => Ok(other),
+    }
+}
+
+/// Speaks second. `proved` is who the other end has proved to be, if it has; `knows` tells who is a peer. The
+/// lane is the dialler's choice.
+pub(super) async fn answer<S: AsyncRead + AsyncWrite + Unpin>(
+    stream: &mut S,
+    me: &Hello,
+    proved: Option<NodeId>,
+    knows: impl Fn(NodeId) -> bool,
+    spare: &mut BytesMut,
+) -> Result<Hello, ConnectError> {
+    let other = match hear(stream, spare).await? {
+        HelloAnswer::Hello(other) => other,
+        HelloAnswer::Refusal(why) => return Err(ConnectError::RefusedBy(why)),
+        HelloAnswer::Other(why) => return refuse(stream, why).await,
+    };
+    let why = match differs(me, &other) {
+        None if proved.is_some_and(|node| node != other.node) => Some(HelloError::NotThatNode(other.node)),
+        None if other.node == me.node || !knows(other.node) => Some(HelloError::Stranger(other.node)),
+        differs => differs,
+    };
+    if let Some(why) = why {
+        return refuse(stream, why).await;
+    }
+    say(stream, &Hello { lane: other.lane, ..me.clone() }).await?;
+    Ok(other)
+}
+
+fn differs(me: &Hello, other: &Hello) -> Option<HelloError> {
+    if other.cluster != me.cluster {
+        Some(HelloError::Cluster(me.cluster.clone()))
+    } else if other.protocol != me.protocol {
+        Some(HelloError::Protocol(me.protocol.clone()))
+    } else if other.version < me.oldest || me.version < other.oldest {
+        Some(HelloError::Version(me.version))
+    } else {
+        // A service that only one of them runs is no obstacle: so it can be added node by node.
+        let clashes = |mine: &&ServiceVersions| {
+            let theirs = other.services.iter().find(|theirs| theirs.protocol == mine.protocol);
+            theirs.is_some_and(|theirs| theirs.newest < mine.oldest || mine.newest < theirs.oldest)
+        };
+        me.services.iter().find(clashes).map(|mine| HelloError::Version(mine.newest))
+    }
+}
+
+async fn say<S: AsyncWrite + Unpin>(stream: &mut S, me: &Hello) -> Result<(), ConnectError> {
+    let body = postcard::to_extend(&(me, me.oldest, &me.services), LINK_VERSION.to_le_bytes().to_vec());
+    let body = body.unwrap_or_default();
+    write(stream, HELLO, &body).await
+}
+
+async fn refuse<S: AsyncWrite + Unpin>(stream: &mut S, why: HelloError) -> Result<Hello, ConnectError> {
+    let body = postcard::to_extend(&why, Vec::new()).unwrap_or_default();
+    // The reason counts, even if it cannot be told any more.
+    if write(stream, REFUSE, &body).await.is_ok() {
+        let _ = stream.shutdown().await;
+    }
+    Err(ConnectError::Refused(why))
+}
+
+async fn write<S: AsyncWrite + Unpin>(stream: &mut S, kind: u8, body: &[u8]) -> Result<(), ConnectError> {
+    let mut out = Vec::new();
+    control::push(kind, body, &mut out);
+    stream.write_all(&out).await?;
+    Ok(stream.flush().await?)
+}
+
+enum HelloAnswer {
+    Hello(Hello),
+    Refusal(HelloError),
+    Other(HelloError),
+}
+
+async fn hear<S: AsyncRead + Unpin>(
+    stream: &mut S,
+    spare: &mut BytesMut,
+) -> Result<HelloAnswer, ConnectError> {
+    while spare.len() < 4 {
+        read(stream, spare).await?;
+    }
+    let length = u32::from_le_bytes([spare[0], spare[1], spare[2], spare[3]]) as usize;
+    if length > OWN_MAX - 4 {
+        return Ok(HelloAnswer::Other(HelloError::Nonsense));
+    }
+    while spare.len() < 4 + length {
+        read(stream, spare).await?;
+    }
+    let heard = control::open(spare).map(|sealed| understand(sealed.kind, sealed.body));
+    spare.advance(4 + length);
+    Ok(heard.unwrap_or(HelloAnswer::Other(HelloError::Nonsense)))
+}
+
+fn understand(kind: u8, body: &[u8]) -> HelloAnswer {
+    let nonsense = HelloAnswer::Other(HelloError::Nonsense);
+    match kind {
+        HELLO => match body.split_first_chunk() {
+            Some((version, _)) if u16::from_le_bytes(*version) != LINK_VERSION => {
+                HelloAnswer::Other(HelloError::Link(LINK_VERSION))
+            }
+            Some((_, rest)) => read_hello(rest).map_or(nonsense, HelloAnswer::Hello),
+            None => nonsense,
+        },
+        REFUSE => refusal(body).map_or(nonsense, HelloAnswer::Refusal),
+        _ => nonsense,
+    }
+}
+
+fn read_hello(body: &[u8]) -> Option<Hello> {
+    let (hello, rest): (Hello, _) = postcard::take_from_bytes(body).ok()?;
+    let (oldest, rest) =
+        if rest.is_empty() { (hello.version, rest) } else { postcard::take_from_bytes(rest).ok()? };
+    let services = if rest.is_empty() { Vec::new() } else { postcard::from_bytes(rest).ok()? };
+    Some(Hello { oldest, services, ..hello })
+}
+
+/// What a [`REFUSE`] says.
+pub(super) fn refusal(body: &[u8]) -> Option<HelloError> {
+    postcard::from_bytes(body).ok()
+}
+
+async fn read<S: AsyncRead + Unpin>(stream: &mut S, spare: &mut BytesMut) -> Result<(), ConnectError> {
+    spare.reserve(OWN_MAX);
+    match stream.read_buf(spare).await? {
+        0 => Err(ConnectError::Io(std::io::ErrorKind::UnexpectedEof.into())),
+        _ => Ok(()),
+    }
+}

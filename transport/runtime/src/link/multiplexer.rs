@@ -1,0 +1,212 @@
+//! Several services of a node share one link. The number in the header of a frame says whose it is.
+
+use std::fmt;
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll};
+
+use bytes::Bytes;
+use seedbed_contract::{Lane, NodeId, frame};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::task::JoinHandle;
+
+use super::{Count, Counters, Frames, Incoming, Link, SendError};
+use crate::task::BoxFuture;
+
+/// The bytes that may wait for one service in each lane. Further frames get lost, so that a stalled service stalls no other.
+const WAITING_MAX: usize = 2 * frame::FRAME_MAX;
+/// What a waiting run of frames takes besides its bytes.
+const OVERHEAD: usize = 128;
+/// Shorter frames are copied, so that they do not keep a much larger buffer in memory.
+const SHARED_MIN: usize = 64 << 10;
+
+/// Owns a link, and hands what arrives to the links of the services.
+pub struct Multiplexer {
+    link: SharedLink,
+    task: JoinHandle<()>,
+}
+
+/// Empty once it is closed.
+#[derive(Clone)]
+struct SharedLink(Arc<Mutex<Option<Box<dyn Link>>>>);
+
+type Waiting = (Incoming, Option<OwnedSemaphorePermit>);
+
+struct Inbox {
+    protocol: u16,
+    room: [Arc<Semaphore>; 2],
+    queue: mpsc::UnboundedSender<Waiting>,
+}
+
+struct ServiceLink {
+    protocol: u16,
+    link: SharedLink,
+    queue: mpsc::UnboundedReceiver<Waiting>,
+}
+
+impl Multiplexer {
+    /// Makes a link for each of these numbers.
+    ///
+    /// # Panics
+    /// Outside of a tokio runtime.
+    #[must_use]
+    pub fn start(
+        link: Box<dyn Link>,
+        protocols: &[u16],
+        counters: Arc<Counters>,
+    ) -> (Self, Vec<Box<dyn Link>>) {
+        let link = SharedLink(Arc::new(Mutex::new(Some(link))));
+        let ends = |&protocol: &u16| -> (Inbox, Box<dyn Link>) {
+            let (sender, queue) = mpsc::unbounded_channel();
+            let inbox =
+                Inbox { protocol, room: [WAITING_MAX; 2].map(Semaphore::new).map(Arc::new), queue: sender };
+            (inbox, Box::new(ServiceLink { protocol, link: link.clone(), queue }))
+        };
+        let (inboxes, links) = protocols.iter().map(ends).unzip();
+        (Self { task: tokio::spawn(distribute(link.clone(), inboxes, counters)), link }, links)
+    }
+
+    /// Closes the link, after all services have stopped.
+    pub async fn close(self) {
+        let link = self.link.lock().take();
+        if let Some(link) = link {
+            link.close().await;
+        }
+    }
+}
+
+impl Drop for Multiplexer {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+impl fmt::Debug for Multiplexer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Multiplexer").finish_non_exhaustive()
+    }
+}
+
+impl SharedLink {
+    fn lock(&self) -> MutexGuard<'_, Option<Box<dyn Link>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn with<T>(&self, act: impl FnOnce(&mut dyn Link) -> T) -> Option<T> {
+        self.lock().as_mut().map(|link| act(&mut **link))
+    }
+}
+
+async fn distribute(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counters>) {
+    // A service that has ended takes nothing any more.
+    let tell_all = |news: fn(NodeId) -> Incoming, peer| {
+        inboxes.iter().for_each(|inbox| drop(inbox.queue.send((news(peer), None))))
+    };
+    let next = || poll_fn(|cx| link.with(|link| link.poll_receive(cx)).unwrap_or(Poll::Ready(None)));
+    while let Some(incoming) = next().await {
+        match incoming {
+            Incoming::Up(peer) => tell_all(Incoming::Up, peer),
+            Incoming::Down(peer) => tell_all(Incoming::Down, peer),
+            Incoming::Frames(frames) => {
+                if split(&frames, &inboxes, &counters).is_err() {
+                    link.with(|link| link.hang_up(frames.from));
+                }
+            }
+        }
+    }
+}
+
+/// The first frame and the short ones of the same service after it: that service, their number and their size.
+fn first_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError> {
+    let frame::Sealed { header, mut size, .. } = frame::open(bytes)?;
+    let mut count = 1;
+    while let Ok(next) = frame::open(&bytes[size..])
+        && next.header.protocol == header.protocol
+        && size + next.size < SHARED_MIN
+    {
+        (count, size) = (count + 1, size + next.size);
+    }
+    Ok((header.protocol, count, size))
+}
+
+/// Hands the frames to their services, run by run. Skips those of services that this node does not run.
+fn split(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> Result<(), frame::FrameError> {
+    let mut rest = frames.bytes.clone();
+    while !rest.is_empty() {
+        let (protocol, count, size) = first_run(&rest)?;
+        let bytes = rest.split_to(size);
+        let Some(inbox) = inboxes.iter().find(|inbox| inbox.protocol == protocol) else { continue };
+        let Ok(room) =
+            Arc::clone(&inbox.room[frames.lane as usize]).try_acquire_many_owned((size + OVERHEAD) as u32)
+        else {
+            counters.add(Count::DroppedFull, count);
+            continue;
+        };
+        let bytes = if size < SHARED_MIN { Bytes::copy_from_slice(&bytes) } else { bytes };
+        // Without the credit of a bulk frame, which all services share: the peer gets it back at once.
+        let _ =
+            inbox.queue.send((Incoming::Frames(Frames::new(frames.from, frames.lane, bytes)), Some(room)));
+    }
+    Ok(())
+}
+
+impl Link for ServiceLink {
+    fn send(&mut self, to: NodeId, lane: Lane, write: &mut dyn FnMut(&mut Vec<u8>)) -> Result<(), SendError> {
+        self.link.with(|link| link.send(to, lane, write)).unwrap_or(Err(SendError::Unconnected))
+    }
+
+    fn protocol(&self) -> u16 {
+        self.protocol
+    }
+
+    fn flush(&mut self) {
+        self.link.with(|link| link.flush());
+    }
+
+    fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Option<Incoming>> {
+        self.queue.poll_recv(cx).map(|waiting| waiting.map(|(incoming, _room)| incoming))
+    }
+
+    fn hang_up(&mut self, peer: NodeId) {
+        self.link.with(|link| link.hang_up(peer));
+    }
+
+    fn close(mut self: Box<Self>) -> BoxFuture<'static, ()> {
+        self.flush();
+        Box::pin(std::future::ready(()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_contract::Life;
+
+    use super::*;
+
+    #[test]
+    fn a_stalled_service_loses_its_own_frames_and_no_others() {
+        let inbox = |protocol| {
+            let (queue, taken) = mpsc::unbounded_channel();
+            (Inbox { protocol, room: [3 * OVERHEAD; 2].map(Semaphore::new).map(Arc::new), queue }, taken)
+        };
+        let ((first, stalled), (second, mut running)) = (inbox(1), inbox(2));
+        let (inboxes, mut bytes) = ([first, second], Vec::new());
+        for protocol in [1, 9, 2, 2] {
+            frame::seal(
+                frame::Header { protocol, life: Life(0), ordinal: 0 },
+                frame::KIND_MESSAGE,
+                b"x",
+                &mut bytes,
+            )
+            .unwrap();
+        }
+        let frames = Frames::new(NodeId(1), Lane::Control, bytes.into());
+        let counters = Counters::default();
+        for _ in 0..10 {
+            split(&frames, &inboxes, &counters).unwrap();
+            let Ok((Incoming::Frames(own), _)) = running.try_recv() else { panic!("no frame") };
+            assert_eq!(own.bytes, frames.bytes[frames.bytes.len() / 2..]);
+        }
+        assert_eq!((stalled.len(), running.len()), (2, 0));
+    }
+}

@@ -1,0 +1,260 @@
+//! Whom a link connects with.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use seedbed_contract::{Lane, NodeId};
+use tokio::sync::{mpsc, watch};
+
+use super::control::SUMMARY_MAX;
+use super::events::DisconnectReason;
+use super::hello::{Hello, ServiceVersions};
+use super::outbox::Outbox;
+
+/// The peers of a link, which may come and go while it runs. Clones are the same peers.
+#[derive(Clone)]
+pub struct Peers(Arc<PeerTable>);
+
+struct PeerTable {
+    me: NodeId,
+    peers: Mutex<BTreeMap<NodeId, Arc<Peer>>>,
+    /// Tells who dials of new ones.
+    news: mpsc::UnboundedSender<Arc<Peer>>,
+    /// What this node tells all peers of itself.
+    summary: Mutex<Arc<[u8]>>,
+    /// How often that has changed.
+    summary_number: AtomicU64,
+    /// The oldest version of the protocol that peers may speak, beside that of the configuration.
+    oldest: AtomicU16,
+    /// The services of this node, if it is one of a cloud.
+    services: Mutex<Vec<ServiceVersions>>,
+}
+
+impl Peers {
+    pub(super) fn new(
+        me: NodeId,
+        services: Vec<ServiceVersions>,
+        news: mpsc::UnboundedSender<Arc<Peer>>,
+    ) -> Self {
+        Self(Arc::new(PeerTable {
+            me,
+            peers: Mutex::default(),
+            news,
+            summary: Mutex::new([].into()),
+            summary_number: AtomicU64::new(0),
+            oldest: AtomicU16::new(0),
+            services: Mutex::new(services),
+        }))
+    }
+
+    /// Adds a peer, or gives it another address: host and port. Of two nodes the lower one dials, so the address of a
+    /// lower one is not needed. Live connections stay.
+    pub fn insert(&self, node: NodeId, address: Option<String>) {
+        if node == self.0.me {
+            return;
+        }
+        let mut peers = self.lock();
+        if let Some(peer) = peers.get(&node) {
+            if *peer.address.borrow() != address {
+                peer.address.send_replace(address);
+            }
+            return;
+        }
+        let peer = Arc::new(Peer::new(node, address));
+        peers.insert(node, Arc::clone(&peer));
+        // Nobody listens once the link is closed.
+        let _ = self.0.news.send(peer);
+    }
+
+    /// Forgets a peer and ends its connections.
+    pub fn remove(&self, node: NodeId) {
+        if let Some(peer) = self.lock().remove(&node) {
+            peer.end(&DisconnectReason::Removed);
+        }
+    }
+
+    /// Whether both lanes to a peer are connected.
+    #[must_use]
+    pub fn is_connected(&self, node: NodeId) -> bool {
+        self.find(node).is_some_and(|peer| peer.lanes.iter().all(|lane| lane.outbox.is_open()))
+    }
+
+    /// All peers, in ascending order.
+    #[must_use]
+    pub fn nodes(&self) -> Vec<NodeId> {
+        self.lock().keys().copied().collect()
+    }
+
+    /// Tells all peers something about this node, now and whenever they connect. Of what is longer than
+    /// [`SUMMARY_MAX`](super::SUMMARY_MAX), nothing is told.
+    pub fn tell_summary(&self, summary: &[u8]) {
+        let mut told = self.0.summary.lock().unwrap_or_else(PoisonError::into_inner);
+        if summary.len() > SUMMARY_MAX || **told == *summary {
+            return;
+        }
+        *told = summary.into();
+        drop(told);
+        self.0.summary_number.fetch_add(1, Relaxed);
+        self.lock().values().for_each(|peer| peer.lane(Lane::Control).outbox.bell.notify_one());
+    }
+
+    pub(super) fn summary_number(&self) -> u64 {
+        self.0.summary_number.load(Relaxed)
+    }
+
+    pub(super) fn summary(&self) -> Arc<[u8]> {
+        self.0.summary.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// What the peers have told of themselves last.
+    #[must_use]
+    pub fn summaries(&self) -> BTreeMap<NodeId, Arc<[u8]>> {
+        let known = |(node, peer): (&NodeId, &Arc<Peer>)| {
+            let summary = peer.summary.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+            Some((*node, summary))
+        };
+        self.lock().iter().filter_map(known).collect()
+    }
+
+    /// Refuses new connections of peers that read no version from this one on, of the [protocol](super::Link::protocol) with
+    /// this number.
+    pub fn require(&self, protocol: u16, version: u16) {
+        match self.services().iter_mut().find(|service| service.protocol == protocol) {
+            Some(service) => service.oldest = service.oldest.max(version),
+            None => drop(self.0.oldest.fetch_max(version, Relaxed)),
+        }
+    }
+
+    pub(super) fn services(&self) -> MutexGuard<'_, Vec<ServiceVersions>> {
+        self.0.services.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn oldest(&self) -> u16 {
+        self.0.oldest.load(Relaxed)
+    }
+
+    /// The version of the protocol that a peer runs, as it said when it connected last.
+    #[must_use]
+    pub fn version_of(&self, node: NodeId, protocol: u16) -> Option<u16> {
+        let hello = self.find(node)?.hello.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+        let service = hello.services.iter().find(|service| service.protocol == protocol);
+        if protocol == 0 { Some(hello.version) } else { service.map(|service| service.newest) }
+    }
+
+    pub(super) fn find(&self, node: NodeId) -> Option<Arc<Peer>> {
+        self.lock().get(&node).cloned()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Arc<Peer>>> {
+        self.0.peers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl fmt::Debug for Peers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.nodes()).finish()
+    }
+}
+
+/// A peer, connected or not.
+#[derive(Debug)]
+pub(super) struct Peer {
+    pub(super) node: NodeId,
+    pub(super) address: watch::Sender<Option<String>>,
+    lanes: [LaneState; 2],
+    presence: Mutex<Presence>,
+    /// What it said when it connected last.
+    pub(super) hello: Mutex<Option<Hello>>,
+    /// What it has told of itself.
+    pub(super) summary: Mutex<Option<Arc<[u8]>>>,
+}
+
+#[derive(Debug)]
+pub(super) struct LaneState {
+    pub(super) outbox: Outbox,
+    pub(super) turns: watch::Sender<Turn>,
+    /// Held by the connection of this lane, so that there is one at a time.
+    pub(super) seat: tokio::sync::Mutex<()>,
+}
+
+/// Which connection of a lane is the newest: all with lower numbers must end.
+#[derive(Clone, Debug)]
+pub(super) struct Turn {
+    pub(super) number: u64,
+    /// Why the one before must end.
+    pub(super) why: DisconnectReason,
+}
+
+/// What is known to whoever uses the link.
+#[derive(Debug, Default)]
+struct Presence {
+    is_up: [bool; 2],
+    is_told: bool,
+}
+
+impl Peer {
+    fn new(node: NodeId, address: Option<String>) -> Self {
+        let lane = || LaneState {
+            outbox: Outbox::default(),
+            turns: watch::Sender::new(Turn { number: 0, why: DisconnectReason::Replaced }),
+            seat: tokio::sync::Mutex::default(),
+        };
+        Self {
+            node,
+            address: watch::Sender::new(address),
+            lanes: [lane(), lane()],
+            presence: Mutex::default(),
+            hello: Mutex::default(),
+            summary: Mutex::default(),
+        }
+    }
+
+    pub(super) fn lane(&self, lane: Lane) -> &LaneState {
+        &self.lanes[lane as usize]
+    }
+
+    /// Ends whatever connections there are.
+    pub(super) fn end(&self, why: &DisconnectReason) {
+        // A removed peer dials no more.
+        self.address.send_replace(None);
+        self.hang_up(why);
+    }
+
+    pub(super) fn hang_up(&self, why: &DisconnectReason) {
+        for lane in &self.lanes {
+            lane.next_turn(why.clone());
+        }
+    }
+
+    /// Notes that a lane came up or went down. Returns whether that is news to the user of the link: a peer is up
+    /// once both lanes are, and down once control is. `tell` is called under the lock, so that news stay in order.
+    pub(super) fn note(&self, lane: Lane, is_up: bool, tell: impl FnOnce(bool)) {
+        let mut presence = self.presence.lock().unwrap_or_else(PoisonError::into_inner);
+        presence.is_up[lane as usize] = is_up;
+        let both = presence.is_up == [true; 2];
+        let is_news = if presence.is_told { !presence.is_up[Lane::Control as usize] } else { both };
+        if is_news {
+            presence.is_told = both;
+            tell(both);
+        }
+    }
+}
+
+impl LaneState {
+    /// Whoever holds the lane must leave it; returns the number of the next. There is none after a removal.
+    pub(super) fn next_turn(&self, why: DisconnectReason) -> Option<u64> {
+        let mut next = None;
+        self.turns.send_if_modified(|turn| {
+            if turn.why == DisconnectReason::Removed {
+                return false;
+            }
+            let number = turn.number + 1;
+            *turn = Turn { number, why };
+            next = Some(number);
+            true
+        });
+        next
+    }
+}

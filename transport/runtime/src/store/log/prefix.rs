@@ -1,0 +1,64 @@
+//! Finds the oldest segments of a log in which no record counts any more. The log removes them without rewriting anything.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use seedbed_contract::Tag;
+
+/// The most places at which a log is cut after one sync, so that no sync waits for many files to be removed.
+const CUTS_MAX: usize = 4;
+
+/// What a log knows of its oldest segments.
+#[derive(Debug)]
+pub(super) struct Prefix {
+    /// For each tag with records, a segment before which it has none that count.
+    live: BTreeMap<Tag, u64>,
+    /// The same at the last sync.
+    durable: BTreeMap<Tag, u64>,
+    /// Segments with which the log could begin, each with the bytes of all entries before it. A segment that continues a
+    /// checkpoint is none of them.
+    cuts: VecDeque<(u64, u64)>,
+}
+
+impl Prefix {
+    /// Of a log whose first segment may have records of all these tags.
+    pub(super) fn new(tags: impl Iterator<Item = Tag>, first: u64) -> Self {
+        let mut live = BTreeMap::new();
+        live.extend(tags.map(|tag| (tag, first)));
+        Self { durable: live.clone(), live, cuts: VecDeque::new() }
+    }
+
+    pub(super) fn add(&mut self, tag: Tag, segment: u64) {
+        self.live.entry(tag).or_insert(segment);
+    }
+
+    pub(super) fn clear(&mut self, tag: Tag) {
+        self.live.remove(&tag);
+    }
+
+    pub(super) fn add_cut(&mut self, segment: u64, bytes_before: u64) {
+        self.cuts.push_back((segment, bytes_before));
+    }
+
+    pub(super) fn commit(&mut self) {
+        if self.durable != self.live {
+            self.durable.clone_from(&self.live);
+        }
+    }
+
+    /// Entries since the last sync may be lost, so what they replaced counts again.
+    pub(super) fn roll_back(&mut self) {
+        self.live.extend(&self.durable);
+    }
+
+    /// The segment with which the log can begin once it is synced, and the bytes before it.
+    pub(super) fn next_cut(&self) -> Option<(u64, u64)> {
+        let is_free = |(cut, _): &(u64, u64)| self.live.values().all(|first| first >= cut);
+        self.cuts.iter().copied().take(CUTS_MAX).take_while(is_free).last()
+    }
+
+    /// The log begins there now.
+    pub(super) fn cut(&mut self, segment: u64, bytes: u64) {
+        self.cuts.retain(|(cut, _)| *cut > segment);
+        self.cuts.iter_mut().for_each(|(_, before)| *before -= bytes);
+    }
+}

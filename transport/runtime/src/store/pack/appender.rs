@@ -1,0 +1,159 @@
+//! Appends blobs to the newest segment, through the page cache or past it.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use seedbed_contract::Blob;
+
+use super::Caching;
+use super::segment::{self, BLOCK, Extent, SIZE, SLOTS, TABLE};
+
+/// The most bytes of one direct write: a chunk of a file, or many short ones.
+const RUN_MAX: usize = 5 << 18;
+
+#[derive(Debug)]
+pub(super) struct Appender {
+    file: File,
+    /// The same file for direct I/O, if it is preallocated and its file system allows that.
+    direct: Option<File>,
+    run: Run,
+    /// The place of the next blob.
+    pub(super) next: Extent,
+}
+
+/// Blobs that follow each other, and wait for one direct write.
+#[derive(Debug)]
+struct Run {
+    /// It never grows, because the bytes from `start` on must be aligned in memory.
+    buffer: Vec<u8>,
+    start: usize,
+    offset: u32,
+}
+
+impl Run {
+    fn new() -> Self {
+        let mut buffer = Vec::<u8>::with_capacity(BLOCK as usize + RUN_MAX);
+        let start = buffer.as_ptr().addr().wrapping_neg() % BLOCK as usize;
+        buffer.resize(start, 0);
+        Self { buffer, start, offset: 0 }
+    }
+
+    fn bytes(&self) -> &[u8] {
+        &self.buffer[self.start..]
+    }
+
+    fn is_continued_by(&self, extent: Extent) -> bool {
+        self.offset + self.bytes().len() as u32 == extent.offset
+            && (extent.end() - self.offset) as usize <= RUN_MAX
+    }
+}
+
+impl Appender {
+    pub(super) fn create(dir: &Path, number: u32) -> io::Result<Self> {
+        let (file, is_preallocated) = segment::create(dir, number)?;
+        // Without preallocation, each write must tell at once whether there is room.
+        let direct = is_preallocated.then(|| segment::open_direct(dir, number).ok()).flatten();
+        let next = Extent { segment: number, slot: 0, offset: TABLE, length: 0 };
+        Ok(Self { file, direct, run: Run::new(), next })
+    }
+
+    pub(super) const fn has_room(&self, length: u32) -> bool {
+        self.next.slot < SLOTS && self.next.offset + length <= SIZE
+    }
+
+    /// The blob is readable and durable after the next sync.
+    pub(super) fn append(&mut self, blob: &Blob, caching: Caching) -> io::Result<Extent> {
+        let bytes = blob.bytes().unwrap_or_default();
+        let extent = Extent { length: bytes.len() as u32, ..self.next };
+        if caching == Caching::Bypass && self.direct.is_some() && bytes.len() <= RUN_MAX {
+            if !self.run.is_continued_by(extent) {
+                self.flush()?;
+                self.run.offset = extent.offset;
+            }
+            extent.write_slot(&self.file, blob.id())?;
+            let Run { buffer, start, offset } = &mut self.run;
+            buffer.extend_from_slice(bytes);
+            buffer.resize(*start + (extent.end() - *offset) as usize, 0);
+        } else {
+            extent.write(&self.file, blob)?;
+        }
+        (self.next.slot, self.next.offset) = (extent.slot + 1, extent.end());
+        Ok(extent)
+    }
+
+    /// After an error, the run stays. So the next sync writes it, or fails.
+    fn flush(&mut self) -> io::Result<()> {
+        let write = |file: &File| file.write_all_at(self.run.bytes(), self.run.offset.into());
+        // Some file systems open a file for direct I/O, and then refuse the writes.
+        self.direct.take_if(|direct| write(direct).is_err());
+        if self.direct.is_none() {
+            write(&self.file)?;
+        }
+        self.run.offset += self.run.bytes().len() as u32;
+        self.run.buffer.truncate(self.run.start);
+        Ok(())
+    }
+
+    pub(super) fn sync(&mut self) -> io::Result<()> {
+        self.flush()?;
+        self.file.sync_data()
+    }
+
+    /// Gives the unused room back, and syncs.
+    pub(super) fn finish(&mut self) -> io::Result<()> {
+        self.file.set_len(self.next.offset.into())?;
+        self.sync()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Appends blobs of many lengths in both ways, and reads them back.
+    fn round_trip(name: &str, prepare: impl FnOnce(&mut Appender, &Path)) -> Appender {
+        let dir = std::env::temp_dir().join(format!("seedbed-appender-{name}-{}", std::process::id()));
+        std::fs::create_dir_all(&dir).unwrap();
+        let mut appender = Appender::create(&dir, 1).unwrap();
+        prepare(&mut appender, &dir);
+        let lengths = [1, 4096, 0, 65_564, 4097, RUN_MAX, 1 << 20, RUN_MAX + 1, 1 << 20, 1 << 20, 7];
+        let mut written = Vec::new();
+        for (number, length) in (1..).zip(lengths.repeat(3)) {
+            let blob = Blob::new(vec![number; length]);
+            let caching = if number % 4 == 0 { Caching::Keep } else { Caching::Bypass };
+            written.push((appender.append(&blob, caching).unwrap(), blob));
+            if number % 7 == 0 {
+                appender.sync().unwrap();
+                // This reads ahead, where the next direct writes go.
+                let (extent, blob) = written.last().unwrap();
+                assert!(extent.read(&segment::open(&dir, 1).unwrap(), blob.id()).unwrap().is_some());
+            }
+        }
+        appender.finish().unwrap();
+        let file = segment::open(&dir, 1).unwrap();
+        let table: Vec<_> = written.iter().map(|(extent, blob)| (blob.id(), *extent)).collect();
+        assert_eq!(segment::table(&file, 1).unwrap(), table);
+        for (id, extent) in table {
+            assert!(extent.read(&file, id).unwrap().is_some(), "{extent:?}");
+        }
+        std::fs::remove_dir_all(&dir).unwrap();
+        appender
+    }
+
+    #[test]
+    fn blobs_read_back_and_no_direct_write_fails() {
+        let was_direct = std::cell::Cell::new(false);
+        let appender = round_trip("mixed", |appender, _| was_direct.set(appender.direct.is_some()));
+        assert_eq!(appender.direct.is_some(), was_direct.get());
+    }
+
+    #[test]
+    fn a_refused_direct_write_goes_through_the_page_cache() {
+        let read_only = |appender: &mut Appender, dir: &Path| {
+            appender.direct = Some(File::open(segment::path(dir, 1)).unwrap());
+        };
+        assert!(round_trip("refused", read_only).direct.is_none());
+    }
+}

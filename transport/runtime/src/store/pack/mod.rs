@@ -1,0 +1,392 @@
+//! Many blobs in packed, preallocated segments, with one sync for all that are written together.
+//!
+//! Blobs never move: a deletion punches a hole, and a segment goes with its last blob. Only the newest segment can have
+//! unsynced writes, so a node verifies only its blobs at the start, and those of a segment that somebody has restored.
+
+mod appender;
+mod segment;
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use rustix::io::Errno;
+use seedbed_contract::{Blob, BlobId};
+
+use self::appender::Appender;
+use self::segment::{EXTENSION, Extent, SIZE, TABLE};
+use super::StoreError;
+use super::files::{self, damaged, failed, refused};
+
+/// The folder of a pack, beside the store of its node.
+pub const FOLDER: &str = "chunks";
+/// The extension of a segment that the disk could not read.
+const UNREADABLE: &str = "unreadable";
+/// Blobs leave so much of the disk to the logs, or a quarter of a small disk.
+const RESERVE: u64 = 1 << 30;
+
+/// The blobs of a node. One thread writes, and any thread reads.
+#[derive(Debug)]
+pub struct Pack {
+    dir: PathBuf,
+    index: Mutex<BTreeMap<BlobId, Extent>>,
+    writer: Mutex<Writer>,
+    /// The segments that could not be read at the start, and have kept their names.
+    left_out: Vec<PathBuf>,
+}
+
+#[derive(Debug, Default)]
+struct Writer {
+    open: Option<Appender>,
+    /// The highest number of a segment, also of an unreadable one.
+    last: u32,
+    /// The used slots of each segment.
+    used: BTreeMap<u32, usize>,
+    /// What is deleted, and still on disk.
+    deleted: BTreeMap<u32, Vec<Extent>>,
+}
+
+/// Whether a new blob goes into the page cache.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Caching {
+    Keep,
+    Bypass,
+}
+
+/// The errors that tell of the process or of the whole disk, and not of one file.
+const UNSPECIFIC: [Errno; 8] = [
+    Errno::MFILE,
+    Errno::NFILE,
+    Errno::NOMEM,
+    Errno::INTR,
+    Errno::AGAIN,
+    Errno::NOSPC,
+    Errno::DQUOT,
+    Errno::ROFS,
+];
+
+/// Whether an error says that a file is lost, or a part of it. File systems have many codes for that: `EIO` for a bad
+/// sector, `EBADMSG` and `EUCLEAN` for bad metadata, `ESTALE` over a network, and more.
+fn is_loss(error: &io::Error) -> bool {
+    Errno::from_io_error(error).is_some_and(|code| !UNSPECIFIC.contains(&code))
+}
+
+/// The bytes that blobs may still take on a disk. Some file systems, such as ramfs, tell a size of 0 because they know none.
+fn room_on(size: u64, available: u64) -> Option<u64> {
+    (size > 0).then(|| available.saturating_sub(RESERVE.min(size / 4)))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn segments(dir: &Path, extension: &str) -> Result<Vec<u32>, StoreError> {
+    Ok(files::list(dir)?.iter().filter_map(|path| segment::number(path, extension)).collect())
+}
+
+/// The table of a segment; empty if the disk has lost it.
+fn readable_table(dir: &Path, number: u32) -> io::Result<Vec<(BlobId, Extent)>> {
+    match File::open(segment::path(dir, number)).and_then(|file| segment::table(&file, number)) {
+        Err(error) if is_loss(&error) => Ok(Vec::new()),
+        table => table,
+    }
+}
+
+/// The blobs that the tables of the pack in a folder list. It changes nothing, and verifies no blob.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn listed(dir: &Path) -> Result<Vec<BlobId>, StoreError> {
+    let mut blobs = Vec::new();
+    for number in segments(dir, EXTENSION)? {
+        blobs.extend(readable_table(dir, number).map_err(failed(dir))?.into_iter().map(|(id, _)| id));
+    }
+    Ok(blobs)
+}
+
+/// The blobs of a segment. If its last writes may be torn, it loses the blobs that do not have their hashes.
+fn recover(dir: &Path, number: u32, may_be_torn: bool) -> io::Result<Vec<(BlobId, Extent)>> {
+    let file = segment::open(dir, number)?;
+    let table = segment::table(&file, number)?;
+    if !may_be_torn {
+        return Ok(table);
+    }
+    let mut whole = Vec::new();
+    for (id, extent) in table {
+        match extent.read(&file, id) {
+            Ok(None) => extent.clear(&file)?,
+            // After an error, the next read of the blob decides.
+            Ok(Some(_)) | Err(_) => whole.push((id, extent)),
+        }
+    }
+    file.set_len(whole.last().map_or(TABLE, |(_, extent)| extent.end()).into())?;
+    file.sync_all()?;
+    Ok(whole)
+}
+
+impl Pack {
+    /// Opens or creates the pack in a folder. The caller must hold the lock of the node's store.
+    ///
+    /// # Errors
+    /// If the disk fails as a whole. The pack opens without the blobs of segments that cannot be read.
+    pub fn open(dir: &Path) -> Result<Self, StoreError> {
+        files::make_folder(dir)?;
+        let (numbers, unreadable) = (segments(dir, EXTENSION)?, segments(dir, UNREADABLE)?);
+        let last = numbers.last().max(unreadable.last()).copied().unwrap_or_default();
+        let writer = Mutex::new(Writer { last, ..Writer::default() });
+        let mut pack = Self { dir: dir.into(), index: Mutex::default(), writer, left_out: Vec::new() };
+        for number in numbers {
+            // A segment that somebody has restored may have been the newest one.
+            let may_be_torn = number == last || unreadable.contains(&number);
+            let path = segment::path(dir, number);
+            match recover(dir, number, may_be_torn) {
+                Ok(table) => pack.take_in(number, table),
+                Err(error) if is_loss(&error) => pack.set_aside(path, &error),
+                Err(error) => return Err(failed(&path)(error)),
+            }
+        }
+        Ok(pack)
+    }
+
+    fn take_in(&self, number: u32, table: Vec<(BlobId, Extent)>) {
+        let (mut index, mut writer) = (lock(&self.index), lock(&self.writer));
+        writer.used.insert(number, table.len());
+        if table.is_empty() {
+            writer.deleted.entry(number).or_default();
+        }
+        for (id, extent) in table {
+            if let Some(older) = index.insert(id, extent) {
+                writer.deleted.entry(older.segment).or_default().push(older);
+            }
+        }
+    }
+
+    /// The node starts without the blobs of this segment, and repair replaces them. The bytes stay, because the error may pass.
+    fn set_aside(&mut self, path: PathBuf, error: &io::Error) {
+        // Wrong permissions are no damage: the segment is back at the next start after they are right.
+        let is_damaged = error.kind() != io::ErrorKind::PermissionDenied;
+        // A file whose inode is damaged cannot be renamed either.
+        if !is_damaged || files::rename(&path, &path.with_extension(UNREADABLE)).is_err() {
+            self.left_out.push(path);
+        }
+    }
+
+    /// The segments that the pack has set aside, because the disk could not read them.
+    #[must_use]
+    pub fn unreadable(&self) -> Vec<PathBuf> {
+        let numbers = segments(&self.dir, UNREADABLE).unwrap_or_default();
+        let renamed =
+            numbers.iter().map(|number| segment::path(&self.dir, *number).with_extension(UNREADABLE));
+        renamed.chain(self.left_out.iter().cloned()).collect()
+    }
+
+    /// How many more bytes the disk takes, if it tells.
+    pub(crate) fn room(&self) -> Option<u64> {
+        let disk = rustix::fs::statvfs(&self.dir).ok()?;
+        room_on(disk.f_blocks.saturating_mul(disk.f_frsize), disk.f_bavail.saturating_mul(disk.f_frsize))
+    }
+
+    pub(crate) fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, u64)> {
+        let index = lock(&self.index);
+        let rest = index.range(after.unwrap_or(BlobId([0; 32]))..).filter(|(id, _)| Some(**id) != after);
+        rest.take(limit).map(|(id, extent)| (*id, extent.length.into())).collect()
+    }
+
+    /// Reads and verifies a blob. Only a loss is `Damaged`.
+    pub(crate) fn load(&self, id: BlobId) -> Result<Option<Blob>, StoreError> {
+        let Some(extent) = lock(&self.index).get(&id).copied() else { return Ok(None) };
+        let path = segment::path(&self.dir, extent.segment);
+        match File::open(&path).and_then(|file| extent.read(&file, id)) {
+            Ok(Some(blob)) => Ok(Some(blob)),
+            Err(error) if !is_loss(&error) => Err(failed(&path)(error)),
+            Err(error) => {
+                // The error may pass. The bytes stay, so that the next life finds them.
+                lock(&self.index).remove(&id);
+                Err(damaged(&path, error.to_string()))
+            }
+            Ok(None) => Err(damaged(&path, "a blob does not have its hash")),
+        }
+    }
+
+    /// Writes a blob, which is readable and durable after the next sync.
+    pub(crate) fn put(&self, blob: &Blob, caching: Caching) -> Result<(), StoreError> {
+        let length = blob
+            .bytes()
+            .map(<[u8]>::len)
+            .filter(|length| *length <= (SIZE - TABLE) as usize)
+            .ok_or(StoreError::Full)? as u32;
+        let writer = &mut *lock(&self.writer);
+        if let Some(open) = writer.open.as_mut().filter(|open| !open.has_room(length)) {
+            open.finish().map_err(failed(&self.dir))?;
+            writer.open = None;
+        }
+        let open = match &mut writer.open {
+            Some(open) => open,
+            None if self.room() == Some(0) => return Err(StoreError::Full),
+            none => {
+                let open = Appender::create(&self.dir, writer.last + 1).map_err(refused(&self.dir))?;
+                writer.last += 1;
+                none.insert(open)
+            }
+        };
+        let extent = open.append(blob, caching).map_err(refused(&self.dir))?;
+        *writer.used.entry(extent.segment).or_default() += 1;
+        if let Some(older) = lock(&self.index).insert(blob.id(), extent) {
+            writer.deleted.entry(older.segment).or_default().push(older);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn sync(&self) -> Result<(), StoreError> {
+        let mut writer = lock(&self.writer);
+        let Some(open) = &mut writer.open else { return Ok(()) };
+        // Writes to a file that somebody has removed would succeed, and be lost.
+        let path = segment::path(&self.dir, open.next.segment);
+        open.sync().and_then(|()| fs::metadata(&path)).map(drop).map_err(failed(&path))
+    }
+
+    pub(crate) fn remove(&self, id: BlobId) {
+        let Some(extent) = lock(&self.index).remove(&id) else { return };
+        lock(&self.writer).deleted.entry(extent.segment).or_default().push(extent);
+    }
+
+    /// Frees the deleted blobs of one segment, unless a backup runs. Returns whether it did.
+    pub(crate) fn reclaim(&self) -> io::Result<bool> {
+        let mut writer = lock(&self.writer);
+        if writer.deleted.is_empty() || File::open(&self.dir)?.try_lock().is_err() {
+            return Ok(false);
+        }
+        let Some((number, extents)) = writer.deleted.pop_first() else { return Ok(false) };
+        let used = writer.used.remove(&number).unwrap_or_default() - extents.len();
+        if used == 0 {
+            writer.open.take_if(|open| open.next.segment == number);
+            return fs::remove_file(segment::path(&self.dir, number)).map(|()| true);
+        }
+        writer.used.insert(number, used);
+        let file = segment::open(&self.dir, number)?;
+        extents.iter().try_for_each(|extent| extent.clear(&file))?;
+        // Otherwise, a crash could leave a slot that names a hole.
+        file.sync_data()?;
+        extents.iter().for_each(|extent| extent.punch(&file));
+        Ok(true)
+    }
+}
+
+/// A pack from which its node frees nothing, as long as this lives.
+#[derive(Debug)]
+pub struct Pinned {
+    dir: PathBuf,
+    _lock: File,
+}
+
+impl Pinned {
+    /// Pins the pack in a folder.
+    ///
+    /// # Errors
+    /// If there is none.
+    pub fn new(dir: &Path) -> Result<Self, StoreError> {
+        let folder = File::open(dir).map_err(failed(dir))?;
+        folder.lock_shared().map_err(failed(dir))?;
+        Ok(Self { dir: dir.into(), _lock: folder })
+    }
+
+    /// Copies its intact blobs to a new pack.
+    ///
+    /// # Errors
+    /// If a disk fails or is full.
+    pub fn copy(&self, to: &Path) -> Result<(), StoreError> {
+        files::make_folder(to)?;
+        let copy = |number| {
+            let table = readable_table(&self.dir, number)?;
+            if table.is_empty() {
+                return Ok(());
+            }
+            let (old, new) =
+                (File::open(segment::path(&self.dir, number))?, File::create(segment::path(to, number))?);
+            let mut offset = TABLE;
+            for (id, extent) in table {
+                let blob = match extent.read(&old, id) {
+                    Err(error) if is_loss(&error) => None,
+                    read => read?,
+                };
+                let Some(blob) = blob else { continue };
+                let extent = Extent { offset, ..extent };
+                extent.write(&new, &blob)?;
+                offset = extent.end();
+            }
+            Ok(())
+        };
+        segments(&self.dir, EXTENSION)?.into_iter().try_for_each(copy).map_err(refused(to))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    use super::segment::SLOTS;
+    use super::*;
+
+    #[test]
+    fn a_pack_keeps_synced_blobs_and_forgets_deleted_and_torn_ones() {
+        let dir = std::env::temp_dir().join(format!("seedbed-pack-{}", std::process::id()));
+        let blobs: Vec<Blob> = (0..SLOTS + 2).map(|number| Blob::new(number.to_le_bytes())).collect();
+        let pack = Pack::open(&dir).unwrap();
+        blobs.iter().for_each(|blob| pack.put(blob, Caching::Bypass).unwrap());
+        pack.sync().unwrap();
+        pack.remove(blobs[1].id());
+        let pinned = Pinned::new(&dir).unwrap();
+        assert!(!pack.reclaim().unwrap());
+        drop(pinned);
+        assert!(pack.reclaim().unwrap());
+        for number in [1, 2] {
+            segment::open(&dir, number).unwrap().write_all_at(b"x", TABLE.into()).unwrap();
+        }
+        let pack = Pack::open(&dir).unwrap();
+        assert!(matches!(pack.load(blobs[0].id()), Err(StoreError::Damaged { .. })));
+        for (number, blob) in (0..).zip(&blobs).skip(1) {
+            assert_eq!(
+                pack.load(blob.id()).unwrap().as_ref(),
+                (number != 1 && number != SLOTS).then_some(blob)
+            );
+        }
+        blobs.iter().for_each(|blob| pack.remove(blob.id()));
+        while pack.reclaim().unwrap() {}
+        fs::remove_dir(&dir).expect("no segment is left");
+    }
+
+    #[test]
+    fn errors_of_one_file_are_losses_and_a_disk_without_a_size_has_no_limit() {
+        let loses = |code: Errno| is_loss(&code.into());
+        assert!([Errno::IO, Errno::NOENT, Errno::BADMSG, Errno::STALE].into_iter().all(loses));
+        assert!(![Errno::MFILE, Errno::NOMEM, Errno::NOSPC].into_iter().any(loses));
+        assert_eq!([room_on(0, 0), room_on(400, 300), room_on(400, 0)], [None, Some(200), Some(0)]);
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_pack_opens_without_the_blobs_of_an_unreadable_segment() {
+        let dir = std::env::temp_dir().join(format!("seedbed-pack-unreadable-{}", std::process::id()));
+        let [old, new] = [*b"old", *b"new"].map(Blob::new);
+        Pack::open(&dir).unwrap().put(&old, Caching::Keep).unwrap();
+        // A read at the start of this file fails as on a bad sector.
+        std::os::unix::fs::symlink("/proc/self/mem", segment::path(&dir, 2)).unwrap();
+        let pack = Pack::open(&dir).unwrap();
+        assert_eq!(pack.unreadable(), [dir.join("0000000002.unreadable")]);
+        // Nor does a later life take the number, so that the file can be restored under it.
+        Pack::open(&dir).unwrap().put(&new, Caching::Keep).unwrap();
+        assert_eq!(segments(&dir, EXTENSION).unwrap(), [1, 3]);
+        Pinned::new(&dir).unwrap().copy(&dir.join("backup")).unwrap();
+        let pack = Pack::open(&dir.join("backup")).unwrap();
+        for blob in [old, new] {
+            assert_eq!(pack.load(blob.id()).unwrap(), Some(blob));
+        }
+        // It comes back with a slot whose blob never reached the disk.
+        let (torn, (file, _)) = (Blob::new(*b"torn"), segment::create(&dir, 2).unwrap());
+        Extent { segment: 2, slot: 0, offset: TABLE, length: 4 }.write_slot(&file, torn.id()).unwrap();
+        assert_eq!(Pack::open(&dir).unwrap().load(torn.id()).unwrap(), None);
+        fs::remove_dir_all(&dir).unwrap();
+    }
+}

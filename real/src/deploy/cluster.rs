@@ -25,7 +25,7 @@ settings! {
         /// Name of the cluster. Default: the name of its file.
         pub name: Option<Spanned<String>> = None, in 1..=64;
         /// Version of the list of voters. To change the voters, stop the cluster, raise `epoch` by one, and
-        /// start it again.
+        /// start it again. A replicated log ignores this: change its voters with `seedbed members` first.
         pub epoch: Spanned<u64> = 1u64.into(), in 1..=EPOCH_MAX;
         /// The protocol that the nodes run: see `seedbed list`. Required, unless the file has services.
         pub protocol: Spanned<String> = service::cloud();

@@ -182,7 +182,8 @@ fn the_page_on_the_library_has_the_title_and_question_of_each_scenario() {
 fn the_readme_shows_what_the_quick_start_prints() {
     let folder = workshop("quickstart");
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/quickstart.toml");
-    let experiment = Experiment::load(Path::new(file), &Registry::ours(), Request::default());
+    let request = Request { program: "target/release/seedbed-elections".into(), ..Request::default() };
+    let experiment = Experiment::load(Path::new(file), &Registry::ours(), request);
     let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
     run_all(&experiment, &|_| ()).tables.write(&folder).expect("the tables can be written");
     let rendered = seedbed_reports::render(&folder).expect("the report can be drawn");

@@ -45,7 +45,7 @@ proptest! {
     }
 
     /// Graham, SIAM J. Appl. Math. 17(2), 1969: not his factor, for which the optimum must be known (as it is
-    /// in `core/tests/task_graphs`), but the inequality from which it follows.
+    /// in `core/tasks/tests/task_graphs`), but the inequality from which it follows.
     #[test]
     fn a_greedy_list_obeys_graham((graph, _) in instances(), processors in 1..6_usize) {
         let costs = Costs::identical(processors);

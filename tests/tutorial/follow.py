@@ -1,0 +1,86 @@
+"""Follows the tutorial as a reader would, in a temporary folder. Takes the path of the program `seedbed`.
+
+A block of `sh` is typed, and each line of a block of `text` must be in what it has printed; `...` leaves out the rest of a line.
+A comment before a block says what else to do with it: `save as FILE`, `append to FILE`, `change FILE`, or `exits with CODE`.
+"""
+
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BLOCK = re.compile(r"^(?:<!-- (?P<note>.*) -->\n)?```(?P<language>\w+)\n(?P<text>(?s:.*?))^```$", re.MULTILINE)
+CHAPTERS = ["1-experiment.md", "2-protocol.md", "3-real-nodes.md"]
+
+
+class Reader:
+    """A shell that keeps its folder and its variables from one block to the next."""
+
+    def __init__(self, home, program):
+        self.folder, self.state, self.printed = home, home / "shell-state", ""
+        self.environment = {**os.environ, "PATH": f"{program.parent}{os.pathsep}{os.environ['PATH']}"}
+        # The new crate has profiles of its own, and must not disturb the build of the project.
+        self.environment.pop("CARGO_TARGET_DIR", None)
+
+    def type(self, commands, expected_code):
+        script = f"trap 'env -0 >{self.state}' EXIT\nset -e\n{commands}"
+        done = subprocess.run(
+            ["bash", "-c", script],
+            cwd=self.folder,
+            env=self.environment,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
+        self.printed = done.stdout
+        self.environment = dict(pair.split("=", 1) for pair in self.state.read_text().split("\0") if pair)
+        self.folder = pathlib.Path(self.environment["PWD"])
+        assert done.returncode == expected_code, f"exit code {done.returncode}:\n{commands}\n{self.printed}"
+        assert not re.search(r"^warning: .* generated \d+ warning", self.printed, re.MULTILINE), self.printed
+
+    def compare(self, shown):
+        for line in shown.splitlines():
+            assert line.removesuffix("...").strip() in self.printed, f"the page shows `{line}`:\n{self.printed}"
+
+    def edit(self, note, text):
+        verb, path = note.split()[0], self.folder / note.split()[-1]
+        if verb == "save":
+            path.write_text(text)
+        elif verb == "append":
+            path.write_text(f"{path.read_text()}\n{text}")
+        else:
+            old, new = ("".join(line[1:] for line in text.splitlines(True) if line[0] == sign) for sign in "-+")
+            assert verb == "change" and old in path.read_text(), f"cannot {note}:\n{text}"
+            path.write_text(path.read_text().replace(old, new))
+
+    def follow(self, page):
+        for block in BLOCK.finditer(page):
+            note, language, text = block["note"], block["language"], block["text"]
+            if language == "sh":
+                self.type(text, int(note.removeprefix("exits with ")) if note else 0)
+            elif language == "text":
+                self.compare(text)
+            else:
+                assert note, f"nothing says what to do with this block:\n{text}"
+                self.edit(note, text)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as home:
+        reader = Reader(pathlib.Path(home), pathlib.Path(sys.argv[1]).resolve())
+        try:
+            for chapter in CHAPTERS:
+                reader.follow((ROOT / "docs/tutorial" / chapter).read_text())
+                print(f"{chapter}: holds", flush=True)
+        finally:
+            # A failure must not leave the nodes of the last chapter behind.
+            if (reader.folder / ".seedbed/trio").exists():
+                subprocess.run(["target/debug/register", "down", "trio.toml"], cwd=reader.folder, check=False)
+
+
+if __name__ == "__main__":
+    main()

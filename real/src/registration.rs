@@ -26,6 +26,7 @@ pub struct Registration<P: Subject> {
     resources: Option<Resources<P>>,
     jobs: Services<P>,
     operations: &'static dyn Operations,
+    views: &'static str,
     attachment: Attachment,
 }
 
@@ -41,6 +42,7 @@ impl<P: Subject> Default for Registration<P> {
             resources: None,
             jobs: Services::registered(),
             operations: &Plain,
+            views: "",
             attachment: Attachment(|entry| Some(entry.downcast_ref::<driver::Registration<P>>()?)),
         }
     }
@@ -57,6 +59,12 @@ impl<P: Subject> Registration<P> {
     #[must_use]
     pub fn jobs(self, jobs: Services<P>) -> Self {
         Self { jobs, ..self }
+    }
+
+    /// Adds views to the page of a cloud: see [`HttpServer::start_with_views`](seedbed_runtime::http::HttpServer::start_with_views).
+    #[must_use]
+    pub fn views(self, script: &'static str) -> Self {
+        Self { views: script, ..self }
     }
 
     /// Tells the commands for clusters what they must know of its data.
@@ -106,6 +114,8 @@ pub trait Entry: run::Entry {
     fn host(&self, params: &Node, nodes: u32, plan: &NodePlan) -> Result<NodeRunner, Problems>;
     /// What the commands for clusters must know of its data.
     fn operations(&self) -> &'static dyn Operations;
+    /// The script that adds its views to the page of a cloud.
+    fn views(&self) -> &'static str;
 }
 
 /// The protocol of this name, unless it is registered for the simulator alone.
@@ -220,6 +230,10 @@ impl<P: Subject> Entry for driver::Registration<P> {
 
     fn operations(&self) -> &'static dyn Operations {
         registered(self).operations
+    }
+
+    fn views(&self) -> &'static str {
+        registered(self).views
     }
 }
 

@@ -2,8 +2,10 @@
 //!
 //! This crate joins the package `seedbed-runtime`, which knows no protocol, with the REST resources of all built-in systems.
 
+pub mod http;
+
 pub use seedbed_runtime::{
-    Limits, agreement, clock, durations, host, http, identity, limits, link, recording, store, task,
+    Limits, agreement, clock, durations, host, identity, limits, link, recording, store, task,
 };
 pub use seedbed_system_cache::proxy as cache;
 pub use seedbed_system_documents::rest as documents;

@@ -191,8 +191,11 @@ impl NodePlan {
     /// # Errors
     /// What is wrong with its parameters.
     pub fn host(&self, registry: &Registry) -> Result<NodeRunner, Report> {
+        // Anybody can read the page's script. So it has the views of all protocols, and does not tell which of them run.
+        let views = registry.names().filter_map(|name| Some(crate::find(registry, name)?.views())).collect();
         if !self.is_cloud() {
-            return self.host_protocol(&self.file.protocol, self.file.params.as_ref(), registry);
+            let node = self.host_protocol(&self.file.protocol, self.file.params.as_ref(), registry)?;
+            return Ok(NodeRunner { views, ..node });
         }
         let mut problems = Problems::default();
         service::check_secret(&self.file.service, registry, &mut problems);
@@ -206,7 +209,7 @@ impl NodePlan {
             operations.extend(alone.operations);
             services.extend(alone.services.into_iter().map(|runner| runner.named(name, &service.protocol)));
         }
-        Ok(NodeRunner { services, operations, plan: self.clone() })
+        Ok(NodeRunner { services, operations, views, plan: self.clone() })
     }
 
     fn host_protocol(

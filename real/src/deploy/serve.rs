@@ -43,6 +43,8 @@ pub struct NodeRunner {
     pub(super) services: Vec<Runner>,
     /// The operations of each of them.
     pub(super) operations: Vec<&'static dyn Operations>,
+    /// The scripts of the page.
+    pub(super) views: Vec<&'static str>,
     pub(super) plan: NodePlan,
 }
 
@@ -65,6 +67,7 @@ impl NodeRunner {
         Self {
             services: vec![Runner::new::<P>(config, about, resources, services)],
             operations: vec![operations],
+            views: Vec::new(),
             plan: plan.clone(),
         }
     }
@@ -365,7 +368,7 @@ impl Connections {
 
 /// Puts a node together, from its key to its HTTP server.
 async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
-    let NodeRunner { services, operations, ref plan } = node;
+    let NodeRunner { services, operations, views, ref plan } = node;
     let file = &plan.file;
     let versions = if plan.is_cloud() { (CLOUD_VERSION, CLOUD_VERSION) } else { services[0].versions };
     let data = Data::open(plan, versions, services)?;
@@ -407,7 +410,7 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
         tokio::spawn(api::renew(certificate, log.clone()));
     }
     let server = match settings {
-        Some(settings) => Some(HttpServer::start(settings, Arc::clone(&node)).await?),
+        Some(settings) => Some(HttpServer::start_with_views(settings, Arc::clone(&node), &views).await?),
         None => None,
     };
     let api = server.as_ref().map(HttpServer::address);

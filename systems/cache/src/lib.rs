@@ -15,11 +15,18 @@ use seedbed_runtime::http::{HostedNode, Token};
 use seedbed_runtime::store::StoreError;
 use seedbed_system_log::stored::stored_voters;
 
+/// The script that adds this system's views to the page of a cloud.
+pub const VIEWS: &str = include_str!("page.js");
+
 /// Adds `cache` to a registry.
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    Registration::default().resources(proxy::resources()).operations(&CacheOperations).add_to(registry, NAME)
+    Registration::default()
+        .resources(proxy::resources())
+        .views(VIEWS)
+        .operations(&CacheOperations)
+        .add_to(registry, NAME)
 }
 
 /// The commands of this system.

@@ -8,11 +8,14 @@ use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_runner::run::Registry;
 
+/// The script that adds this system's views to the page of a cloud.
+pub const VIEWS: &str = include_str!("page.js");
+
 /// Adds `documents` to a registry.
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    Registration::default().resources(rest::resources()).add_to(registry, "documents")
+    Registration::default().resources(rest::resources()).views(VIEWS).add_to(registry, "documents")
 }
 
 /// The commands of this system.

@@ -10,12 +10,16 @@ use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_runner::run::Registry;
 
+/// The script that adds this system's views to the page of a cloud.
+pub const VIEWS: &str = concat!(include_str!("page.js"), include_str!("shares.js"));
+
 /// Adds `files` to a registry.
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
     Registration::default()
         .resources(rest::resources())
+        .views(VIEWS)
         .operations(&operations::FilesOperations)
         .add_to(registry, seedbed_core_files::NAME)
 }

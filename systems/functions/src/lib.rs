@@ -14,6 +14,9 @@ use seedbed_runner::run::Registry;
 use seedbed_runtime::store::StoreError;
 use seedbed_system_log::stored::stored_voters;
 
+/// The script that adds this system's views to the page of a cloud.
+pub const VIEWS: &str = include_str!("page.js");
+
 /// Adds `services` with the built-in functions to a registry.
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
@@ -27,6 +30,7 @@ pub fn register(registry: Registry) -> Registry {
 pub fn register_with(registry: Registry, functions: rest::Functions) -> Registry {
     Registration::default()
         .resources(rest::resources())
+        .views(VIEWS)
         .jobs(functions.jobs())
         .operations(&FunctionOperations)
         .add_to(registry, NAME)

@@ -13,11 +13,18 @@ use seedbed_runner::run::Registry;
 use seedbed_runtime::store::StoreError;
 use seedbed_system_log::stored::stored_voters;
 
+/// The script that adds this system's views to the page of a cloud.
+pub const VIEWS: &str = include_str!("page.js");
+
 /// Adds `kv` to a registry.
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    Registration::default().resources(rest::resources()).operations(&KvOperations).add_to(registry, "kv")
+    Registration::default()
+        .resources(rest::resources())
+        .views(VIEWS)
+        .operations(&KvOperations)
+        .add_to(registry, "kv")
 }
 
 /// The commands of this system.

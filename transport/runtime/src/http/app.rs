@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use bytes::Bytes;
 use serde_json::Value;
 
 use super::app_state::AppState;
@@ -33,6 +34,8 @@ pub(super) struct App {
     credentials: Credentials,
     /// The OpenAPI document, once the routes are known.
     description: OnceLock<Value>,
+    /// The script of the page.
+    script: Bytes,
 }
 
 impl App {
@@ -41,10 +44,25 @@ impl App {
         address: SocketAddr,
         node: Arc<dyn Node>,
         stop: StopSignal,
+        script: Bytes,
     ) -> Self {
         let state = AppState::new(settings.limits.clone(), stop).of(&node);
-        let (connections, requests, history, credentials, description) = Default::default();
-        Self { settings, address, node, state, connections, requests, history, credentials, description }
+        Self {
+            settings,
+            address,
+            node,
+            state,
+            connections: Connections::default(),
+            requests: Requests::default(),
+            history: History::default(),
+            credentials: Credentials::default(),
+            description: OnceLock::new(),
+            script,
+        }
+    }
+
+    pub(super) fn script(&self) -> Bytes {
+        self.script.clone()
     }
 
     pub(super) fn node(&self) -> &dyn Node {

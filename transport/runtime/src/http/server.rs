@@ -66,6 +66,18 @@ impl HttpServer {
     /// # Errors
     /// If it cannot listen there, or must not without a token.
     pub async fn start(settings: Settings, node: Arc<dyn Node>) -> Result<Self, HttpServerError> {
+        Self::start_with_views(settings, node, &[]).await
+    }
+
+    /// The same, with scripts that add the views of services to the page. `page/views.js` in this crate describes them.
+    ///
+    /// # Errors
+    /// The same as for [`start`](Self::start).
+    pub async fn start_with_views(
+        settings: Settings,
+        node: Arc<dyn Node>,
+        views: &[&str],
+    ) -> Result<Self, HttpServerError> {
         let address = settings.listen;
         if !address.ip().is_loopback() && settings.token.is_none() && node.service(users::SERVICE).is_none() {
             return Err(HttpServerError::NeedsToken { address });
@@ -73,13 +85,19 @@ impl HttpServer {
         let failed = |error| HttpServerError::Listen { address, error };
         let listener = TcpListener::bind(address).await.map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
-        Ok(Self::spawn(listener, address, settings, node))
+        Ok(Self::spawn(listener, address, settings, node, views))
     }
 
     /// Not `async`, so that this crate compiles the server, and not each one that starts it.
-    fn spawn(listener: TcpListener, address: SocketAddr, settings: Settings, node: Arc<dyn Node>) -> Self {
+    fn spawn(
+        listener: TcpListener,
+        address: SocketAddr,
+        settings: Settings,
+        node: Arc<dyn Node>,
+        views: &[&str],
+    ) -> Self {
         let (stop, signal) = StopSignal::new();
-        let app = Arc::new(App::new(settings, address, node, signal.clone()));
+        let app = Arc::new(App::new(settings, address, node, signal.clone(), super::page::script(views)));
         let task = tokio::spawn(serve(listener, routes::router(&app), app, signal));
         Self { address, stop, task }
     }

@@ -2,18 +2,6 @@
 
 const REFRESH_MS = 1000, TIMEOUT_MS = 12000;
 const LEVELS = ["read", "write", "admin"];
-// Protocol, title and function.
-const SERVICE_VIEWS = [
-  ["documents", "Documents", documentsView],
-  ["files", "Files", filesView],
-  ["kv", "Keys", keysView],
-  ["scheduler", "Tasks", tasksView],
-  ["services", "Functions", functionsView],
-  ["cache", "Cache", cacheView],
-  ["files", "Shares", sharesView],
-  ["access", "Users", usersView],
-];
-const WITHOUT_GRANT = ["Shares", "Users"];
 const placeInUrl = () => Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
 const at = (id) => document.getElementById(id);
 let session, timer, shown, round = 0;
@@ -46,9 +34,9 @@ function may(service, level) {
 
 // Title, function and service of each view that the user can see.
 function views() {
-  const services = SERVICE_VIEWS.flatMap(([protocol, ...view]) => {
+  const services = SERVICE_VIEWS.flatMap(({ protocol, title, draw, needsNoGrant }) => {
     const name = session.services.find((service) => service.protocol === protocol)?.name;
-    return name && (!session.user || WITHOUT_GRANT.includes(view[0]) || grantsFor(name).length) ? [[...view, name]] : [];
+    return name && (!session.user || needsNoGrant || grantsFor(name).length) ? [[title, draw, name]] : [];
   });
   return may("cluster", "read") ? [["Nodes", nodesView], ...services, ["Traffic", trafficView], ["Events", eventsView]] : services;
 }
@@ -64,8 +52,7 @@ function signOut(problem) {
   round += 1;
   clearTimeout(timer);
   sessionStorage.clear();
-  transfer = "";
-  forgetShare();
+  for (const view of SERVICE_VIEWS) view.forget?.();
   for (const id of ["views", "view", "about"]) at(id).replaceChildren();
   [at("login").hidden, at("logout").hidden] = [false, true];
   say("wait", "not signed in", problem);
@@ -75,7 +62,8 @@ function signOut(problem) {
 // Draws the head of the page, and returns the content of the chosen view.
 function draw() {
   const place = placeInUrl();
-  const [chosen, view, service] = views().find(([title]) => title === (place.share ? "Shares" : place.view)) ?? views()[0];
+  const meant = SERVICE_VIEWS.find((view) => view.isMeant?.(place))?.title ?? place.view;
+  const [chosen, view, service] = views().find(([title]) => title === meant) ?? views()[0];
   document.title = `${chosen} · ${session.cluster}`;
   at("name").textContent = session.cluster;
   at("about").textContent = session.user ? `${session.user.name} at ${session.node}` : `at ${session.node}`;
@@ -88,13 +76,12 @@ async function refresh() {
   const mine = ++round;
   clearTimeout(timer);
   try {
-    // A link with a secret needs no key.
-    const { share } = placeInUrl();
-    const found = isSecret(share) ? null : await get("whoami");
+    const drawWithoutKey = SERVICE_VIEWS.map((view) => view.withoutKey?.(placeInUrl())).find(Boolean);
+    const found = drawWithoutKey ? null : await get("whoami");
     if (mine !== round) return;
     session = found;
     at("login").hidden = true;
-    const content = await (found ? draw() : shareView(share));
+    const content = await (found ? draw() : drawWithoutKey());
     if (mine !== round) return;
     update(at("view"), content);
     shown = location.hash;

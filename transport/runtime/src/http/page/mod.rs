@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use bytes::Bytes;
 use serde_json::{Value, json};
 
 use super::app::App;
@@ -17,16 +18,13 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; c
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 const CSS: &str = "text/css; charset=utf-8";
 const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
-const SCRIPT: &str = concat!(
-    include_str!("elements.js"),
-    include_str!("nodes.js"),
-    include_str!("services.js"),
-    include_str!("files.js"),
-    include_str!("shares.js"),
-    include_str!("traffic.js"),
-    include_str!("events.js"),
-    include_str!("main.js"),
-);
+
+/// The page's script, with the scripts of some systems. They are one module, which begins with what all of them use.
+pub(super) fn script(views: &[&str]) -> Bytes {
+    let before = [include_str!("elements.js"), include_str!("nodes.js"), include_str!("views.js")];
+    let after = [include_str!("traffic.js"), include_str!("events.js"), include_str!("main.js")];
+    [&before[..], views, &after[..]].concat().concat().into()
+}
 
 pub(super) const ROUTES: &[Route<Arc<App>>] = &[
     Route {
@@ -50,7 +48,7 @@ pub(super) const ROUTES: &[Route<Arc<App>>] = &[
             &[(200, "The script.", Body::Bytes(JAVASCRIPT))],
         )
         .open(),
-        handler: || get(async || file(JAVASCRIPT, SCRIPT)),
+        handler: || get(async |State(app): State<Arc<App>>| file(JAVASCRIPT, app.script())),
     },
     Route {
         operation: Operation::read(
@@ -71,7 +69,7 @@ pub(super) const ROUTES: &[Route<Arc<App>>] = &[
     },
 ];
 
-fn file(kind: &'static str, text: &'static str) -> Response {
+fn file(kind: &'static str, text: impl IntoResponse) -> Response {
     ([(header::CONTENT_TYPE, kind), (header::CONTENT_SECURITY_POLICY, POLICY)], text).into_response()
 }
 

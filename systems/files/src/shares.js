@@ -74,3 +74,10 @@ addEventListener("click", async ({ target }) => {
   }
   refresh();
 });
+
+addView({
+  protocol: "files", title: "Shares", draw: sharesView, rank: 70, needsNoGrant: true, forget: () => forgetShare(),
+  isMeant: ({ share }) => Boolean(share),
+  // A link with a secret needs no key.
+  withoutKey: ({ share }) => isSecret(share) ? () => shareView(share) : null,
+});

@@ -98,3 +98,5 @@ addEventListener("click", async ({ target }) => {
     tellTransfer(error.detail ?? error.message);
   }
 });
+
+addView({ protocol: "files", title: "Files", draw: filesView, rank: 20, forget: () => { transfer = ""; } });

@@ -1,0 +1,26 @@
+// What the views of services share. The script of each system follows this one, and adds its views.
+
+const SERVICE_VIEWS = [];
+
+// A view has these fields. `place` stands for the values behind the # of the page's address.
+//   protocol, title     The view is shown under this title if a service of the cloud has this protocol.
+//   rank                Views are listed in the order of their ranks.
+//   draw(place, name)   Returns the content for the service of this name.
+// These fields are optional:
+//   needsNoGrant        Also users without a grant for the service see it.
+//   isMeant(place)      Whether the address leads to this view, although it does not name its title.
+//   withoutKey(place)   A function that draws the whole page, if the address itself allows that.
+//   forget()            Drops all that the view remembers, when the user signs out.
+function addView(view) {
+  SERVICE_VIEWS.push(view);
+  SERVICE_VIEWS.sort((one, other) => one.rank - other.rank);
+}
+
+const PAGE = 50;
+
+function pager(place, next) {
+  return links(
+    place.from == null ? null : link("First page", { ...place, from: null }),
+    next == null ? null : link("Next page", { ...place, from: next }),
+  );
+}

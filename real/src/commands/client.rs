@@ -2,28 +2,24 @@
 
 use std::fmt;
 use std::fs;
-use std::io::{BufReader, ErrorKind};
+use std::io::BufReader;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::Args;
+pub use seedbed_client::http::Method;
+use seedbed_client::http::blocking::{Body, Connections, Patience};
+use seedbed_client::http::{Request, Response, Trust, Uri};
+use seedbed_client::{Bytes, Error};
 use serde_json::Value;
-use ureq::config::ConfigBuilder;
-use ureq::http::{Method, Request, Response, Uri};
-use ureq::typestate::AgentScope;
-use ureq::{Agent, Body, BodyReader, Timeout};
 
 use super::{Done, Verdict};
 
-/// Who does not answer within this time is not there.
-const CONNECT: Duration = Duration::from_secs(5);
 /// An answer must begin within this time: longer than a node may take for a command.
 const ANSWER: Duration = Duration::from_secs(20);
 /// A stream that is silent for this time is dead: the node says something every ten seconds.
 const SILENCE: Duration = Duration::from_secs(30);
-/// A node that takes no byte of a request for this time has stopped reading: longer than it may take to store a chunk.
-const STALL: Duration = Duration::from_secs(15);
 /// The longest answer that is read, in bytes.
 const ANSWER_MAX: u64 = 16 << 20;
 
@@ -111,7 +107,8 @@ impl Endpoints {
 
 /// The HTTP API of one node.
 pub struct Client {
-    agent: Agent,
+    connections: Connections,
+    patience: Patience,
     /// `http://HOST:PORT`.
     base: String,
     token: Option<String>,
@@ -188,29 +185,6 @@ impl ClientError {
     }
 }
 
-/// What is asked of a node goes to that node: never to a proxy, and not where it points.
-fn direct() -> ConfigBuilder<AgentScope> {
-    Agent::config_builder()
-        .proxy(None)
-        .max_redirects(0)
-        .http_status_as_error(false)
-        .timeout_connect(Some(CONNECT))
-        .timeout_per_write(Some(STALL))
-}
-
-/// Whether a request has failed before any of it left this machine.
-fn is_unsent(error: &ureq::Error) -> bool {
-    match error {
-        ureq::Error::HostNotFound
-        | ureq::Error::ConnectionFailed
-        | ureq::Error::Timeout(Timeout::Resolve | Timeout::Connect) => true,
-        ureq::Error::Io(error) => {
-            matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::AddrNotAvailable)
-        }
-        _ => false,
-    }
-}
-
 impl Client {
     /// A client for the node at this address.
     ///
@@ -219,19 +193,17 @@ impl Client {
     pub fn new(api: &str, credentials: &Credentials) -> anyhow::Result<Self> {
         let base = base(api)?;
         let token = credentials.token_file.as_deref().map(token).transpose()?;
-        let tls = base.starts_with("https:").then(|| super::tls::trusting(credentials.ca_file.as_deref()));
-        let agent = direct()
-            .tls_config(tls.transpose()?.unwrap_or_default())
-            .timeout_recv_response(Some(ANSWER))
-            .timeout_per_read(Some(SILENCE))
-            .build();
-        Ok(Self { agent: agent.into(), base, token })
+        let trust = match base.starts_with("https:") {
+            true => super::tls::trusting(credentials.ca_file.as_deref())?,
+            false => Trust::Roots(Vec::new()),
+        };
+        let patience = Patience::Stepwise { head: ANSWER, silence: SILENCE };
+        Ok(Self { connections: Connections::new(trust)?, patience, base, token })
     }
 
     /// The same with a limit for each answer.
     pub fn within(self, limit: Duration) -> Self {
-        let tls = self.agent.config().tls_config().clone();
-        Self { agent: direct().tls_config(tls).timeout_global(Some(limit)).build().into(), ..self }
+        Self { patience: Patience::Whole(limit), ..self }
     }
 
     /// Where it is.
@@ -261,15 +233,18 @@ impl Client {
         let mut answer = self.asked(method, path, headers, body)?;
         let version = answer.headers().get("etag").and_then(|tag| tag.to_str().ok());
         let version = version.map(|tag| tag.trim_matches('"').to_owned());
-        let text = answer.body_mut().with_config().limit(ANSWER_MAX).read_to_string();
-        Ok(Answer { version, text: text.map_err(|error| self.unreachable(&error))? })
+        let bytes = self.read(&mut answer, ANSWER_MAX)?;
+        Ok(Answer { version, text: String::from_utf8(bytes).map_err(|_| self.stranger())? })
     }
 
     /// Reads what is there, whatever bytes it is.
     pub fn download(&self, path: &str) -> Result<Vec<u8>, ClientError> {
-        let mut answer = self.asked(Method::GET, path, &[], &[])?;
-        let bytes = answer.body_mut().with_config().limit(ANSWER_MAX).read_to_vec();
-        bytes.map_err(|error| self.unreachable(&error))
+        self.read(&mut self.asked(Method::GET, path, &[], &[])?, ANSWER_MAX)
+    }
+
+    /// The whole body of an answer, of at most so many bytes.
+    pub fn read(&self, answer: &mut Response<Body>, limit: u64) -> Result<Vec<u8>, ClientError> {
+        answer.body_mut().whole(limit).map_err(|error| self.unreachable(&error))
     }
 
     /// The answer before its body is read.
@@ -288,19 +263,16 @@ impl Client {
         if let Some(token) = &self.token {
             request = request.header("Authorization", format!("Bearer {token}"));
         }
-        // A body of no bytes is none: some methods may not have one.
-        let sent = match body {
-            [] => request.body(()).map(|request| self.agent.run(request)),
-            body => request.body(body).map(|request| self.agent.run(request)),
-        };
-        match sent.map_err(|error| self.refused(error))? {
+        let request = request.body(Bytes::copy_from_slice(body)).map_err(|error| self.refused(error))?;
+        match self.connections.send(request, self.patience) {
+            Ok(answer) => self.answered(answer),
             Err(error) if is_change => Err(self.unanswered(&error)),
-            answer => self.answered(answer),
+            Err(error) => Err(self.unreachable(&error)),
         }
     }
 
     /// A change to which no answer has come.
-    fn unanswered(&self, error: &ureq::Error) -> ClientError {
+    fn unanswered(&self, error: &Error) -> ClientError {
         match self.unreachable(error) {
             lost if lost.may_take_effect => lost.help("the request may have been carried out"),
             unsent => unsent,
@@ -314,11 +286,7 @@ impl Client {
 
     /// Reads what is there.
     pub fn get(&self, path: &str) -> Result<Value, ClientError> {
-        let mut request = self.agent.get(format!("{}{path}", self.base));
-        if let Some(token) = &self.token {
-            request = request.header("Authorization", format!("Bearer {token}"));
-        }
-        self.value(request.call())
+        self.value(self.asked(Method::GET, path, &[], &[])?)
     }
 
     /// Whether the node answers at all.
@@ -329,41 +297,28 @@ impl Client {
 
     /// Asks for something to be done.
     pub fn post(&self, path: &str, body: &Value) -> Result<Value, ClientError> {
-        let mut request =
-            self.agent.post(format!("{}{path}", self.base)).header("Content-Type", "application/json");
-        if let Some(token) = &self.token {
-            request = request.header("Authorization", format!("Bearer {token}"));
-        }
-        self.value(Ok(request.send(body.to_string()).map_err(|error| self.unanswered(&error))?))
+        let headers = [("Content-Type", "application/json")];
+        self.value(self.asked(Method::POST, path, &headers, body.to_string().as_bytes())?)
     }
 
     /// Begins to read a stream.
-    pub fn stream(&self, path: &str) -> Result<BufReader<BodyReader<'static>>, ClientError> {
-        let mut request =
-            self.agent.get(format!("{}{path}", self.base)).header("Accept", "text/event-stream");
-        if let Some(token) = &self.token {
-            request = request.header("Authorization", format!("Bearer {token}"));
-        }
-        let answer = self.answered(request.call())?;
-        Ok(BufReader::new(answer.into_body().into_reader()))
+    pub fn stream(&self, path: &str) -> Result<BufReader<Body>, ClientError> {
+        let answer = self.asked(Method::GET, path, &[("Accept", "text/event-stream")], &[])?;
+        Ok(BufReader::new(answer.into_body()))
     }
 
-    fn value(&self, answer: Result<Response<Body>, ureq::Error>) -> Result<Value, ClientError> {
-        let mut answer = self.answered(answer)?;
-        let text = answer.body_mut().with_config().limit(ANSWER_MAX).read_to_string();
-        let text = text.map_err(|error| self.unreachable(&error))?;
-        serde_json::from_str(&text).map_err(|_| self.stranger())
+    fn value(&self, mut answer: Response<Body>) -> Result<Value, ClientError> {
+        serde_json::from_slice(&self.read(&mut answer, ANSWER_MAX)?).map_err(|_| self.stranger())
     }
 
     /// An answer of the kind that was hoped for.
-    fn answered(&self, answer: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, ClientError> {
-        let mut answer = answer.map_err(|error| self.unreachable(&error))?;
+    fn answered(&self, mut answer: Response<Body>) -> Result<Response<Body>, ClientError> {
         let status = answer.status();
         if status.is_success() {
             return Ok(answer);
         }
-        let text = answer.body_mut().with_config().limit(ANSWER_MAX).read_to_string().unwrap_or_default();
-        let Some(detail) = serde_json::from_str::<Value>(&text)
+        let text = self.read(&mut answer, ANSWER_MAX).unwrap_or_default();
+        let Some(detail) = serde_json::from_slice::<Value>(&text)
             .ok()
             .and_then(|problem| Some(problem.get("detail")?.as_str()?.to_owned()))
         else {
@@ -385,9 +340,18 @@ impl Client {
         ClientError::new(status, format!("{} ended the stream: {detail}", self.base))
     }
 
+    /// The error for an answer that has broken off while it was read.
+    pub fn broken_off(&self, error: &std::io::Error) -> ClientError {
+        self.unreachable(&Error::NoAnswer(error.to_string()))
+    }
+
     /// The error for a request that got no answer.
-    pub fn unreachable(&self, error: &ureq::Error) -> ClientError {
-        let tls_help = match error.to_string() {
+    fn unreachable(&self, error: &Error) -> ClientError {
+        let cause = match error {
+            Error::Unreachable(cause) | Error::NoAnswer(cause) => cause.clone(),
+            other => other.to_string(),
+        };
+        let tls_help = match &cause {
             text if text.contains("certificate") => {
                 Some("name the certificate to trust with --ca-file, and use a host name that it has")
             }
@@ -398,8 +362,8 @@ impl Client {
         };
         let help =
             tls_help.unwrap_or("check that the node runs, and that its file has this address in [api]");
-        let message = format!("{} cannot be reached ({error}): {help}", self.base);
-        ClientError { status: None, message, may_take_effect: tls_help.is_none() && !is_unsent(error) }
+        let message = format!("{} cannot be reached ({cause}): {help}", self.base);
+        ClientError { status: None, message, may_take_effect: !matches!(error, Error::Unreachable(_)) }
     }
 
     fn stranger(&self) -> ClientError {
@@ -511,10 +475,13 @@ mod tests {
 
     #[test]
     fn no_client_waits_for_ever_for_a_node_that_stops_reading() {
-        let client = || Client::new("127.0.0.1:7200", &Credentials::default()).unwrap();
-        for client in [client(), client().within(Duration::from_secs(3600))] {
-            assert_eq!(client.agent.config().timeout_per_write(), Some(STALL));
-        }
+        // The system accepts the connection, and nobody reads from it.
+        let deaf = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let client = Client::new(&deaf.local_addr().unwrap().to_string(), &Credentials::default()).unwrap();
+        let patient = client.within(Duration::from_secs(3600));
+        let error =
+            patient.send_bytes(Method::PUT, "/api/v1/files/large", &[], &vec![0; 64 << 20]).unwrap_err();
+        assert!(error.to_string().contains("has stopped reading") && !error.may_take_effect, "{error:?}");
     }
 
     #[test]

@@ -2,9 +2,9 @@
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 
+use seedbed_client::http::Method;
 use seedbed_runtime::http::rest::escaped;
 use serde_json::Value;
-use ureq::http::Method;
 
 use super::client::{Answer, Client, ClientError, Endpoints};
 

@@ -76,7 +76,7 @@ impl Cache {
                 for (kind, text) in targets {
                     nodes.ask(|client| {
                         client.send(
-                            ureq::http::Method::POST,
+                            seedbed_real::commands::client::Method::POST,
                             "/api/v1/cache/purges",
                             &[("Content-Type", "application/json")],
                             &json!({ kind: text }).to_string(),

@@ -2,8 +2,8 @@
 
 pub mod blocking;
 mod connection;
+pub mod http;
 mod operations;
-mod outgoing;
 
 pub use bytes::Bytes;
 pub use connection::Client;

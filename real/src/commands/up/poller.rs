@@ -2,8 +2,10 @@
 
 use std::time::{Duration, SystemTime};
 
+use seedbed_client::Bytes;
+use seedbed_client::http::blocking::{Connections, Patience};
+use seedbed_client::http::{Request, Trust};
 use serde_json::Value;
-use ureq::Agent;
 
 use super::view::Row;
 use crate::commands::client::{plain, words};
@@ -17,7 +19,8 @@ const ANSWER_MAX: u64 = 4 << 20;
 /// Asks nodes for their status, and waits for none of them for long.
 #[derive(Clone, Debug)]
 pub(in crate::commands) struct StatusPoller {
-    agent: Agent,
+    /// None if the system gives no thread for them. Then no node answers.
+    connections: Option<Connections>,
     /// `http` or `https`.
     pub(super) scheme: &'static str,
     /// Nodes that can be reached from other machines want to see it.
@@ -27,16 +30,11 @@ pub(in crate::commands) struct StatusPoller {
 impl StatusPoller {
     /// Those of the cluster in this folder, of which this node is one.
     pub(in crate::commands) fn of(home: &Home, node: Option<&NodePlan>) -> Self {
-        // What is asked of a node here goes to that node: never to a proxy, and not where it points.
-        let agent = Agent::config_builder()
-            .proxy(None)
-            .max_redirects(0)
-            .tls_config(crate::commands::tls::of_own_nodes())
-            .timeout_global(Some(PATIENCE))
-            .build();
+        // The nodes run on this machine, and are asked at an address that their certificate need not name.
+        let connections = Connections::new(Trust::Unverified).ok();
         let token = std::fs::read_to_string(home.token_path()).ok().map(|text| text.trim().to_owned());
         let scheme = node.map_or("http", |node| node.file.api.scheme());
-        Self { agent: agent.into(), scheme, token }
+        Self { connections, scheme, token }
     }
 
     /// Whether a node that was started after `start` says that it is up. Another cluster may have its address.
@@ -55,13 +53,14 @@ impl StatusPoller {
 
     /// What a node tells of itself.
     pub(in crate::commands) fn status(&self, api: &Address) -> Option<Value> {
-        let mut request = self.agent.get(format!("{}://{api}/api/v1/status", self.scheme));
+        let mut request = Request::get(format!("{}://{api}/api/v1/status", self.scheme));
         if let Some(token) = &self.token {
             request = request.header("Authorization", format!("Bearer {token}"));
         }
-        let mut answer = request.call().ok()?;
-        let text = answer.body_mut().with_config().limit(ANSWER_MAX).read_to_string().ok()?;
-        serde_json::from_str(&text).ok()
+        let request = request.body(Bytes::new()).ok()?;
+        let answer = self.connections.as_ref()?.send(request, Patience::Whole(PATIENCE)).ok();
+        let mut answer = answer.filter(|answer| answer.status().is_success())?;
+        serde_json::from_slice(&answer.body_mut().whole(ANSWER_MAX).ok()?).ok()
     }
 
     /// The same as a row.

@@ -10,12 +10,12 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, bail};
 use clap::Args;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Client, ClientError, plain};
 use seedbed_real::commands::progress::Progress;
 use seedbed_real::commands::{Done, Verdict};
 use serde_json::Value;
 use serde_json::value::RawValue;
-use ureq::http::Method;
 
 use super::{Endpoint, collection, dump, page};
 

@@ -10,11 +10,11 @@ use std::io::Read;
 use anyhow::Context;
 use clap::{Args, Subcommand};
 use seedbed_real::commands::client::Endpoint;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_runtime::http::rest::escaped;
 use serde_json::Value;
-use ureq::http::Method;
 
 /// Read and write replicated JSON documents through any replica.
 #[derive(Args, Debug)]

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::Args;
 use seedbed_real::commands::client::Client;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::{Done, Verdict};
 use serde_json::{Value, json};
-use ureq::http::Method;
 
 use super::{Endpoint, collection, escaped};
 

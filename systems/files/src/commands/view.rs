@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Client, ClientError, Credentials};
 use seedbed_real::commands::{Done, Verdict};
 use seedbed_runtime::http::rest::escaped;
-use ureq::http::Method;
 
 use crate::rest::{SHARE_HEADER, SHARE_SECRET};
 
@@ -116,8 +116,8 @@ fn transfer(client: &Client, share: &str, id: &str, done: &mut u64, out: &mut dy
     let headers = [(SHARE_HEADER, share), ("Idempotency-Key", id), ("Range", &format!("bytes={done}-"))];
     let (head, body) =
         client.asked(Method::GET, &path, &headers[..if *done == 0 { 2 } else { 3 }], &[])?.into_parts();
-    let (mut body, mut buffer) = (body.into_reader(), vec![0; 64 << 10]);
-    while let length @ 1.. = body.read(&mut buffer).map_err(|error| client.unreachable(&error.into()))? {
+    let (mut body, mut buffer) = (body, vec![0; 64 << 10]);
+    while let length @ 1.. = body.read(&mut buffer).map_err(|error| client.broken_off(&error))? {
         out.write_all(&buffer[..length])?;
         *done += length as u64;
     }

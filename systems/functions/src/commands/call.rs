@@ -8,10 +8,10 @@ use std::time::Duration;
 use anyhow::{Context, Error, Result, ensure};
 use clap::Args;
 use seedbed_core_functions::BYTES_MAX;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Client, Endpoint};
 use seedbed_real::commands::{Done, Verdict};
 use seedbed_runtime::http::rest::escaped;
-use ureq::http::Method;
 
 use crate::rest::{pictures, sealed};
 
@@ -108,7 +108,7 @@ impl Call {
                 )));
                 return Ok(Verdict::Violated);
             }
-            answer => answer?.body_mut().with_config().limit(BYTES_MAX as u64 + 1).read_to_vec()?,
+            answer => client.read(&mut answer?, BYTES_MAX as u64)?,
         };
         if let Some(key) = key {
             output = sealed::open(&output, key).map_err(Error::msg)?;

@@ -6,10 +6,10 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
 use seedbed_real::commands::client::Endpoint;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::status::listed;
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_runtime::http::rest::escaped;
-use ureq::http::Method;
 
 /// Manage the functions that `seedbed call` runs.
 #[derive(Args, Debug)]

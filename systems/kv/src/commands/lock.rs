@@ -15,13 +15,13 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::Args;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{ClientError, Endpoints};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::sse;
 use seedbed_real::commands::{Done, Verdict};
 use seedbed_real::deploy::Signals;
 use seedbed_runtime::clock::since_boot;
-use ureq::http::Method;
 
 #[derive(Args, Debug)]
 #[command(

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::{Args, Subcommand};
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::condition;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::client::{Endpoints, plain};
@@ -16,7 +17,6 @@ use seedbed_real::commands::sse::{self, Message};
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_runtime::http::rest::escaped;
 use serde_json::Value;
-use ureq::http::Method;
 
 /// Read, write, watch and lock keys of a replicated store.
 #[derive(Args, Debug)]

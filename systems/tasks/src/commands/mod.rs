@@ -11,12 +11,12 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::{Args, Subcommand};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::client::{Endpoints, plain};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
 use serde_json::Value;
-use ureq::http::Method;
 
 /// Submit tasks to a hub, which lets workers compute them, and read the results.
 #[derive(Args, Debug)]

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::{ArgGroup, Args};
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::plain;
 use seedbed_real::commands::nodes::{Nodes, random};
 use seedbed_real::commands::{Done, Verdict, print};
 use serde_json::{Map, Value, json};
-use ureq::http::Method;
 
 use super::{Endpoints, ended, show, workflow};
 

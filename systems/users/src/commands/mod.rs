@@ -6,13 +6,13 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use seedbed_core_users::Grant;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::client::{Endpoint, plain};
 use seedbed_real::commands::status::aligned;
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_runtime::http::rest::escaped;
 use serde_json::{Value, json};
-use ureq::http::Method;
 
 /// Manage the users of a cloud, their grants and their keys.
 #[derive(Args, Debug)]

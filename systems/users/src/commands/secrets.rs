@@ -7,10 +7,10 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use data_encoding::BASE64;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::plain;
 use seedbed_real::commands::print;
 use serde_json::json;
-use ureq::http::Method;
 use x25519_dalek::{X25519_BASEPOINT_BYTES, x25519};
 
 use super::User;

@@ -3,12 +3,12 @@
 use clap::Subcommand;
 use indicatif::HumanBytes;
 use seedbed_contract::settings::Bytes;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Endpoint, plain, words};
 use seedbed_real::commands::status::aligned;
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_runtime::http::rest::escaped;
 use serde_json::{Value, json};
-use ureq::http::Method;
 
 use super::remote::folder;
 

@@ -11,9 +11,9 @@ use anyhow::{Context, bail};
 use rustix::fs::{AtFlags, FileType, Mode, OFlags, mkdirat, openat, renameat, statat, unlinkat};
 use rustix::io::Errno;
 use seedbed_core_files::check_name;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::plain;
 use seedbed_real::commands::{Done, Verdict};
-use ureq::http::Method;
 
 use super::remote::{self, PIECE, Remote, StoredFile, folder};
 use super::transfer::{Extent, Outcome, Transfer};
@@ -156,8 +156,9 @@ fn fetch(
         let piece = remote.0.ask(|client| {
             let mut answer =
                 client.asked(Method::GET, &path, &[("Range", &range), ("If-Match", &version)], &[])?;
-            let piece = answer.body_mut().with_config().limit(PIECE + 1).read_to_vec();
-            piece.map_err(|error| client.unreachable(&error).help("if it runs, see `seedbed files health`"))
+            client
+                .read(&mut answer, PIECE)
+                .map_err(|error| error.help("if it runs, see `seedbed files health`"))
         })?;
         out.write_all(&piece)?;
         report(offset + piece.len() as u64);

@@ -12,8 +12,8 @@ use std::path::PathBuf;
 use anyhow::bail;
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
+use seedbed_real::commands::client::Method;
 use seedbed_runtime::http::rest::escaped;
-use ureq::http::Method;
 
 use self::remote::{Remote, folder};
 pub(crate) use self::share::{Share, Shares};

@@ -1,10 +1,10 @@
 //! The files in the store.
 
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Endpoints, status_of};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_runtime::http::rest::escaped;
 use serde::{Deserialize, Serialize};
-use ureq::http::Method;
 
 /// The bytes of a file in one request. If a node fails, the next one repeats no more than these.
 pub(super) const PIECE: u64 = 16 << 20;

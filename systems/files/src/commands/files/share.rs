@@ -7,11 +7,11 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use clap::Args;
 use seedbed_core_files::{VIEWS_MAX, check_name};
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Endpoints, plain, words};
 use seedbed_real::commands::status::listed;
 use seedbed_real::commands::{Done, Verdict, print};
 use serde_json::json;
-use ureq::http::Method;
 
 use super::remote::{Remote, path};
 use crate::rest::CHECKSUM;

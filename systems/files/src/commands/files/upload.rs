@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Error, Result, bail};
 use seedbed_core_files::CHUNK;
 use seedbed_real::commands::Done;
+use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{ClientError, plain, status_of};
-use ureq::http::Method;
 
 use super::checksum;
 use super::remote::{self, PIECE, Remote, StoredFile, folder};

@@ -8,6 +8,8 @@ mod files;
 mod pages;
 mod query;
 mod shares;
+#[cfg(test)]
+mod tests;
 mod uploads;
 mod usage;
 

@@ -37,10 +37,29 @@ pub(super) struct Read<Q> {
     pub(super) index: u64,
 }
 
+/// What follows on the last entry that was applied.
+enum NextEntry<E> {
+    /// An entry to apply. A change in several parts is one entry again, and has the index of its last part.
+    Committed { index: u64, entry: Shared<E> },
+    /// The next entry, or the last part of it, is not committed yet.
+    NotCommitted,
+    /// This program cannot decode the parts of a change.
+    Unreadable,
+}
+
 /// The questions that wait until the machine has an answer.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
-pub(super) struct LocalReads<M: Machine>(VecDeque<(Time, Asker, M::Query)>);
+pub(super) struct LocalReads<M: Machine>(VecDeque<LocalRead<M::Query>>);
+
+/// A question that any replica may answer.
+#[derive(Clone, Debug, Serialize)]
+struct LocalRead<Q> {
+    /// When it came.
+    asked: Time,
+    asker: Asker,
+    query: Q,
+}
 
 impl<M: Machine> Default for LocalReads<M> {
     fn default() -> Self {
@@ -58,9 +77,9 @@ impl<M: Machine> Group<M> {
     /// The entries up to this one are committed.
     pub(super) fn commit(&mut self, index: u64, cx: &mut Cx<'_, M>) {
         let index = index.min(self.log.last().index);
-        if index > self.committed {
-            self.committed = index;
-            self.floor = self.floor.max(self.committed_position());
+        if index > self.commit_index {
+            self.commit_index = index;
+            self.cluster_commit = self.cluster_commit.max(self.committed_position());
             self.note_commit(cx);
             // A checkpoint writes entries, and these must not follow on a vote in the same step: see `on_disk_full`.
             match self.disk.has_voted {
@@ -79,8 +98,11 @@ impl<M: Machine> Group<M> {
             {
                 break;
             }
-            let Some((index, entry)) = self.next_entry() else { break };
-            let Some(mut entry) = entry else { return self.halt(Refusal::Unreadable, cx) };
+            let (index, mut entry) = match self.next_entry() {
+                NextEntry::Committed { index, entry } => (index, entry),
+                NextEntry::NotCommitted => break,
+                NextEntry::Unreadable => return self.halt(Refusal::Unreadable, cx),
+            };
             if self.has(Flaw::LeaderApplies) && !self.leads() {
                 entry = Entry { term: entry.term, at: entry.at, payload: Payload::Begin }.into();
             }
@@ -100,19 +122,19 @@ impl<M: Machine> Group<M> {
                 Payload::Members(_) if self.has(Flaw::LateMembers) => self.adopt_members(cx),
                 _ => {}
             }
-            let asker = self
+            let proposal = self
                 .leading
                 .as_mut()
-                .and_then(|leading| leading.askers.pop_front_if(|(asked, _)| *asked == index));
-            if let (Some((_, asker)), Some(outcome)) = (asker, outcome) {
-                self.answer(asker, outcome, cx);
+                .and_then(|leading| leading.askers.pop_front_if(|proposal| proposal.index == index));
+            if let (Some(proposal), Some(outcome)) = (proposal, outcome) {
+                self.answer(proposal.asker, outcome, cx);
             }
             // Questions must get their turn between two long entries.
             if is_continued {
                 break;
             }
         }
-        if self.is_applying() || self.state.at.index < self.committed && self.state.at.index > before {
+        if self.is_applying() || self.state.at.index < self.commit_index && self.state.at.index > before {
             cx.send_now(cx.me, Message::Apply);
         }
         if self.state.at.index > before {
@@ -130,48 +152,49 @@ impl<M: Machine> Group<M> {
         self.state.unfinished.is_some()
     }
 
-    /// The next committed entry with its index. A change in several parts becomes one entry again, with the index of its last
-    /// part, or nothing if it cannot be read.
-    fn next_entry(&self) -> Option<(u64, Option<Shared<M::Entry>>)> {
+    /// Finds the next entry to apply, and joins the parts of a long change.
+    fn next_entry(&self) -> NextEntry<M::Entry> {
         if let Some((index, entry)) = &self.state.unfinished {
-            return Some((*index, Some(entry.clone())));
+            return NextEntry::Committed { index: *index, entry: entry.clone() };
         }
-        let committed = |index: u64| self.log.get(index).filter(|_| index <= self.committed).cloned();
         let mut bytes = Vec::new();
-        for index in self.state.at.index + 1.. {
-            let entry = committed(index)?;
+        for index in self.state.at.index + 1..=self.commit_index {
+            let Some(entry) = self.log.get(index) else { break };
             match &entry.payload {
                 Payload::Part(part) => bytes.extend_from_slice(part),
                 Payload::LastPart { request, draw, rest } => {
                     bytes.extend_from_slice(rest);
-                    let change = postcard::from_bytes(&bytes).ok();
-                    let whole = change.map(|change| {
-                        let payload = Payload::Change { request: *request, draw: *draw, entry: change };
-                        Entry { term: entry.term, at: entry.at, payload }.into()
-                    });
-                    return Some((index, whole));
+                    let Ok(change) = postcard::from_bytes(&bytes) else { return NextEntry::Unreadable };
+                    let payload = Payload::Change { request: *request, draw: *draw, entry: change };
+                    let entry = Entry { term: entry.term, at: entry.at, payload }.into();
+                    return NextEntry::Committed { index, entry };
                 }
                 // If parts came before, their leader was deposed, and the last part is missing.
-                _ => return Some((index, Some(entry))),
+                _ => return NextEntry::Committed { index, entry: entry.clone() },
             }
         }
-        None
+        NextEntry::NotCommitted
     }
 
     /// From which leader an entry is.
     fn origin(&self, index: u64) -> Origin {
         match &self.leading {
-            _ if index <= self.restored => Origin::Restored,
-            Some(leading) if index >= leading.began => Origin::Own,
+            _ if index <= self.last_index_at_start => Origin::Restored,
+            Some(leading) if index >= leading.first_index => Origin::Own,
             _ => Origin::Other,
         }
     }
 
     /// A question whose answer must hold everything that was answered before.
     pub(super) fn read(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
-        let index = self.committed;
+        let index = self.commit_index;
         if let Some(leading) = &mut self.leading {
-            leading.reads.push_back(Read { asker, query, asked: cx.now, index: index.max(leading.began) });
+            leading.reads.push_back(Read {
+                asker,
+                query,
+                asked: cx.now,
+                index: index.max(leading.first_index),
+            });
         }
         self.answer_reads(cx);
     }
@@ -225,17 +248,17 @@ impl<M: Machine> Group<M> {
         if self.local_reads.0.len() >= LOCAL_READS_MAX {
             return self.answer(asker, Outcome::Refused(Refusal::Busy), cx);
         }
-        self.local_reads.0.push_back((cx.now, asker, query));
+        self.local_reads.0.push_back(LocalRead { asked: cx.now, asker, query });
         self.set_retry(cx);
     }
 
     /// Asks the machine again for those who wait. With `only_old`, those who have waited long enough get an answer.
     pub(super) fn answer_local_reads(&mut self, only_old: bool, cx: &mut Cx<'_, M>) {
         for _ in 0..self.local_reads.0.len() {
-            let Some((since, asker, query)) = self.local_reads.0.pop_front() else { return };
-            let is_old = cx.now.since(since) >= LOCAL_READ_TIME;
-            if only_old && !is_old || !self.tell(asker, &query, is_old, cx) {
-                self.local_reads.0.push_back((since, asker, query));
+            let Some(read) = self.local_reads.0.pop_front() else { return };
+            let is_old = cx.now.since(read.asked) >= LOCAL_READ_TIME;
+            if only_old && !is_old || !self.tell(read.asker, &read.query, is_old, cx) {
+                self.local_reads.0.push_back(read);
             }
         }
     }
@@ -246,9 +269,9 @@ impl<M: Machine> Group<M> {
             && let Some(at) = self.state.machine.wake_at()
         {
             let after = at.since(self.clock.read(cx.now)).max(TICK_MIN);
-            if self.wakes.is_none_or(|wakes| cx.now + after < wakes) {
+            if self.wake_at.is_none_or(|wake_at| cx.now + after < wake_at) {
                 cx.set(Timer::Wake, after);
-                self.wakes = Some(cx.now + after);
+                self.wake_at = Some(cx.now + after);
             }
         }
     }

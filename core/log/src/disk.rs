@@ -54,10 +54,26 @@ pub(super) struct Disk<M: Machine> {
     /// Whether the disk has refused something, and nothing has been stored since.
     pub(super) is_full: bool,
     saving: Option<Box<Saving<M>>>,
-    /// The last checkpoint, and the size of its state.
-    checkpoint: (u64, usize),
-    /// The hash of the state at the last checkpoint.
-    checked: Option<(u64, [u8; 32])>,
+    /// The last checkpoint that is complete.
+    checkpoint: Checkpoint,
+    /// The last checkpoint that this life has saved itself.
+    checked: Option<Checked>,
+}
+
+/// A state on disk, which the paper calls a snapshot.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+struct Checkpoint {
+    /// The last entry in it.
+    index: u64,
+    /// The length of its pages.
+    bytes: usize,
+}
+
+/// The hash of the state at a checkpoint, which the leader compares with those of the other replicas.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Checked {
+    index: u64,
+    hash: [u8; 32],
 }
 
 /// A state that is being saved.
@@ -85,7 +101,7 @@ impl<M: Machine> Default for Disk<M> {
             waits: VecDeque::new(),
             is_full: false,
             saving: None,
-            checkpoint: (0, 0),
+            checkpoint: Checkpoint::default(),
             checked: None,
         }
     }
@@ -113,7 +129,7 @@ impl<M: Machine> Disk<M> {
 
     pub(super) fn restart_after(&mut self, index: u64) {
         self.saved = index;
-        self.checkpoint = (index, self.bytes);
+        self.checkpoint = Checkpoint { index, bytes: self.bytes };
     }
 
     pub(super) fn await_nothing(&mut self) {
@@ -173,7 +189,7 @@ impl<M: Machine> Group<M> {
     /// The last entry in the latest checkpoint.
     #[must_use]
     pub const fn last_checkpoint(&self) -> u64 {
-        self.disk.checkpoint.0
+        self.disk.checkpoint.index
     }
 
     /// Writes the entries that the disk does not have yet.
@@ -206,18 +222,18 @@ impl<M: Machine> Group<M> {
             self.disk.waits.push_back(cx.now);
             cx.send(cx.me, Message::Stored { term: self.term(), last: self.disk.saved });
             if self.has(Flaw::Unsynced) {
-                self.count(cx);
+                self.advance_commit_index(cx);
             }
         }
     }
 
     /// The leader asks for a checkpoint, if the log has become long enough.
     pub(super) fn ask_for_checkpoint(&mut self, cx: &mut Cx<'_, M>) {
-        let (checkpoint, size) = self.disk.checkpoint;
+        let checkpoint = self.disk.checkpoint;
         let Some(leading) = &mut self.leading else { return };
-        let limit = (self.config.parameters.checkpoint.0 as usize).max((2 * size).min(LOG_MAX));
+        let limit = (self.config.parameters.checkpoint.0 as usize).max((2 * checkpoint.bytes).min(LOG_MAX));
         let is_free = self.disk.saving.is_none() && leading.checkpoint <= self.state.at.index;
-        if is_free && self.log.bytes_after(checkpoint) > limit {
+        if is_free && self.log.bytes_after(checkpoint.index) > limit {
             leading.checkpoint = self.log.last().index + 1;
             self.write(Payload::Checkpoint, cx);
         }
@@ -226,7 +242,7 @@ impl<M: Machine> Group<M> {
     /// Begins to save the state. A node that is still busy with an earlier checkpoint leaves this one out.
     pub(super) fn save_state(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
-            self.disk.checkpoint = (self.state.at.index, 0);
+            self.disk.checkpoint = Checkpoint { index: self.state.at.index, bytes: 0 };
             return self.forget_entries(0);
         }
         if self.disk.saving.is_some() || self.installing.is_some() {
@@ -269,8 +285,8 @@ impl<M: Machine> Group<M> {
         self.retired.add(Some(saving.state));
         self.note_all(cx);
         self.disk.drop_earlier(cx);
-        self.disk.checkpoint = (at.index, self.disk.bytes);
-        self.disk.checked = Some((at.index, hash));
+        self.disk.checkpoint = Checkpoint { index: at.index, bytes: self.disk.bytes };
+        self.disk.checked = Some(Checked { index: at.index, hash });
         self.forget_entries(0);
         cx.notify(Notice::Checkpoint { index: at.index, pages: self.disk.pages });
         if let Some(leader) = self.leader() {
@@ -281,13 +297,13 @@ impl<M: Machine> Group<M> {
     /// Frees some more of the entries that the last checkpoint covers: more bytes than the step has `applied`.
     pub(super) fn forget_entries(&mut self, applied: usize) {
         let keep = if self.config.is_volatile { 0 } else { KEPT_BYTES };
-        self.log.forget(self.disk.checkpoint.0, keep, FORGOTTEN_BYTES + applied);
+        self.log.forget(self.disk.checkpoint.index, keep, FORGOTTEN_BYTES + applied);
         self.members.forget(self.log.base().index);
     }
 
     /// Most replicas have another state than this one.
     pub(super) fn on_diverged(&mut self, index: u64, hash: [u8; 32], cx: &mut Cx<'_, M>) {
-        if self.disk.checked.is_some_and(|(checked, own)| checked == index && own != hash) {
+        if self.disk.checked.is_some_and(|own| own.index == index && own.hash != hash) {
             let generation = self.disk.generation;
             cx.persist_in(part(generation), Record::Diverged { index });
             cx.notify(Notice::Diverged { index });
@@ -317,16 +333,16 @@ impl<M: Machine> Group<M> {
             let first = *first;
             self.disk.saved = self.disk.saved.min(first - 1);
             if self.has(Flaw::ReusedIndex) && self.leading.is_some() {
-                self.log.truncate(first.max(self.committed + 1));
+                self.log.truncate(first.max(self.commit_index + 1));
                 self.disk.waits.clear();
                 return;
             }
         } else if record.is_note() {
             // The protocol around the log does not call notes lazy. Any entries may have followed on this one.
-            self.disk.saved = self.disk.saved.min(self.log.base().index.max(self.disk.checkpoint.0));
+            self.disk.saved = self.disk.saved.min(self.log.base().index.max(self.disk.checkpoint.index));
         } else if let Some(leading) = &self.leading {
             // The protocol around a leader may have added entries in the same step.
-            self.disk.saved = self.disk.saved.min(leading.stored.max(self.disk.checkpoint.0));
+            self.disk.saved = self.disk.saved.min(leading.stored.max(self.disk.checkpoint.index));
         }
         if let Record::Superfluous { generation } = record {
             self.disk.oldest = self.disk.oldest.min(generation);
@@ -344,12 +360,12 @@ impl<M: Machine> Group<M> {
     /// A life begins, with what the disk has.
     pub(super) fn start(&mut self, mut log: Vec<Record<M::Entry>>, cx: &mut Cx<'_, M>) {
         self.requests.open(cx.dice.below(u64::MAX));
-        self.led = cx.now;
+        self.leader_seen_at = cx.now;
         let votes: Vec<raft::Record> = log.iter().filter_map(Record::vote).collect();
         let vote = votes.last().copied();
         let notes = Notes::take(&mut log);
         let is_empty = log.is_empty();
-        match (self.recover(log), notes) {
+        match (self.replay(log), notes) {
             (Some(()), Some(notes)) => self.recall(notes, is_empty, cx),
             _ => self.halted = Some(Refusal::Unreadable),
         }
@@ -367,7 +383,7 @@ impl<M: Machine> Group<M> {
             return self.raft.bar(true);
         }
         self.adopt_members(cx);
-        self.ask_what_was(cx);
+        self.begin_to_ask_witnesses(cx);
     }
 
     /// Takes over what earlier lives have noted. `is_empty` tells whether the disk holds nothing else.
@@ -378,7 +394,7 @@ impl<M: Machine> Group<M> {
         }
         self.remembered_commit =
             notes.committed.into_iter().rfind(|entry| self.log.has(*entry)).unwrap_or_default();
-        self.floor = self.floor.max(self.remembered_commit);
+        self.cluster_commit = self.cluster_commit.max(self.remembered_commit);
         self.lineage = notes.lineage;
         self.occasion = notes.occasion;
         self.history = History::at_start(notes.history, is_empty, self.log.last(), notes.occasion);
@@ -392,7 +408,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Takes over the last complete checkpoint and the entries after it. Returns `None` if this program cannot read them.
-    fn recover(&mut self, mut log: Vec<Record<M::Entry>>) -> Option<()> {
+    fn replay(&mut self, mut log: Vec<Record<M::Entry>>) -> Option<()> {
         log.sort_by_key(Record::generation);
         let generations = || log.iter().filter(|record| record.vote().is_none()).map(Record::generation);
         self.disk.generation = generations().max().unwrap_or_default();
@@ -407,7 +423,9 @@ impl<M: Machine> Group<M> {
             self.load(&log, generation, at, pages)?;
             self.log = Log::after(at);
             self.members = Memberships::of(at.index, (**members).clone());
-            (self.committed, self.verified, self.floor) = (at.index, at.index, at);
+            self.commit_index = at.index;
+            self.leader_match.index = at.index;
+            self.cluster_commit = at;
             from = generation;
         }
         let is_there =
@@ -416,36 +434,39 @@ impl<M: Machine> Group<M> {
         for record in log {
             match record {
                 Record::Entries { generation, first, entries } if generation >= from => {
-                    self.take_back(first, entries)?;
+                    self.replay_entries(first, entries)?;
                 }
                 Record::Diverged { .. } => self.halted = Some(Refusal::Diverged),
                 _ => {}
             }
         }
         self.disk.saved = self.log.last().index;
-        self.restored = self.disk.saved;
+        self.last_index_at_start = self.disk.saved;
         Some(())
     }
 
+    /// Loads the checkpoint of the generation `from`. Returns `None` if a page is unreadable or missing.
     fn load(&mut self, log: &[Record<M::Entry>], from: u32, at: Position, pages: u32) -> Option<()> {
         self.state = State::new(&self.config.rules);
-        let mut found = 0;
+        let mut loaded = 0;
         for record in log {
             if let Record::Page { generation, bytes } = record
                 && *generation == from
             {
-                found += 1;
+                loaded += 1;
                 self.disk.bytes += bytes.len();
-                self.state.load(bytes).then_some(())?;
+                if !self.state.load(bytes) {
+                    return None;
+                }
             }
         }
         self.state.at = at;
-        self.disk.checkpoint = (at.index, self.disk.bytes);
-        (found == pages).then_some(())
+        self.disk.checkpoint = Checkpoint { index: at.index, bytes: self.disk.bytes };
+        if loaded == pages { Some(()) } else { None }
     }
 
-    /// Entries of an earlier life, in the order in which they were written.
-    fn take_back(&mut self, first: u64, entries: Vec<Arc<super::Entry<M::Entry>>>) -> Option<()> {
+    /// Takes over entries of an earlier life, in the order in which they were written. Returns `None` if they leave a gap.
+    fn replay_entries(&mut self, first: u64, entries: Vec<Arc<super::Entry<M::Entry>>>) -> Option<()> {
         if entries.is_empty() && first > self.log.base().index {
             self.log.truncate(first);
             self.members.truncate(first);
@@ -461,7 +482,10 @@ impl<M: Machine> Group<M> {
             }
             self.log.truncate(index);
             self.members.truncate(index);
-            (index == self.log.last().index + 1).then_some(())?;
+            if index != self.log.last().index + 1 {
+                // The disk has lost the entries before this one.
+                return None;
+            }
             if let Payload::Members(members) = &entry.payload {
                 self.members.push(index, (**members).clone());
             }

@@ -21,7 +21,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Begins the first life of a group whose machine has a past without a log. `now` is the log's clock.
-    pub fn found(&mut self, machine: M, now: Time, cx: &mut Cx<'_, M>) {
+    pub fn bootstrap(&mut self, machine: M, now: Time, cx: &mut Cx<'_, M>) {
         let at = Position { term: 1, index: 1 };
         let mut state = State::begun(machine, at, now);
         let generation = 1;
@@ -39,6 +39,11 @@ impl<M: Machine> Group<M> {
         cx.checkpoint_in(part(generation), records.clone());
         records.push(vote);
         self.step(Input::Start { log: records }, cx);
+    }
+
+    /// Another name for [`bootstrap`](Self::bootstrap).
+    pub fn found(&mut self, machine: M, now: Time, cx: &mut Cx<'_, M>) {
+        self.bootstrap(machine, now, cx);
     }
 
     /// Brings the voters one step closer to these, if this node leads and no other change is under way.

@@ -25,6 +25,20 @@ pub(super) struct Append<E> {
     pub(super) committed: Position,
 }
 
+/// How far a follower's log is known to be the same as that of a leader: the follower's side of the paper's `matchIndex`.
+///
+/// The paper's follower learns of a commit only from `AppendEntries`, whose consistency check shows how far the logs agree.
+/// Here a heartbeat brings the commit index without such a check, so the follower remembers the result of the last one.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct LeaderMatch {
+    /// The last entry that is the same in both logs.
+    pub(super) index: u64,
+    /// The term of the leader that has last passed the check. It is not the term of the entry.
+    pub(super) term: u64,
+    /// That leader.
+    pub(super) leader: NodeId,
+}
+
 /// A state that a follower receives page by page.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
@@ -39,6 +53,7 @@ pub(super) struct Installing<M: Machine> {
 }
 
 impl<M: Machine> Group<M> {
+    /// The receiver of `AppendEntries` (paper, figure 2).
     pub(super) fn on_append(
         &mut self,
         from: NodeId,
@@ -46,19 +61,24 @@ impl<M: Machine> Group<M> {
         stamp: Option<&Stamp>,
         cx: &mut Cx<'_, M>,
     ) {
-        let mut follows = false;
-        self.elect(|raft, cx| follows = raft.follow(from, term, cx), cx);
-        if !follows && self.has(Flaw::Unfenced) && self.verified_by == from && after == self.log.last() {
+        let follows = self.follow(from, term, cx);
+        if !follows
+            && self.has(Flaw::Unfenced)
+            && self.leader_match.leader == from
+            && after == self.log.last()
+        {
             return self.take_unfenced(from, term, entries, cx);
         }
         if !follows {
+            // The answer carries this node's term, so a deposed leader steps down.
             return self.acknowledge(from, 0, cx);
         }
         if !self.admits_entries(from, after, &entries, cx) || !self.admits_leader(from, stamp, cx) {
             return;
         }
-        self.floor = self.floor.max(committed);
+        self.cluster_commit = self.cluster_commit.max(committed);
         let base = self.log.base();
+        // The consistency check (paper 5.3): the entry before the new ones must be the same in both logs.
         if after.index >= base.index && !self.log.has(after) {
             let common = self.log.common(after);
             return cx.send_now(from, Message::Lacking { term, after: after.index, common });
@@ -70,29 +90,40 @@ impl<M: Machine> Group<M> {
         for (index, entry) in (first..).zip(entries.into_iter().skip(covered)) {
             match self.log.term(index) {
                 Some(term) if term == entry.term => continue,
-                Some(_) if index <= self.committed => return self.halt(Refusal::Diverged, cx),
+                Some(_) if index <= self.commit_index => return self.halt(Refusal::Diverged, cx),
                 Some(_) => self.truncate(index, cx),
                 None => {}
             }
-            self.take(index, entry, cx);
+            self.append_from_leader(index, entry, cx);
         }
-        self.verify(last);
+        self.extend_match(last);
         self.acknowledge(from, last, cx);
-        self.commit(committed.index.min(self.verified), cx);
+        // Entries after the match may still be those of an earlier leader, so the commit index stops there.
+        self.commit(committed.index.min(self.leader_match.index), cx);
         self.advance_recovery(cx);
+    }
+
+    /// Takes the sender of entries or of a state as the leader. Returns false if the election refuses it.
+    fn follow(&mut self, leader: NodeId, term: u64, cx: &mut Cx<'_, M>) -> bool {
+        let mut follows = false;
+        self.elect(|raft, cx| follows = raft.follow(leader, term, cx), cx);
+        follows
     }
 
     /// A deliberate bug: see [`Flaw::Unfenced`].
     fn take_unfenced(&mut self, from: NodeId, term: u64, entries: Vec<Shared<M::Entry>>, cx: &mut Cx<'_, M>) {
-        entries.into_iter().for_each(|entry| self.take(self.log.last().index + 1, entry, cx));
+        for entry in entries {
+            self.append_from_leader(self.log.last().index + 1, entry, cx);
+        }
         self.store_all(cx);
         cx.send(from, Message::Appended { term, matched: self.log.last().index, counts: true });
     }
 
-    /// The log is the same as that of the present leader up to this entry.
-    fn verify(&mut self, upto: u64) {
-        self.verified = self.verified.max(upto);
-        (self.verified_in, self.verified_by) = (self.term(), self.leader().unwrap_or(self.me));
+    /// Notes that the log is the same as that of the present leader up to this entry.
+    fn extend_match(&mut self, upto: u64) {
+        self.leader_match.index = self.leader_match.index.max(upto);
+        self.leader_match.term = self.term();
+        self.leader_match.leader = self.leader().unwrap_or(self.me);
     }
 
     /// Tells the leader which entries this node has on disk, in its latest term.
@@ -109,7 +140,7 @@ impl<M: Machine> Group<M> {
         if self.has(Flaw::Unsynced) { cx.send_now(leader, message) } else { cx.send(leader, message) }
     }
 
-    fn take(&mut self, index: u64, entry: Shared<M::Entry>, cx: &mut Cx<'_, M>) {
+    fn append_from_leader(&mut self, index: u64, entry: Shared<M::Entry>, cx: &mut Cx<'_, M>) {
         self.clock.hear(entry.at, cx.now);
         let members = match &entry.payload {
             super::Payload::Members(members) => Some((**members).clone()),
@@ -132,8 +163,8 @@ impl<M: Machine> Group<M> {
     pub(super) fn truncate(&mut self, from: u64, cx: &mut Cx<'_, M>) {
         self.log.truncate(from);
         self.disk.truncate(from);
-        self.restored = self.restored.min(from - 1);
-        self.verified = self.verified.min(from - 1);
+        self.last_index_at_start = self.last_index_at_start.min(from - 1);
+        self.leader_match.index = self.leader_match.index.min(from - 1);
         if self.members.since() >= from {
             self.members.truncate(from);
             self.adopt_members(cx);
@@ -150,8 +181,7 @@ impl<M: Machine> Group<M> {
         stamp: Option<Stamp>,
         cx: &mut Cx<'_, M>,
     ) {
-        let mut follows = false;
-        self.elect(|raft, cx| follows = raft.follow(from, term, cx), cx);
+        let follows = self.follow(from, term, cx);
         if !follows {
             return self.acknowledge(from, 0, cx);
         }
@@ -164,10 +194,10 @@ impl<M: Machine> Group<M> {
         {
             return;
         }
-        if at.index <= self.committed || self.log.has(at) {
+        if at.index <= self.commit_index || self.log.has(at) {
             // The state is committed, so this log is the leader's up to there.
-            self.verify(at.index.max(self.committed));
-            self.acknowledge(from, self.verified, cx);
+            self.extend_match(at.index.max(self.commit_index));
+            self.acknowledge(from, self.leader_match.index, cx);
             return self.commit(at.index, cx);
         }
         // One that is on its way to the disk comes first.
@@ -192,6 +222,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
+    /// Loads and stores the next page of an offered state, and asks for the one after it.
     pub(super) fn on_page(
         &mut self,
         from: NodeId,
@@ -222,7 +253,7 @@ impl<M: Machine> Group<M> {
             |installing: &mut Box<Installing<M>>| installing.at == at && installing.place.is_none();
         let Some(installing) = self.installing.take_if(is_meant) else { return };
         let Installing { leader, members, lineage, mut state, .. } = *installing;
-        let is_superfluous = at.index <= self.committed || self.log.has(at);
+        let is_superfluous = at.index <= self.commit_index || self.log.has(at);
         if let Some(lineage) = lineage.filter(|_| !is_superfluous) {
             self.lineage.adopt(*lineage);
         }
@@ -234,11 +265,12 @@ impl<M: Machine> Group<M> {
         state.at = at;
         self.clock.hear(state.now, cx.now);
         self.disk.restart_after(at.index);
-        self.restored = self.restored.min(at.index);
+        self.last_index_at_start = self.last_index_at_start.min(at.index);
         self.retired.add(Some(std::mem::replace(&mut self.state, state)));
         self.retired.log = Some(Box::new(std::mem::replace(&mut self.log, Log::after(at))));
-        (self.committed, self.verified) = (at.index, at.index);
-        self.floor = self.floor.max(at);
+        self.commit_index = at.index;
+        self.leader_match.index = at.index;
+        self.cluster_commit = self.cluster_commit.max(at);
         self.members = Memberships::of(at.index, members);
         self.adopt_members(cx);
         cx.notify(Notice::Installed { index: at.index });

@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use super::apply::LocalReads;
 use super::disk::Disk;
-use super::follower::{Append, Installing};
+use super::follower::{Append, Installing, LeaderMatch};
 use super::leader::Leading;
 use super::lineage::Lineage;
 use super::log::Log;
@@ -25,7 +25,7 @@ use super::parameters::{Config, Flaw};
 use super::requests::Requests;
 use super::retired::Retired;
 use super::stamp::{Encoded, Stamp};
-use super::standing::{Seen, Standing};
+use super::standing::{Seen, Standing, VoteFloor};
 use super::state::State;
 
 /// A node that replicates a machine, or forwards the requests of its clients to those that do.
@@ -40,27 +40,38 @@ pub struct Group<M: Machine> {
     pub(super) members: Memberships,
     /// The nodes of the cluster, if the driver has named them. Only these can become members.
     pub(super) nodes: OrderedSet<NodeId>,
-    /// The last entry that this node knows to be committed, and has.
-    pub(super) committed: u64,
-    /// The same as an earlier life has noted it. The node applies these entries only when a leader has confirmed them.
+    /// The paper's `commitIndex`: the last entry that this node has, and knows in this life to be committed.
+    ///
+    /// The node applies entries up to here. A life begins with the index of its checkpoint.
+    pub(super) commit_index: u64,
+    /// The commit index that an earlier life has noted on disk.
+    ///
+    /// The paper keeps no such note. The node uses it to [defend](super::defence) these entries against a leader that lacks
+    /// them. It applies them only when a leader has confirmed them.
     pub(super) remembered_commit: Position,
-    /// The last entry that the node knows to be committed, whether it has it or not.
-    pub(super) floor: Position,
-    /// A committed entry that no voter holds any more. Up to here, `floor` keeps nobody from leading.
+    /// The last entry that this node has heard to be committed anywhere. Its own log may end before it.
+    ///
+    /// The paper's election restriction (5.4.1) compares a candidate's log with that of the voter. This node compares it with
+    /// this position, too, because a voter that has lost entries would otherwise elect a leader without them.
+    pub(super) cluster_commit: Position,
+    /// A committed entry that no voter holds any more.
+    ///
+    /// No candidate can ever reach it. So neither `cluster_commit` nor `vote_floor` keeps anybody from leading as long as it
+    /// is at or before this entry.
     pub(super) lost_commit: Position,
-    /// The state after the last entry that this node has applied.
+    /// The state after the last entry that this node has applied. Its position is the paper's `lastApplied`.
     pub(super) state: State<M>,
     pub(super) clock: LogClock,
-    /// The latest time at which this node knew a leader, or led.
-    pub(super) led: Time,
+    /// The latest time at which this node heard a leader, led or started.
+    ///
+    /// A new leader takes the time since then out of the log's clock, because nobody could renew a lease meanwhile.
+    pub(super) leader_seen_at: Time,
     pub(super) disk: Disk<M>,
-    /// The last entry that is the same in the log of the latest leader, with the leader's term, and that leader.
-    pub(super) verified: u64,
-    pub(super) verified_in: u64,
-    pub(super) verified_by: NodeId,
-    /// The last entry that this node may have had before its disk was replaced by an older copy, and until when it helps
-    /// only candidates that have it.
-    pub(super) had: (Position, Time),
+    /// How far this node's log is known to be the same as that of its latest leader.
+    pub(super) leader_match: LeaderMatch,
+    /// What a candidate's log must hold for a while after this node has started.
+    pub(super) vote_floor: VoteFloor,
+    /// Whether the node can rely on its disk. Until it can, its acknowledgements do not count.
     pub(super) standing: Standing,
     pub(super) history: History,
     /// The circumstances in which this life began.
@@ -82,9 +93,12 @@ pub struct Group<M: Machine> {
     #[serde(skip)]
     pub(super) outputs: Vec<(Origin, M::Output)>,
     /// The last entry that the disk had when this life began.
-    pub(super) restored: u64,
+    ///
+    /// An earlier life may have reported the outputs of the entries up to here: see [`Origin::Restored`]. The index falls
+    /// when a leader replaces some of them.
+    pub(super) last_index_at_start: u64,
     /// When the timer for the machine runs out.
-    pub(super) wakes: Option<Time>,
+    pub(super) wake_at: Option<Time>,
 }
 
 /// From which entry an output of the machine is.
@@ -145,18 +159,16 @@ impl<M: Machine> Protocol for Group<M> {
             log: Log::after(Position::default()),
             members: Memberships::of(0, Membership::of(config.voters.iter().copied())),
             nodes: OrderedSet::new(),
-            committed: 0,
+            commit_index: 0,
             remembered_commit: Position::default(),
-            floor: Position::default(),
+            cluster_commit: Position::default(),
             lost_commit: Position::default(),
             state: State::new(&config.rules),
             clock: LogClock::default(),
-            led: Time::ZERO,
+            leader_seen_at: Time::ZERO,
             disk: Disk::default(),
-            verified: 0,
-            verified_in: 0,
-            verified_by: me,
-            had: (Position::default(), Time::ZERO),
+            leader_match: LeaderMatch { index: 0, term: 0, leader: me },
+            vote_floor: VoteFloor::default(),
             standing: Standing::Sound,
             history: History::default(),
             occasion: Occasion::default(),
@@ -170,8 +182,8 @@ impl<M: Machine> Protocol for Group<M> {
             halted: None,
             retired: Retired::new(),
             outputs: Vec::new(),
-            restored: 0,
-            wakes: None,
+            last_index_at_start: 0,
+            wake_at: None,
         }
     }
 
@@ -190,14 +202,14 @@ impl<M: Machine> Protocol for Group<M> {
             Input::Timer { timer: Timer::Election(timer) } => {
                 self.elect(|raft, cx| raft.step(Input::Timer { timer }, cx), cx);
                 if timer == raft::Timer::Heartbeat {
-                    self.tend(cx);
+                    self.tick(cx);
                 }
             }
             Input::Timer { timer: Timer::Retry } => self.retry(cx),
             Input::Timer { timer: Timer::Linger } if self.leads() => self.replicate(cx),
             Input::Timer { timer: Timer::Linger } => {}
             Input::Timer { timer: Timer::Wake } => {
-                self.wakes = None;
+                self.wake_at = None;
                 self.wake(cx);
             }
             Input::Full { record } => self.on_disk_full(record, cx),
@@ -286,7 +298,7 @@ impl<M: Machine> Group<M> {
     /// The last committed entry that this node has, as the machine numbers it: see [`Moment::index`](seedbed_contract::Moment).
     #[must_use]
     pub const fn committed(&self) -> u64 {
-        self.state.version_of(self.committed)
+        self.state.version_of(self.commit_index)
     }
 
     /// The last entry that this node has applied, as the machine numbers it.
@@ -377,21 +389,8 @@ impl<M: Machine> Group<M> {
     /// Runs a step of the election, and reacts to what it reports.
     pub(super) fn elect(&mut self, run: impl FnOnce(&mut Raft, &mut Context<'_, Raft>), cx: &mut Cx<'_, M>) {
         let last = self.log.last();
-        let (had, until) = self.had;
-        let floor = match cx.now < until {
-            // What is known to be committed would hide this bug.
-            _ if self.has(Flaw::OldTerms) || self.has(Flaw::SingleChanges) => Position::default(),
-            true => self.floor.max(had),
-            false => self.floor,
-        };
-        let floor = if floor <= self.lost_commit { Position::default() } else { floor };
-        let target = match &self.standing {
-            Standing::Recovering(recovery) => recovery.target,
-            Standing::Sound | Standing::Returned(..) => Position::default(),
-        };
-        self.raft.set_log(last, floor.max(target));
-        let term = self.log.term(self.committed).unwrap_or_default();
-        let tip = Tip { last, committed: Position { term, index: self.committed } };
+        self.raft.set_log(last, self.least_log_of_a_leader(cx.now));
+        let tip = Tip { last, committed: self.committed_position() };
         let (raft, effects_before) = (&mut self.raft, cx.effect_count());
         let Lifted { notices, .. } = cx.embed(tip, |cx| run(raft, cx));
         self.stamp_election(effects_before, cx);
@@ -401,23 +400,43 @@ impl<M: Machine> Group<M> {
         for notice in notices {
             cx.notify(Notice::Election(notice));
             match notice {
-                election::Notice::Leading { .. } => self.lead(cx),
+                election::Notice::Leading { .. } => self.become_leader(cx),
                 election::Notice::Following { leader, .. } => {
                     self.foreigner = None;
                     self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
-                    self.led = cx.now;
+                    self.leader_seen_at = cx.now;
+                    let is_new_term = self.leader_match.term != self.term();
                     // After an old copy was put back, a term may have two leaders.
-                    if self.verified_in != self.term() || self.is_careful() && self.verified_by != leader {
-                        self.verified = self.committed;
+                    let is_second_leader = self.is_careful() && self.leader_match.leader != leader;
+                    if is_new_term || is_second_leader {
+                        // Only committed entries are sure to be in the log of another leader.
+                        self.leader_match.index = self.commit_index;
                     }
                     self.send_again(cx);
                 }
                 election::Notice::SteppedDown { .. } if self.leading.is_some() => {
                     self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
-                    self.led = cx.now;
+                    self.leader_seen_at = cx.now;
                 }
                 _ => {}
             }
+        }
+    }
+
+    /// The entry that a candidate must hold to get this node's help, apart from those in the node's own log.
+    pub(super) fn least_log_of_a_leader(&self, now: Time) -> Position {
+        let mut least = self.cluster_commit;
+        if now < self.vote_floor.until {
+            least = least.max(self.vote_floor.last);
+        }
+        // What is known to be committed would hide these bugs.
+        let would_hide_flaw = self.has(Flaw::OldTerms) || self.has(Flaw::SingleChanges);
+        if would_hide_flaw || least <= self.lost_commit {
+            least = Position::default();
+        }
+        match &self.standing {
+            Standing::Recovering(recovery) => least.max(recovery.target),
+            Standing::Sound | Standing::Restarted { .. } => least,
         }
     }
 
@@ -427,7 +446,7 @@ impl<M: Machine> Group<M> {
         if self.members.since() == 0 && !members.voters.is_empty() {
             self.members = Memberships::of(0, Membership::of(members.voters.iter().copied()));
             self.adopt_members(cx);
-            self.ask_what_was(cx);
+            self.begin_to_ask_witnesses(cx);
         }
     }
 
@@ -461,7 +480,9 @@ impl<M: Machine> Group<M> {
                 self.on_append(from, Append { term, after, entries, committed }, stamp.as_ref(), cx);
             }
             Message::Appended { term, matched, counts } => self.on_appended(from, term, matched, counts, cx),
-            Message::Lacking { term, after, common } => self.on_lacking(from, term, after, common, cx),
+            Message::Lacking { term, after, common } => {
+                self.on_append_rejected(from, term, after, common, cx)
+            }
             Message::Stored { term, last } if from == cx.me => self.on_stored(term, last, cx),
             Message::Kept(record) if from == cx.me => {
                 self.raft.keep(record);
@@ -500,7 +521,7 @@ impl<M: Machine> Group<M> {
         stamp: Option<&Stamp>,
         cx: &mut Cx<'_, M>,
     ) {
-        self.floor = self.floor.max(tip.committed);
+        self.cluster_commit = self.cluster_commit.max(tip.committed);
         if let Standing::Recovering(recovery) = &mut self.standing {
             recovery.contact = Some(from);
         }
@@ -511,11 +532,11 @@ impl<M: Machine> Group<M> {
             if is_current && !self.admits_leader(from, stamp, cx) {
                 return;
             }
-            self.led = cx.now;
-            self.commit(tip.committed.index.min(self.verified), cx);
+            self.leader_seen_at = cx.now;
+            self.commit(tip.committed.index.min(self.leader_match.index), cx);
         }
         if matches!(message, raft::Message::HeartbeatAck { .. }) {
-            self.repair(from, tip, cx);
+            self.on_heartbeat_ack(from, tip, cx);
             self.answer_reads(cx);
         }
     }

@@ -10,7 +10,7 @@ use seedbed_core_elections::raft::Position;
 
 use super::group::Group;
 use super::members::Membership;
-use super::standing::{HAD_TIME, Standing};
+use super::standing::{Standing, VOTE_FLOOR_TIME};
 
 /// The disks of a group.
 #[derive(Clone, Debug)]
@@ -50,7 +50,7 @@ struct Loss {
 impl Loss {
     /// Whether the node may break a promise of its earlier life without a fault of the protocol.
     fn is_excused(&self, now: Time) -> bool {
-        let has_waited = self.back_at.is_some_and(|back_at| now.since(back_at) >= HAD_TIME);
+        let has_waited = self.back_at.is_some_and(|back_at| now.since(back_at) >= VOTE_FLOOR_TIME);
         self.is_old_copy && (self.is_disturbed || has_waited) || self.is_founder && self.is_among_empty
     }
 }

@@ -151,33 +151,46 @@ impl Membership {
     }
 }
 
-/// The memberships in a log, each with the index of its entry. The last one counts.
+/// The memberships in a log, in the order of their entries. There is at least one.
+///
+/// The last one counts, also before its entry is committed (paper 6).
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Memberships(Vec<(u64, Membership)>);
+pub(super) struct Memberships(Vec<Configuration>);
+
+/// A membership, and the index of the entry from which it counts.
+#[derive(Clone, Debug, Serialize)]
+struct Configuration {
+    since: u64,
+    members: Membership,
+}
 
 impl Memberships {
     pub(super) fn of(index: u64, first: Membership) -> Self {
-        Self(vec![(index, first)])
+        Self(vec![Configuration { since: index, members: first }])
+    }
+
+    fn latest(&self) -> &Configuration {
+        &self.0[self.0.len() - 1]
     }
 
     /// The members that count.
     pub(super) fn current(&self) -> &Membership {
-        &self.0[self.0.len() - 1].1
+        &self.latest().members
     }
 
     /// The index of the entry that says who they are.
     pub(super) fn since(&self) -> u64 {
-        self.0[self.0.len() - 1].0
+        self.latest().since
     }
 
     /// The members at an entry.
     pub(super) fn at(&self, index: u64) -> &Membership {
-        let after = self.0.partition_point(|(since, _)| *since <= index);
-        &self.0[after.saturating_sub(1)].1
+        let after = self.0.partition_point(|configuration| configuration.since <= index);
+        &self.0[after.saturating_sub(1)].members
     }
 
     pub(super) fn push(&mut self, index: u64, members: Membership) {
-        self.0.push((index, members));
+        self.0.push(Configuration { since: index, members });
     }
 
     /// Entries from this index on are gone.
@@ -189,7 +202,7 @@ impl Memberships {
 
     /// Entries up to this index are part of a checkpoint.
     pub(super) fn forget(&mut self, upto: u64) {
-        let after = self.0.partition_point(|(since, _)| *since <= upto);
+        let after = self.0.partition_point(|configuration| configuration.since <= upto);
         self.0.drain(..after.saturating_sub(1));
     }
 }

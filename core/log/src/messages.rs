@@ -105,33 +105,35 @@ pub enum Message<E, Q, A> {
         /// The sender's log.
         tip: Tip,
     },
-    /// To a follower: entries, which follow on `after`.
+    /// To a follower: entries, which follow on `after`. This is the paper's `AppendEntries`.
     Append {
         /// The leader's term.
         term: u64,
-        /// The entry before them.
+        /// The entry before them: the paper's `prevLogTerm` and `prevLogIndex`.
         after: Position,
         /// The entries.
         entries: Vec<Shared<E>>,
-        /// The last committed entry.
+        /// The last committed entry: the paper's `leaderCommit`, with its term.
         committed: Position,
     },
-    /// To the leader: the follower has all entries up to this one on disk.
+    /// To the leader: the follower has all entries up to this one on disk. This is the reply to `AppendEntries` with
+    /// `success` set. A deposed leader gets it too, with the later term and no entry.
     Appended {
         /// The follower's term.
         term: u64,
-        /// The last entry that both have.
+        /// The last entry that both have. The leader takes it as the paper's `matchIndex`.
         matched: u64,
         /// Whether this is a promise. It is none as long as the follower may have forgotten earlier promises.
         counts: bool,
     },
-    /// To the leader: the follower lacks the entry on which the others should follow.
+    /// To the leader: the follower lacks the entry on which the others should follow. This is the reply that rejects
+    /// `AppendEntries` because the consistency check has failed (paper 5.3).
     Lacking {
         /// The follower's term.
         term: u64,
-        /// The index of the missing entry.
+        /// The index of the missing entry: the `prevLogIndex` of the rejected message.
         after: u64,
-        /// The last entry that both may have.
+        /// The last entry that both may have. The leader sets `nextIndex` back to there at once, and not entry by entry.
         common: Position,
     },
     /// From a node to itself: the disk has its entries.
@@ -149,7 +151,7 @@ pub enum Message<E, Q, A> {
     Save,
     /// From a node to itself: the disk has the state of the leader, up to this entry.
     Install(Position),
-    /// To a voter: the leader asks it to lead.
+    /// To a voter: the leader asks it to lead. This is `TimeoutNow` (thesis 3.10).
     TakeOver {
         /// The leader's term.
         term: u64,
@@ -175,7 +177,8 @@ pub enum Message<E, Q, A> {
         /// The leader, if the sender knows it.
         leader: Option<NodeId>,
     },
-    /// To a follower: the entries that it needs are gone, and the leader's state takes their place.
+    /// To a follower: the entries that it needs are gone, and the leader's state takes their place. With `Fetch` and
+    /// `Page`, this is the paper's `InstallSnapshot`.
     Offer {
         /// The leader's term.
         term: u64,
@@ -215,14 +218,18 @@ pub enum Message<E, Q, A> {
         hash: [u8; 32],
     },
     /// To all voters: the sender has started, and may hold an old copy of its disk.
+    ///
+    /// Raft has no such message, because it assumes that disks forget nothing. It is the `Recovery` message of Viewstamped
+    /// Replication.
     Returned,
-    /// Answers [`Returned`](Self::Returned).
+    /// Answers [`Returned`](Self::Returned), as `RecoveryResponse` does in Viewstamped Replication.
     Seen {
-        /// The sender's term.
+        /// The sender's `currentTerm`. The receiver may have voted in that term, so it does not vote in it again.
         term: u64,
-        /// The last entry that is committed.
+        /// The last entry that the sender has heard to be committed.
         committed: Position,
-        /// The last entry that the receiver may have had.
+        /// The last entry that the receiver may have had: from a leader, the highest `matchIndex` of the receiver. For a while,
+        /// the receiver votes only for candidates that have this entry.
         had: Position,
         /// The members, if the sender has a vote.
         members: Option<Box<Membership>>,

@@ -95,8 +95,13 @@ pub struct GroupProbe<M: Machine> {
     bereft: Option<Time>,
 }
 
-/// An entry, and the term of the one before it.
-type Known<E> = (Shared<E>, u64);
+/// An entry that some log has held.
+#[derive(Clone, Debug)]
+struct Known<E> {
+    entry: Shared<E>,
+    /// The term of the entry before it.
+    term_before: u64,
+}
 
 /// An entry that a node must keep.
 #[derive(Clone, Debug)]
@@ -243,7 +248,9 @@ impl<M: Machine> GroupProbe<M> {
 impl<M: Machine> GroupProbe<M> {
     fn notice(&mut self, node: NodeId, notice: &Notice, view: &dyn View<Group<M>>, findings: &mut Findings) {
         match notice {
-            Notice::Election(election::Notice::Leading { term }) => self.lead(node, *term, view, findings),
+            Notice::Election(election::Notice::Leading { term }) => {
+                self.on_leading(node, *term, view, findings)
+            }
             Notice::Election(election::Notice::SteppedDown { .. }) => self.lose(node, view.now()),
             Notice::Election(election::Notice::Campaigning { .. }) => findings.add("elections", 1.0),
             Notice::Checkpoint { .. } => findings.add("checkpoints", 1.0),
@@ -258,7 +265,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    fn lead(&mut self, node: NodeId, term: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn on_leading(&mut self, node: NodeId, term: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let now = view.now();
         if let Some(other) = self.leaders.insert(term, node)
             && !self.losses.excuses(now)
@@ -401,14 +408,14 @@ impl<M: Machine> GroupProbe<M> {
         self.check_kept(node, state, view.now(), findings);
         let now = Seen {
             last: state.log.last(),
-            committed: state.committed,
+            committed: state.commit_index,
             leads: state.leads().then(|| state.term()),
         };
         if seen.last == now.last && seen.committed == now.committed && seen.leads == now.leads {
             return;
         }
         if now.leads.is_some() && now.leads == self.leaders.last_key_value().map(|(term, _)| *term) {
-            self.losses.set_members(state.members.at(state.committed));
+            self.losses.set_members(state.members.at(state.commit_index));
         }
         let keeps = state.log.has(seen.last) || seen.last.index <= state.log.base().index;
         if now.leads.is_some() && seen.leads == now.leads && !keeps {
@@ -465,9 +472,12 @@ impl<M: Machine> GroupProbe<M> {
         let log: &Log<M::Entry> = &state.log;
         for index in from.max(log.base().index) + 1..=log.last().index {
             let (Some(entry), Some(before)) = (log.get(index), log.term(index - 1)) else { continue };
-            let known = self.entries.entry((index, entry.term)).or_insert_with(|| (entry.clone(), before));
-            let is_same = Arc::ptr_eq(&known.0, entry) || known.0 == *entry;
-            if !(is_same && known.1 == before || self.losses.excuses(view.now())) {
+            let known = self
+                .entries
+                .entry((index, entry.term))
+                .or_insert_with(|| Known { entry: entry.clone(), term_before: before });
+            let is_same = Arc::ptr_eq(&known.entry, entry) || known.entry == *entry;
+            if !(is_same && known.term_before == before || self.losses.excuses(view.now())) {
                 findings.violation("log-matching", view.now(), || {
                     format!("the entry {index} of term {} at {node} differs from that of another node, or the one before it", entry.term)
                 });
@@ -486,7 +496,7 @@ impl<M: Machine> GroupProbe<M> {
         view: &dyn View<Group<M>>,
         findings: &mut Findings,
     ) {
-        for index in from.max(state.log.base().index) + 1..=state.committed {
+        for index in from.max(state.log.base().index) + 1..=state.commit_index {
             let Some(term) = state.log.term(index) else { continue };
             let (known, _) = *self.committed.entry(index).or_insert((term, state.term()));
             self.ever_committed = self.ever_committed.max(index);

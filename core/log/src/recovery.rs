@@ -94,7 +94,7 @@ impl<M: Machine> Group<M> {
     }
 
     pub(super) fn has_seen_log(&self) -> bool {
-        self.is_recovering() || self.log.last().index > 0 || self.floor.index > 0
+        self.is_recovering() || self.log.last().index > 0 || self.cluster_commit.index > 0
     }
 
     pub(super) fn report(&self) -> Report {
@@ -167,9 +167,11 @@ impl<M: Machine> Group<M> {
         let skips_voters = goes_alone && !tally.covers_majorities;
         if is_told && !tally.covers_majorities {
             // Somebody has heard that an entry is committed, and nobody has it. To wait for it would stop the group for ever.
-            if self.leader().is_none() && self.floor > target.max(self.log.last()).max(self.lost_commit) {
-                self.lost_commit = self.floor;
-                cx.notify(Notice::CommitLost { committed: self.floor.index });
+            if self.leader().is_none()
+                && self.cluster_commit > target.max(self.log.last()).max(self.lost_commit)
+            {
+                self.lost_commit = self.cluster_commit;
+                cx.notify(Notice::CommitLost { committed: self.cluster_commit.index });
             }
             self.expect_lost_versions(cx);
         }
@@ -295,6 +297,6 @@ impl<M: Machine> Group<M> {
     fn end_recovery(&mut self, target: Position, cx: &mut Cx<'_, M>) {
         self.history.trust = Trust::Whole { from: target };
         self.note_history(cx);
-        self.come_back(cx);
+        self.rejoin(cx);
     }
 }

@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::entry::{Asker, Entry, Payload, Request};
 use super::group::{Cx, Group};
+use super::leader::Proposal;
 use super::messages::{Ask, Command, Message, Outcome, Timer};
 use super::standing::Standing;
 
@@ -211,7 +212,7 @@ impl<M: Machine> Group<M> {
 
     /// Repeats what may have got lost, and gives up what has waited too long.
     pub(super) fn retry(&mut self, cx: &mut Cx<'_, M>) {
-        self.repeat_returned(cx);
+        self.ask_witnesses(cx);
         self.answer_local_reads(true, cx);
         let (leader, patience) = (self.leader(), self.config.parameters.patience);
         let (mut late, mut again) = (Vec::new(), Vec::new());
@@ -329,14 +330,14 @@ impl<M: Machine> Group<M> {
             let index = self.applied();
             return self.answer(asker, Outcome::Done { index, answer }, cx);
         }
-        let is_busy = self.log.bytes_after(self.committed) > UNCOMMITTED_MAX;
+        let is_busy = self.log.bytes_after(self.commit_index) > UNCOMMITTED_MAX;
         let taken = if is_busy { Err(Refusal::Busy) } else { self.append_change(request, entry, cx) };
         if let Err(refusal) = taken {
             return self.answer(asker, Outcome::Refused(refusal), cx);
         }
         let index = self.log.last().index;
         if let Some(leading) = &mut self.leading {
-            leading.askers.push_back((index, asker));
+            leading.askers.push_back(Proposal { index, asker });
         }
         self.replicate(cx);
     }

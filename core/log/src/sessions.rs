@@ -39,8 +39,18 @@ pub(super) struct Session<A> {
     pub(super) used: Time,
     /// All requests below this number are answered.
     pub(super) answered: u64,
-    /// The answers by the number of the request, each with the index of its entry, in ascending order.
-    pub(super) answers: VecDeque<(u64, u64, A)>,
+    /// The answers, in the ascending order of their requests.
+    answers: VecDeque<Remembered<A>>,
+}
+
+/// The answer to a request that was carried out.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+struct Remembered<A> {
+    /// The client's number for the request.
+    number: u64,
+    /// The entry that the request became.
+    index: u64,
+    answer: A,
 }
 
 /// What is known of a request.
@@ -80,14 +90,14 @@ impl<A: Clone> Sessions<A> {
         let Some(session) = self.get(request.client) else {
             return if !self.has_room() && now < self.full_until { Known::Full } else { Known::New };
         };
-        match session.answers.binary_search_by_key(&request.number, |(number, ..)| *number) {
-            Ok(at) => Known::Answered(session.answers[at].1, &session.answers[at].2),
+        match session.answers.binary_search_by_key(&request.number, |remembered| remembered.number) {
+            Ok(at) => Known::Answered(session.answers[at].index, &session.answers[at].answer),
             Err(_) if request.number < session.answered => Known::Over,
             Err(_) => Known::New,
         }
     }
 
-    /// Remembers the answer to a new request. Returns false if there was no room: then the request must not be carried out.
+    /// Makes room for the session of a client. Returns false if there is none: then the request must not be carried out.
     pub(super) fn make_room(&mut self, client: u64, now: Time) -> bool {
         if self.has_room() || self.get(client).is_some() {
             return true;
@@ -127,9 +137,11 @@ impl<A: Clone> Sessions<A> {
         session.used = now;
         session.answered = session.answered.max(request.answered);
         let answered = session.answered;
-        while session.answers.pop_front_if(|(number, ..)| *number < answered).is_some() {}
-        if let Err(place) = session.answers.binary_search_by_key(&request.number, |(number, ..)| *number) {
-            session.answers.insert(place, (request.number, index, answer));
+        while session.answers.pop_front_if(|remembered| remembered.number < answered).is_some() {}
+        if let Err(place) =
+            session.answers.binary_search_by_key(&request.number, |remembered| remembered.number)
+        {
+            session.answers.insert(place, Remembered { number: request.number, index, answer });
         }
     }
 

@@ -20,15 +20,40 @@ use super::stamp::{Detail, Stamp};
 
 /// For so long, a node that has started helps only candidates that have everything which it may have had itself. Afterwards,
 /// whoever has it is gone for good, and only what is known to be committed counts.
-pub(super) const HAD_TIME: Duration = Duration::from_secs(4);
+pub(super) const VOTE_FLOOR_TIME: Duration = Duration::from_secs(4);
+
+/// The entries that a node may have acknowledged before its disk was replaced by an older copy.
+///
+/// A leader may have counted the node's copy of them towards a commit. The node's own log would have kept it from electing a
+/// candidate without them (paper 5.4.1). The floor stands in for the lost part of that log.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(super) struct VoteFloor {
+    /// The last of these entries, as the other voters tell it.
+    pub(super) last: Position,
+    /// When the floor ends: see [`VOTE_FLOOR_TIME`].
+    pub(super) until: Time,
+}
+
+impl VoteFloor {
+    /// Takes the answer of a voter. The time of the floor begins anew.
+    fn raise(&mut self, last: Position, now: Time) {
+        self.last = self.last.max(last);
+        self.until = now + VOTE_FLOOR_TIME;
+    }
+}
 
 /// Whether a node can rely on its disk.
 #[derive(Clone, Debug, Serialize)]
 pub(super) enum Standing {
     /// The node takes part.
     Sound,
-    /// The node has started at this time, and these voters have told it what it must have had.
-    Returned(Time, OrderedSet<NodeId>),
+    /// The disk looks whole, but may be an old copy. The node waits for the other voters to tell it what it must have had.
+    Restarted {
+        /// When the node began to ask.
+        since: Time,
+        /// The voters that have answered.
+        answered: OrderedSet<NodeId>,
+    },
     /// The disk was empty or restored.
     Recovering(Box<Recovery>),
 }
@@ -58,7 +83,7 @@ impl Seen {
 impl<M: Machine> Group<M> {
     /// Asks the other voters what this node must have had. A node without a vote asks too, because it may have lost a log that
     /// gave it one.
-    pub(super) fn ask_what_was(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn begin_to_ask_witnesses(&mut self, cx: &mut Cx<'_, M>) {
         let may_have_grown =
             matches!(self.history.trust, Trust::Recovering { .. }) && self.bystanders().next().is_some();
         let is_only_voter = self.witnesses().others(self.me).next().is_none() && !may_have_grown;
@@ -67,7 +92,7 @@ impl<M: Machine> Group<M> {
             return self.take_part(cx);
         }
         self.standing = match self.history.trust {
-            Trust::Whole { .. } => Standing::Returned(cx.now, OrderedSet::new()),
+            Trust::Whole { .. } => Standing::Restarted { since: cx.now, answered: OrderedSet::new() },
             Trust::Recovering { .. } => Standing::Recovering(Box::new(Recovery {
                 since: cx.now,
                 wall: cx.wall,
@@ -75,7 +100,7 @@ impl<M: Machine> Group<M> {
             })),
         };
         self.raft.bar(true);
-        self.repeat_returned(cx);
+        self.ask_witnesses(cx);
         self.set_retry(cx);
     }
 
@@ -116,19 +141,20 @@ impl<M: Machine> Group<M> {
     }
 
     /// Takes part after the others have answered, and tells the leader that its acknowledgements count again.
-    pub(super) fn come_back(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn rejoin(&mut self, cx: &mut Cx<'_, M>) {
         self.take_part(cx);
         cx.notify(Notice::Back);
-        if let Some(leader) = self.leader().filter(|_| self.verified > 0) {
-            self.acknowledge(leader, self.verified, cx);
+        if let Some(leader) = self.leader().filter(|_| self.leader_match.index > 0) {
+            self.acknowledge(leader, self.leader_match.index, cx);
         }
     }
 
-    pub(super) fn repeat_returned(&mut self, cx: &mut Cx<'_, M>) {
+    /// Sends [`Message::Returned`] to the nodes whose answer is missing.
+    pub(super) fn ask_witnesses(&mut self, cx: &mut Cx<'_, M>) {
         let nodes = match &self.standing {
             Standing::Sound => return,
-            Standing::Returned(_, seen) => {
-                self.witnesses().others(self.me).filter(|voter| !seen.contains(voter)).collect()
+            Standing::Restarted { answered, .. } => {
+                self.witnesses().others(self.me).filter(|voter| !answered.contains(voter)).collect()
             }
             Standing::Recovering(recovery) => self.nodes_to_ask(recovery),
         };
@@ -141,23 +167,25 @@ impl<M: Machine> Group<M> {
                 cx,
             );
         }
-        self.return_if_told(cx);
+        self.rejoin_if_answered(cx);
         self.advance_recovery(cx);
     }
 
     /// Takes part once all other voters have answered, or after a while a majority. Only the leader may know what this node
     /// has promised last, so the others alone are not enough as long as the leader may answer. From now on, the node helps
     /// only a candidate that has everything which it must have had itself.
-    fn return_if_told(&mut self, cx: &mut Cx<'_, M>) {
-        let Standing::Returned(since, seen) = &self.standing else { return };
-        let has_told = |node: NodeId| node == self.me || seen.contains(&node);
+    fn rejoin_if_answered(&mut self, cx: &mut Cx<'_, M>) {
+        let Standing::Restarted { since, answered } = &self.standing else { return };
+        let has_answered = |node: NodeId| node == self.me || answered.contains(&node);
         let is_late = cx.now.since(*since) >= self.config.parameters.timeout_max;
         let voters = self.witnesses();
-        if voters.ids().iter().all(|voter| has_told(*voter)) || is_late && voters.is_quorum(has_told) {
-            self.come_back(cx);
+        if voters.ids().iter().all(|voter| has_answered(*voter)) || is_late && voters.is_quorum(has_answered)
+        {
+            self.rejoin(cx);
         }
     }
 
+    /// Tells a node that has started what it may have forgotten.
     pub(super) fn on_returned(&mut self, from: NodeId, stamp: Option<&Stamp>, cx: &mut Cx<'_, M>) {
         let members = Some(self.members.current()).filter(|members| members.is_voter(self.me));
         // What others remember would hide this bug.
@@ -169,12 +197,13 @@ impl<M: Machine> Group<M> {
             // Who led before may have counted any of these entries as stored by the receiver.
             None if self.leader().is_none() && !is_hiding => Some(self.log.last()),
             // A leader may have counted its own copy of whatever it has sent.
-            None if self.verified_by == from => {
-                self.log.term(self.verified).map(|term| Position { term, index: self.verified })
-            }
+            None if self.leader_match.leader == from => self
+                .log
+                .term(self.leader_match.index)
+                .map(|term| Position { term, index: self.leader_match.index }),
             None => None,
         };
-        let (term, committed, had) = (self.term(), self.floor, had.unwrap_or_default());
+        let (term, committed, had) = (self.term(), self.cluster_commit, had.unwrap_or_default());
         let members = members.map(|members| Box::new(members.clone()));
         let detail = match stamp.map(|stamp| &stamp.detail) {
             Some(Detail::Question(question)) => {
@@ -183,16 +212,17 @@ impl<M: Machine> Group<M> {
             _ => Detail::None,
         };
         self.send_stamped(from, Message::Seen { term, committed, had, members }, &[], detail, cx);
-        self.has_returned(from, cx);
+        self.on_follower_restarted(from, cx);
     }
 
+    /// Takes an answer to this node's [`Message::Returned`].
     pub(super) fn on_seen(&mut self, from: NodeId, seen: Seen, stamp: Option<Stamp>, cx: &mut Cx<'_, M>) {
         let mut is_first_answer = true;
         match &mut self.standing {
             Standing::Sound => return,
-            Standing::Returned(_, voters) => {
-                voters.insert(from);
-                self.had = (self.had.0.max(seen.had), cx.now + HAD_TIME);
+            Standing::Restarted { answered, .. } => {
+                answered.insert(from);
+                self.vote_floor.raise(seen.had, cx.now);
             }
             Standing::Recovering(recovery) => {
                 let report = match stamp.map(|stamp| stamp.detail) {
@@ -206,7 +236,7 @@ impl<M: Machine> Group<M> {
                 is_first_answer = recovery.answers.insert(from, report).is_none();
             }
         }
-        self.floor = self.floor.max(seen.committed);
+        self.cluster_commit = self.cluster_commit.max(seen.committed);
         let knows_one = self.knows_one_voter();
         if let Some(members) = seen.members.filter(|members| knows_one && members.voters.len() > 1) {
             // This node must not decide without the others.
@@ -217,7 +247,7 @@ impl<M: Machine> Group<M> {
             // The node may have voted in that term.
             self.elect(|raft, cx| raft.spend_vote(seen.term, cx), cx);
         }
-        self.return_if_told(cx);
+        self.rejoin_if_answered(cx);
         self.advance_recovery(cx);
     }
 }

@@ -100,6 +100,7 @@ impl<M: Machine> State<M> {
         entry: &Shared<M::Entry>,
         outputs: &mut Vec<M::Output>,
     ) -> Option<Outcome<M::Answer>> {
+        debug_assert!(index > self.at.index, "a state applies its entries in order, and none twice");
         let before = std::mem::replace(&mut self.at, Position { term: entry.term, index });
         self.now = self.now.max(entry.at);
         if let Payload::Raise { floor } = entry.payload {
@@ -107,8 +108,10 @@ impl<M: Machine> State<M> {
         }
         let version = self.version_of(index);
         let moment = Moment { index: version, now: self.now, draw: 0 };
-        self.is_advanced = self.unfinished.take().is_some() && self.is_advanced
-            || self.machine.advance_part(moment, outputs);
+        let is_continued = self.unfinished.take().is_some();
+        if !(is_continued && self.is_advanced) {
+            self.is_advanced = self.machine.advance_part(moment, outputs);
+        }
         if !self.is_advanced {
             (self.at, self.unfinished) = (before, Some((index, Arc::clone(entry))));
             return None;
@@ -182,7 +185,9 @@ impl<M: Machine> State<M> {
                 (self.now, self.sessions.full_until, self.offset) = (now, full_until, offset);
             }
             Ok(Part::Sessions(clients)) => {
-                clients.into_iter().for_each(|(client, session)| self.sessions.restore(client, session));
+                for (client, session) in clients {
+                    self.sessions.restore(client, session);
+                }
             }
             Ok(Part::Machine(page)) => return self.machine.load(&page),
             Err(_) => return false,

@@ -19,8 +19,10 @@ use super::parameters::Flaw;
 use super::stamp::Detail;
 use super::state::State;
 
-/// Entries of one message: so many, and so many bytes.
-const BATCH: (usize, usize) = (1024, 64 << 10);
+/// The most entries in one message.
+const BATCH_ENTRIES_MAX: usize = 1024;
+/// The most bytes of entries in one message, unless a single entry is longer.
+const BATCH_BYTES_MAX: usize = 64 << 10;
 /// The most messages with entries on their way to one follower. What is proposed meanwhile goes together into the next one.
 const WINDOW: u32 = 2;
 /// The shortest wait for a batch. A timer may run out a moment early, and must not be set again for no time at all.
@@ -34,44 +36,80 @@ const CHECKS_MAX: usize = 4;
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Leading<M: Machine> {
-    /// Its first entry. Once that is committed, so are all before it.
-    pub(super) began: u64,
+    /// The first entry of its term.
+    ///
+    /// Once that is committed, so are all before it. Until then, the leader does not know the commit index of the group, so it
+    /// answers no question (paper 8) and changes no members.
+    pub(super) first_index: u64,
     followers: OrderedMap<NodeId, Progress>,
     /// The last entry that its own disk has.
     pub(super) stored: u64,
     /// Who waits for an entry, in the order of the entries.
-    pub(super) askers: VecDeque<(u64, Asker)>,
+    pub(super) askers: VecDeque<Proposal>,
     /// The questions that wait until a majority has confirmed that this node leads.
     pub(super) reads: VecDeque<Read<M::Query>>,
     /// When the round of heartbeats began that is to confirm them.
     pub(super) confirming: Option<Time>,
     /// Who waits for which change of members.
     changing: Vec<(Asker, MemberChange)>,
-    /// The voter that is to lead, and since when.
-    transfer: Option<(NodeId, Time)>,
-    /// A state for followers that lack forgotten entries, with the members at that time.
-    offer: Option<(State<M>, Membership)>,
+    /// The transfer of the leadership that is under way.
+    transfer: Option<Transfer>,
+    /// A state for followers that lack forgotten entries.
+    offer: Option<Snapshot<M>>,
     /// Of the last checkpoints, the hash of each replica.
     checks: OrderedMap<u64, OrderedMap<NodeId, [u8; 32]>>,
     /// The last entry that asks for a checkpoint.
     pub(super) checkpoint: u64,
 }
 
+/// An entry of this leader, and the client that waits until it is applied.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Proposal {
+    pub(super) index: u64,
+    pub(super) asker: Asker,
+}
+
+/// A transfer of the leadership (thesis 3.10).
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Transfer {
+    /// The voter that is to lead.
+    to: NodeId,
+    /// When the transfer began. The leader gives it up after an election timeout.
+    since: Time,
+}
+
+/// What the leader sends in the place of entries that it has forgotten (paper 7).
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+struct Snapshot<M: Machine> {
+    state: State<M>,
+    /// The members at the last entry of that state.
+    members: Membership,
+}
+
 /// What a leader knows of a follower.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Progress {
-    /// The last entry that the follower has on disk.
-    matched: u64,
-    /// Whether that is a promise.
+    /// The paper's `matchIndex`: the last entry that the follower has on disk.
+    ///
+    /// In the paper it only rises. Here it falls when the follower turns out to have lost entries with its disk.
+    match_index: u64,
+    /// Whether `match_index` counts towards a commit.
+    ///
+    /// It does not while the follower has not found out yet what it has forgotten: see [`Standing`](super::standing::Standing).
     counts: bool,
-    /// The last entry that the follower has ever acknowledged.
+    /// The highest `match_index` of this term.
+    ///
+    /// The leader may have counted it towards a commit, so it tells it to a follower that has started again.
     promised: u64,
-    /// The next entry to send.
-    next: u64,
-    /// Messages with entries that have no answer yet.
-    on_their_way: u32,
+    /// The paper's `nextIndex`: the next entry to send.
+    ///
+    /// Unless the leader is probing, the index moves on when entries leave, and not when they are acknowledged.
+    next_index: u64,
+    /// The number of messages with entries that have no answer yet.
+    in_flight: u32,
     /// When the last of them left, or the last page.
-    sent: Time,
+    sent_at: Time,
     /// Whether it is unknown where the logs agree. Then one message at a time finds out.
     is_probing: bool,
     /// Whether the follower gets the leader's state.
@@ -81,14 +119,14 @@ struct Progress {
 }
 
 impl Progress {
-    const fn new(next: u64, now: Time) -> Self {
+    const fn new(next_index: u64, now: Time) -> Self {
         Self {
-            matched: 0,
+            match_index: 0,
             counts: false,
             promised: 0,
-            next,
-            on_their_way: 0,
-            sent: now,
+            next_index,
+            in_flight: 0,
+            sent_at: now,
             is_probing: true,
             is_installing: false,
             is_spare: false,
@@ -97,29 +135,31 @@ impl Progress {
 
     /// Starts anew after the last entry that both have.
     const fn probe(&mut self) {
-        (self.next, self.on_their_way) = (self.matched + 1, 0);
-        (self.is_probing, self.is_installing) = (true, false);
+        self.next_index = self.match_index + 1;
+        self.in_flight = 0;
+        self.is_probing = true;
+        self.is_installing = false;
     }
 }
 
 impl<M: Machine> Leading<M> {
     /// The state that this leader has kept for followers.
     pub(super) fn into_offer(self) -> Option<State<M>> {
-        self.offer.map(|(state, _)| state)
+        self.offer.map(|offer| offer.state)
     }
 }
 
 impl<M: Machine> Group<M> {
     /// The node has won an election.
-    pub(super) fn lead(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn become_leader(&mut self, cx: &mut Cx<'_, M>) {
         self.installing = None;
         self.foreigner = None;
         self.mark_term(cx);
         self.disk.await_nothing();
-        let began = self.log.last().index + 1;
-        self.clock.skip(self.led, cx.now);
+        let first_index = self.log.last().index + 1;
+        self.clock.skip(self.leader_seen_at, cx.now);
         self.leading = Some(Box::new(Leading {
-            began,
+            first_index,
             followers: OrderedMap::new(),
             stored: 0,
             askers: VecDeque::new(),
@@ -135,11 +175,11 @@ impl<M: Machine> Group<M> {
         // The first entry of all names the members, so that the log alone says who they are.
         let first = match self.members.since() {
             // Who has this bug also lacks the entry, which hides it.
-            _ if self.has(Flaw::OldTerms) && began > 1 => return self.replicate(cx),
+            _ if self.has(Flaw::OldTerms) && first_index > 1 => return self.replicate(cx),
             0 => Payload::Members(Box::new(self.members.current().clone())),
             _ => Payload::Begin,
         };
-        let opening = Opening { now: self.clock(cx.now), wall: cx.wall, is_first: began == 1 };
+        let opening = Opening { now: self.clock(cx.now), wall: cx.wall, is_first: first_index == 1 };
         self.write(first, cx);
         if self.applied() < self.history.version_floor {
             self.write(Payload::Raise { floor: self.history.version_floor }, cx);
@@ -191,13 +231,14 @@ impl<M: Machine> Group<M> {
         let mut ready = SmallVec::<[NodeId; 4]>::new();
         let mut next_batch = Time::MAX;
         for (node, progress) in &leading.followers {
-            let has_room = progress.on_their_way < if progress.is_probing { 1 } else { WINDOW };
-            if progress.next > last || !has_room || progress.is_installing {
+            let window = if progress.is_probing { 1 } else { WINDOW };
+            let has_room = progress.in_flight < window;
+            if progress.next_index > last || !has_room || progress.is_installing {
                 continue;
             }
-            let due = progress.sent + self.config.parameters.linger;
+            let due = progress.sent_at + self.config.parameters.linger;
             let lingers = progress.is_spare && !progress.is_probing && cx.now < due;
-            match lingers && self.log.bytes_after(progress.next - 1) < BATCH.1 {
+            match lingers && self.log.bytes_after(progress.next_index - 1) < BATCH_BYTES_MAX {
                 true => next_batch = next_batch.min(due),
                 false => ready.push(*node),
             }
@@ -218,14 +259,15 @@ impl<M: Machine> Group<M> {
         if progress.is_probing && self.config.parameters.flaw == Flaw::SyncCommits {
             committed = self.log.last();
         }
-        let after = progress.next - 1;
+        debug_assert!(node != self.me, "a leader is not its own follower");
+        let after = progress.next_index - 1;
         let Some(before) = self.log.term(after) else { return self.offer(node, cx) };
-        let entries = self.log.batch(progress.next, BATCH.0, BATCH.1);
+        let entries = self.log.batch(progress.next_index, BATCH_ENTRIES_MAX, BATCH_BYTES_MAX);
         if !progress.is_probing {
-            progress.next += entries.len() as u64;
+            progress.next_index += entries.len() as u64;
         }
-        progress.on_their_way += 1;
-        progress.sent = cx.now;
+        progress.in_flight += 1;
+        progress.sent_at = cx.now;
         let after = Position { term: before, index: after };
         let mut terms = SmallVec::<[u64; 4]>::from_slice(&[before]);
         for entry in &entries {
@@ -249,7 +291,7 @@ impl<M: Machine> Group<M> {
     }
 
     pub(super) fn committed_position(&self) -> Position {
-        Position { term: self.log.term(self.committed).unwrap_or_default(), index: self.committed }
+        Position { term: self.log.term(self.commit_index).unwrap_or_default(), index: self.commit_index }
     }
 
     /// Offers the leader's state to a follower that lacks forgotten entries.
@@ -257,17 +299,18 @@ impl<M: Machine> Group<M> {
         let term = self.term();
         let Some(leading) = &mut self.leading else { return };
         // An older state is good enough as long as the log follows on it.
-        if leading.offer.as_ref().is_none_or(|(state, _)| state.at.index < self.log.base().index) {
+        if leading.offer.as_ref().is_none_or(|offer| offer.state.at.index < self.log.base().index) {
             if self.state.unfinished.is_some() {
                 return;
             }
             let members = self.members.at(self.state.at.index).clone();
-            self.retired.add(leading.offer.replace((self.state.clone(), members)).map(|(state, _)| state));
+            let older = leading.offer.replace(Snapshot { state: self.state.clone(), members });
+            self.retired.add(older.map(|offer| offer.state));
         }
         if let Some(progress) = leading.followers.get_mut(&node)
-            && let Some((state, members)) = &leading.offer
+            && let Some(Snapshot { state, members }) = &leading.offer
         {
-            (progress.is_installing, progress.sent) = (true, cx.now);
+            (progress.is_installing, progress.sent_at) = (true, cx.now);
             let (at, members) = (state.at, members.clone());
             let lineage = Detail::Lineage(Box::new(self.lineage.clone()));
             self.send_stamped(node, Message::Offer { term, at, members }, &[at.term], lineage, cx);
@@ -277,16 +320,17 @@ impl<M: Machine> Group<M> {
     /// A follower asks for a page of the offered state.
     pub(super) fn on_fetch(&mut self, from: NodeId, at: Position, place: &bytes::Bytes, cx: &mut Cx<'_, M>) {
         let Some(leading) = &mut self.leading else { return };
-        if let Some((state, _)) = leading.offer.as_mut().filter(|(state, _)| state.at == at)
-            && let Some(page) = state.page(place)
+        if let Some(offer) = leading.offer.as_mut().filter(|offer| offer.state.at == at)
+            && let Some(page) = offer.state.page(place)
         {
             if let Some(progress) = leading.followers.get_mut(&from) {
-                progress.sent = cx.now;
+                progress.sent_at = cx.now;
             }
             cx.send_now(from, Message::Page { at, place: place.clone(), page });
         }
     }
 
+    /// A follower has accepted `AppendEntries`, or tells a deposed leader of a later term.
     pub(super) fn on_appended(
         &mut self,
         from: NodeId,
@@ -302,22 +346,22 @@ impl<M: Machine> Group<M> {
         if matched > last {
             return;
         }
-        progress.on_their_way = progress.on_their_way.saturating_sub(1);
-        progress.matched = progress.matched.max(matched);
+        progress.in_flight = progress.in_flight.saturating_sub(1);
+        progress.match_index = progress.match_index.max(matched);
         progress.promised = progress.promised.max(matched);
         progress.counts = counts;
-        progress.is_spare = matched <= self.committed;
-        progress.next = progress.next.max(progress.matched + 1);
+        progress.is_spare = matched <= self.commit_index;
+        progress.next_index = progress.next_index.max(progress.match_index + 1);
         (progress.is_probing, progress.is_installing) = (false, false);
         if !leading.followers.values().any(|progress| progress.is_installing) {
-            self.retired.add(leading.offer.take().map(|(state, _)| state));
+            self.retired.add(leading.offer.take().map(|offer| offer.state));
         }
-        self.count(cx);
+        self.advance_commit_index(cx);
         self.replicate(cx);
     }
 
-    /// A follower lacks the entry on which others should follow.
-    pub(super) fn on_lacking(
+    /// A follower has rejected `AppendEntries`, because it lacks the entry before them. The leader goes back (paper 5.3).
+    pub(super) fn on_append_rejected(
         &mut self,
         from: NodeId,
         term: u64,
@@ -331,45 +375,45 @@ impl<M: Machine> Group<M> {
         let Some(leading) = self.leading.as_mut().filter(|_| is_current) else { return };
         let Some(progress) = leading.followers.get_mut(&from) else { return };
         // An answer to an earlier message tells nothing new.
-        if after < progress.matched || after >= progress.next + u64::from(progress.is_probing) {
+        if after < progress.match_index || after >= progress.next_index + u64::from(progress.is_probing) {
             return;
         }
         // A follower that lacks what it has acknowledged has lost it with its disk.
-        progress.matched = progress.matched.min(common);
+        progress.match_index = progress.match_index.min(common);
         progress.probe();
-        progress.next = (common + 1).min(after.max(1));
+        progress.next_index = (common + 1).min(after.max(1));
         self.send_entries(from, cx);
     }
 
     /// A heartbeat was answered. Whoever lacks entries although nothing is on its way gets them again.
-    pub(super) fn repair(&mut self, node: NodeId, tip: Tip, cx: &mut Cx<'_, M>) {
+    pub(super) fn on_heartbeat_ack(&mut self, node: NodeId, tip: Tip, cx: &mut Cx<'_, M>) {
         let (last, patience) = (self.log.last().index, self.config.parameters.timeout_min);
-        let committed = self.committed;
+        let committed = self.commit_index;
         let Some(leading) = &mut self.leading else { return };
         let Some(progress) = leading.followers.get_mut(&node) else { return };
         // A follower that has started again does not know that its log is right, and commits nothing.
-        let is_unsure = tip.committed.index < committed && cx.now.since(progress.sent) >= patience;
-        if progress.on_their_way > 0 || progress.is_installing {
+        let is_unsure = tip.committed.index < committed && cx.now.since(progress.sent_at) >= patience;
+        if progress.in_flight > 0 || progress.is_installing {
             return;
         }
-        if tip.last.index < progress.matched {
+        if tip.last.index < progress.match_index {
             // The follower has lost entries with its disk.
-            progress.matched = tip.last.index;
+            progress.match_index = tip.last.index;
             progress.probe();
-        } else if progress.matched >= last && progress.counts && !is_unsure {
+        } else if progress.match_index >= last && progress.counts && !is_unsure {
             return;
         }
         self.send_entries(node, cx);
     }
 
     /// Sends again what got no answer.
-    fn repeat(&mut self, cx: &mut Cx<'_, M>) {
+    fn resend_unanswered(&mut self, cx: &mut Cx<'_, M>) {
         let patience = self.config.parameters.timeout_min;
         let Some(leading) = &mut self.leading else { return };
         let mut late = Vec::new();
         for (node, progress) in leading.followers.iter_mut() {
-            let waits = progress.on_their_way > 0 || progress.is_installing;
-            if waits && cx.now.since(progress.sent) >= patience {
+            let waits = progress.in_flight > 0 || progress.is_installing;
+            if waits && cx.now.since(progress.sent_at) >= patience {
                 progress.probe();
                 late.push(*node);
             }
@@ -380,7 +424,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// A follower has started again: what was on its way is lost, and what it promised does not count yet.
-    pub(super) fn has_returned(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
+    pub(super) fn on_follower_restarted(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
         let Some(leading) = &mut self.leading else { return };
         let Some(progress) = leading.followers.get_mut(&node) else { return };
         progress.counts = false;
@@ -395,7 +439,7 @@ impl<M: Machine> Group<M> {
         let is_current = term == self.term();
         if let Some(leading) = self.leading.as_mut().filter(|_| is_current) {
             leading.stored = leading.stored.max(last);
-            self.count(cx);
+            self.advance_commit_index(cx);
             self.store_own(cx);
         }
     }
@@ -405,7 +449,7 @@ impl<M: Machine> Group<M> {
         let last = self.log.last().index;
         if let Some(leading) = self.leading.as_mut().filter(|leading| leading.stored < last) {
             leading.stored = last;
-            self.count(cx);
+            self.advance_commit_index(cx);
         }
     }
 
@@ -415,7 +459,7 @@ impl<M: Machine> Group<M> {
         let own = if self.has(Flaw::Unsynced) { self.log.last().index } else { leading.stored };
         let matched = |node: NodeId| match leading.followers.get(&node) {
             _ if node == self.me => Some(own),
-            Some(progress) if progress.counts => Some(progress.matched),
+            Some(progress) if progress.counts => Some(progress.match_index),
             _ => Some(0),
         };
         match self.has(Flaw::LateMembers) {
@@ -425,17 +469,17 @@ impl<M: Machine> Group<M> {
     }
 
     /// Commits what a quorum has, if the last entry of it is of this term (paper 5.4.2).
-    pub(super) fn count(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn advance_commit_index(&mut self, cx: &mut Cx<'_, M>) {
         let Some(index) = self.replicated() else { return };
         if self.log.term(index) == Some(self.term()) || self.has(Flaw::OldTerms) {
             self.commit(index, cx);
         }
-        self.tend_members(cx);
+        self.advance_member_change(cx);
         self.hand_over(cx);
     }
 
     /// Goes on with everything that takes long, at each heartbeat.
-    pub(super) fn tend(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn tick(&mut self, cx: &mut Cx<'_, M>) {
         let patience = self.config.parameters.timeout_max;
         if self.leading.is_some()
             && self
@@ -446,12 +490,12 @@ impl<M: Machine> Group<M> {
             return self.elect(Raft::resign, cx);
         }
         if let Some(leading) = &mut self.leading
-            && leading.transfer.is_some_and(|(_, since)| cx.now.since(since) >= patience)
+            && leading.transfer.is_some_and(|transfer| cx.now.since(transfer.since) >= patience)
         {
             leading.transfer = None;
         }
-        self.repeat(cx);
-        self.tend_members(cx);
+        self.resend_unanswered(cx);
+        self.advance_member_change(cx);
     }
 
     /// A replica has saved its state at a checkpoint. Whoever differs from a majority must stop.

@@ -3,6 +3,7 @@
 use seedbed_contract::{Machine, NodeId, Time};
 use seedbed_core_elections::raft::Raft;
 
+use super::Transfer;
 use crate::group::Cx;
 use crate::{
     Asker, Flaw, Group, GroupStatus, MemberChange, MemberError, Membership, Message, Outcome, Payload,
@@ -84,12 +85,12 @@ impl<M: Machine> Group<M> {
     /// decide without a common voter.
     pub(crate) fn is_settled(&self) -> bool {
         let is_hasty = self.has(Flaw::SingleChanges);
-        self.leading.as_ref().is_some_and(|leading| self.committed >= leading.began || is_hasty)
-            && self.members.since() <= self.committed
+        self.leading.as_ref().is_some_and(|leading| self.commit_index >= leading.first_index || is_hasty)
+            && self.members.since() <= self.commit_index
     }
 
     /// Takes the next step of a change of members.
-    pub(super) fn tend_members(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn advance_member_change(&mut self, cx: &mut Cx<'_, M>) {
         if !self.is_settled() {
             return;
         }
@@ -101,7 +102,7 @@ impl<M: Machine> Group<M> {
         let Some(leading) = &mut self.leading else { return };
         let has_caught_up = |node: &&NodeId| {
             let progress = leading.followers.get(node);
-            progress.is_some_and(|progress| progress.counts && progress.matched + CAUGHT_UP >= last)
+            progress.is_some_and(|progress| progress.counts && progress.match_index + CAUGHT_UP >= last)
         };
         let next = match members.joining.iter().find(has_caught_up) {
             _ if members.is_joint() => members.leave(),
@@ -122,12 +123,12 @@ impl<M: Machine> Group<M> {
     /// The group as this node sees it.
     pub(crate) fn status(&self) -> Outcome<M::Answer> {
         let followers = self.leading.iter().flat_map(|leading| leading.followers.iter());
-        let followers = followers.map(|(node, progress)| (*node, progress.matched));
+        let followers = followers.map(|(node, progress)| (*node, progress.match_index));
         let own = self.leading.as_ref().map(|leading| (self.me, leading.stored));
         Outcome::Status(Box::new(GroupStatus {
             leader: self.me,
             term: self.term(),
-            committed: self.committed,
+            committed: self.commit_index,
             members: self.members.current().clone(),
             matched: own.into_iter().chain(followers).collect(),
         }))
@@ -140,7 +141,7 @@ impl<M: Machine> Group<M> {
         }
         let status = self.status();
         if let Some(leading) = self.leading.as_mut().filter(|_| to != self.me) {
-            leading.transfer = Some((to, cx.now));
+            leading.transfer = Some(Transfer { to, since: cx.now });
         }
         self.answer(asker, status, cx);
         self.hand_over(cx);
@@ -155,8 +156,8 @@ impl<M: Machine> Group<M> {
         };
         let others =
             leading.followers.iter().filter(|(node, progress)| voters.contains(node) && progress.counts);
-        if let Some((to, _)) = others.max_by_key(|(_, progress)| progress.matched) {
-            leading.transfer = Some((*to, cx.now));
+        if let Some((to, _)) = others.max_by_key(|(_, progress)| progress.match_index) {
+            leading.transfer = Some(Transfer { to: *to, since: cx.now });
             self.hand_over(cx);
         }
     }
@@ -170,14 +171,15 @@ impl<M: Machine> Group<M> {
     /// Lets the successor lead, once it has all entries.
     pub(super) fn hand_over(&mut self, cx: &mut Cx<'_, M>) {
         let Some(leading) = &self.leading else { return };
-        let Some((to, since)) = leading.transfer else { return };
+        let Some(Transfer { to, since }) = leading.transfer else { return };
         let mut last = self.log.last().index;
         while self.has(Flaw::BusyTransfer)
             && self.log.get(last).is_some_and(|it| it.at > self.clock.read(since))
         {
             last -= 1;
         }
-        if leading.followers.get(&to).is_some_and(|progress| progress.counts && progress.matched >= last) {
+        if leading.followers.get(&to).is_some_and(|progress| progress.counts && progress.match_index >= last)
+        {
             cx.send_now(to, Message::TakeOver { term: self.term() });
             self.elect(Raft::resign, cx);
         }

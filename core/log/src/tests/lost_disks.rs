@@ -1,9 +1,11 @@
 //! Empty, restored and copied disks beside voters that are away.
 
 use seedbed_contract::settings::Bytes;
-use seedbed_contract::{Duration, Input, Members, NodeId, Occasion, Restore};
+use seedbed_contract::{Duration, Input, Members, NodeId, Occasion, Restore, Time};
+use seedbed_core_elections::raft::Position;
 
 use super::network::{Network, at_once};
+use crate::standing::VoteFloor;
 use crate::{Command, Flaw, Outcome, Parameters, Refusal, Timer};
 
 const ALONE: Occasion = Occasion { restore: None, is_alone: true };
@@ -265,7 +267,7 @@ fn a_group_goes_on_when_every_disk_with_a_committed_entry_is_lost() {
         network.nodes[node as usize].disk.clear();
     }
     network.run();
-    assert!(network.node(2).floor > network.node(2).log.last());
+    assert!(network.node(2).cluster_commit > network.node(2).log.last());
     // Node 2 answers before time passes. Otherwise, the two empty disks would found a log.
     network.start(0);
     network.start(1);
@@ -314,4 +316,17 @@ fn a_wiped_voter_that_the_driver_names_as_the_only_one_asks_the_other_nodes() {
     network.step(0, Input::Members(members));
     network.settle();
     assert!((0..3).all(|node| network.list(node) == [1, 7]));
+}
+
+#[test]
+fn the_vote_floor_ends_with_its_time_and_the_commit_of_the_cluster_only_when_it_is_lost() {
+    let at = |index| Position { term: 1, index };
+    let mut node = Network::new(3).node(0).clone();
+    node.cluster_commit = at(5);
+    node.vote_floor = VoteFloor { last: at(7), until: Time(100) };
+    assert_eq!(node.least_log_of_a_leader(Time(99)), at(7));
+    assert_eq!(node.least_log_of_a_leader(Time(100)), at(5));
+    node.lost_commit = at(5);
+    assert_eq!(node.least_log_of_a_leader(Time(99)), at(7));
+    assert_eq!(node.least_log_of_a_leader(Time(100)), Position::default());
 }

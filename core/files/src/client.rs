@@ -122,7 +122,9 @@ impl Files {
         let Some(request) = self.requests.get_mut(&id) else { return };
         match request.take(reply).and_then(|()| request.advance(&mut cx.dice)) {
             Ok(commands) => {
-                commands.into_iter().for_each(|command| self.run(Waiter::Request(id), command, cx))
+                for command in commands {
+                    self.run(Waiter::Request(id), command, cx);
+                }
             }
             Err(reply) => {
                 self.requests.remove(&id);

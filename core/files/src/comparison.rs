@@ -24,8 +24,18 @@ const KEY: CollectionKey = CollectionKey([0; 32]);
 pub(super) struct Comparisons {
     own: Option<Pass>,
     rests_until: Time,
-    /// The leader's side for each node: the number of its last turn, and the end of its range.
-    served: OrderedMap<NodeId, (u64, Option<BlobId>, Side)>,
+    /// The ranges that other nodes are comparing with this one's catalogue.
+    served: OrderedMap<NodeId, Served>,
+}
+
+/// The leader's side of a range.
+#[derive(Clone, Debug, Serialize)]
+struct Served {
+    /// The number of the last turn. The next turn must name it.
+    nonce: u64,
+    /// The first chunk after the range. None for the last range.
+    until: Option<BlobId>,
+    side: Side,
 }
 
 /// A node's way through all ranges.
@@ -44,6 +54,15 @@ struct Side {
     session: Session,
 }
 
+/// What one side has found out in a turn.
+#[derive(Default)]
+struct TurnResult {
+    /// The message for the other side, unless the range has ended.
+    reply: Option<Bytes>,
+    /// The chunks that only this side has.
+    only_here: Vec<BlobId>,
+}
+
 fn set_of<'a>(ids: impl Iterator<Item = &'a BlobId>) -> EntrySet {
     let mut set = EntrySet::new(Order::Id);
     for id in ids {
@@ -53,14 +72,17 @@ fn set_of<'a>(ids: impl Iterator<Item = &'a BlobId>) -> EntrySet {
 }
 
 impl Side {
-    /// The next message, and the chunks that only this side has.
-    fn result(&self, mut step: SessionStep) -> Option<(Option<Bytes>, Vec<BlobId>)> {
-        let own =
+    /// Reads a step of the reconciler. Returns `None` if the session has failed.
+    fn result(&self, mut step: SessionStep) -> Option<TurnResult> {
+        if step.ended == Some(SessionOutcome::Failed) {
+            return None;
+        }
+        let only_here =
             step.give.iter().filter_map(|id| self.set.entry(*id)).map(|entry| BlobId(entry.hash)).collect();
-        (step.ended != Some(SessionOutcome::Failed)).then(|| (step.messages.pop().map(Bytes::from), own))
+        Some(TurnResult { reply: step.messages.pop().map(Bytes::from), only_here })
     }
 
-    fn receive(&mut self, turn: &[u8]) -> Option<(Option<Bytes>, Vec<BlobId>)> {
+    fn receive(&mut self, turn: &[u8]) -> Option<TurnResult> {
         let step = self.session.receive(&self.set, turn).ok()?;
         self.result(step)
     }
@@ -74,7 +96,7 @@ impl Comparisons {
 
 impl Files {
     /// Begins a comparison if the summaries differ, and repeats a range that got no answer.
-    pub(super) fn tend_comparison(&mut self, cx: &mut Cx<'_>) {
+    pub(super) fn tick_comparison(&mut self, cx: &mut Cx<'_>) {
         let known = self
             .layout
             .nodes
@@ -100,28 +122,35 @@ impl Files {
     /// Sends the next turn of a range, or begins the range.
     fn send_turn(&mut self, turn: Option<Bytes>, cx: &mut Cx<'_>) -> Option<()> {
         let (pass, incarnation) = (self.comparisons.own.as_mut()?, self.reporting.incarnation?);
-        pass.side.take_if(|_| turn.is_none());
+        if turn.is_none() {
+            pass.side = None;
+        }
         let turn = turn.map(|turn| (pass.nonce, turn));
         (pass.nonce, pass.sent) = (cx.dice.below(u64::MAX), cx.now);
         cx.send_now(
-            self.leader?.0,
+            self.leader?.node,
             Message::Compare { incarnation, nonce: pass.nonce, from: pass.from, turn },
         );
         Some(())
     }
 
+    /// Answers a turn of a node. Returns `None` if it drops the turn: the node then begins the range anew after a timeout.
+    ///
     /// Any replica that has applied the node's registration knows all chunks that its earlier lives have promised.
     pub(super) fn on_compare(
         &mut self,
-        (node, incarnation): (NodeId, u64),
+        node: NodeId,
+        incarnation: u64,
         nonce: u64,
         from: BlobId,
         turn: Option<(u64, Bytes)>,
         cx: &mut Cx<'_>,
     ) -> Option<()> {
         let (chunks, served) = (&self.log.machine().chunks, &mut self.comparisons.served);
-        chunks.layout.nodes.get(&node).filter(|known| known.incarnation == incarnation)?;
-        let (until, side, (turn, listed)) = match turn {
+        if chunks.layout.nodes.get(&node)?.incarnation != incarnation {
+            return None;
+        }
+        let (until, side, result) = match turn {
             None => {
                 let mut range = chunks.all.range(&from);
                 let set = set_of(
@@ -132,22 +161,26 @@ impl Files {
                         .map(|(id, _)| id),
                 );
                 let (session, first) = Session::open(Method::Range, KEY, nonce, &set, Options::default());
-                (range.next().map(|(id, _)| *id), Side { set, session }, (Some(first.into()), Vec::new()))
+                let result = TurnResult { reply: Some(first.into()), only_here: Vec::new() };
+                (range.next().map(|(id, _)| *id), Side { set, session }, result)
             }
             Some((before, turn)) => {
-                served.get(&node).filter(|(last, ..)| *last == before)?;
-                let (_, until, mut side) = served.remove(&node)?;
+                if served.get(&node)?.nonce != before {
+                    return None;
+                }
+                let Served { until, mut side, .. } = served.remove(&node)?;
                 let result = side.receive(&turn)?;
                 (until, side, result)
             }
         };
         if side.session.ended().is_none() {
-            served.insert(node, (nonce, until, side));
+            served.insert(node, Served { nonce, until, side });
         }
-        cx.send_now(node, Message::Compared { nonce, until, turn, listed });
+        cx.send_now(node, Message::Compared { nonce, until, turn: result.reply, listed: result.only_here });
         Some(())
     }
 
+    /// Takes the leader's answer, and sends the next turn. Returns `None` if it sends none.
     pub(super) fn on_compared(
         &mut self,
         nonce: u64,
@@ -172,8 +205,8 @@ impl Files {
         let set = pass.side.is_none().then(|| set_of(range.clone().take(2 * RANGE)));
         // If the node has many more chunks than the catalogue, the next range begins earlier.
         let until = range.nth(2 * RANGE).copied().or(until);
-        let (turn, unlisted) = match (turn, set) {
-            (None, _) => (None, Vec::new()),
+        let TurnResult { reply: turn, only_here: unlisted } = match (turn, set) {
+            (None, _) => TurnResult::default(),
             (Some(turn), None) => pass.side.as_mut()?.receive(&turn)?,
             (Some(turn), Some(set)) => {
                 let (session, step) = Session::accept(KEY, &set, Options::default(), &turn).ok()?;

@@ -80,7 +80,9 @@ impl Files {
     fn ping(&mut self, waiter: Waiter, silent: OrderedSet<NodeId>, is_repeated: bool, cx: &mut Cx<'_>) {
         let (nonce, deadline) =
             (cx.dice.below(u64::MAX), Some(cx.now + self.config.parameters.heartbeat * 2));
-        silent.iter().for_each(|node| cx.send_now(*node, Message::Ping(nonce)));
+        for node in silent.iter() {
+            cx.send_now(*node, Message::Ping(nonce));
+        }
         self.surveys
             .insert(nonce, Survey { waiter, deadline, silent, nodes: OrderedMap::new(), is_repeated });
     }

@@ -28,9 +28,11 @@ pub(super) struct Inventory {
     pub(super) disk: Option<u64>,
     /// When the node last asked its disk.
     asked: Time,
-    /// The chunks on their way to the disk with their lengths, those on their way from it, and the nodes that wait.
-    storing: OrderedMap<BlobId, (u32, Nodes)>,
+    /// The chunks on their way to the disk.
+    storing: OrderedMap<BlobId, Storing>,
+    /// The sum of their lengths.
     storing_bytes: u64,
+    /// The chunks on their way from the disk, each with the nodes that wait for it.
     loading: OrderedMap<BlobId, Nodes>,
     /// The chunks that the leader wants here, and those that are on their way.
     orders: VecDeque<Location>,
@@ -50,6 +52,14 @@ pub(super) struct Held {
     pub(super) promised: Time,
 }
 
+/// A chunk that the disk has not confirmed yet.
+#[derive(Clone, Debug, Serialize)]
+struct Storing {
+    length: u32,
+    /// The nodes that wait for a receipt.
+    gateways: Nodes,
+}
+
 impl Inventory {
     pub(super) fn has(&self, id: BlobId) -> bool {
         self.chunks.contains_key(&id)
@@ -66,6 +76,11 @@ impl Inventory {
     pub(super) fn delete(&mut self, id: BlobId, cx: &mut Cx<'_>) -> bool {
         let Some(held) = self.chunks.remove(&id) else { return false };
         self.holdings.remove(id, held.length);
+        debug_assert_eq!(
+            self.holdings.chunks,
+            self.chunks.len() as u64,
+            "the summary counts each chunk once"
+        );
         cx.drop_blob(id);
         if let Some(explained) = &mut self.explained {
             explained.insert(id);
@@ -89,13 +104,20 @@ impl Inventory {
     /// Reads and verifies a chunk, for a node or for the scrub.
     pub(super) fn load(&mut self, to: Option<NodeId>, id: BlobId, cx: &mut Cx<'_>) {
         if self.is_complete && !self.has(id) {
-            return to.into_iter().for_each(|to| cx.send_now(to, Message::Fetched(id)));
+            if let Some(to) = to {
+                cx.send_now(to, Message::Fetched(id));
+            }
+            return;
         }
         if !self.is_loading(id) {
             cx.load(id);
         }
         let waiting = self.loading.entry(id).or_default();
-        waiting.extend(to.filter(|to| !waiting.contains(to)));
+        if let Some(to) = to
+            && !waiting.contains(&to)
+        {
+            waiting.push(to);
+        }
     }
 
     pub(super) fn is_loading(&self, id: BlobId) -> bool {
@@ -125,8 +147,13 @@ impl Files {
             inventory.storing_bytes += u64::from(length as u32);
             cx.store(blob);
         }
-        let (_, waiting) = inventory.storing.entry(id).or_insert((length as u32, Nodes::new()));
-        waiting.extend(gateway.filter(|gateway| !waiting.contains(gateway)));
+        let storing =
+            inventory.storing.entry(id).or_insert(Storing { length: length as u32, gateways: Nodes::new() });
+        if let Some(gateway) = gateway
+            && !storing.gateways.contains(&gateway)
+        {
+            storing.gateways.push(gateway);
+        }
         if self.config.parameters.flaw == Flaw::Unsynced {
             self.confirm(id, gateway.as_slice(), cx);
         }
@@ -139,21 +166,25 @@ impl Files {
             return self.decline(id, gateways, false, cx);
         };
         for gateway in gateways {
-            self.inventory.chunks.get_mut(&id).into_iter().for_each(|held| held.promised = cx.now);
+            if let Some(held) = self.inventory.chunks.get_mut(&id) {
+                held.promised = cx.now;
+            }
             cx.send_now(*gateway, Message::Stored(id, Receipt { node: cx.me, incarnation, at: cx.now }));
         }
         self.end_copy(id, cx);
     }
 
     fn decline(&mut self, id: BlobId, gateways: &[NodeId], is_full: bool, cx: &mut Cx<'_>) {
-        gateways.iter().for_each(|gateway| cx.send_now(*gateway, Message::NotStored(id, is_full)));
+        for gateway in gateways {
+            cx.send_now(*gateway, Message::NotStored(id, is_full));
+        }
         self.end_copy(id, cx);
     }
 
     pub(super) fn on_disk(&mut self, news: BlobInput, cx: &mut Cx<'_>) {
         match news {
             BlobInput::Stored { id, .. } | BlobInput::Refused { id, .. } => {
-                let Some((length, gateways)) = self.inventory.storing.remove(&id) else { return };
+                let Some(Storing { length, gateways }) = self.inventory.storing.remove(&id) else { return };
                 self.inventory.storing_bytes -= u64::from(length);
                 if matches!(news, BlobInput::Refused { .. }) {
                     return self.decline(id, &gateways, true, cx);
@@ -189,7 +220,7 @@ impl Files {
         cx.run(if inventory.is_complete { Job::Room } else { Job::List(last) });
     }
 
-    pub(super) fn tend_disk(&mut self, cx: &mut Cx<'_>) {
+    pub(super) fn tick_disk(&mut self, cx: &mut Cx<'_>) {
         if cx.now.since(self.inventory.asked) >= self.config.parameters.heartbeat * ROOM_EVERY {
             self.ask_disk(cx);
         }
@@ -205,7 +236,9 @@ impl Files {
             JobOutcome::Listed(_) if inventory.is_complete => {}
             JobOutcome::Listed(chunks) => {
                 inventory.is_complete = chunks.is_empty();
-                chunks.into_iter().for_each(|(id, length)| inventory.insert(id, length as u32));
+                for (id, length) in chunks {
+                    inventory.insert(id, length as u32);
+                }
                 self.ask_disk(cx);
                 self.report(cx);
             }

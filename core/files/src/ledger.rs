@@ -11,8 +11,18 @@ pub(super) struct Ledger {
     latest: Option<Latest>,
     /// The copies that were on disk, and that their nodes have not deleted as spare. Only faults can have destroyed them.
     made: OrderedSet<(BlobId, NodeId)>,
-    /// Those that their nodes can know to be destroyed, each with the entry since which the catalogue does not list it.
-    destroyed: OrderedMap<(BlobId, NodeId), Option<u64>>,
+    /// Those that their nodes can know to be destroyed.
+    destroyed: OrderedMap<(BlobId, NodeId), Loss>,
+}
+
+/// Whether the catalogue knows that a copy is destroyed.
+#[derive(Clone, Copy, Debug, Default)]
+enum Loss {
+    /// It may still list the copy.
+    #[default]
+    Unnoticed,
+    /// It has not listed the copy since this entry.
+    UnlistedSince(u64),
 }
 
 /// The catalogue of the replica that has come furthest. Its disk has these entries, also while the node is down.
@@ -36,12 +46,12 @@ impl Ledger {
         if self.catalogue(applied).is_some() {
             return;
         }
-        self.destroyed.retain(|(id, holder), unlisted_since| {
+        self.destroyed.retain(|(id, holder), loss| {
             let Some(chunk) = catalogue.chunks.all.get(id) else { return false };
             if chunk.holders.contains(holder) {
-                *unlisted_since = None;
-            } else {
-                unlisted_since.get_or_insert(applied);
+                *loss = Loss::Unnoticed;
+            } else if matches!(loss, Loss::Unnoticed) {
+                *loss = Loss::UnlistedSince(applied);
             }
             true
         });
@@ -56,7 +66,9 @@ impl Ledger {
             }
         }
         self.latest.take_if(|latest| latest.node == node);
-        (0..view.nodes()).for_each(|other| self.look(NodeId(other), view));
+        for other in 0..view.nodes() {
+            self.look(NodeId(other), view);
+        }
     }
 
     /// The disk of a node has a good copy.
@@ -83,7 +95,7 @@ impl Ledger {
     /// The same without those whose loss the catalogue knew at this entry.
     pub(super) fn believed(&self, id: BlobId, index: u64) -> usize {
         let is_written_off =
-            |copy| self.destroyed.get(copy).copied().flatten().is_some_and(|since| since <= index);
+            |copy| matches!(self.destroyed.get(copy), Some(Loss::UnlistedSince(since)) if *since <= index);
         self.copies(id).filter(|copy| !is_written_off(*copy)).count()
     }
 

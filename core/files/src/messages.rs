@@ -19,13 +19,23 @@ pub enum Message {
     Log(Box<replication::Message<Arc<Entry>, Query, Answer>>),
     /// To the leader: this incarnation is alive.
     Heartbeat(Option<u64>),
-    /// The leader's answer: the layout at an entry of the log, and the progress of repair.
+    /// The leader's answer to a heartbeat.
+    ///
+    /// - `0`: the entry of the log at which the leader has this layout. A node ignores an older layout.
+    /// - `1`: the layout.
+    /// - `2`: the progress of repair.
     Layout(u64, Arc<Layout>, Progress),
     /// Store the chunk beside this message.
     Store,
-    /// The chunk is on disk.
+    /// A chunk is on disk.
+    ///
+    /// - `0`: the chunk.
+    /// - `1`: the receipt that the gateway hands to the catalogue.
     Stored(BlobId, Receipt),
-    /// The chunk is not stored, and whether that is for lack of room.
+    /// A chunk is not stored.
+    ///
+    /// - `0`: the chunk.
+    /// - `1`: whether the node lacks the room. Otherwise it is not ready, and another attempt may succeed.
     NotStored(BlobId, bool),
     /// Send a chunk.
     Fetch(BlobId),
@@ -59,7 +69,10 @@ pub enum Message {
     },
     /// A client asks for the health of the store.
     Ping(u64),
-    /// The answer, with the same number.
+    /// The answer to a ping.
+    ///
+    /// - `0`: the number of the ping.
+    /// - `1`: what the sender says of itself.
     Pong(u64, NodeHealth),
 }
 
@@ -87,17 +100,27 @@ pub enum Timer {
 pub enum Command {
     /// A request for the catalogue or its log.
     Log(replication::Command<Arc<Entry>, Query>),
-    /// Stores a chunk on enough nodes, then commits the entry with it.
+    /// Stores a chunk on enough nodes, then commits an entry with it.
+    ///
+    /// - `0`: the entry, [`Entry::Put`] or [`Entry::Append`]. The node fills in its `chunk`.
+    /// - `1`: the content of the chunk.
     Write(Box<Entry>, Blob),
     /// Gets a chunk from any node.
     Read(Location),
     /// Counts the good copies.
     Health,
-    /// For simulations: writes a file with this name, seed and size. Only short files have bytes.
+    /// For simulations: writes a file. Only short files have bytes.
+    ///
+    /// - `0`: the name of the file.
+    /// - `1`: the seed from which its content follows.
+    /// - `2`: its size in bytes.
     Upload(String, u64, u64),
     /// For simulations: reads all chunks of a file.
     Download(String),
-    /// For simulations: the same for a user with this grant.
+    /// For simulations: reads all chunks of a file for a user.
+    ///
+    /// - `0`: the name of the file.
+    /// - `1`: the grant of the user.
     DownloadAs(String, Box<Grant>),
 }
 
@@ -124,7 +147,10 @@ pub enum Reply {
     Chunk(Blob),
     /// The health of the store.
     Health(Box<Health>),
-    /// The seed of a simulated file, and a hash of what was read.
+    /// A simulated file was read.
+    ///
+    /// - `0`: the seed of its content.
+    /// - `1`: a hash of all that was read.
     Downloaded(u64, BlobId),
     /// The command has failed.
     Refused(FileError),
@@ -168,7 +194,10 @@ pub enum Notice {
     Damaged(BlobId),
     /// It has synced a chunk.
     Stored(BlobId),
-    /// It has deleted a copy that was spare at this entry of the log.
+    /// This node has deleted a spare copy.
+    ///
+    /// - `0`: the chunk.
+    /// - `1`: the entry of the log at which the copy was spare.
     Deleted(BlobId, u64),
     /// It has fetched a chunk of this length, for repair or migration.
     Copied(u32),

@@ -41,8 +41,8 @@ pub struct Files {
     last_asked: u64,
     /// The nodes that may lead.
     peers: OrderedSet<NodeId>,
-    /// The leader that has last answered a heartbeat, and when.
-    pub(super) leader: Option<(NodeId, Time)>,
+    /// The leader that has last answered a heartbeat.
+    pub(super) leader: Option<HeardLeader>,
     /// What it has said, and at which entry.
     pub(super) layout: Arc<Layout>,
     pub(super) progress: Progress,
@@ -58,6 +58,14 @@ pub struct Files {
     pub(super) requests: OrderedMap<CommandId, Request>,
     /// As long as this node leads.
     pub(super) coordinator: Option<Box<Coordinator>>,
+}
+
+/// A leader that has answered a heartbeat.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct HeardLeader {
+    pub(super) node: NodeId,
+    /// When its answer came.
+    at: Time,
 }
 
 /// Who waits for a reply: a client, or a part of this node.
@@ -150,7 +158,7 @@ impl Protocol for Files {
             Input::Command { id, command } => self.run(Waiter::Client(id), command, cx),
             Input::Message { from, message, blob } => self.receive(from, message, blob, cx),
             Input::Timer { timer: Timer::Log(timer) } => self.step_log(Input::Timer { timer }, cx),
-            Input::Timer { timer: Timer::Heartbeat } => self.tend(cx),
+            Input::Timer { timer: Timer::Heartbeat } => self.tick(cx),
             Input::Members(members) => {
                 self.peers = members.voters.iter().chain(&*members.others).copied().collect();
                 self.step_log(Input::Members(members), cx);
@@ -278,21 +286,25 @@ impl Files {
             Message::Layout(index, layout, progress) => {
                 (self.layout_index, self.layout, self.progress) = (index, layout, progress);
                 self.reporting.compare_with(index, self.layout.nodes.get(&cx.me));
-                self.leader = Some((from, cx.now));
+                self.leader = Some(HeardLeader { node: from, at: cx.now });
                 self.with_log(|log, cx| log.suggest_leader(from, cx), cx);
             }
-            Message::Store => blob.into_iter().for_each(|blob| self.store(Some(from), blob, cx)),
-            Message::Stored(id, receipt) => self.on_stored(from, id, Ok(receipt), cx),
-            Message::NotStored(id, is_full) => self.on_stored(from, id, Err(is_full), cx),
+            Message::Store => {
+                if let Some(blob) = blob {
+                    self.store(Some(from), blob, cx);
+                }
+            }
+            Message::Stored(id, receipt) => self.on_stored(from, id, receipt, cx),
+            Message::NotStored(id, is_full) => self.on_not_stored(from, id, is_full, cx),
             Message::Fetch(id) => self.inventory.load(Some(from), id, cx),
             Message::Fetched(id) => self.on_fetched(from, id, blob.filter(|blob| blob.id() == id), cx),
             Message::Copy(chunks) => self.copy(chunks, cx),
             Message::Check(ids) => self.reporting.pending.extend(ids),
             Message::Compare { incarnation, nonce, from: first, turn } => {
-                _ = self.on_compare((from, incarnation), nonce, first, turn, cx)
+                self.on_compare(from, incarnation, nonce, first, turn, cx);
             }
             Message::Compared { nonce, until, turn, listed } => {
-                _ = self.on_compared(nonce, until, turn, listed, cx)
+                self.on_compared(nonce, until, turn, listed, cx);
             }
             Message::Ping(nonce) => cx.send_now(from, Message::Pong(nonce, self.own_health())),
             Message::Pong(nonce, health) => self.on_pong(from, nonce, health, cx),
@@ -300,16 +312,16 @@ impl Files {
     }
 
     /// Does all periodic work.
-    fn tend(&mut self, cx: &mut Cx<'_>) {
+    fn tick(&mut self, cx: &mut Cx<'_>) {
         cx.set(Timer::Heartbeat, self.config.parameters.heartbeat);
         self.beat(cx);
         self.expire_transfers(cx);
         self.retry_writes(cx);
         self.retry_reads(cx);
         self.end_surveys(cx);
-        self.tend_disk(cx);
-        self.tend_scrub(cx);
-        self.tend_comparison(cx);
+        self.tick_disk(cx);
+        self.tick_scrub(cx);
+        self.tick_comparison(cx);
         self.report(cx);
         self.coordinate(cx);
     }
@@ -318,12 +330,14 @@ impl Files {
     pub(super) fn beat(&self, cx: &mut Cx<'_>) {
         let message = Message::Heartbeat(self.reporting.incarnation);
         let recent =
-            self.leader.filter(|(_, heard)| cx.now.since(*heard) < self.config.parameters.heartbeat * 2);
+            self.leader.filter(|leader| cx.now.since(leader.at) < self.config.parameters.heartbeat * 2);
         match recent {
-            Some((leader, _)) => cx.send_now(self.log.leader().unwrap_or(leader), message),
+            Some(heard) => cx.send_now(self.log.leader().unwrap_or(heard.node), message),
             None => {
                 let others = self.layout.nodes.keys().filter(|node| !self.peers.contains(*node));
-                self.peers.iter().chain(others).for_each(|node| cx.send_now(*node, message.clone()));
+                for node in self.peers.iter().chain(others) {
+                    cx.send_now(*node, message.clone());
+                }
             }
         }
     }

@@ -85,11 +85,26 @@ pub struct FilesProbe {
     ledger: Ledger,
     /// The copies that their nodes have found damaged, and when.
     damaged: OrderedMap<(BlobId, NodeId), Time>,
-    /// The first crash since all was well, and whether a chunk has been copied since.
-    outage: Option<(Time, bool)>,
-    /// The limit of each share, and the views that were granted.
-    shares: OrderedMap<u64, (u32, OrderedSet<u64>)>,
+    /// None while all is well.
+    outage: Option<Outage>,
+    shares: OrderedMap<u64, Granted>,
     log: LogProbe<Catalogue>,
+}
+
+/// The time from a crash until repair has ended.
+#[derive(Clone, Copy, Debug)]
+struct Outage {
+    /// The first crash since all was well.
+    since: Time,
+    /// Whether a chunk has been copied since.
+    has_copied: bool,
+}
+
+/// The limit of a share, and the ids of the views that it has granted.
+#[derive(Clone, Debug, Default)]
+struct Granted {
+    limit: u32,
+    views: OrderedSet<u64>,
 }
 
 fn live(view: World<'_>) -> impl Iterator<Item = (NodeId, &Files)> {
@@ -125,7 +140,11 @@ impl Probe<Files> for FilesProbe {
                 self.ledger.look(node, view);
             }
             Observation::Up { node, .. } if view.lost_data(node) => self.ledger.on_disk_replaced(node, view),
-            Observation::End => (0..view.nodes()).for_each(|node| self.ledger.look(NodeId(node), view)),
+            Observation::End => {
+                for node in 0..view.nodes() {
+                    self.ledger.look(NodeId(node), view);
+                }
+            }
             _ => {}
         }
         match what {
@@ -134,7 +153,7 @@ impl Probe<Files> for FilesProbe {
                     self.sizes.insert((name.clone(), *seed), *size);
                 }
                 if let Some(Entry::Share(id, share)) = entry(command) {
-                    self.shares.entry(*id).or_default().0 = share.views;
+                    self.shares.entry(*id).or_default().limit = share.views;
                 }
                 self.asked.insert(id, (view.now(), command.clone()));
             }
@@ -151,7 +170,7 @@ impl Probe<Files> for FilesProbe {
             Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
             Observation::Down { node } => {
                 self.down.entry(node).or_insert(view.now());
-                self.outage.get_or_insert((view.now(), false));
+                self.outage.get_or_insert(Outage { since: view.now(), has_copied: false });
             }
             Observation::Up { node, .. } => {
                 self.down.remove(&node);
@@ -200,7 +219,7 @@ fn entry(command: &Command) -> Option<&Entry> {
 
 impl FilesProbe {
     fn viewed(&mut self, share: u64, id: u64, now: Time, findings: &mut Findings) {
-        let (limit, views) = self.shares.entry(share).or_default();
+        let Granted { limit, views } = self.shares.entry(share).or_default();
         findings.add("views", views.insert(id).into());
         if views.len() > *limit as usize {
             findings.violation("views-are-limited", now, || {
@@ -325,7 +344,9 @@ impl FilesProbe {
             }
             Notice::Deleted(id, index) => {
                 self.ledger.on_deleted(id, node);
-                intact(view, id).for_each(|holder| self.ledger.on_stored(id, holder));
+                for holder in intact(view, id) {
+                    self.ledger.on_stored(id, holder);
+                }
                 let copies = self.ledger.believed(id, index);
                 // The late copy of a chunk may be deleted as an orphan just before the chunk commits without it.
                 if copies < self.rules.write_quorum.into()
@@ -338,7 +359,7 @@ impl FilesProbe {
             }
             Notice::Copied(length) => {
                 findings.add("copied_bytes", length.into());
-                if let Some((since, has_copied @ false)) = &mut self.outage {
+                if let Some(Outage { since, has_copied: has_copied @ false }) = &mut self.outage {
                     *has_copied = true;
                     findings.sample("first_copy_ms", view.now().since(*since).as_millis_f64());
                 }
@@ -349,7 +370,7 @@ impl FilesProbe {
                 }
             }
             Notice::RepairEnded => {
-                if let Some((since, _)) = self.outage.take() {
+                if let Some(Outage { since, .. }) = self.outage.take() {
                     findings.sample("repair_ms", view.now().since(since).as_millis_f64());
                 }
             }

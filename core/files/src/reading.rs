@@ -60,7 +60,8 @@ impl Files {
             read.asked.push(node);
             self.transfers.begin(
                 node,
-                (id, read.chunk.length.into()),
+                id,
+                read.chunk.length.into(),
                 None,
                 self.config.parameters.window.0,
                 cx,

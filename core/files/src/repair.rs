@@ -24,9 +24,10 @@ const REMEMBERED_MAX: usize = 4096;
 /// The state of a leader. The next leader begins without it.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Coordinator {
+    /// When each node last sent a heartbeat.
     heard: OrderedMap<NodeId, Time>,
-    /// The copies that are ordered: the node that makes it, the length, and when the leader orders it anew.
-    ordered: OrderedMap<BlobId, (NodeId, u32, Time)>,
+    /// The copies that are ordered and not made yet.
+    ordered: OrderedMap<BlobId, Order>,
     /// The bytes that it may still order in this heartbeat.
     credit: i64,
     /// The messages for each node at the end of this heartbeat.
@@ -36,6 +37,16 @@ pub(super) struct Coordinator {
     misplaced: OrderedSet<BlobId>,
     progress: Progress,
     is_repairing: bool,
+}
+
+/// The order to copy a chunk.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Order {
+    /// The node that makes the copy.
+    node: NodeId,
+    length: u32,
+    /// When the leader forgets the order, so that it can give it anew.
+    deadline: Time,
 }
 
 /// A way through all chunks, in search of misplaced ones.
@@ -88,7 +99,11 @@ fn is_present(node: &StorageNode) -> bool {
 impl Coordinator {
     pub(super) fn note(&mut self, output: &Output, now: Time) {
         match output {
-            Output::Freed(chunk) => chunk.holders.iter().for_each(|node| self.check(*node, chunk.id)),
+            Output::Freed(chunk) => {
+                for node in &chunk.holders {
+                    self.check(*node, chunk.id);
+                }
+            }
             Output::State(node, NodeState::Up) => _ = self.heard.insert(*node, now),
             Output::State(..) => {}
         }
@@ -120,7 +135,9 @@ impl Coordinator {
                 }
                 _ => NodeState::Out,
             };
-            verdicts.extend((state != known.state).then_some(Entry::State(*node, known.incarnation, state)));
+            if state != known.state {
+                verdicts.push(Entry::State(*node, known.incarnation, state));
+            }
         }
         verdicts
     }
@@ -130,14 +147,16 @@ impl Coordinator {
         if !self.ordered.is_empty() {
             self.progress.busy += parameters.heartbeat;
         }
-        self.ordered.retain(|id, (node, length, deadline)| {
+        self.ordered.retain(|id, Order { node, length, deadline }| {
             let is_done = chunks.all.get(id).is_none_or(|chunk| chunk.holders.contains(node));
-            self.progress.copied += if is_done { u64::from(*length) } else { 0 };
+            if is_done {
+                self.progress.copied += u64::from(*length);
+            }
             !is_done
                 && now < *deadline
                 && chunks.layout.count(&[*node], |known| known.state == NodeState::Up) == 1
         });
-        let backlog: i64 = self.ordered.values().map(|(_, length, _)| i64::from(*length)).sum();
+        let backlog: i64 = self.ordered.values().map(|order| i64::from(order.length)).sum();
         let allowed = parameters.per_heartbeat(parameters.repair_rate);
         self.credit = self.credit.min(0) + allowed.min(BACKLOG * allowed - backlog).max(0);
     }
@@ -157,7 +176,7 @@ impl Coordinator {
                 .find(|node| !chunk.holders.contains(node))
         {
             self.credit -= i64::from(chunk.length);
-            self.ordered.insert(chunk.id, (node, chunk.length, deadline));
+            self.ordered.insert(chunk.id, Order { node, length: chunk.length, deadline });
             self.copies.entry(node).or_default().push(chunk);
         }
     }
@@ -225,7 +244,9 @@ impl Coordinator {
         while self.may_order()
             && let Some(id) = self.misplaced.pop_first()
         {
-            chunks.location(id).into_iter().for_each(|chunk| self.order(chunks, chunk, deadline));
+            if let Some(chunk) = chunks.location(id) {
+                self.order(chunks, chunk, deadline);
+            }
         }
     }
 

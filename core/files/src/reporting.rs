@@ -25,7 +25,7 @@ pub(super) struct Reporting {
     /// Those that it may list although they are gone. They go first.
     pub(super) lost: OrderedSet<BlobId>,
     /// Spare chunks whose receipts are still valid, by the time of their next report.
-    deferred: OrderedSet<(Time, BlobId)>,
+    deferred: OrderedSet<Deferred>,
     /// Whether a comparison with the catalogue has ended in this incarnation.
     pub(super) is_compared: bool,
     is_waiting: bool,
@@ -34,6 +34,13 @@ pub(super) struct Reporting {
     /// It only keeps the node from deleting, and only after the log has lost entries. So digests leave it out.
     #[serde(skip)]
     witness: Witness,
+}
+
+/// A chunk that the node reports again later. The earliest comes first in this order.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+struct Deferred {
+    until: Time,
+    id: BlobId,
 }
 
 /// What this life of the node knows the catalogue to have. If the catalogue lacks it later, old copies have replaced the
@@ -115,8 +122,8 @@ impl Files {
 
     fn next_report(&mut self, incarnation: u64, cx: &Cx<'_>) -> Option<Report> {
         let Self { reporting, inventory, .. } = self;
-        while reporting.deferred.first().is_some_and(|(at, _)| *at <= cx.now) {
-            reporting.pending.extend(reporting.deferred.pop_first().map(|(_, id)| id));
+        while reporting.deferred.first().is_some_and(|deferred| deferred.until <= cx.now) {
+            reporting.pending.extend(reporting.deferred.pop_first().map(|deferred| deferred.id));
         }
         let ids = reporting.lost.iter().copied().chain(std::iter::from_fn(|| reporting.pending.pop_first()));
         let ids: OrderedSet<BlobId> = ids.take(REPORTED_MAX).collect();
@@ -167,7 +174,9 @@ impl Files {
             }
             (Reply::Refused(FileError::Foreign), _) => reporting.is_foreign = true,
             (reply, report) => {
-                reporting.incarnation.take_if(|_| reply == Reply::Refused(FileError::Stale));
+                if reply == Reply::Refused(FileError::Stale) {
+                    reporting.incarnation = None;
+                }
                 reporting.pending.extend(report.iter().flat_map(|report| &report.chunks).map(|(id, _)| *id));
             }
         }
@@ -185,9 +194,8 @@ impl Files {
                 cx.notify(Notice::Deleted(id, index));
             } else {
                 // Its upload may commit at any moment, perhaps without this node's receipt. The pauses double.
-                reporting
-                    .deferred
-                    .insert((cx.now + cx.now.since(held.promised).max(config.parameters.heartbeat), id));
+                let pause = cx.now.since(held.promised).max(config.parameters.heartbeat);
+                reporting.deferred.insert(Deferred { until: cx.now + pause, id });
             }
         }
         if !reporting.lost.is_empty() || reporting.pending.len() >= REPORTED_MAX {

@@ -34,7 +34,7 @@ impl Scrub {
 }
 
 impl Files {
-    pub(super) fn tend_scrub(&mut self, cx: &mut Cx<'_>) {
+    pub(super) fn tick_scrub(&mut self, cx: &mut Cx<'_>) {
         let (scrub, parameters) = (&mut self.scrub, &self.config.parameters);
         if !self.inventory.is_complete || self.leader.is_none() || parameters.flaw == Flaw::NoScrub {
             return;

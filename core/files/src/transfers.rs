@@ -28,12 +28,30 @@ pub(super) struct Transfers {
 
 #[derive(Clone, Debug, Default, Serialize)]
 struct Channel {
+    /// No further chunk leaves while so many bytes are in flight.
     window: u64,
-    /// What waits for room in the window: a chunk, its length, and its content if it is to be stored.
-    queue: VecDeque<(BlobId, u64, Option<Blob>)>,
-    /// What has no answer yet, the oldest first: a chunk, its length, and since when it is waited for.
-    in_flight: VecDeque<(BlobId, u64, Time)>,
+    /// What waits for room in the window.
+    queue: VecDeque<Queued>,
+    /// What has no answer yet, the oldest first.
+    in_flight: VecDeque<InFlight>,
+    /// The sum of the lengths in flight.
     bytes: u64,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Queued {
+    id: BlobId,
+    length: u64,
+    /// The content of a chunk that is to be stored. None for a chunk that is to be fetched.
+    blob: Option<Blob>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct InFlight {
+    id: BlobId,
+    length: u64,
+    /// When its timeout began.
+    since: Time,
 }
 
 impl Channel {
@@ -41,13 +59,13 @@ impl Channel {
     fn send(&mut self, to: NodeId, cx: &mut Cx<'_>) -> Vec<BlobId> {
         let mut sent = Vec::new();
         while self.bytes < self.window
-            && let Some((id, length, blob)) = self.queue.pop_front()
+            && let Some(Queued { id, length, blob }) = self.queue.pop_front()
         {
             match blob {
                 Some(blob) => cx.send_blob_now(to, Message::Store, blob),
                 None => cx.send_now(to, Message::Fetch(id)),
             }
-            self.in_flight.push_back((id, length, cx.now));
+            self.in_flight.push_back(InFlight { id, length, since: cx.now });
             self.bytes += length;
             sent.push(id);
         }
@@ -71,7 +89,8 @@ impl Transfers {
     pub(super) fn begin(
         &mut self,
         node: NodeId,
-        (id, length): (BlobId, u64),
+        id: BlobId,
+        length: u64,
         blob: Option<Blob>,
         window: u64,
         cx: &mut Cx<'_>,
@@ -79,15 +98,15 @@ impl Transfers {
         let direction = if blob.is_some() { Direction::Store } else { Direction::Fetch };
         let channel = self.channels.entry((node, direction)).or_default();
         channel.window = if node == cx.me { OWN_WINDOW } else { window };
-        channel.queue.push_back((id, length, blob));
+        channel.queue.push_back(Queued { id, length, blob });
         channel.send(node, cx);
         channel.queue.is_empty()
     }
 
     /// Forgets the transfers of a chunk that still wait for room.
     pub(super) fn cancel(&mut self, direction: Direction, id: BlobId) {
-        for (_, channel) in self.channels.iter_mut().filter(|(key, _)| key.1 == direction) {
-            channel.queue.retain(|(other, ..)| *other != id);
+        for (_, channel) in self.channels.iter_mut().filter(|((_, way), _)| *way == direction) {
+            channel.queue.retain(|queued| queued.id != id);
         }
     }
 
@@ -101,11 +120,19 @@ impl Transfers {
     ) -> Vec<BlobId> {
         self.suspects.remove(&node);
         let Some(channel) = self.channels.get_mut(&(node, direction)) else { return Vec::new() };
-        let place = channel.in_flight.iter().position(|(other, ..)| *other == id);
-        channel.bytes -= place.and_then(|at| channel.in_flight.remove(at)).map_or(0, |(_, length, _)| length);
+        let place = channel.in_flight.iter().position(|sent| sent.id == id);
+        if let Some(answered) = place.and_then(|at| channel.in_flight.remove(at)) {
+            channel.bytes -= answered.length;
+        }
+        debug_assert!(
+            !channel.in_flight.is_empty() || channel.bytes == 0,
+            "an idle channel has its whole window"
+        );
         // On a slow link, each chunk has its time once those before it are through.
-        if let Some((.., since)) = channel.in_flight.front_mut().filter(|_| place == Some(0)) {
-            *since = cx.now;
+        if place == Some(0)
+            && let Some(next) = channel.in_flight.front_mut()
+        {
+            next.since = cx.now;
         }
         channel.send(node, cx)
     }
@@ -128,7 +155,7 @@ impl Files {
             .transfers
             .channels
             .iter()
-            .filter(|(_, channel)| cx.now.since(channel.in_flight[0].2) >= timeout);
+            .filter(|(_, channel)| cx.now.since(channel.in_flight[0].since) >= timeout);
         for node in late.map(|((node, _), _)| *node).collect::<Vec<_>>() {
             self.give_up_on(node, cx.now + timeout * AVOIDED, cx);
         }
@@ -141,7 +168,7 @@ impl Files {
         for direction in [Direction::Store, Direction::Fetch] {
             let Channel { queue, in_flight, .. } =
                 self.transfers.channels.remove(&(node, direction)).unwrap_or_default();
-            for id in in_flight.iter().map(|it| it.0).chain(queue.iter().map(|it| it.0)) {
+            for id in in_flight.iter().map(|sent| sent.id).chain(queue.iter().map(|queued| queued.id)) {
                 match direction {
                     Direction::Store => self.replace_copy(node, id, cx),
                     Direction::Fetch => self.read_elsewhere(node, id, cx),

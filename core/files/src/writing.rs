@@ -88,7 +88,8 @@ impl Files {
             if !write.copies.contains_key(&node) && write.hopeful() < self.layout.copies.into() {
                 let is_sent = self.transfers.begin(
                     node,
-                    (id, length),
+                    id,
+                    length,
                     Some(write.blob.clone()),
                     self.config.parameters.window.0,
                     cx,
@@ -148,23 +149,22 @@ impl Files {
         }
     }
 
-    /// A node has stored a chunk, or tells whether it lacks the room.
-    pub(super) fn on_stored(
-        &mut self,
-        from: NodeId,
-        id: BlobId,
-        result: Result<Receipt, bool>,
-        cx: &mut Cx<'_>,
-    ) {
-        for next in self.transfers.end(from, Direction::Store, id, cx) {
-            self.set_attempt(from, next, Attempt::Sent, cx);
+    /// A node has stored a chunk.
+    pub(super) fn on_stored(&mut self, from: NodeId, id: BlobId, receipt: Receipt, cx: &mut Cx<'_>) {
+        self.end_attempt(from, id, Attempt::Stored(receipt), cx);
+    }
+
+    /// A node has declined a chunk, because it is full or not ready.
+    pub(super) fn on_not_stored(&mut self, from: NodeId, id: BlobId, is_full: bool, cx: &mut Cx<'_>) {
+        self.end_attempt(from, id, if is_full { Attempt::Full } else { Attempt::Failed }, cx);
+    }
+
+    fn end_attempt(&mut self, node: NodeId, id: BlobId, attempt: Attempt, cx: &mut Cx<'_>) {
+        // The answer makes room in the window for chunks that were queued.
+        for next in self.transfers.end(node, Direction::Store, id, cx) {
+            self.set_attempt(node, next, Attempt::Sent, cx);
         }
-        let attempt = match result {
-            Ok(receipt) => Attempt::Stored(receipt),
-            Err(true) => Attempt::Full,
-            Err(false) => Attempt::Failed,
-        };
-        self.set_attempt(from, id, attempt, cx);
+        self.set_attempt(node, id, attempt, cx);
     }
 
     pub(super) fn replace_copy(&mut self, node: NodeId, id: BlobId, cx: &mut Cx<'_>) {

@@ -108,10 +108,10 @@ impl Chunks {
         let mut group = self.groups.get(holders).copied().unwrap_or_default();
         change(&mut group);
         if group.chunks == 0 {
-            self.groups.remove(holders)
+            self.groups.remove(holders);
         } else {
-            self.groups.insert(holders.clone(), group)
-        };
+            self.groups.insert(holders.clone(), group);
+        }
     }
 
     /// Takes the report of a node. Returns the places of the chunks that it may delete.
@@ -120,7 +120,10 @@ impl Chunks {
         let node = node
             .filter(|node| node.incarnation == report.incarnation && node.report < report.number)
             .ok_or(FileError::Stale)?;
-        (node.report, node.fence, node.disk) = (report.number, node.fence.max(report.fence), report.disk);
+        node.report = report.number;
+        // The fence never moves back: the node may have deleted chunks behind the earlier one.
+        node.fence = node.fence.max(report.fence);
+        node.disk = report.disk;
         node.is_verified |= report.is_verified;
         let mut spare = Vec::new();
         for (place, &(id, is_held)) in (0..=u16::MAX).zip(&report.chunks) {
@@ -133,6 +136,7 @@ impl Chunks {
         Ok(spare)
     }
 
+    /// Whether a node may delete its copy: no file needs the chunk, or it has enough good copies on better nodes.
     fn is_spare(&self, id: BlobId, node: NodeId, flaw: Flaw) -> bool {
         let Some(chunk) = self.location(id) else { return true };
         let targets = self.layout.targets(&chunk, &|_| true);

@@ -1,6 +1,6 @@
 //! All that a catalogue lists, for programs that examine the data of a stopped cluster.
 
-use super::{Catalogue, File, Location};
+use super::{Catalogue, File, Location, PartKey};
 use crate::Layout;
 
 impl Catalogue {
@@ -15,8 +15,9 @@ impl Catalogue {
         let uploads = self.uploads.iter().map(|(object, upload)| (upload.name.as_str(), *object));
         files.chain(uploads).flat_map(move |(name, object)| {
             // The parts of an upload may have gaps.
-            let parts = self.parts.range(&(object, 0)).take_while(move |((owner, _), _)| *owner == object);
-            parts.filter_map(move |(_, (id, _))| Some((name, self.chunks.location(*id)?)))
+            let parts =
+                self.parts.range(&PartKey::first_of(object)).take_while(move |(key, _)| key.object == object);
+            parts.filter_map(move |(_, part)| Some((name, self.chunks.location(part.chunk)?)))
         })
     }
 

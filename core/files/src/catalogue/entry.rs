@@ -61,14 +61,27 @@ pub enum Entry {
     /// Gives up an upload.
     Abort(u64),
     /// Deletes a file.
+    ///
+    /// - `0`: its name.
+    /// - `1`: what must be true of it.
     Delete(String, Condition),
-    /// Gives a file the second name, if the condition holds there.
+    /// Gives a file another name.
+    ///
+    /// - `0`: its present name.
+    /// - `1`: its new name.
+    /// - `2`: what must be true of the file that has the new name.
     Move(String, String, Condition),
-    /// Replaces the envelopes of these files, if they still have these versions.
+    /// Replaces envelopes. Each item is the name of a file, the version that it must still have, and its new envelope.
     Rewrap(Vec<(String, u64, Bytes)>),
-    /// Sets or removes the quota of a folder.
+    /// Sets or removes a quota.
+    ///
+    /// - `0`: the folder, with a slash at its end; empty for the whole store.
+    /// - `1`: the most bytes in it. None removes the quota.
     Quota(String, Option<u64>),
-    /// Sets the zone, weight and capacity of a node.
+    /// Changes where a node is, and how much it stores.
+    ///
+    /// - `0`: the node.
+    /// - `1`: its zone, weight and capacity.
     Assign(NodeId, Assignment),
     /// Asks all nodes for a scrub.
     Scrub,
@@ -85,13 +98,24 @@ pub enum Entry {
     },
     /// A node tells of its chunks.
     Report(Report),
-    /// The leader's verdict on an incarnation of a node.
+    /// The leader's verdict on a node.
+    ///
+    /// - `0`: the node.
+    /// - `1`: the incarnation that the leader has judged. A verdict on another than the latest one has no effect.
+    /// - `2`: the new state.
     State(NodeId, u64, NodeState),
-    /// Shares a file, under a random id.
+    /// Shares a file.
+    ///
+    /// - `0`: a random id for the share.
+    /// - `1`: the share.
     Share(u64, std::sync::Arc<super::Share>),
     /// Removes a share.
     Unshare(u64),
-    /// Counts a view: the id of the share, that of the view, and the seconds since 1970.
+    /// Counts a view.
+    ///
+    /// - `0`: the id of the share.
+    /// - `1`: the id of the view. Requests with the same id count once.
+    /// - `2`: the time, in seconds since 1970.
     View(u64, u64, u64),
 }
 

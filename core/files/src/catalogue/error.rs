@@ -5,7 +5,7 @@ use seedbed_core_log::Refusal;
 use serde::{Deserialize, Serialize};
 
 use super::NAME_MAX;
-use super::shares::SHARES_MAX;
+use super::shares::{SHARES_MAX, SHARES_OF_A_USER_MAX};
 use super::usage::DEPTH_MAX;
 
 /// Why the store refuses a request.
@@ -32,6 +32,7 @@ pub enum FileError {
     Incomplete,
     #[error("the request is beyond the limits of the store")]
     Invalid,
+    /// The fields are the folder and its limit.
     #[error("the quota of `/{0}` is {1}, which is too little for this: delete files, or raise it")]
     Quota(String, Bytes),
     #[error("the catalogue is full: delete files, or raise `catalogue_max`")]
@@ -58,6 +59,6 @@ pub enum FileError {
     NoViews,
     #[error("the view with this id is over: a new id begins a new view")]
     ViewEnded,
-    #[error("there can be {} shares, and {} of one user: remove some first", SHARES_MAX.0, SHARES_MAX.1)]
+    #[error("there can be {SHARES_MAX} shares, and {SHARES_OF_A_USER_MAX} of one user: remove some first")]
     TooManyShares,
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::usage::folders;
-use super::{Answer, Catalogue, Condition, FileError, Metadata, NewChunk};
+use super::{Answer, Catalogue, Condition, Expiry, FileError, Metadata, NewChunk, PartKey, StoredPart};
 use crate::{CHUNK, FILE_MAX};
 
 /// The longest name of a file, in bytes.
@@ -72,14 +72,18 @@ impl Catalogue {
         self.allow(name, condition, file.metadata.size)?;
         if let Some(chunk) = chunk {
             self.chunks.admit(chunk, self.now)?;
-            self.parts.insert((file.object, 0), (chunk.id, Bytes::new()));
+            self.parts.insert(
+                PartKey::first_of(file.object),
+                StoredPart { chunk: chunk.id, checksum: Bytes::new() },
+            );
         }
         Ok(self.link(name, file))
     }
 
     /// Gives a file a name, in the place of another file.
     pub(super) fn link(&mut self, name: &str, file: File) -> Answer {
-        let written = Answer::Written(file.version, self.delete(name).is_err());
+        let is_new = self.delete(name).is_err();
+        let written = Answer::Written(file.version, is_new);
         self.usage.add(name, file.metadata.size);
         self.memory += memory(name, &file);
         self.files.insert(name.into(), Arc::new(file));
@@ -95,14 +99,15 @@ impl Catalogue {
 
     pub(super) fn delete(&mut self, name: &str) -> Result<(), FileError> {
         let object = self.unlink(name)?.object;
-        if self.parts.get(&(object, 0)).is_some() {
-            self.expiring.insert((self.now + self.rules.keep_deleted, object));
+        if self.parts.get(&PartKey::first_of(object)).is_some() {
+            self.expiring.insert(Expiry { at: self.now + self.rules.keep_deleted, object });
         }
         Ok(())
     }
 
     pub(super) fn rename(&mut self, from: &str, to: &str, condition: Condition) -> Result<Answer, FileError> {
         let size = self.files.get(from).ok_or(FileError::NoFile)?.metadata.size;
+        // The bytes count already in the folders that hold both names.
         let entered = folders(to).filter(|folder| !from.starts_with(folder));
         self.usage.check(entered, size, self.expect(to, condition)?)?;
         let file = File { version: self.index, ..Arc::unwrap_or_clone(self.unlink(from)?) };

@@ -16,7 +16,7 @@ mod usage;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 pub(super) use chunks::Chunks;
 pub use chunks::Location;
@@ -53,14 +53,43 @@ pub struct Catalogue {
     memory: u64,
     usage: usage::Usage,
     uploads: SharedMap<u64, Upload>,
-    /// The chunk and the checksum of each part of each object: a file, an upload, or what is left of one.
-    parts: SharedMap<(u64, u32), (BlobId, Bytes)>,
+    /// The parts of all objects. An object is a file, an upload, or what is left of one.
+    parts: SharedMap<PartKey, StoredPart>,
     /// The objects that are no files, by the time of their end.
-    pub(super) expiring: SharedSet<(Time, u64)>,
+    pub(super) expiring: SharedSet<Expiry>,
     /// When parts were last freed.
     freed: Time,
     pub(super) chunks: Chunks,
     shares: SharedMap<u64, shares::Shared>,
+}
+
+/// Which part of which object. The parts of an object are neighbours in this order.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+struct PartKey {
+    object: u64,
+    /// The number of the part, from 0.
+    index: u32,
+}
+
+impl PartKey {
+    const fn first_of(object: u64) -> Self {
+        Self { object, index: 0 }
+    }
+}
+
+/// What the catalogue keeps of a part.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+struct StoredPart {
+    chunk: BlobId,
+    /// What the gateway needs for the checksum of the file.
+    checksum: Bytes,
+}
+
+/// When the catalogue begins to free the parts of an object. The earliest comes first in this order.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(super) struct Expiry {
+    at: Time,
+    object: u64,
 }
 
 /// What follows from an entry.
@@ -69,6 +98,9 @@ pub enum Output {
     /// No file needs this chunk any more.
     Freed(Location),
     /// A node has a new state.
+    ///
+    /// - `0`: the node.
+    /// - `1`: its state.
     State(NodeId, NodeState),
 }
 
@@ -136,7 +168,9 @@ impl Catalogue {
                 return Err(FileError::Invalid);
             }
             Entry::Rules(rules) => {
-                (self.rules, layout.copies, layout.write_quorum) = (*rules, rules.copies, rules.write_quorum)
+                self.rules = *rules;
+                layout.copies = rules.copies;
+                layout.write_quorum = rules.write_quorum;
             }
             Entry::Put { name, condition, metadata, inline, chunk } => {
                 let file = File {
@@ -151,14 +185,16 @@ impl Catalogue {
                 return self.begin(name, *condition, metadata, *tag);
             }
             Entry::Append { upload, index, size, checksum, chunk } => {
-                self.append((*upload, *index), *size, checksum, chunk.as_ref().ok_or(FileError::Invalid)?)?;
+                let chunk = chunk.as_ref().ok_or(FileError::Invalid)?;
+                self.append(PartKey { object: *upload, index: *index }, *size, checksum, chunk)?;
             }
             Entry::Finish { upload, condition, metadata } => {
                 return self.finish(*upload, *condition, metadata);
             }
             Entry::Abort(upload) => self.abort(*upload)?,
             Entry::Delete(name, condition) => {
-                self.expect(name, *condition).and_then(|_| self.delete(name))?
+                self.expect(name, *condition)?;
+                self.delete(name)?;
             }
             Entry::Move(from, to, condition) => return self.rename(from, to, *condition),
             Entry::Rewrap(envelopes) => self.rewrap(envelopes),
@@ -170,7 +206,9 @@ impl Catalogue {
                 layout.nodes.get_mut(node).ok_or(FileError::NoNode)?.assignment = new.clone()
             }
             Entry::Share(id, share) => self.share(*id, share)?,
-            Entry::Unshare(id) => _ = self.shares.remove(id).ok_or(FileError::NoShare)?,
+            Entry::Unshare(id) => {
+                self.shares.remove(id).ok_or(FileError::NoShare)?;
+            }
             Entry::View(id, view, now) => return self.view(*id, *view, *now),
             Entry::Scrub => layout.scrubs += 1,
             Entry::Register { catalogue: Some(other), .. } if *other != self.identity => {
@@ -217,7 +255,10 @@ impl Catalogue {
             (known.assignment, known.configured) = (assignment.clone(), assignment.clone());
         }
         (known.state, known.since) = (NodeState::Up, self.now);
-        (known.incarnation, known.report, known.fence) = (self.index, 0, Time::ZERO);
+        // The node's steady clock begins anew with each life. The new incarnation alone voids the earlier receipts.
+        known.incarnation = self.index;
+        known.report = 0;
+        known.fence = Time::ZERO;
         known.is_verified = known.holdings == holdings || self.parameters.flaw == Flaw::TrustsDisk;
         Ok(())
     }

@@ -7,9 +7,10 @@ use seedbed_contract::{BlobId, Page, Time};
 use serde::{Deserialize, Serialize};
 
 use super::chunks::Chunk;
-use super::{Catalogue, File, Rules, Upload};
+use super::{Catalogue, Expiry, File, PartKey, Rules, StoredPart, Upload};
 use crate::{Holdings, Layout};
 
+/// A page takes no further item once it has so many bytes.
 const PAGE: usize = 48 << 10;
 
 /// A page is a list of items. Its first item is also its place.
@@ -19,49 +20,74 @@ enum Item {
     Quota(String, u64),
     File(Arc<str>, Arc<File>),
     Upload(u64, Upload),
-    Part((u64, u32), (BlobId, Bytes)),
+    Part(PartKey, StoredPart),
     Chunk(BlobId, Chunk),
-    Expiring((Time, u64)),
+    Expiring(Expiry),
     Share(u64, super::shares::Shared),
+}
+
+/// The kinds of items, in the order in which a checkpoint has them.
+#[derive(Clone, Copy, Default)]
+enum Section {
+    #[default]
+    Head,
+    Quotas,
+    Files,
+    Uploads,
+    Parts,
+    Chunks,
+    Expiring,
+    Shares,
+}
+
+/// Where a page begins: the section, and the first key in each section. The default of a key is the lowest one.
+#[derive(Default)]
+struct Start {
+    section: Section,
+    quota: String,
+    file: Arc<str>,
+    upload: u64,
+    part: PartKey,
+    chunk: [u8; 32],
+    expiry: Expiry,
+    share: u64,
+}
+
+impl Start {
+    fn at(first: Option<Item>) -> Self {
+        let lowest = Self::default();
+        match first {
+            None | Some(Item::Head { .. }) => lowest,
+            Some(Item::Quota(quota, _)) => Self { section: Section::Quotas, quota, ..lowest },
+            Some(Item::File(file, _)) => Self { section: Section::Files, file, ..lowest },
+            Some(Item::Upload(upload, _)) => Self { section: Section::Uploads, upload, ..lowest },
+            Some(Item::Part(part, _)) => Self { section: Section::Parts, part, ..lowest },
+            Some(Item::Chunk(BlobId(chunk), _)) => Self { section: Section::Chunks, chunk, ..lowest },
+            Some(Item::Expiring(expiry)) => Self { section: Section::Expiring, expiry, ..lowest },
+            Some(Item::Share(share, _)) => Self { section: Section::Shares, share, ..lowest },
+        }
+    }
 }
 
 impl Catalogue {
     /// All items from this one on.
     fn items(&self, first: Option<Item>) -> impl Iterator<Item = Item> {
-        let (mut quota, mut file, mut upload, mut part, mut chunk, mut expiring): (
-            String,
-            Arc<str>,
-            _,
-            _,
-            _,
-            _,
-        ) = Default::default();
-        let mut share = 0;
-        let kind;
-        match first {
-            None | Some(Item::Head { .. }) => kind = 0,
-            Some(Item::Quota(key, _)) => (kind, quota) = (1, key),
-            Some(Item::File(key, _)) => (kind, file) = (2, key),
-            Some(Item::Upload(key, _)) => (kind, upload) = (3, key),
-            Some(Item::Part(key, _)) => (kind, part) = (4, key),
-            Some(Item::Chunk(key, _)) => (kind, chunk) = (5, key.0),
-            Some(Item::Expiring(key)) => (kind, expiring) = (6, key),
-            Some(Item::Share(key, _)) => (kind, share) = (7, key),
-        }
+        let Start { section, quota, file, upload, part, chunk, expiry, share } = Start::at(first);
         let Self { identity, index, now, freed, rules, .. } = *self;
         let head =
             move || Item::Head { identity, index, now, freed, rules, layout: self.chunks.layout.clone() };
-        let kinds: [Box<dyn Iterator<Item = Item>>; 8] = [
+        // In the order of `Section`.
+        let sections: [Box<dyn Iterator<Item = Item>>; 8] = [
             Box::new(std::iter::once_with(head)),
             Box::new(self.usage.limits.range(&quota).map(|(key, it)| Item::Quota(key.clone(), *it))),
             Box::new(self.files.range(&file).map(|(key, it)| Item::File(key.clone(), it.clone()))),
             Box::new(self.uploads.range(&upload).map(|(key, it)| Item::Upload(*key, it.clone()))),
             Box::new(self.parts.range(&part).map(|(key, it)| Item::Part(*key, it.clone()))),
             Box::new(self.chunks.all.range(&BlobId(chunk)).map(|(key, it)| Item::Chunk(*key, it.clone()))),
-            Box::new(self.expiring.range(expiring..).map(|key| Item::Expiring(*key))),
+            Box::new(self.expiring.range(expiry..).map(|key| Item::Expiring(*key))),
             Box::new(self.shares.range(&share).map(|(key, it)| Item::Share(*key, it.clone()))),
         ];
-        kinds.into_iter().skip(kind).flatten()
+        sections.into_iter().skip(section as usize).flatten()
     }
 
     pub(super) fn encode_page(&self, place: &[u8]) -> Page {
@@ -83,7 +109,10 @@ impl Catalogue {
             (item, page) = postcard::take_from_bytes(page).ok()?;
             match item {
                 Item::Head { identity, index, now, freed, rules, mut layout } => {
-                    layout.nodes.values_mut().for_each(|node| node.holdings = Holdings::default());
+                    // The chunks that follow add up to the holdings again.
+                    for node in layout.nodes.values_mut() {
+                        node.holdings = Holdings::default();
+                    }
                     (self.identity, self.index, self.now, self.freed) = (identity, index, now, freed);
                     (self.rules, self.chunks.layout) = (rules, layout);
                 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use seedbed_contract::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Catalogue, File, FileError, Location, NAME_MAX, Quota, Upload};
+use super::{Catalogue, File, FileError, Location, NAME_MAX, PartKey, Quota, Upload};
 use crate::layout::Nodes;
 use crate::{CHUNK, Layout};
 
@@ -20,7 +20,10 @@ const LISTED_MAX: u32 = 1000;
 pub enum Query {
     /// A file with its first parts.
     Open(String),
-    /// Further parts of an object, from this number on.
+    /// Further parts of an object.
+    ///
+    /// - `0`: the object: see [`File::object`].
+    /// - `1`: the number of the first part.
     Parts(u64, u32),
     /// A page of files, in the order of their names' bytes.
     List {
@@ -39,7 +42,10 @@ pub enum Query {
     Quotas,
     /// The copies on these incarnations of nodes.
     Census(Vec<(NodeId, u64)>),
-    /// The shares from one id up to another: all, or those from and for the user with this number.
+    /// A page of shares.
+    ///
+    /// - `0`: the lowest and the highest id.
+    /// - `1`: the number of a user, to list only the shares from and for that user.
     Shares([u64; 2], Option<u64>),
 }
 
@@ -50,11 +56,20 @@ pub enum Answer {
     Done,
     /// It is not.
     Refused(FileError),
-    /// A file has this version now, and whether its name is new.
+    /// A file is written.
+    ///
+    /// - `0`: its version.
+    /// - `1`: whether its name is new. Otherwise it has replaced a file.
     Written(u64, bool),
-    /// An upload with its number.
+    /// An upload.
+    ///
+    /// - `0`: its number, by which later entries name it.
+    /// - `1`: its state.
     Upload(u64, Box<Upload>),
-    /// A file with its first parts.
+    /// A file.
+    ///
+    /// - `0`: its description.
+    /// - `1`: its first parts. [`Query::Parts`] brings the others.
     File(Arc<File>, Vec<Part>),
     /// Consecutive parts; none if the object is gone.
     Parts(Vec<Part>),
@@ -64,11 +79,20 @@ pub enum Answer {
     Quotas(Vec<Quota>),
     /// The numbers of copies.
     Census(Box<Census>),
-    /// The identity of the catalogue, and the new incarnation of the node.
+    /// A node is registered.
+    ///
+    /// - `0`: the identity of the catalogue.
+    /// - `1`: the new incarnation of the node.
     Registered(u64, u64),
-    /// The index of a report, and the places of those chunks in it that the node may delete.
+    /// A report is taken.
+    ///
+    /// - `0`: the index of its entry.
+    /// - `1`: the places, in the report's list, of the chunks that the node may delete.
     Spare(u64, Vec<u16>),
-    /// Shares with their ids and the views that are left, and the next id.
+    /// A page of shares.
+    ///
+    /// - `0`: for each share its id, the share, and the number of views that are left.
+    /// - `1`: the id at which the next page begins, if there is one.
     Shares(Vec<(u64, Arc<super::Share>, u32)>, Option<u64>),
     /// The view may go on, and so many are left.
     Viewed(u32),
@@ -139,12 +163,14 @@ impl Catalogue {
 
     /// The consecutive parts of an object from this number on.
     pub(crate) fn parts(&self, object: u64, from: u32) -> impl Iterator<Item = Part> {
-        self.parts.range(&(object, from)).zip(from..=u32::MAX).map_while(
-            move |((key, (id, checksum)), index)| {
-                (*key == (object, index)).then_some(())?;
-                Some(Part { chunk: self.chunks.location(*id)?, checksum: checksum.clone() })
-            },
-        )
+        let parts = self.parts.range(&PartKey { object, index: from });
+        parts.zip(from..=u32::MAX).map_while(move |((key, part), index)| {
+            if *key != (PartKey { object, index }) {
+                // The object ends here, or has a gap.
+                return None;
+            }
+            Some(Part { chunk: self.chunks.location(part.chunk)?, checksum: part.checksum.clone() })
+        })
     }
 
     fn list(&self, prefix: &str, from: &str, limit: u32, folders: bool) -> Listing {

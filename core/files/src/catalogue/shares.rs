@@ -10,10 +10,13 @@ use super::{Answer, Catalogue, FileError};
 pub const VIEWS_MAX: u32 = 1000;
 /// For so many seconds, requests with the same id are the same view.
 pub const VIEW_SECONDS: u64 = 3600;
-/// The shares of all users, and of one.
-pub(super) const SHARES_MAX: (usize, usize) = (10_000, 1000);
+/// The most shares of all users together.
+pub(super) const SHARES_MAX: usize = 10_000;
+/// The most shares of one user.
+pub(super) const SHARES_OF_A_USER_MAX: usize = 1000;
 /// A share is listed for so many seconds after its end.
 const KEPT_SECONDS: u64 = 7 * 86_400;
+/// The most shares in one answer, and the most old ones that a new share removes.
 const LISTED_MAX: usize = 100;
 
 /// The number and the name of a user.
@@ -61,13 +64,40 @@ impl Share {
     }
 }
 
-/// A share, with the id and the time of each view.
-pub(super) type Shared = (Arc<Share>, Vec<(u64, u64)>);
+/// A share, and the views that it has granted, the oldest first.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(super) struct Shared {
+    share: Arc<Share>,
+    views: Vec<View>,
+}
 
-/// Whether no view can begin or go on any more.
-fn has_ended((share, views): &Shared, now: u64) -> bool {
-    let is_over = |(_, began): &(u64, u64)| now.saturating_sub(*began) >= VIEW_SECONDS;
-    now >= share.until || views.len() >= share.views as usize && views.last().is_some_and(is_over)
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+struct View {
+    id: u64,
+    /// In seconds since 1970.
+    began: u64,
+}
+
+impl View {
+    const fn is_over(&self, now: u64) -> bool {
+        now.saturating_sub(self.began) >= VIEW_SECONDS
+    }
+}
+
+impl Shared {
+    fn views_left(&self) -> u32 {
+        self.share.views - self.views.len() as u32
+    }
+
+    fn is_used_up(&self) -> bool {
+        self.views.len() >= self.share.views as usize
+    }
+
+    /// Whether no view can begin or go on any more.
+    fn has_ended(&self, now: u64) -> bool {
+        now >= self.share.until
+            || self.is_used_up() && self.views.last().is_some_and(|view| view.is_over(now))
+    }
 }
 
 impl Catalogue {
@@ -75,49 +105,52 @@ impl Catalogue {
         if !(1..=VIEWS_MAX).contains(&share.views) || self.shares.get(&id).is_some() {
             return Err(FileError::Invalid);
         }
-        let ended =
-            self.shares.iter().filter(|(_, (old, _))| old.until < share.since.saturating_sub(KEPT_SECONDS));
-        for id in ended.map(|(id, _)| *id).take(LISTED_MAX).collect::<Vec<_>>() {
-            self.shares.remove(&id);
+        // The catalogue has no time of day, so the start of the new share stands for it.
+        let now = share.since;
+        self.forget_old_shares(now);
+        let is_own = |other: &Shared| other.share.owner == share.owner;
+        let owner_has_room =
+            self.shares.iter().filter(|(_, other)| is_own(other)).count() < SHARES_OF_A_USER_MAX;
+        if self.shares.len() >= SHARES_MAX || !owner_has_room {
+            // A share that has ended gives way. If the owner's limit is reached, only one of the same owner helps.
+            let gives_way = |old: &Shared| (owner_has_room || is_own(old)) && old.has_ended(now);
+            let ended = self.shares.iter().find(|(_, old)| gives_way(old)).map(|(id, _)| *id);
+            self.shares.remove(&ended.ok_or(FileError::TooManyShares)?);
         }
-        let is_own = |other: &Share| other.owner == share.owner;
-        let has_room = self.shares.iter().filter(|(_, (other, _))| is_own(other)).count() < SHARES_MAX.1;
-        if self.shares.len() >= SHARES_MAX.0 || !has_room {
-            let mut spare = self
-                .shares
-                .iter()
-                .filter(|(_, old)| (has_room || is_own(&old.0)) && has_ended(old, share.since));
-            let id = spare.next().map(|(id, _)| *id).ok_or(FileError::TooManyShares)?;
-            drop(spare);
-            self.shares.remove(&id);
-        }
-        self.shares.insert(id, (Arc::clone(share), Vec::new()));
+        self.shares.insert(id, Shared { share: Arc::clone(share), views: Vec::new() });
         Ok(())
     }
 
-    pub(super) fn view(&mut self, id: u64, view: u64, now: u64) -> Result<Answer, FileError> {
-        let (share, views) = self.shares.get_mut(&id).ok_or(FileError::NoShare)?;
-        match views.iter().find(|(other, _)| *other == view) {
-            _ if now >= share.until => return Err(FileError::ShareEnded),
-            Some((_, began)) if now.saturating_sub(*began) >= VIEW_SECONDS => {
-                return Err(FileError::ViewEnded);
-            }
-            Some(_) => {}
-            None if views.len() >= share.views as usize => return Err(FileError::NoViews),
-            None => views.push((view, now)),
+    /// Removes some of the shares that have expired more than [`KEPT_SECONDS`] ago.
+    fn forget_old_shares(&mut self, now: u64) {
+        let old = self.shares.iter().filter(|(_, old)| old.share.until < now.saturating_sub(KEPT_SECONDS));
+        let ids: Vec<u64> = old.map(|(id, _)| *id).take(LISTED_MAX).collect();
+        for id in ids {
+            self.shares.remove(&id);
         }
-        Ok(Answer::Viewed(share.views - views.len() as u32))
     }
 
-    pub(super) fn list_shares(&self, ids: [u64; 2], user: Option<u64>) -> Answer {
-        let all = self.shares.range(&ids[0]).take_while(|(id, _)| **id <= ids[1]);
-        let mut own =
-            all.filter(|(_, (share, _))| user.is_none_or(|user| share.is_from(user) || share.is_for(user)));
-        let page = own
-            .by_ref()
-            .take(LISTED_MAX)
-            .map(|(id, (share, views))| (*id, Arc::clone(share), share.views - views.len() as u32));
-        Answer::Shares(page.collect(), own.next().map(|(id, _)| *id))
+    pub(super) fn view(&mut self, share_id: u64, view_id: u64, now: u64) -> Result<Answer, FileError> {
+        let shared = self.shares.get_mut(&share_id).ok_or(FileError::NoShare)?;
+        if now >= shared.share.until {
+            return Err(FileError::ShareEnded);
+        }
+        match shared.views.iter().find(|view| view.id == view_id) {
+            Some(view) if view.is_over(now) => return Err(FileError::ViewEnded),
+            Some(_) => {}
+            None if shared.is_used_up() => return Err(FileError::NoViews),
+            None => shared.views.push(View { id: view_id, began: now }),
+        }
+        Ok(Answer::Viewed(shared.views_left()))
+    }
+
+    pub(super) fn list_shares(&self, [lowest, highest]: [u64; 2], user: Option<u64>) -> Answer {
+        let is_listed = |share: &Share| user.is_none_or(|user| share.is_from(user) || share.is_for(user));
+        let in_range = self.shares.range(&lowest).take_while(|(id, _)| **id <= highest);
+        let mut listed = in_range.filter(|(_, shared)| is_listed(&shared.share));
+        let page = listed.by_ref().take(LISTED_MAX);
+        let page = page.map(|(id, shared)| (*id, Arc::clone(&shared.share), shared.views_left())).collect();
+        Answer::Shares(page, listed.next().map(|(id, _)| *id))
     }
 }
 
@@ -133,7 +166,9 @@ mod tests {
             let viewer = Viewer::Link([0; 32]);
             Arc::new(Share { file: "a".into(), object: 1, owner: None, viewer, views: 1, since, until: 9000 })
         };
-        (0..SHARES_MAX.1 as u64).for_each(|id| catalogue.share(id, &share(0)).unwrap());
+        for id in 0..SHARES_OF_A_USER_MAX as u64 {
+            catalogue.share(id, &share(0)).unwrap();
+        }
         catalogue.view(5, 1, 0).unwrap();
         assert_eq!(catalogue.share(2000, &share(VIEW_SECONDS - 1)), Err(FileError::TooManyShares));
         assert_eq!(catalogue.share(2000, &share(VIEW_SECONDS)), Ok(()));
@@ -143,7 +178,8 @@ mod tests {
 
     #[test]
     fn views_count_once_outlast_a_checkpoint_and_end() {
-        let (mut first, mut second) = <(Catalogue, Catalogue)>::default();
+        let mut first = Catalogue::default();
+        let mut second = Catalogue::default();
         let share = Share {
             file: "a".into(),
             object: 1,

@@ -4,7 +4,9 @@ use bytes::Bytes;
 use seedbed_contract::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
-use super::{Answer, Catalogue, Condition, File, FileError, Metadata, NewChunk, Output};
+use super::{
+    Answer, Catalogue, Condition, Expiry, File, FileError, Metadata, NewChunk, Output, PartKey, StoredPart,
+};
 use crate::{CHUNK, FILE_MAX, NodeState, StorageNode};
 
 /// With more unfinished uploads, a new one ends the one that has been idle for longest, an empty one first.
@@ -44,15 +46,18 @@ impl Catalogue {
         tag: Option<[u8; 16]>,
     ) -> Result<Answer, FileError> {
         self.expect(name, condition)?;
-        let mut resumable = self.uploads.iter().take_while(|_| tag.is_some());
-        if let Some((id, upload)) = resumable.find(|(_, upload)| upload.tag == tag && upload.name == name) {
+        if tag.is_some()
+            && let Some((id, upload)) =
+                self.uploads.iter().find(|(_, upload)| upload.tag == tag && upload.name == name)
+        {
             return Ok(Answer::Upload(*id, Box::new(upload.clone())));
         }
-        drop(resumable);
         let is_replaced =
             |upload: &Upload| upload.name == name && self.now.since(upload.touched) >= REPLACED_AFTER;
         let replaced = self.uploads.iter().find(|(_, upload)| is_replaced(upload)).map(|(id, _)| *id);
-        replaced.map_or(Ok(()), |id| self.abort(id))?;
+        if let Some(id) = replaced {
+            self.abort(id)?;
+        }
         self.allow(name, condition, metadata.size)?;
         if self.uploads.len() >= UPLOADS_MAX
             && let Some((_, idle)) =
@@ -81,37 +86,39 @@ impl Catalogue {
             self.rules.keep_uploads.min(IDLE_MAX)
         };
         self.usage.add(&upload.name, upload.bytes);
-        self.expiring.insert((self.now + time, id));
+        self.expiring.insert(Expiry { at: self.now + time, object: id });
         self.uploads.insert(id, Upload { touched: self.now, expires: self.now + time, ..upload });
     }
 
+    /// Takes an upload off all lists. Its parts stay.
     fn take(&mut self, id: u64) -> Result<Upload, FileError> {
         let upload = self.uploads.remove(&id).ok_or(FileError::NoUpload)?;
         self.usage.remove(&upload.name, upload.bytes);
-        self.expiring.remove(&(upload.expires, id));
+        self.expiring.remove(&Expiry { at: upload.expires, object: id });
         Ok(upload)
     }
 
     pub(super) fn append(
         &mut self,
-        (id, index): (u64, u32),
+        key: PartKey,
         size: u32,
         checksum: &Bytes,
         chunk: &NewChunk,
     ) -> Result<(), FileError> {
+        let PartKey { object: id, index } = key;
         let upload = self.uploads.get(&id).ok_or(FileError::NoUpload)?;
         if !(1..=CHUNK).contains(&(size as usize)) || u64::from(index) >= FILE_MAX / CHUNK as u64 {
             return Err(FileError::Invalid);
         }
-        if self.parts.get(&(id, index)).is_some() {
+        if self.parts.get(&key).is_some() {
             return Ok(());
         }
         self.allow(&upload.name, Condition::None, size.into())?;
         self.chunks.admit(chunk, self.now)?;
-        self.parts.insert((id, index), (chunk.id, checksum.clone()));
+        self.parts.insert(key, StoredPart { chunk: chunk.id, checksum: checksum.clone() });
         let mut upload = self.take(id)?;
         upload.bytes += u64::from(size);
-        while self.parts.get(&(id, upload.next)).is_some() {
+        while self.parts.get(&PartKey { object: id, index: upload.next }).is_some() {
             upload.next += 1;
         }
         self.keep(id, upload);
@@ -153,12 +160,12 @@ impl Catalogue {
 
     pub(super) fn abort(&mut self, id: u64) -> Result<(), FileError> {
         self.take(id)?;
-        self.expiring.insert((self.now, id));
+        self.expiring.insert(Expiry { at: self.now, object: id });
         Ok(())
     }
 
     pub(super) fn next_expiry(&self) -> Option<Time> {
-        self.expiring.first().map(|(at, _)| (*at).max(self.freed + FREE_EVERY))
+        self.expiring.first().map(|expiry| expiry.at.max(self.freed + FREE_EVERY))
     }
 
     /// Frees some parts of deleted files and abandoned uploads.
@@ -168,18 +175,27 @@ impl Catalogue {
         }
         self.freed = self.now;
         for _ in 0..FREED_MAX {
-            let Some(&(at, object)) = self.expiring.first().filter(|(at, _)| *at <= self.now) else { return };
-            if self.abort(object).is_ok() {
+            let Some(&expiry) = self.expiring.first().filter(|expiry| expiry.at <= self.now) else { return };
+            // An upload ends first. That lists it again, as an object whose parts are due now.
+            if self.abort(expiry.object).is_ok() {
                 continue;
             }
-            let first =
-                self.parts.range(&(object, 0)).map(|(key, _)| *key).next().filter(|key| key.0 == object);
-            match first.and_then(|key| self.parts.remove(&key)) {
-                Some((id, _)) => {
-                    outputs.extend(self.chunks.remove(id).map(|chunk| Output::Freed(chunk.location(id))))
+            match self.remove_first_part(expiry.object) {
+                Some(part) => {
+                    if let Some(chunk) = self.chunks.remove(part.chunk) {
+                        outputs.push(Output::Freed(chunk.location(part.chunk)));
+                    }
                 }
-                None => _ = self.expiring.remove(&(at, object)),
+                None => {
+                    self.expiring.remove(&expiry);
+                }
             }
         }
+    }
+
+    /// Removes the first of the parts that an object still has.
+    fn remove_first_part(&mut self, object: u64) -> Option<StoredPart> {
+        let key = self.parts.range(&PartKey::first_of(object)).map(|(key, _)| *key).next()?;
+        if key.object == object { self.parts.remove(&key) } else { None }
     }
 }

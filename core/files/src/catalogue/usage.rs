@@ -38,7 +38,10 @@ impl Usage {
     }
 
     pub(super) fn add(&mut self, name: &str, bytes: u64) {
-        for folder in folders(name).filter(|_| bytes > 0) {
+        if bytes == 0 {
+            return;
+        }
+        for folder in folders(name) {
             match self.used.get_mut(folder) {
                 Some(used) => *used += bytes,
                 None => _ = self.used.insert(folder.into(), bytes),
@@ -76,7 +79,9 @@ impl Usage {
         if folders(folder).last() != Some(folder) {
             return Err(FileError::Folder);
         }
-        folder.strip_suffix('/').map_or(Ok(()), check_name)?;
+        if let Some(name) = folder.strip_suffix('/') {
+            check_name(name)?;
+        }
         self.limits.remove(folder);
         match limit {
             Some(_) if self.limits.len() >= QUOTAS_MAX => return Err(FileError::Invalid),

@@ -14,7 +14,10 @@ use seedbed_runtime::http::rest::escaped;
 
 use crate::rest::{SHARE_HEADER, SHARE_SECRET};
 
+/// The command gives up after so many attempts in a row that bring no byte.
 const ATTEMPTS: usize = 6;
+/// The most bytes of one read.
+const BUFFER_BYTES: usize = 64 << 10;
 
 /// Use one view of a share, and save the file. An interrupted transfer goes on as the same view.
 #[derive(Args, Debug)]
@@ -55,7 +58,7 @@ impl View {
         let id = self.id.clone().unwrap_or_else(seedbed_real::commands::nodes::random);
         let Some(path) = &self.path else {
             ensure!(!io::stdout().is_terminal(), "name a file for the content");
-            return Self::fetch(&clients, (share, &id), 0, &mut io::stdout());
+            return Self::fetch(&clients, share, &id, 0, &mut io::stdout());
         };
         check_new(path)?;
         let view = blake3::hash(format!("{share} {id}").as_bytes()).to_hex();
@@ -65,7 +68,7 @@ impl View {
         // A range after the last byte would be refused.
         let done = file.metadata()?.len().saturating_sub(1);
         file.set_len(done)?;
-        let fetched = Self::fetch(&clients, (share, &id), done, &mut file);
+        let fetched = Self::fetch(&clients, share, &id, done, &mut file);
         match &fetched {
             Ok(_) => {
                 // The view is used up, so its content stays even if the name was taken meanwhile.
@@ -78,7 +81,8 @@ impl View {
         fetched
     }
 
-    fn fetch(clients: &[Client], (share, id): (&str, &str), mut done: u64, out: &mut dyn Write) -> Done {
+    /// Writes the content after the first `done` bytes. Asks the nodes in turn as long as a failure may pass.
+    fn fetch(clients: &[Client], share: &str, id: &str, mut done: u64, out: &mut dyn Write) -> Done {
         eprintln!("If this is interrupted, repeat it with --id {id}");
         let (mut turn, mut attempts) = (0, 0);
         loop {
@@ -86,7 +90,8 @@ impl View {
             let Err(error) = transfer(&clients[turn % clients.len()], share, id, &mut done, out) else {
                 return Ok(Verdict::Holds);
             };
-            (turn, attempts) = (turn + 1, if done > before { 0 } else { attempts + 1 });
+            turn += 1;
+            attempts = if done > before { 0 } else { attempts + 1 };
             if !may_pass(&error) || attempts >= ATTEMPTS {
                 return Err(error);
             }
@@ -113,11 +118,18 @@ fn transfer(client: &Client, share: &str, id: &str, done: &mut u64, out: &mut dy
     } else {
         format!("/api/v1/shares/{}", escaped(share))
     };
-    let headers = [(SHARE_HEADER, share), ("Idempotency-Key", id), ("Range", &format!("bytes={done}-"))];
-    let (head, body) =
-        client.asked(Method::GET, &path, &headers[..if *done == 0 { 2 } else { 3 }], &[])?.into_parts();
-    let (mut body, mut buffer) = (body, vec![0; 64 << 10]);
-    while let length @ 1.. = body.read(&mut buffer).map_err(|error| client.broken_off(&error))? {
+    let range = format!("bytes={done}-");
+    let mut headers = vec![(SHARE_HEADER, share), ("Idempotency-Key", id)];
+    if *done > 0 {
+        headers.push(("Range", &range));
+    }
+    let (head, mut body) = client.asked(Method::GET, &path, &headers, &[])?.into_parts();
+    let mut buffer = vec![0; BUFFER_BYTES];
+    loop {
+        let length = body.read(&mut buffer).map_err(|error| client.broken_off(&error))?;
+        if length == 0 {
+            break;
+        }
         out.write_all(&buffer[..length])?;
         *done += length as u64;
     }

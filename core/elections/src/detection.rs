@@ -1,9 +1,12 @@
-//! Failure detection for the elections without terms, whose papers leave it open.
+//! What the elections without terms, bully and ring, have in common.
+//!
+//! Their papers say how an election runs. They leave open how a node detects a failed leader, what a learner does, and what
+//! happens when the members change. [`LeaderWatch`] answers that for both.
 
 use std::ops::Range;
 
 use seedbed_contract::choice;
-use seedbed_contract::{CommandId, Context, Duration, NodeId};
+use seedbed_contract::{CommandId, Context, Duration, NodeId, Time};
 
 use super::{Command, Elector, Notice, Reply, Voters};
 
@@ -16,6 +19,15 @@ choice! {
         /// Every follower pings its leader: 2(N-1) messages per period. Two leaders do not detect each other.
         Ping,
     }
+}
+
+/// The parameters of failure detection.
+pub(super) struct Watch {
+    pub(super) detection: Detection,
+    /// The time between two heartbeats or pings.
+    pub(super) period: Duration,
+    /// The range of the timeout after which a silent leader counts as failed.
+    pub(super) timeout: Range<Duration>,
 }
 
 /// How followers watch their leader, in the elections without terms.
@@ -34,13 +46,16 @@ pub(super) trait LeaderWatch: Elector {
     /// Runs out when the next heartbeat or ping is due.
     const BEAT: Self::Timer;
 
-    /// The kind of detection, the time between two heartbeats or pings, and the range of the timeout after
-    /// which a silent leader counts as failed.
-    fn detection(&self) -> (Detection, Duration, Range<Duration>);
+    /// The parameters of failure detection.
+    fn watch(&self) -> Watch;
+    /// The minimum time between two elections that the node starts.
+    fn gap(&self) -> Duration;
     /// The members.
     fn voters(&self) -> &Voters;
     /// Makes the node a follower of this leader, or of none yet, outside of any election.
     fn set_follower(&mut self, leader: Option<NodeId>);
+    /// Makes the node its own leader.
+    fn set_leading(&mut self, me: NodeId);
     /// Forgets the leader.
     fn forget_leader(&mut self);
     /// Whether the node follows or waits for a leader, and takes no part in an election.
@@ -52,6 +67,28 @@ pub(super) trait LeaderWatch: Elector {
     /// Starts an election now, or as soon as the minimum time since the last one has passed. Returns true if
     /// it has started one now.
     fn campaign(&mut self, cx: &mut Context<'_, Self>) -> bool;
+    /// Tells the other nodes that this one has become leader.
+    fn announce(&mut self, cx: &mut Context<'_, Self>);
+
+    /// The node has won an election.
+    fn become_leader(&mut self, cx: &mut Context<'_, Self>) {
+        self.set_leading(cx.me);
+        cx.cancel(Self::PATIENCE);
+        self.set_beat(Detection::Heartbeat, cx);
+        cx.notify(Notice::Leading { term: 0 });
+        self.announce(cx);
+    }
+
+    /// Whether the node may start again what it has last started at `begun`. If not, sets the timer to when it may.
+    fn may_begin_again(&self, begun: Option<Time>, cx: &mut Context<'_, Self>) -> bool {
+        let Some(begun) = begun else { return true };
+        let rest = self.gap() - cx.now.since(begun);
+        if rest.is_zero() {
+            return true;
+        }
+        cx.set(Self::PATIENCE, rest);
+        false
+    }
 
     /// Whether this node has no vote.
     fn is_learner(&self, me: NodeId) -> bool {
@@ -73,8 +110,10 @@ pub(super) trait LeaderWatch: Elector {
             self.forget_leader();
             cx.notify(Notice::SteppedDown { term: 0 });
         }
-        if self.detection().0 == Detection::Ping {
-            self.voters().others(cx.me).for_each(|voter| cx.send(voter, Self::PING));
+        if self.watch().detection == Detection::Ping {
+            for voter in self.voters().others(cx.me) {
+                cx.send(voter, Self::PING);
+            }
             self.await_leader(cx);
         }
     }
@@ -127,7 +166,7 @@ pub(super) trait LeaderWatch: Elector {
 
     /// Sends the next heartbeat to all, or the next ping to the leader.
     fn beat(&mut self, cx: &mut Context<'_, Self>) {
-        match (self.detection().0, self.leader()) {
+        match (self.watch().detection, self.leader()) {
             (Detection::Heartbeat, _) if self.leads() => {
                 self.set_beat(Detection::Heartbeat, cx);
                 for member in self.voters().audience(cx.me) {
@@ -144,7 +183,7 @@ pub(super) trait LeaderWatch: Elector {
 
     /// Sets the timer of the next heartbeat or ping, if the system uses this kind of detection.
     fn set_beat(&self, kind: Detection, cx: &mut Context<'_, Self>) {
-        let (detection, period, _) = self.detection();
+        let Watch { detection, period, .. } = self.watch();
         if detection == kind {
             cx.set(Self::BEAT, period);
         }
@@ -152,7 +191,7 @@ pub(super) trait LeaderWatch: Elector {
 
     /// Starts the timeout for the leader's next sign of life.
     fn await_leader(&self, cx: &mut Context<'_, Self>) {
-        cx.set_within(Self::PATIENCE, self.detection().2);
+        cx.set_within(Self::PATIENCE, self.watch().timeout);
     }
 
     /// Looks for another leader, or campaigns, if the old leader cannot lead the new members.

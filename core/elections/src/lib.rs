@@ -175,6 +175,11 @@ fn leader_fact(elector: &impl Elector) -> (&'static str, String) {
     ("leader", elector.leader().map_or_else(|| "none".into(), |leader| leader.to_string()))
 }
 
+/// The metrics of all elections, and one for each kind of message of this one.
+fn metrics_of<E: Elector>() -> Vec<Metric> {
+    METRICS.iter().copied().chain(E::KINDS.iter().map(|kind| kind.metric)).collect()
+}
+
 /// A kind of message, with the metric that counts it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Kind {
@@ -196,6 +201,11 @@ pub enum Class {
 }
 
 impl Kind {
+    // The messages with which bully and ring detect a failed leader.
+    const HEARTBEAT: Self = Self::new(Class::Heartbeat, "sent_heartbeat", "heartbeats of leaders");
+    const PING: Self = Self::new(Class::Heartbeat, "sent_ping", "pings of followers");
+    const PONG: Self = Self::new(Class::Heartbeat, "sent_pong", "answers to pings");
+
     const fn new(class: Class, name: &'static str, about: &'static str) -> Self {
         Self { metric: Metric::total(name, "", about), class }
     }
@@ -218,6 +228,17 @@ pub fn check_timing(
     }
     if heartbeat >= timeout_min {
         return Err(("heartbeat", format!("must be shorter than timeout_min = {timeout_min}")));
+    }
+    Ok(())
+}
+
+/// Checks that one timeout is longer than another. Each comes with its key.
+fn check_longer(
+    (key, timeout): (&'static str, Duration),
+    (shorter_key, shorter): (&str, Duration),
+) -> Result<(), (&'static str, String)> {
+    if timeout <= shorter {
+        return Err((key, format!("must be longer than {shorter_key} = {shorter}")));
     }
     Ok(())
 }

@@ -26,13 +26,12 @@ mod subject;
 #[cfg(test)]
 mod tests;
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use seedbed_contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time, Wire};
 use serde::{Deserialize, Serialize};
 
-use super::detection::LeaderWatch;
+use super::detection::{LeaderWatch, Watch};
 use super::{Command, Notice, Reply, Voters};
 
 pub use super::detection::Detection;
@@ -148,18 +147,6 @@ impl Bully {
         }
     }
 
-    fn become_leader(&mut self, cx: &mut Context<'_, Self>) {
-        self.phase = Phase::Leading;
-        self.leader = Some(cx.me);
-        cx.cancel(Timer::Patience);
-        self.set_beat(Detection::Heartbeat, cx);
-        cx.notify(Notice::Leading { term: 0 });
-        let me = cx.me;
-        for member in self.voters.others(me).filter(|&voter| voter < me).chain(self.voters.learners()) {
-            cx.send(member, Message::Coordinator);
-        }
-    }
-
     fn on_election(&mut self, from: NodeId, cx: &mut Context<'_, Self>) {
         if from > cx.me || !self.voters.contains(cx.me) {
             return;
@@ -214,9 +201,13 @@ impl LeaderWatch for Bully {
     const PATIENCE: Timer = Timer::Patience;
     const BEAT: Timer = Timer::Heartbeat;
 
-    fn detection(&self) -> (Detection, Duration, Range<Duration>) {
-        let parameters = &self.config.parameters;
-        (parameters.detection, parameters.heartbeat, parameters.timeout_min..parameters.timeout_max)
+    fn watch(&self) -> Watch {
+        let Parameters { detection, heartbeat, timeout_min, timeout_max, .. } = self.config.parameters;
+        Watch { detection, period: heartbeat, timeout: timeout_min..timeout_max }
+    }
+
+    fn gap(&self) -> Duration {
+        self.config.campaign_gap()
     }
 
     fn voters(&self) -> &Voters {
@@ -227,6 +218,10 @@ impl LeaderWatch for Bully {
         (self.phase, self.leader) = (Phase::Following, leader);
     }
 
+    fn set_leading(&mut self, me: NodeId) {
+        (self.phase, self.leader) = (Phase::Leading, Some(me));
+    }
+
     fn forget_leader(&mut self) {
         self.leader = None;
     }
@@ -235,13 +230,16 @@ impl LeaderWatch for Bully {
         self.phase == Phase::Following
     }
 
-    fn campaign(&mut self, cx: &mut Context<'_, Self>) -> bool {
-        if !self.voters.contains(cx.me) {
-            return false;
+    /// Tells all lower voters and all learners.
+    fn announce(&mut self, cx: &mut Context<'_, Self>) {
+        let me = cx.me;
+        for member in self.voters.others(me).filter(|&voter| voter < me).chain(self.voters.learners()) {
+            cx.send(member, Message::Coordinator);
         }
-        let rest = self.begun.map_or(Duration::ZERO, |last| self.config.campaign_gap() - cx.now.since(last));
-        if !rest.is_zero() {
-            cx.set(Timer::Patience, rest);
+    }
+
+    fn campaign(&mut self, cx: &mut Context<'_, Self>) -> bool {
+        if !self.voters.contains(cx.me) || !self.may_begin_again(self.begun, cx) {
             return false;
         }
         self.begun = Some(cx.now);

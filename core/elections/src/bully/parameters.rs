@@ -6,7 +6,7 @@ use seedbed_contract::settings;
 use seedbed_contract::{Duration, NodeId};
 
 use super::Detection;
-use crate::{LONGEST, SHORTEST, check_timing};
+use crate::{LONGEST, SHORTEST, check_longer, check_timing};
 
 settings! {
     /// Parameters of a bully election.
@@ -31,10 +31,10 @@ settings! {
 
 impl Parameters {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
-        if self.coordinator_timeout <= self.answer_timeout {
-            let shortest = self.answer_timeout;
-            return Err(("coordinator_timeout", format!("must be longer than answer_timeout = {shortest}")));
-        }
+        check_longer(
+            ("coordinator_timeout", self.coordinator_timeout),
+            ("answer_timeout", self.answer_timeout),
+        )?;
         check_timing(self.heartbeat, self.timeout_min, self.timeout_max)
     }
 }

@@ -4,8 +4,8 @@ use seedbed_contract::{Answer, Check, Dice, Duration, Metric, NodeId, Subject, T
 
 use super::{Bully, Config, Message, Parameters, Phase};
 use crate::{
-    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, METRICS, PROMISES, ROLES, Reply,
-    leader_fact,
+    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, leader_fact,
+    metrics_of,
 };
 
 impl Subject for Bully {
@@ -20,7 +20,7 @@ impl Subject for Bully {
     }
 
     fn metrics() -> Vec<Metric> {
-        METRICS.iter().copied().chain(Self::KINDS.iter().map(|kind| kind.metric)).collect()
+        metrics_of::<Self>()
     }
 
     fn checks() -> Vec<Check> {
@@ -66,9 +66,9 @@ impl Elector for Bully {
         Kind::new(Class::Ask, "sent_election", "requests to higher nodes"),
         Kind::new(Class::Answer, "sent_answer", "answers of higher nodes"),
         Kind::new(Class::Ask, "sent_coordinator", "announcements of a leader"),
-        Kind::new(Class::Heartbeat, "sent_heartbeat", "heartbeats of leaders"),
-        Kind::new(Class::Heartbeat, "sent_ping", "pings of followers"),
-        Kind::new(Class::Heartbeat, "sent_pong", "answers to pings"),
+        Kind::HEARTBEAT,
+        Kind::PING,
+        Kind::PONG,
     ];
 
     fn kind(message: &Message) -> usize {

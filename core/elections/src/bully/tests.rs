@@ -198,3 +198,11 @@ proptest! {
         testing::survives::<Bully>(Config::new(&parameters, nodes).unwrap(), inputs)?;
     }
 }
+
+#[test]
+fn the_wait_for_a_victory_must_be_longer_than_that_for_an_answer() {
+    let timeout = Parameters::default().answer_timeout;
+    let parameters = Parameters { coordinator_timeout: timeout, ..Parameters::default() };
+    let problem = Config::new(&parameters, 3).unwrap_err();
+    assert_eq!(problem, format!("coordinator_timeout must be longer than answer_timeout = {timeout}"));
+}

@@ -4,8 +4,8 @@ use seedbed_contract::{Answer, Check, Dice, Duration, Metric, NodeId, Subject, T
 
 use super::{Config, Message, Parameters, Raft, Role};
 use crate::{
-    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, METRICS, PROMISES, ROLES, Reply,
-    TERM_PROMISES, leader_fact,
+    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, TERM_PROMISES,
+    leader_fact, metrics_of,
 };
 
 impl Subject for Raft {
@@ -20,7 +20,7 @@ impl Subject for Raft {
     }
 
     fn metrics() -> Vec<Metric> {
-        METRICS.iter().copied().chain(Self::KINDS.iter().map(|kind| kind.metric)).collect()
+        metrics_of::<Self>()
     }
 
     fn checks() -> Vec<Check> {

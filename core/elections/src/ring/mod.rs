@@ -26,14 +26,13 @@ mod subject;
 #[cfg(test)]
 mod tests;
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time, Wire};
 use serde::{Deserialize, Serialize};
 
-use super::detection::LeaderWatch;
+use super::detection::{LeaderWatch, Watch};
 use super::{Command, Notice, Reply, Voters};
 
 pub use super::detection::Detection;
@@ -222,13 +221,7 @@ impl Ring {
 
     /// Whether the node may start another tour of this kind now. If not, sets the timer to when it may.
     fn may_begin(&self, leg: Leg, cx: &mut Context<'_, Self>) -> bool {
-        let Some(&last) = self.begun.get(&leg) else { return true };
-        let rest = self.config.campaign_gap() - cx.now.since(last);
-        if rest.is_zero() {
-            return true;
-        }
-        cx.set(Timer::Patience, rest);
-        false
+        self.may_begin_again(self.begun.get(&leg).copied(), cx)
     }
 
     fn begin(&mut self, leg: Leg, cx: &mut Context<'_, Self>) -> Tour {
@@ -261,7 +254,9 @@ impl Ring {
             }
             Leg::Election => match self.phase {
                 Phase::Leading => self.announce(cx),
-                Phase::Following => drop(self.campaign(cx)),
+                Phase::Following => {
+                    self.campaign(cx);
+                }
                 Phase::TakingPart | Phase::Touring(_) => {}
             },
             Leg::Elected => self.on_elected(token, cx),
@@ -299,23 +294,6 @@ impl Ring {
             _ if token.owner > cx.me => self.follow(token.owner, cx),
             Phase::Leading => self.announce(cx),
             _ => self.object(cx),
-        }
-    }
-
-    fn become_leader(&mut self, cx: &mut Context<'_, Self>) {
-        self.phase = Phase::Leading;
-        self.leader = Some(cx.me);
-        cx.cancel(Timer::Patience);
-        self.set_beat(Detection::Heartbeat, cx);
-        cx.notify(Notice::Leading { term: 0 });
-        self.announce(cx);
-    }
-
-    /// Announces that this node leads, now or as soon as it may again.
-    fn announce(&mut self, cx: &mut Context<'_, Self>) {
-        if self.may_begin(Leg::Elected, cx) {
-            let tour = self.begin(Leg::Elected, cx);
-            self.pass_on(Token { leg: Leg::Elected, owner: cx.me, tour }, cx);
         }
     }
 
@@ -399,9 +377,13 @@ impl LeaderWatch for Ring {
     const PATIENCE: Timer = Timer::Patience;
     const BEAT: Timer = Timer::Heartbeat;
 
-    fn detection(&self) -> (Detection, Duration, Range<Duration>) {
-        let parameters = &self.config.parameters;
-        (parameters.detection, parameters.heartbeat, parameters.timeout_min..parameters.timeout_max)
+    fn watch(&self) -> Watch {
+        let Parameters { detection, heartbeat, timeout_min, timeout_max, .. } = self.config.parameters;
+        Watch { detection, period: heartbeat, timeout: timeout_min..timeout_max }
+    }
+
+    fn gap(&self) -> Duration {
+        self.config.campaign_gap()
     }
 
     fn voters(&self) -> &Voters {
@@ -410,6 +392,10 @@ impl LeaderWatch for Ring {
 
     fn set_follower(&mut self, leader: Option<NodeId>) {
         (self.phase, self.leader) = (Phase::Following, leader);
+    }
+
+    fn set_leading(&mut self, me: NodeId) {
+        (self.phase, self.leader) = (Phase::Leading, Some(me));
     }
 
     fn forget_leader(&mut self) {
@@ -422,6 +408,14 @@ impl LeaderWatch for Ring {
 
     fn is_free(&self) -> bool {
         matches!(self.phase, Phase::Following | Phase::TakingPart)
+    }
+
+    /// Announces that this node leads, now or as soon as it may again.
+    fn announce(&mut self, cx: &mut Context<'_, Self>) {
+        if self.may_begin(Leg::Elected, cx) {
+            let tour = self.begin(Leg::Elected, cx);
+            self.pass_on(Token { leg: Leg::Elected, owner: cx.me, tour }, cx);
+        }
     }
 
     /// Sends its own id on a tour, now or as soon as it may again. Returns whether it has sent it now.

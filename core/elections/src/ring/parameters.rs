@@ -7,7 +7,7 @@ use seedbed_contract::settings;
 use seedbed_contract::{Dice, Duration, Keys, Life, NodeId};
 
 use super::Detection;
-use crate::{LONGEST, SHORTEST, check_timing};
+use crate::{LONGEST, SHORTEST, check_longer, check_timing};
 
 settings! {
     /// Parameters of a ring election.
@@ -53,10 +53,7 @@ choice! {
 
 impl Parameters {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
-        if self.election_timeout <= self.hop_timeout {
-            let shortest = self.hop_timeout;
-            return Err(("election_timeout", format!("must be longer than hop_timeout = {shortest}")));
-        }
+        check_longer(("election_timeout", self.election_timeout), ("hop_timeout", self.hop_timeout))?;
         check_timing(self.heartbeat, self.timeout_min, self.timeout_max)
     }
 }

@@ -4,8 +4,8 @@ use seedbed_contract::{Answer, Check, Dice, Duration, Metric, NodeId, Subject, T
 
 use super::{Config, Leg, Message, Parameters, Phase, Ring};
 use crate::{
-    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, METRICS, PROMISES, ROLES, Reply,
-    leader_fact,
+    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, leader_fact,
+    metrics_of,
 };
 
 impl Subject for Ring {
@@ -24,7 +24,7 @@ impl Subject for Ring {
     }
 
     fn metrics() -> Vec<Metric> {
-        METRICS.iter().copied().chain(Self::KINDS.iter().map(|kind| kind.metric)).collect()
+        metrics_of::<Self>()
     }
 
     fn checks() -> Vec<Check> {
@@ -69,9 +69,9 @@ impl Elector for Ring {
         Kind::new(Class::Ask, "sent_election", "ids of candidates, counted at each hop"),
         Kind::new(Class::Ask, "sent_elected", "announcements of a leader, counted at each hop"),
         Kind::new(Class::Answer, "sent_ack", "acknowledgements of hops"),
-        Kind::new(Class::Heartbeat, "sent_heartbeat", "heartbeats of leaders"),
-        Kind::new(Class::Heartbeat, "sent_ping", "pings of followers"),
-        Kind::new(Class::Heartbeat, "sent_pong", "answers to pings"),
+        Kind::HEARTBEAT,
+        Kind::PING,
+        Kind::PONG,
     ];
 
     fn kind(message: &Message) -> usize {

@@ -124,7 +124,9 @@ impl Protocol for Swim {
                 cx.set_within(Timer::Period, Duration::ZERO..self.config.parameters.interval);
             }
             Input::Message { from, message, .. } if from != cx.me && self.members.contains(from) => {
-                message.news.into_iter().for_each(|news| self.hear(news, cx));
+                for news in message.news {
+                    self.hear(news, cx);
+                }
                 self.receive(from, message.body, cx);
             }
             Input::Timer { timer } => self.on_timer(timer, cx),

@@ -270,7 +270,9 @@ impl SwimProbe {
         let worst = self.worst_opinion(node);
         let (is_suspected, is_found) = (worst != Standing::Alive, worst == Standing::Dead);
         self.crashes.insert(node, Crash { at: view.now(), is_suspected, is_found, unaware, deadlines });
-        changed.into_iter().chain([node]).for_each(|node| self.look(node, view, findings));
+        for node in changed.into_iter().chain([node]) {
+            self.look(node, view, findings);
+        }
     }
 
     /// What the live node with the worst opinion of this one thinks of it.

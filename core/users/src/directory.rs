@@ -82,7 +82,9 @@ impl Directory {
             (Change::Add(_), Some(_)) => return Err(AccessError::Exists),
             (_, None) => return Err(AccessError::NoUser),
             (Change::Remove, Some(user)) => {
-                user.keys.iter().for_each(|key| drop(self.owners.remove(&key.id)));
+                for key in &user.keys {
+                    self.owners.remove(&key.id);
+                }
                 self.users.remove(name);
             }
             (Change::Grant(grant), Some(user)) => add_grant(user, grant)?,

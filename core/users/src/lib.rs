@@ -1,7 +1,7 @@
 //! The protocol `access`: the users of a cloud, their grants and their keys, on a replicated log.
 //!
 //! The log holds no secrets. The secret of a key is a keyed hash of its id under the secret of the members, so every node can
-//! compute it again, as signatures in the style of AWS need it.
+//! compute it again.
 
 mod directory;
 mod load;
@@ -83,7 +83,7 @@ pub enum Answer {
     KeyAdded(u64),
     /// A user.
     User(Box<User>),
-    /// A page of users, and the first name of the next page.
+    /// A page of users. The fields are the users, and the first name of the next page if there is one.
     Users(Vec<User>, Option<String>),
     /// A key.
     Key(Box<Credential>),

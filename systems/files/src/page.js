@@ -52,7 +52,6 @@ async function filesView(place, service) {
     }, "No files here."),
     pager(place, next),
     ...(health ? healthOf(health) : []),
-    note("The S3 protocol is not available yet."),
   ];
 }
 

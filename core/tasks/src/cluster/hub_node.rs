@@ -228,7 +228,7 @@ impl HubNode {
     fn convert(&mut self, hub: ReplicatedHub, cx: &mut Cx<'_>) {
         self.is_converting = true;
         let now = hub.hub().now();
-        self.with_log(|log, cx| log.found(hub, now, cx), cx);
+        self.with_log(|log, cx| log.bootstrap(hub, now, cx), cx);
         cx.checkpoint(vec![Record::Converted]);
     }
 

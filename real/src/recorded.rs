@@ -13,7 +13,7 @@ use seedbed_runner::run::{Options, Past};
 use seedbed_runner::scenario::{NODES_MAX, PastSpec, Scenario};
 use seedbed_runtime::recording::{About, Recorded, Recordings, Step, Timeline};
 use seedbed_sim::fault::Schedule;
-use seedbed_sim::{RecordedLife, Replaying, Services, Setup, Watch, World};
+use seedbed_sim::{JobRunner, RecordedLife, Replaying, Setup, Watch, World};
 
 /// The most nodes that are replayed together: each has a file open.
 pub(crate) const RECORDED_NODES_MAX: u32 = 500;
@@ -155,7 +155,7 @@ fn or_panic<T>(replayed: Result<Result<T, String>, String>) -> Result<T, String>
 pub(crate) fn listen<P: Subject>(recordings: &Recordings, listener: &mut dyn Listener) -> Result<(), String> {
     let (mut timeline, (config, _)) = (open::<P>(recordings)?, configured::<P>(&recordings.about, None)?);
     let setup = Setup { nodes: recordings.nodes(), ..Setup::default() };
-    let mut replaying = Replaying::new(World::new(Arc::new(config), setup, Services::none()));
+    let mut replaying = Replaying::new(World::new(Arc::new(config), setup, JobRunner::none()));
     or_panic(caught(|| replay(&mut timeline, &mut replaying, (Time::MAX, None), &mut Relay(listener))))
         .map(drop)
 }

@@ -34,5 +34,6 @@ pub use seedbed_contract::distribution;
 pub use seedbed_contract::table;
 pub use watch::{Down, Drop, Watch};
 pub use world::{
-    CrashPoint, MODEL_VERSION, Perform, RecordedLife, Replaying, Services, Setup, Tally, Usage, World,
+    CrashPoint, JobRunner, MODEL_VERSION, Perform, RecordedLife, Replaying, Services, Setup, Tally, Usage,
+    World,
 };

@@ -9,7 +9,7 @@ use crate::watch::Watch;
 impl<P: Protocol> World<P> {
     /// A job comes to the CPU.
     pub(super) fn run_job(&mut self, node: NodeId, job: P::Job) {
-        let cost = (self.services.cost)(&self.config, &job);
+        let cost = (self.job_runner.cost)(&self.config, &job);
         if !cost.is_zero() {
             self.usage.note_cpu();
         }
@@ -54,7 +54,7 @@ impl<P: Protocol> World<P> {
     }
 
     pub(super) fn ran(&mut self, node: NodeId, job: P::Job, watch: &mut impl Watch<P>) {
-        let perform = self.services.perform;
+        let perform = self.job_runner.perform;
         let config = self.config.clone();
         let disk = self.rare(node).disk.get_or_insert_default();
         if let Some(outcome) = perform(&config, &job, disk) {

@@ -80,26 +80,29 @@ pub struct Setup {
 
 /// The functions that do the jobs of a protocol.
 #[derive(Debug)]
-pub struct Services<P: Protocol> {
+pub struct JobRunner<P: Protocol> {
     /// Returns the CPU time of a job on a core of speed 1.
     pub cost: fn(&P::Config, &P::Job) -> Duration,
     /// Does a job and returns its outcome.
     pub perform: Perform<P>,
 }
 
+/// The older name of [`JobRunner`].
+pub type Services<P> = JobRunner<P>;
+
 /// A function that does a job and returns its outcome, or `None` if the job fails. It can read the blobs of
 /// the node.
 pub type Perform<P> =
     fn(&<P as Protocol>::Config, &<P as Protocol>::Job, &dyn Store) -> Option<<P as Protocol>::Outcome>;
 
-impl<P: Protocol> Clone for Services<P> {
+impl<P: Protocol> Clone for JobRunner<P> {
     fn clone(&self) -> Self {
         *self
     }
 }
-impl<P: Protocol> Copy for Services<P> {}
+impl<P: Protocol> Copy for JobRunner<P> {}
 
-impl<P: Protocol> Services<P> {
+impl<P: Protocol> JobRunner<P> {
     /// For protocols without jobs. Every job fails.
     #[must_use]
     pub fn none() -> Self {
@@ -107,7 +110,7 @@ impl<P: Protocol> Services<P> {
     }
 }
 
-impl<P: Subject> Services<P> {
+impl<P: Subject> JobRunner<P> {
     /// Uses the protocol's own functions [`Subject::cost`] and [`Subject::perform`].
     #[must_use]
     pub fn registered() -> Self {
@@ -123,7 +126,7 @@ pub struct World<P: Protocol> {
     config: Arc<P::Config>,
     /// If the world has a recorded past: what each node gets when it starts again.
     deployed: Vec<(Arc<P::Config>, Option<Members>)>,
-    services: Services<P>,
+    job_runner: JobRunner<P>,
     setup: Arc<Setup>,
     keys: Keys,
     now: u64,
@@ -177,7 +180,7 @@ impl<P: Protocol> World<P> {
     /// # Panics
     /// If the setup has no nodes, or 2^31 or more.
     #[must_use]
-    pub fn new(config: Arc<P::Config>, setup: Setup, services: Services<P>) -> Self {
+    pub fn new(config: Arc<P::Config>, setup: Setup, job_runner: JobRunner<P>) -> Self {
         assert!((1..1 << 31).contains(&setup.nodes), "a world has 1 to 2^31 nodes");
         let keys = Keys::from_seed(setup.seed);
         let modes = Modes {
@@ -204,7 +207,7 @@ impl<P: Protocol> World<P> {
             setup: Arc::new(setup),
             config,
             deployed: Vec::new(),
-            services,
+            job_runner,
             keys,
             now: 0,
             queue: Queue::new(),

@@ -12,7 +12,7 @@ impl<P: Protocol> Clone for World<P> {
         Self {
             config: self.config.clone(),
             deployed: self.deployed.clone(),
-            services: self.services,
+            job_runner: self.job_runner,
             setup: self.setup.clone(),
             keys: self.keys.clone(),
             now: self.now,

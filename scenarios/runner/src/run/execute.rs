@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedbed_contract::{Duration, Findings, Observation, Subject, Time};
 use seedbed_sim::fault::{Action, Schedule, Timed};
-use seedbed_sim::{Loss, Services, Setup, Watch, World};
+use seedbed_sim::{JobRunner, Loss, Setup, Watch, World};
 
 use super::agenda::Agenda;
 use super::clients::Clients;
@@ -146,7 +146,7 @@ impl<P: Subject> PreparedRun<P> {
         let mut setup = Setup { seed, is_audit: options.audit, ..plan.setup.clone() };
         setup.is_wire |= is_wire;
         script.message.iter().for_each(|message| setup.network.script(message.rule()));
-        let mut world = World::new(self.config_of(seed), setup, Services::registered());
+        let mut world = World::new(self.config_of(seed), setup, JobRunner::registered());
         let mut faults = match options.faults.take() {
             Some(list) => Schedule::concrete(list),
             None => Schedule::new(

@@ -31,7 +31,7 @@ pub struct LifeHandle {
     task: Arc<OnceLock<AbortHandle>>,
 }
 
-/// Derived, it would ask the protocol for it.
+/// This is written by hand, because a derive would require `P: Clone`.
 impl<P: Protocol> Clone for Handle<P> {
     fn clone(&self) -> Self {
         Self {

@@ -28,7 +28,7 @@ pub struct Resources<P: Subject> {
     pub schemas: fn() -> Schemas,
 }
 
-/// Derived, it would ask the protocol for it.
+/// This is written by hand, because a derive would require `P: Clone`.
 impl<P: Subject> Clone for Resources<P> {
     fn clone(&self) -> Self {
         *self
@@ -77,7 +77,7 @@ struct Inner<P: Subject> {
     app: AppState,
 }
 
-/// Derived, it would ask the protocol for it.
+/// This is written by hand, because a derive would require `P: Clone`.
 impl<P: Subject> Clone for ApiState<P> {
     fn clone(&self) -> Self {
         Self(Arc::clone(&self.0))

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Write;
 use std::ops::Range;
 
-use super::trace::{EVENTS_MAX, FORMAT, Trace};
+use super::event::Sort;
+use super::trace::{EVENTS_MAX, FORMAT, Gist, Trace};
 use crate::hunt::Case;
 use crate::run::trial::Listener;
 
@@ -101,20 +102,24 @@ fn node_by_node(a: &Trace, b: &Trace) -> Result<(usize, Option<(usize, usize)>),
             "compare recordings with a scenario or with other recordings, not with a saved trace".into()
         );
     }
-    let mut others: BTreeMap<u32, VecDeque<(usize, u32)>> = BTreeMap::new();
-    for (number, (node, gist)) in b.gists.iter().enumerate().filter_map(|(number, it)| Some((number, (*it)?)))
-    {
-        others.entry(node).or_default().push_back((number, gist));
+    let mut of_nodes_in_b: BTreeMap<usize, VecDeque<(usize, Gist)>> = BTreeMap::new();
+    for (in_b, gist) in numbered_gists(b) {
+        of_nodes_in_b.entry(gist.node).or_default().push_back((in_b, gist));
     }
     let mut equal = 0;
-    for (number, (node, gist)) in a.gists.iter().enumerate().filter_map(|(number, it)| Some((number, (*it)?)))
-    {
-        match others.get_mut(&node).and_then(VecDeque::pop_front) {
-            Some((other, its)) if its != gist => return Ok((equal, Some((number, other)))),
-            same => equal += usize::from(same.is_some()),
+    for (in_a, gist) in numbered_gists(a) {
+        match of_nodes_in_b.get_mut(&gist.node).and_then(VecDeque::pop_front) {
+            Some((in_b, other)) if other.hash != gist.hash => return Ok((equal, Some((in_a, in_b)))),
+            Some(_) => equal += 1,
+            None => {}
         }
     }
     Ok((equal, None))
+}
+
+/// The gists of a run, each with the number of its event.
+fn numbered_gists(trace: &Trace) -> impl Iterator<Item = (usize, Gist)> {
+    trace.gists.iter().enumerate().filter_map(|(number, gist)| Some((number, (*gist)?)))
 }
 
 /// Returns the event's node, and its state after a step.
@@ -140,5 +145,5 @@ fn describe<'a>(
     let state: BTreeMap<_, _> =
         events.iter().filter(|it| it.node == event.node).flat_map(|it| &it.changes).collect();
     let state = state.into_iter().filter_map(|(path, value)| Some((path.as_str(), value.as_deref()?)));
-    (event.sort != "fault").then(|| (event.node, state.collect()))
+    (event.sort != Sort::Fault).then(|| (event.node, state.collect()))
 }

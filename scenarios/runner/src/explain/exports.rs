@@ -6,7 +6,8 @@ use std::fmt::Write;
 use seedbed_contract::Time;
 use serde_json::json;
 
-use super::trace::{Event, Trace, cut};
+use super::event::{Event, Sort};
+use super::trace::{Trace, cut};
 
 /// Mermaid refuses more than 50,000 characters.
 const MERMAID_LINES: usize = 100;
@@ -42,12 +43,13 @@ impl Trace {
             let _ = writeln!(text, "    participant n{node} as {name}");
         }
         let all = format!("    Note over n0,n{}:", self.nodes.len() - 1);
-        let shown: Vec<_> = self.events.iter().filter(|it| it.is_cause && it.sort != "input").collect();
+        let shown: Vec<_> =
+            self.events.iter().filter(|it| it.is_cause && it.sort != Sort::OtherInput).collect();
         let (earlier, shown) = shown.split_at(shown.len().saturating_sub(MERMAID_LINES));
         if !earlier.is_empty() {
             let _ = writeln!(text, "{all} of earlier events, only the last faults are shown");
         }
-        let faults: Vec<_> = earlier.iter().filter(|it| it.sort == "fault").rev().take(10).collect();
+        let faults: Vec<_> = earlier.iter().filter(|it| it.sort == Sort::Fault).rev().take(10).collect();
         for Event { at, node, from, sort, text: said, .. } in faults.into_iter().rev().chain(shown) {
             let _ = match from {
                 Some(from) => writeln!(text, "    n{from}->>n{node}: {}", plain(said)),

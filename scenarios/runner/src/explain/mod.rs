@@ -1,6 +1,7 @@
 //! Shows why a run fails. The manual is `docs/simulate/explaining.md`.
 
 mod diverge;
+mod event;
 mod exports;
 mod trace;
 mod why;

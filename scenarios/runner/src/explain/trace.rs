@@ -1,7 +1,6 @@
 //! The steps and faults of a run, each message joined with its sending.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::fmt;
 use std::ops::Range;
 
 use seedbed_contract::{Life, NodeId, Time};
@@ -9,8 +8,9 @@ use seedbed_sim::Digest;
 use seedbed_sim::fault::{Action, end_of};
 use serde::{Deserialize, Serialize};
 
+use super::event::{Event, Sort};
 use crate::hunt::{Case, Failure};
-use crate::run::trial::{Happening, Listener, Stepped};
+use crate::run::trial::{Happening, Listener, StepEffect, Stepped};
 
 /// A trace holds so many events in full: the last ones.
 pub const EVENTS_MAX: usize = 10_000;
@@ -31,38 +31,20 @@ pub struct Trace {
     is_recorded: bool,
     /// A hash of each event of the whole run, with the state after it.
     pub(super) marks: Vec<u32>,
-    /// The node of each event, and a hash of what does not depend on the engine: no times, and no state.
+    /// The gist of each event of the whole run. An event that the engines need not have in common has none.
     #[serde(skip)]
-    pub(super) gists: Vec<Option<(u32, u32)>>,
+    pub(super) gists: Vec<Option<Gist>>,
     /// So many events came before `events`.
     pub(super) first: usize,
     pub(super) events: Vec<Event>,
 }
 
-#[derive(Clone, Debug, Default, Deserialize, Serialize)]
-pub(super) struct Event {
-    /// In nanoseconds.
-    pub(super) at: u64,
+/// What an event has in common on all engines.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Gist {
     pub(super) node: usize,
-    pub(super) sort: String,
-    pub(super) text: String,
-    pub(super) role: String,
-    /// The node that sent this message.
-    pub(super) from: Option<usize>,
-    /// The event that sent this message, or that began the fault which ends here.
-    pub(super) origin: Option<usize>,
-    pub(super) effects: Vec<String>,
-    /// New values in the node's state, by their paths. `None`: the value is gone.
-    pub(super) changes: BTreeMap<String, Option<String>>,
-    /// Whether it happened before the violation, in Lamport's sense.
-    pub(super) is_cause: bool,
-}
-
-impl fmt::Display for Event {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let from = self.from.map_or_else(String::new, |from| format!(" from n{from}"));
-        write!(f, "{} n{} {}{from}: {}", Time(self.at), self.node, self.sort, self.text)
-    }
+    /// A hash of the sender, the input and the effects. It leaves out times and states.
+    pub(super) hash: u32,
 }
 
 pub(super) fn cut(mut text: String, max: usize) -> String {
@@ -73,25 +55,54 @@ pub(super) fn cut(mut text: String, max: usize) -> String {
     text
 }
 
+/// What the tracer knows of a node.
 #[derive(Default)]
 struct Node {
     life: u16,
     is_down: bool,
     state: BTreeMap<String, String>,
-    /// Effects that wait for the disk, with their events.
-    unsent: VecDeque<(String, usize)>,
+    /// The messages of its steps that have not left yet, oldest first. They may wait for the disk.
+    unsent: VecDeque<Unsent>,
 }
 
+/// A message between its step and its leaving. It gets its ordinal only when it leaves.
+struct Unsent {
+    to: NodeId,
+    message: String,
+    /// The index of the step among the recorded events.
+    origin: usize,
+}
+
+/// What tells a message from all others of a run.
+#[derive(Eq, Ord, PartialEq, PartialOrd)]
+struct MessageId {
+    from: NodeId,
+    life: u16,
+    ordinal: u64,
+}
+
+/// A fault that has not ended yet.
+struct LastingFault {
+    /// The action that will end it.
+    end: Action,
+    /// The index of its beginning among the recorded events.
+    origin: usize,
+}
+
+/// Listens to a run, and builds its trace.
 #[derive(Default)]
 struct Tracer {
+    /// The numbers of the events that it records in full.
     window: Range<usize>,
     trace: Trace,
+    /// The step that has begun and not ended.
     step: Option<Event>,
     nodes: BTreeMap<NodeId, Node>,
-    sent: BTreeMap<(NodeId, u16, u64), usize>,
+    /// The index of the recorded event that sent each message.
+    sent: BTreeMap<MessageId, usize>,
+    /// The sender's life and the ordinal of the message that arrives next.
     arriving: Option<(Life, u64)>,
-    /// The actions that will end faults, with the events that began those.
-    ends: Vec<(Action, usize)>,
+    lasting: Vec<LastingFault>,
     /// The time and the node of the last event.
     last: (u64, usize),
     /// A message that has left since then, because a sync has ended.
@@ -103,41 +114,58 @@ impl Tracer {
         self.window.contains(&self.trace.marks.len())
     }
 
-    fn push(&mut self, event: Event, state: u64) {
-        (self.last, self.released) = ((event.at, event.node), None);
-        let mut digest = Digest::new(state);
-        digest.encode(&(event.at, event.node, event.from, &event.text, &event.effects));
-        // Only real nodes hear of links and members unasked.
-        let is_idle = event.sort == "input" && event.effects.is_empty()
-            || event.sort == "fault" && event.text != "crash";
+    /// Adds an event. `state` is a hash of the node's state after it. The event gets a gist if all engines have it.
+    fn push(&mut self, event: Event, state: u64, is_on_all_engines: bool) {
+        self.last = (event.at, event.node);
+        self.released = None;
+        let mut mark = Digest::new(state);
+        mark.encode(&(event.at, event.node, event.from, &event.text, &event.effects));
         let mut gist = Digest::new(0);
         gist.encode(&(event.from, &event.text, &event.effects));
-        self.trace.gists.push((!is_idle).then_some((event.node as u32, gist.value() as u32)));
+        let gist = Gist { node: event.node, hash: gist.value() as u32 };
+        self.trace.gists.push(is_on_all_engines.then_some(gist));
         if self.is_recording() {
             let effects = event.effects.into_iter().map(|effect| cut(effect, TEXT_MAX)).collect();
             self.trace.events.push(Event { text: cut(event.text, TEXT_MAX), effects, ..event });
         }
-        self.trace.marks.push(digest.value() as u32);
+        self.trace.marks.push(mark.value() as u32);
+    }
+
+    fn push_step(&mut self, event: Event, state: u64) {
+        // Only real nodes hear of links and members unasked.
+        let is_idle = event.sort == Sort::OtherInput && event.effects.is_empty();
+        self.push(event, state, !is_idle);
     }
 
     fn stepped(&mut self, node: NodeId, after: &dyn Stepped) {
         let Some(mut event) = self.step.take() else { return };
-        (event.role, event.effects) = (after.role().into(), after.effects());
+        let effects = after.typed_effects();
+        event.role = after.role().into();
+        event.effects = effects.iter().map(StepEffect::to_string).collect();
+        event.has_notice_or_reply =
+            effects.iter().any(|effect| matches!(effect, StepEffect::Notice(_) | StepEffect::Reply { .. }));
         if self.is_recording() {
             let own = self.nodes.entry(node).or_default();
             let mut old = std::mem::replace(&mut own.state, after.leaves());
             let new = own.state.iter().filter(|(path, value)| old.remove(*path).as_ref() != Some(value));
             event.changes = new.map(|(path, value)| (path.clone(), Some(value.clone()))).collect();
             event.changes.extend(old.into_keys().map(|path| (path, None)));
-            own.unsent.extend(
-                event
-                    .effects
-                    .iter()
-                    .filter(|it| it.starts_with("send"))
-                    .map(|it| (it.clone(), self.trace.events.len())),
-            );
+            for effect in effects {
+                if let StepEffect::Send { to, message, .. } = effect {
+                    own.unsent.push_back(Unsent { to, message, origin: self.trace.events.len() });
+                }
+            }
         }
-        self.push(event, after.digest());
+        self.push_step(event, after.digest());
+    }
+
+    /// Joins a message that leaves with the oldest step that has sent the same text to the same node.
+    fn note_leaving(&mut self, from: NodeId, to: NodeId, ordinal: u64, message: &str) {
+        let own = self.nodes.entry(from).or_default();
+        let place = own.unsent.iter().position(|unsent| unsent.to == to && unsent.message == message);
+        if let Some(unsent) = place.and_then(|place| own.unsent.remove(place)) {
+            self.sent.insert(MessageId { from, life: own.life, ordinal }, unsent.origin);
+        }
     }
 
     fn fault(&mut self, mut event: Event, action: &Action) {
@@ -146,77 +174,80 @@ impl Tracer {
             event.node = from.first().map_or(0, |node| node.0 as usize);
             event.text = format!("{} from {} to {}", event.text, list(from), list(to));
         }
-        if let Some(place) = self.ends.iter().position(|(end, _)| end == action) {
-            event.origin = Some(self.ends.remove(place).1);
+        if let Some(place) = self.lasting.iter().position(|fault| fault.end == *action) {
+            event.origin = Some(self.lasting.remove(place).origin);
         } else if let Some(end) = end_of(action).filter(|_| self.is_recording()) {
-            self.ends.push((end, self.trace.events.len()));
+            self.lasting.push(LastingFault { end, origin: self.trace.events.len() });
             event.role = "lasting".into();
         }
-        self.push(event, 0);
-        // After the mark, which must not depend on the window.
+        // Of all faults, engines are compared only by their crashes.
+        self.push(event, 0, matches!(action, Action::Crash { .. }));
+        // The end of a fault is renamed only now, because its mark must not depend on the window.
         if let [earlier @ .., last] = &mut self.trace.events[..]
-            && let (Some(origin), "fault") = (last.origin, &*last.sort)
+            && last.sort == Sort::Fault
+            && let Some(origin) = last.origin
         {
-            (last.node, last.text) = (earlier[origin].node, format!("end of {}", earlier[origin].text));
+            last.node = earlier[origin].node;
+            last.text = format!("end of {}", earlier[origin].text);
         }
     }
 }
 
 impl Listener for Tracer {
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
-        let event = |sort: &str, text| Event {
-            at: now.0,
-            node: node.0 as usize,
-            sort: sort.into(),
-            text,
-            ..Event::default()
-        };
+        let event = |sort, text| Event { at: now.0, node: node.0 as usize, sort, text, ..Event::default() };
         if let Happening::Sent(to, _, message) = what
             && self.last != (now.0, node.0 as usize)
         {
-            self.released = Some(event("sync", format!("ends, and {message:?} leaves for {to}")));
+            self.released = Some(event(Sort::Sync, format!("ends, and {message:?} leaves for {to}")));
         }
         match what {
             _ if self.trace.marks.len() >= MARKS_MAX => {}
             Happening::Decoded(life, ordinal) => self.arriving = Some((life, ordinal)),
             Happening::Step(sort, from, input) => {
                 let origin = from.zip(self.arriving.take()).and_then(|(from, (life, ordinal))| {
-                    self.sent.get(&(from, life.0 as u16, ordinal)).copied()
+                    self.sent.get(&MessageId { from, life: life.0 as u16, ordinal }).copied()
                 });
                 self.step = Some(Event {
                     from: from.map(|from| from.0 as usize),
                     origin,
-                    ..event(sort, format!("{input:?}"))
+                    ..event(Sort::named(sort), format!("{input:?}"))
                 });
             }
             Happening::Stepped(after) => self.stepped(node, after),
             Happening::Sent(to, ordinal, message) if self.is_recording() => {
-                let (own, ending) = (self.nodes.entry(node).or_default(), format!(" to {to}: {message:?}"));
-                let found = own
-                    .unsent
-                    .iter()
-                    .position(|(effect, _)| effect.ends_with(&ending))
-                    .and_then(|place| own.unsent.remove(place));
-                self.sent.extend(found.map(|(_, origin)| ((node, own.life, ordinal), origin)));
+                self.note_leaving(node, to, ordinal, &format!("{message:?}"));
             }
             Happening::Up(life) => {
-                self.nodes.entry(node).or_default().life = life.0 as u16;
-                if std::mem::take(&mut self.nodes.entry(node).or_default().is_down) {
-                    self.fault(event("fault", "restart".into()), &Action::Restart { node });
+                let own = self.nodes.entry(node).or_default();
+                own.life = life.0 as u16;
+                if own.is_down {
+                    own.is_down = false;
+                    self.fault(event(Sort::Fault, "restart".into()), &Action::Restart { node });
                 }
             }
             // Also the crashes within steps, and nodes that halt.
             Happening::Down => {
                 let own = self.nodes.entry(node).or_default();
-                (own.unsent, own.is_down) = (VecDeque::new(), true);
-                self.fault(event("fault", "crash".into()), &Action::Crash { node, loss: Default::default() });
+                own.unsent.clear();
+                own.is_down = true;
+                self.fault(
+                    event(Sort::Fault, "crash".into()),
+                    &Action::Crash { node, loss: Default::default() },
+                );
             }
             Happening::Fault(action) if !matches!(action, Action::Crash { .. } | Action::Restart { .. }) => {
-                self.fault(event("fault", action.kind().into()), action)
+                self.fault(event(Sort::Fault, action.kind().into()), action)
             }
             _ => {}
         }
     }
+}
+
+/// The nodes that a check names in its message, as `n0`, `n1` and so on. A probe has no other way to name them.
+fn named_nodes(message: &str) -> impl Iterator<Item = usize> {
+    let words = message.split(|c: char| !c.is_alphanumeric());
+    words.filter_map(|word| word.strip_prefix('n')?.parse().ok())
 }
 
 impl Trace {
@@ -237,7 +268,7 @@ impl Trace {
         // A step that has panicked, or a message that has violated a check as it left.
         let is_sudden = ran.failures.first().is_some_and(|failure| !failure.is_late);
         if let Some(last) = tracer.step.take().or(tracer.released.take().filter(|_| is_sudden)) {
-            tracer.push(last, 0);
+            tracer.push_step(last, 0);
         }
         let nodes = (0..cluster.nodes).map(|node| cluster.name(NodeId(node))).collect();
         let mut trace = Self {
@@ -267,29 +298,37 @@ impl Trace {
     /// A check may look at any node. So the causes start from the last event, and from the last notice or reply of each node that
     /// the message names.
     fn mark_causes(&mut self, failure: Option<&Failure>) {
-        let (mut nodes, mut roots) = (BTreeSet::new(), BTreeSet::new());
+        // The walk goes backwards. From a root on, all earlier events of the root's node are causes.
+        let mut roots = BTreeSet::new();
+        let mut reached_nodes = BTreeSet::new();
         match failure {
             Some(failure) if !failure.is_late => {
-                let tells = |event: &Event| {
-                    event.effects.iter().any(|it| it.starts_with("notice") || it.starts_with("reply"))
-                };
-                let words = failure.message.split(|c: char| !c.is_alphanumeric());
-                for node in words.filter_map(|word| word.strip_prefix('n')?.parse::<usize>().ok()) {
-                    match self.events.iter().rposition(|event| event.node == node && tells(event)) {
+                for node in named_nodes(&failure.message) {
+                    match self
+                        .events
+                        .iter()
+                        .rposition(|event| event.node == node && event.has_notice_or_reply)
+                    {
                         Some(index) => roots.insert(index),
-                        None => nodes.insert(node),
+                        None => reached_nodes.insert(node),
                     };
                 }
-                nodes.extend(self.events.last().map(|event| event.node));
+                reached_nodes.extend(self.events.last().map(|event| event.node));
             }
-            _ => nodes.extend(0..self.nodes.len()),
+            _ => reached_nodes.extend(0..self.nodes.len()),
         }
         for (index, event) in self.events.iter_mut().enumerate().rev() {
             if roots.contains(&index) {
-                nodes.insert(event.node);
+                reached_nodes.insert(event.node);
             }
-            event.is_cause = nodes.contains(&event.node) || event.sort == "fault";
-            roots.extend(event.origin.filter(|_| event.is_cause && event.from.is_some()));
+            event.is_cause = reached_nodes.contains(&event.node) || event.sort == Sort::Fault;
+            // The sending of a message that is a cause is a cause, too.
+            if event.is_cause
+                && event.from.is_some()
+                && let Some(sending) = event.origin
+            {
+                roots.insert(sending);
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 //! they are compiled once.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
 
 use seedbed_contract::{
     CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time, View,
@@ -49,7 +49,8 @@ impl From<RunOutcome> for Examined {
 #[derive(Clone, Copy)]
 #[expect(missing_debug_implementations, reason = "it borrows closures")]
 pub enum Happening<'a> {
-    /// A step begins: the sort of its input, the sender if any, and the content.
+    /// A step begins: the sort of its input, the sender if any, and the content. The sort is `message`, `timer` or
+    /// `command`, or `input` for all others.
     Step(&'static str, Option<NodeId>, &'a dyn Debug),
     /// It has ended.
     Stepped(&'a dyn Stepped),
@@ -75,12 +76,84 @@ pub enum Happening<'a> {
     Fault(&'a Action),
 }
 
+/// The sorts of inputs in [`Happening::Step`]. Saved traces hold these names.
+pub(crate) mod input_sort {
+    pub(crate) const MESSAGE: &str = "message";
+    pub(crate) const TIMER: &str = "timer";
+    pub(crate) const COMMAND: &str = "command";
+    pub(crate) const OTHER: &str = "input";
+}
+
+/// An effect of a step, with the protocol's own values as their `Debug` text. `Display` puts it into words.
+///
+/// The marks of a saved trace are hashes of those words, so other words need another format of traces.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub enum StepEffect {
+    /// The node sends a message.
+    Send {
+        /// The receiver.
+        to: NodeId,
+        /// Whether the message waits until earlier writes are synced.
+        is_durable: bool,
+        /// The message.
+        message: String,
+    },
+    /// The node answers a command.
+    Reply {
+        /// Whether the reply waits until earlier writes are synced.
+        is_durable: bool,
+        /// The reply.
+        reply: String,
+    },
+    /// The node reports this notice.
+    Notice(String),
+    /// The node uses a timer, its disk or a job. The text says how.
+    Other(String),
+}
+
+impl StepEffect {
+    fn of<P: Subject>(effect: &EffectOf<P>) -> Self {
+        match effect {
+            Effect::Send { to, durable, message, .. } => {
+                Self::Send { to: *to, is_durable: *durable, message: format!("{message:?}") }
+            }
+            Effect::Reply { durable, reply, .. } => {
+                Self::Reply { is_durable: *durable, reply: format!("{reply:?}") }
+            }
+            Effect::Notify { notice } => Self::Notice(format!("{notice:?}")),
+            Effect::SetTimer { timer, after } => Self::Other(format!("set {timer:?} to {after}")),
+            Effect::CancelTimer { timer } => Self::Other(format!("cancel {timer:?}")),
+            Effect::Persist { record, .. } => Self::Other(format!("write {record:?}")),
+            other => Self::Other(format!("{other:?}")),
+        }
+    }
+}
+
+impl fmt::Display for StepEffect {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let when = |is_durable: &bool| if *is_durable { "" } else { " at once" };
+        match self {
+            Self::Send { to, is_durable, message } => {
+                write!(f, "send{} to {to}: {message}", when(is_durable))
+            }
+            Self::Reply { is_durable, reply } => write!(f, "reply{}: {reply}", when(is_durable)),
+            Self::Notice(notice) => write!(f, "notice: {notice}"),
+            Self::Other(words) => f.write_str(words),
+        }
+    }
+}
+
 /// A node after a step.
 pub trait Stepped {
     /// Its role.
     fn role(&self) -> &'static str;
     /// The effects of the step, in words.
     fn effects(&self) -> Vec<String>;
+    /// The same effects, for a listener that must tell them apart. By default, each is a [`StepEffect::Other`].
+    fn typed_effects(&self) -> Vec<StepEffect> {
+        self.effects().into_iter().map(StepEffect::Other).collect()
+    }
     /// The numbers of effects after which a crash makes a difference, each with whether something is not synced then.
     fn crash_points(&self) -> Vec<(u32, bool)>;
     /// A hash of its state.
@@ -104,33 +177,31 @@ impl Listener for () {
     fn hear(&mut self, _: Time, _: NodeId, _: Happening<'_>) {}
 }
 
-/// The state, the effects, and whether earlier writes are not synced.
-struct After<'a, P: Subject>(&'a P, &'a VecDeque<EffectOf<P>>, bool);
+/// A node of a world, just after a step.
+struct After<'a, P: Subject> {
+    state: &'a P,
+    effects: &'a VecDeque<EffectOf<P>>,
+    /// Whether writes of earlier steps are not synced yet.
+    has_unsynced: bool,
+}
 
 impl<P: Subject> Stepped for After<'_, P> {
     fn role(&self) -> &'static str {
-        self.0.role()
+        self.state.role()
     }
 
     fn effects(&self) -> Vec<String> {
-        let when = |durable: &bool| if *durable { "" } else { " at once" };
-        let words = |effect: &EffectOf<P>| match effect {
-            Effect::Send { to, durable, message, .. } => {
-                format!("send{} to {to}: {message:?}", when(durable))
-            }
-            Effect::Reply { durable, reply, .. } => format!("reply{}: {reply:?}", when(durable)),
-            Effect::SetTimer { timer, after } => format!("set {timer:?} to {after}"),
-            Effect::CancelTimer { timer } => format!("cancel {timer:?}"),
-            Effect::Persist { record, .. } => format!("write {record:?}"),
-            Effect::Notify { notice } => format!("notice: {notice:?}"),
-            other => format!("{other:?}"),
-        };
-        self.1.iter().map(words).collect()
+        self.typed_effects().iter().map(StepEffect::to_string).collect()
+    }
+
+    fn typed_effects(&self) -> Vec<StepEffect> {
+        self.effects.iter().map(StepEffect::of::<P>).collect()
     }
 
     fn crash_points(&self) -> Vec<(u32, bool)> {
-        let (mut points, mut is_unsynced) = (vec![(0, self.2)], self.2);
-        for (effect, count) in self.1.iter().zip(1..) {
+        let mut is_unsynced = self.has_unsynced;
+        let mut points = vec![(0, is_unsynced)];
+        for (effect, count) in self.effects.iter().zip(1..) {
             is_unsynced |= matches!(
                 effect,
                 Effect::Persist { .. } | Effect::Checkpoint { .. } | Effect::StoreBlob { .. }
@@ -145,12 +216,12 @@ impl<P: Subject> Stepped for After<'_, P> {
 
     fn digest(&self) -> u64 {
         let mut digest = Digest::new(0);
-        digest.encode(self.0);
+        digest.encode(self.state);
         digest.value()
     }
 
     fn leaves(&self) -> BTreeMap<String, String> {
-        super::leaves::of(self.0)
+        super::leaves::of(self.state)
     }
 }
 
@@ -181,21 +252,20 @@ pub struct Relay<'a>(pub &'a mut dyn Listener);
 impl<P: Subject> Watch<P> for Relay<'_> {
     fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
         let what = match input {
-            Input::Message { from, message, .. } => Happening::Step("message", Some(*from), message),
-            Input::Timer { timer } => Happening::Step("timer", None, timer),
-            Input::Command { command, .. } => Happening::Step("command", None, command),
-            other => Happening::Step("input", None, other),
+            Input::Message { from, message, .. } => {
+                Happening::Step(input_sort::MESSAGE, Some(*from), message)
+            }
+            Input::Timer { timer } => Happening::Step(input_sort::TIMER, None, timer),
+            Input::Command { command, .. } => Happening::Step(input_sort::COMMAND, None, command),
+            other => Happening::Step(input_sort::OTHER, None, other),
         };
         self.0.hear(world.now(), node, what);
     }
 
     fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
         if let Some(state) = world.state(node) {
-            self.0.hear(
-                world.now(),
-                node,
-                Happening::Stepped(&After(state, effects, world.has_unsynced(node))),
-            );
+            let after = After { state, effects, has_unsynced: world.has_unsynced(node) };
+            self.0.hear(world.now(), node, Happening::Stepped(&after));
         }
     }
 

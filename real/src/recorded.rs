@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use seedbed_contract::settings::{self, Node, Problem, Span, Table, Value};
 use seedbed_contract::{CommandId, Duration, Input, Keys, NodeId, Subject, Time, View};
 use seedbed_runner::format::Document;
-use seedbed_runner::run::driver::{Built, Earlier, Prefix, PreparedRun, Way, caught, written};
+use seedbed_runner::run::driver::{Built, Earlier, Encoding, Prefix, PreparedRun, Way, caught, written};
 use seedbed_runner::run::trial::{Listener, Relay};
 use seedbed_runner::run::{Options, Past};
 use seedbed_runner::scenario::{NODES_MAX, PastSpec, Scenario};
@@ -92,7 +92,8 @@ pub(crate) fn find(spec: &PastSpec, scenario: &Scenario) -> Result<Recordings, P
 fn replay<P: Subject>(
     timeline: &mut Timeline<P>,
     replaying: &mut Replaying<P>,
-    (limit, changes): (Time, Option<&Node>),
+    limit: Time,
+    changes: Option<&Node>,
     watch: &mut dyn Watch<P>,
 ) -> Result<(u64, Earlier), String> {
     // A recording does not say when its node was killed. That was before its next timer ran out.
@@ -121,7 +122,9 @@ fn replay<P: Subject>(
                 replaying.begin(node, RecordedLife { life, keys: Keys::new(key), config, changed }, watch);
             }
             Some((_, node, Recorded::Step(step, input))) => {
-                step.origin.into_iter().for_each(|(life, ordinal)| watch.decoded(life, ordinal));
+                if let Some((life, ordinal)) = step.origin {
+                    watch.decoded(life, ordinal);
+                }
                 if let Input::Command { id, .. } = input {
                     commands.note(id);
                 }
@@ -156,7 +159,7 @@ pub(crate) fn listen<P: Subject>(recordings: &Recordings, listener: &mut dyn Lis
     let (mut timeline, (config, _)) = (open::<P>(recordings)?, configured::<P>(&recordings.about, None)?);
     let setup = Setup { nodes: recordings.nodes(), ..Setup::default() };
     let mut replaying = Replaying::new(World::new(Arc::new(config), setup, JobRunner::none()));
-    or_panic(caught(|| replay(&mut timeline, &mut replaying, (Time::MAX, None), &mut Relay(listener))))
+    or_panic(caught(|| replay(&mut timeline, &mut replaying, Time::MAX, None, &mut Relay(listener))))
         .map(drop)
 }
 
@@ -169,7 +172,7 @@ pub(crate) fn with_past<P: Subject>(
 ) -> Result<PreparedRun<P>, String> {
     let (told, built) = or_panic(caught(|| build(&prepared, recordings, Time::ZERO + at, changes)))?;
     let is_repeated = |seed: &u64| {
-        let mut run = prepared.begin((*seed, false), &mut Options::default(), None);
+        let mut run = prepared.begin(*seed, Encoding::AsConfigured, &mut Options::default(), None);
         run.start(&mut None);
         run.until(told.at, &mut None);
         run.world.has_nodes_of(&built.world)
@@ -198,11 +201,15 @@ fn build<P: Subject>(
         let length = Duration::from_millis(timeline.end.since(Time::ZERO).as_millis());
         return Err(format!("the recordings last {length}: choose a moment above 0s and up to that"));
     }
-    let run =
-        prepared.begin((0, false), &mut Options { faults: Some(Vec::new()), ..Options::default() }, None);
+    let run = prepared.begin(
+        0,
+        Encoding::AsConfigured,
+        &mut Options { faults: Some(Vec::new()), ..Options::default() },
+        None,
+    );
     let (mut replaying, mut observer) = (Replaying::new(run.world), run.observer);
     (observer.clients, observer.is_in_past) = (None, true);
-    let (steps, mut commands) = replay(&mut timeline, &mut replaying, (at, Some(changes)), &mut observer)?;
+    let (steps, mut commands) = replay(&mut timeline, &mut replaying, at, Some(changes), &mut observer)?;
     (observer.is_in_past, commands.is_simulated) = (false, recordings.about.simulated().is_some());
     let first = std::mem::take(&mut observer.findings.violations).into_iter().next();
     observer.findings.violated.clear();

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use seedbed_contract::{CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time};
-use seedbed_runner::run::driver::PreparedRun;
+use seedbed_runner::run::driver::{Encoding, PreparedRun};
 use seedbed_runner::run::{Engine, Options, RunOutcome, Scratch};
 use seedbed_runtime::host::Services;
 use seedbed_runtime::host::{Moment, Watch as Records};
@@ -43,9 +43,12 @@ pub(crate) fn record<P: Subject>(
     let about = about.seeded(Some(seed), of_nodes);
     let mut watch = Recording { folder, about, key, lives, origin: None, meters: Vec::new(), error: None };
     // Only encoded messages carry their addresses.
-    let outcome =
-        prepared.execute((seed, true), Options::default(), None, Some(&mut watch), &Arc::default()).outcome;
-    watch.lives.drain(..).flatten().for_each(|mut life| life.recorder.at(outcome.end));
+    let outcome = prepared
+        .execute(seed, Encoding::Always, Options::default(), None, Some(&mut watch), &Arc::default())
+        .outcome;
+    for mut life in watch.lives.drain(..).flatten() {
+        life.recorder.at(outcome.end);
+    }
     match watch.error.or_else(|| Some(watch.meters.iter().find_map(Meter::error)?.to_string())) {
         Some(error) => Err(format!("cannot write the recordings to {}: {error}", folder.display())),
         None => Ok(outcome),
@@ -68,8 +71,15 @@ struct Living {
     /// Of the last step.
     moment: Moment,
     steps: u64,
-    /// Steps that are not durable, each with the number of writes up to its end.
-    unsynced: VecDeque<(u64, u64)>,
+    /// Oldest first.
+    unsynced: VecDeque<UnsyncedStep>,
+}
+
+/// A step whose writes are not durable yet.
+struct UnsyncedStep {
+    step: u64,
+    /// The number of the node's writes up to the end of the step.
+    writes: u64,
 }
 
 impl Recording<'_> {
@@ -77,8 +87,8 @@ impl Recording<'_> {
     fn life<P: Subject>(&mut self, world: &World<P>, node: NodeId) -> Option<&mut Living> {
         let life = self.lives.get_mut(node.0 as usize)?.as_mut()?;
         life.recorder.at(world.now());
-        while let Some((step, _)) = life.unsynced.pop_front_if(|(_, writes)| *writes <= world.writes(node).1)
-        {
+        let (_, durable) = world.writes(node);
+        while let Some(UnsyncedStep { step, .. }) = life.unsynced.pop_front_if(|it| it.writes <= durable) {
             Records::<P>::durable(&mut life.recorder, step);
         }
         Some(life)
@@ -135,8 +145,11 @@ impl<P: Subject> Watch<P> for Recording<'_> {
                 other => matches!(other, Effect::Checkpoint { .. }),
             })
             .count();
-        life.unsynced
-            .extend((writes > 0).then_some((life.moment.step, world.writes(node).0 + writes as u64)));
+        if writes > 0 {
+            // The world carries out the effects only after this call.
+            let (written, _) = world.writes(node);
+            life.unsynced.push_back(UnsyncedStep { step: life.moment.step, writes: written + writes as u64 });
+        }
     }
 
     fn sent(&mut self, world: &World<P>, from: NodeId, _: NodeId, _: u64, _: &P::Message) {

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::event::{Event, Sort};
 use crate::hunt::{Case, Failure};
+use crate::run::driver::Encoding;
 use crate::run::trial::{Happening, Listener, StepEffect, Stepped};
 
 /// A trace holds so many events in full: the last ones.
@@ -257,7 +258,7 @@ impl Trace {
         if cluster.nodes > NODES_MAX {
             return Err(format!("a trace holds at most {NODES_MAX} nodes: lower `cluster.nodes`"));
         }
-        let ran = case.listen(Some(Tracer { window, ..Tracer::default() }), true);
+        let ran = case.listen(Some(Tracer { window, ..Tracer::default() }), Encoding::Always);
         let mut tracer = ran.listener.ok_or("a step does not return: `seedbed replay` prints its input")?;
         if tracer.trace.marks.len() >= MARKS_MAX {
             return Err(format!("a trace holds at most {MARKS_MAX} events: shorten `run.duration`"));

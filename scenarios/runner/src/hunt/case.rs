@@ -10,7 +10,8 @@ use seedbed_sim::distribution::Files;
 use seedbed_sim::fault::Timed;
 
 use super::line::{self, Line};
-use crate::run::trial::{Listener, Trial};
+use crate::run::driver::Encoding;
+use crate::run::trial::{Branches, Listener, Trial};
 use crate::run::{Experiment, Point, Ready, Registry, RunGuarantee, examine};
 use crate::scenario::{CrashSpec, Expect, NodeDice, Rule, Scenario};
 
@@ -96,6 +97,9 @@ pub(crate) struct Ran<L> {
 }
 
 const EXPLORED_NODES_MAX: u32 = 32;
+/// Setting up a run takes about as long as so many events, and each line adds so many.
+const COST_OF_SETUP: u64 = 300;
+const COST_OF_LINE: u64 = 5;
 
 impl<'a> Target<'a> {
     /// Takes the checks that apply to the point, except bounds on metrics: those hold only for the faults of the file.
@@ -125,8 +129,10 @@ impl<'a> Target<'a> {
             .filter_map(|it| Some(it.rule()?.to_string()))
             .collect();
         for check in &mut checks {
-            (check.name, check.only, check.protocol, check.expect) =
-                (None, BTreeMap::new(), Vec::new(), Expect::Holds);
+            check.name = None;
+            check.only.clear();
+            check.protocol.clear();
+            check.expect = Expect::Holds;
         }
         let target = Self {
             registry,
@@ -137,8 +143,14 @@ impl<'a> Target<'a> {
         };
         let case = target.changed(&target.case, |it| {
             it.params = Some(registry.params(&it.protocol, it.params.as_ref()));
-            (it.check, it.run.warmup) = (checks, Duration::ZERO);
-            (it.title, it.question, it.notes, it.chart, it.table) = Default::default();
+            it.check = checks;
+            it.run.warmup = Duration::ZERO;
+            // A hunt writes no report.
+            it.title.clear();
+            it.question.clear();
+            it.notes.clear();
+            it.chart.clear();
+            it.table.clear();
         });
         Ok(Self { case: case.ok_or("the scenario is not valid without its bounds on metrics")?, ..target })
     }
@@ -204,10 +216,10 @@ impl Case {
     }
 
     pub(crate) fn run(&self) -> Ran<()> {
-        self.listen(None, false)
+        self.listen(None, Encoding::AsConfigured)
     }
 
-    fn trial(&self, is_wire: bool) -> Trial {
+    fn trial(&self, encoding: Encoding) -> Trial {
         let (script, faults) = line::split(&self.lines);
         let faults =
             faults.iter().filter_map(|fault| fault.generator(&[], &Loaded::default()).ok()).collect();
@@ -216,21 +228,28 @@ impl Case {
             faults,
             duration: self.duration,
             heal: self.heal,
-            is_wire,
-            branches: Default::default(),
+            encoding,
+            branches: Branches::default(),
         }
     }
 
     /// For each crash, whether a check may be violated if the run heals `length` after it.
     pub(super) fn branches(&self, crashes: &[CrashSpec], length: Duration) -> Vec<bool> {
-        let trial = Trial { branches: (crashes.to_vec(), length), ..self.trial(false) };
-        let mut failed = examine::<()>(&self.ready, trial, None).0.branches;
+        let branches = Branches { crashes: crashes.to_vec(), length };
+        let trial = Trial { branches, ..self.trial(Encoding::AsConfigured) };
+        let (examined, _) = examine::<()>(&self.ready, trial, None);
+        let mut failed = examined.branches;
+        // A branch that has not run is a suspect, too.
         failed.resize(crashes.len(), true);
         failed
     }
 
-    pub(crate) fn listen<L: Listener + Send + 'static>(&self, listener: Option<L>, is_wire: bool) -> Ran<L> {
-        let (examined, listener) = examine(&self.ready, self.trial(is_wire), listener);
+    pub(crate) fn listen<L: Listener + Send + 'static>(
+        &self,
+        listener: Option<L>,
+        encoding: Encoding,
+    ) -> Ran<L> {
+        let (examined, listener) = examine(&self.ready, self.trial(encoding), listener);
         let (mut outcome, rules) = (examined.outcome, self.ready.rules());
         let is_undecided =
             outcome.failure.take_if(|it| it.owed == RunGuarantee::BoundedRun && it.at.is_none()).is_some();
@@ -250,13 +269,12 @@ impl Case {
                 failures.push(Failure { check, at: at.unwrap_or(outcome.end), message, is_late });
             }
         }
-        // Setting up a run takes about as long as 300 events, and each line as 5.
         Ran {
             failures,
             listener,
             faults: outcome.faults,
             is_undecided,
-            cost: examined.events + 300 + 5 * self.lines.len() as u64,
+            cost: examined.events + COST_OF_SETUP + COST_OF_LINE * self.lines.len() as u64,
         }
     }
 }

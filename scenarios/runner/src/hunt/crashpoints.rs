@@ -7,6 +7,7 @@ use seedbed_contract::{Duration, NodeId, Time};
 
 use super::search::{hangs, note};
 use super::{Case, Finding, Line};
+use crate::run::driver::Encoding;
 use crate::run::trial::{Happening, Listener};
 use crate::scenario::{CrashSpec, DiskLoss};
 
@@ -18,23 +19,35 @@ const ROUND: usize = 8 * TOGETHER;
 #[derive(Default)]
 struct Points {
     all: Vec<CrashSpec>,
-    /// The time of each node's last step, and its steps at that time.
-    steps: BTreeMap<NodeId, (Time, u64)>,
+    last_steps: BTreeMap<NodeId, LastStep>,
+}
+
+#[derive(Default)]
+struct LastStep {
+    at: Time,
+    /// Its number among the node's steps at that time, from 1.
+    nth: u64,
 }
 
 impl Listener for Points {
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
-        let (Happening::Stepped(after), ..POINTS_MAX) = (what, self.all.len()) else { return };
-        let last = self.steps.entry(node).or_default();
-        *last = (now, if last.0 == now { last.1 + 1 } else { 1 });
+        let Happening::Stepped(after) = what else { return };
+        if self.all.len() >= POINTS_MAX {
+            return;
+        }
+        let last = self.last_steps.entry(node).or_default();
+        *last = LastStep { at: now, nth: if last.at == now { last.nth + 1 } else { 1 } };
         for (effects, is_unsynced) in after.crash_points() {
-            let losses = [DiskLoss::Unsynced, DiskLoss::Torn, DiskLoss::Nothing]
-                .into_iter()
-                .take(if is_unsynced { 3 } else { 1 });
-            self.all.extend(losses.map(|disk| CrashSpec {
+            // If all is synced, every kind of loss leaves the same disk.
+            let losses: &[DiskLoss] = if is_unsynced {
+                &[DiskLoss::Unsynced, DiskLoss::Torn, DiskLoss::Nothing]
+            } else {
+                &[DiskLoss::Unsynced]
+            };
+            self.all.extend(losses.iter().map(|&disk| CrashSpec {
                 target: node.0.into(),
                 at: now.since(Time::ZERO),
-                step: last.1,
+                step: last.nth,
                 effects,
                 disk,
                 lasts: None,
@@ -54,7 +67,7 @@ pub fn crashpoints(
     (down, length): (Duration, Duration),
     progress: &mut dyn FnMut(usize, usize),
 ) -> Result<(u64, Vec<Finding>), String> {
-    let ran = case.listen(Some(Points::default()), false);
+    let ran = case.listen(Some(Points::default()), Encoding::AsConfigured);
     if let Some(failure) = ran.failures.first() {
         return Err(format!("even without a crash, this run violates {failure}"));
     }
@@ -63,7 +76,9 @@ pub fn crashpoints(
         return Err(format!("the run has more than {POINTS_MAX} crash points: shorten `run.duration`"));
     }
     points.retain(|point| point.at < case.duration);
-    points.iter_mut().for_each(|point| point.lasts = Some(down));
+    for point in &mut points {
+        point.lasts = Some(down);
+    }
     let (mut runs, mut findings) = (0, Vec::new());
     for round in points.chunks(ROUND) {
         let failed: Vec<bool> =

@@ -15,6 +15,17 @@ pub(crate) enum Line {
     Draw(DrawSpec),
 }
 
+/// One of the durations that a line may have.
+#[derive(Clone, Copy)]
+pub(super) enum Part {
+    /// Its time.
+    At,
+    /// Its length.
+    Lasts,
+    /// The delay of messages, or the jump of a clock.
+    Delay,
+}
+
 impl Line {
     pub(crate) const fn draw(at: Duration, seed: u64, nodes: bool) -> Self {
         Self::Draw(DrawSpec { at, seed, nodes })
@@ -41,16 +52,23 @@ impl Line {
         }
     }
 
-    /// Its time, its length and its delay, as far as it has them.
-    pub(super) fn durations(&mut self) -> [Option<&mut Duration>; 3] {
-        match self {
-            Self::Fault(what, at, lasts) => match &mut **what {
-                What::Slow { by, .. } | What::ClockJump { by, .. } => [Some(at), lasts.as_mut(), Some(by)],
-                _ => [Some(at), lasts.as_mut(), None],
+    /// One of its durations, if it has that one.
+    pub(super) fn duration_mut(&mut self, part: Part) -> Option<&mut Duration> {
+        match (part, self) {
+            (
+                Part::At,
+                Self::Fault(_, at, _)
+                | Self::Command(CommandSpec { at, .. })
+                | Self::Crash(CrashSpec { at, .. })
+                | Self::Draw(DrawSpec { at, .. }),
+            ) => Some(at),
+            (Part::Lasts, Self::Fault(_, _, lasts) | Self::Crash(CrashSpec { lasts, .. })) => lasts.as_mut(),
+            (Part::Delay, Self::Fault(what, ..)) => match &mut **what {
+                What::Slow { by, .. } | What::ClockJump { by, .. } => Some(by),
+                _ => None,
             },
-            Self::Crash(CrashSpec { at, lasts, .. }) => [Some(at), lasts.as_mut(), None],
-            Self::Command(CommandSpec { at, .. }) | Self::Draw(DrawSpec { at, .. }) => [Some(at), None, None],
-            Self::Message(message) => [None, None, Some(&mut message.by)],
+            (Part::Delay, Self::Message(message)) => Some(&mut message.by),
+            _ => None,
         }
     }
 

@@ -10,6 +10,12 @@ use crate::run::trial::{Happening, Listener};
 
 /// Later notices of a run are not read, because that takes longer than the run itself.
 const NOTICES_MAX: u32 = 2000;
+/// Each count below this is a feature. From here on, only each doubling is one.
+const EXACT_COUNTS: u32 = 8;
+/// The first number in a notice counts up to this value. Larger ones are alike.
+const NUMBER_MAX: u64 = 16;
+/// Only among so many nodes are those of one role counted.
+const PEERS_MAX: usize = 64;
 
 #[derive(Clone, Copy, Default)]
 struct Node {
@@ -18,10 +24,19 @@ struct Node {
     has_restarted: bool,
 }
 
+/// When and where a feature first showed in a run.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sighting {
+    /// A hash of a role or a kind of notice, with one part of its context.
+    pub(super) feature: u16,
+    pub(super) at: Duration,
+    pub(super) node: NodeId,
+}
+
 #[derive(Default)]
 pub(super) struct Coverage {
-    /// When and where each feature first showed.
-    pub(super) features: Vec<(u16, (Duration, NodeId))>,
+    /// Each feature once, in the order in which they showed.
+    pub(super) features: Vec<Sighting>,
     /// A bit for each feature.
     seen: Vec<u64>,
     nodes: Vec<Node>,
@@ -50,17 +65,19 @@ impl Coverage {
         }
     }
 
+    /// Notes four features of a role or notice: its kind with the node's own past, with what came last at any node, with
+    /// how often the kind has come, and with its detail.
     fn note(&mut self, now: Time, node: NodeId, kind: u64, detail: u64) {
         let (own, count) = (&mut self.nodes[node.0 as usize], self.counts.entry(kind).or_default());
         *count += 1;
-        let often = if *count < 8 { *count } else { 8 + count.ilog2() };
+        let often = if *count < EXACT_COUNTS { *count } else { EXACT_COUNTS + count.ilog2() };
         let own_past = mix(hash(own.role) ^ u64::from(own.has_restarted), own.last);
         for (context, nth) in [own_past, self.last, often.into(), detail].into_iter().zip(0..) {
             let feature = mix(mix(kind, nth), context) as u16;
             let (word, bit) = (&mut self.seen[usize::from(feature) / 64], 1 << (feature % 64));
             if *word & bit == 0 {
                 *word |= bit;
-                self.features.push((feature, (now.since(Time::ZERO), node)));
+                self.features.push(Sighting { feature, at: now.since(Time::ZERO), node });
             }
         }
         (own.last, self.last) = (kind, kind);
@@ -77,7 +94,7 @@ impl Listener for Coverage {
         match what {
             Happening::Role(role) => {
                 own.role = role;
-                let peers = self.nodes.iter().take(64).filter(|it| it.role == role).count();
+                let peers = self.nodes.iter().take(PEERS_MAX).filter(|it| it.role == role).count();
                 self.note(now, node, hash(role), peers as u64);
             }
             Happening::Notice(notice) if self.notices < NOTICES_MAX => {
@@ -88,7 +105,7 @@ impl Listener for Coverage {
                 // A small first number is often a stage or a round.
                 let number =
                     self.text.split(|c: char| !c.is_ascii_digit()).find_map(|part| part.parse::<u64>().ok());
-                self.note(now, node, hash(kind.unwrap_or_default()), number.unwrap_or(0).min(16));
+                self.note(now, node, hash(kind.unwrap_or_default()), number.unwrap_or(0).min(NUMBER_MAX));
             }
             Happening::Down => (own.role, own.has_restarted) = ("", true),
             _ => {}

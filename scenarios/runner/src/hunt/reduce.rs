@@ -4,13 +4,23 @@ use seedbed_contract::settings::Probability;
 use seedbed_contract::{Dice, Duration, Keys, Life, NodeId, Time};
 
 use super::concrete::{self, Traffic};
+use super::line::Part;
 use super::variants::resize;
 use super::{Case, Failure, Line, Target};
+use crate::run::driver::Encoding;
 use crate::scenario::{ClockSpec, DiskLoss, DiskSpec, NodeDice, Scenario, What};
 
 /// A run without `[[draw]]` must fail with so many seeds.
 const SEEDS: u64 = 20;
 const SECOND: Duration = Duration::from_secs(1);
+/// One kind of change may open the way for another, so all kinds are tried up to so many times.
+const PASSES_MAX: u32 = 4;
+/// So many sets of constant delays are tried in the place of random ones.
+const PLAIN_WORLDS: u64 = 4;
+/// A scenario file holds at most so many faults, rules for messages, and commands.
+const FAULTS_MAX: usize = 1000;
+const MESSAGES_MAX: usize = 1000;
+const COMMANDS_MAX: usize = 10_000;
 
 pub(super) struct Reducer<'a> {
     pub(super) target: &'a Target<'a>,
@@ -31,7 +41,7 @@ impl<'a> Reducer<'a> {
         self.shorten(SECOND);
         self.write_out_faults();
         self.remove_lines();
-        for _ in 0..4 {
+        for _ in 0..PASSES_MAX {
             let before = self.case.lines.clone();
             self.write_out_traffic();
             self.remove_lines();
@@ -62,8 +72,12 @@ impl<'a> Reducer<'a> {
         ran.failures.into_iter().find(|it| it.is_like(&self.failure))
     }
 
+    /// Goes on with this case if it still shows the failure. Returns whether it does.
     fn attempt(&mut self, case: Case) -> bool {
-        let Some(failure) = (self.budget > 0).then(|| self.run(&case)).flatten() else { return false };
+        if self.budget == 0 {
+            return false;
+        }
+        let Some(failure) = self.run(&case) else { return false };
         // A file may be invalid without a line: `linearizable` needs a command.
         if self.target.changed(&case, |_| ()).is_none() {
             return false;
@@ -88,13 +102,15 @@ impl<'a> Reducer<'a> {
         if new.len() <= max {
             let mut case = self.case.only(|line| !old(line));
             case.lines.extend(new);
-            self.target.changed(&case, change).map(|case| self.attempt(case));
+            if let Some(case) = self.target.changed(&case, change) {
+                self.attempt(case);
+            }
         }
     }
 
     fn write_out_faults(&mut self) {
         let faults = concrete::faults(&self.case, &self.case.run().faults);
-        self.replace(|line| matches!(line, Line::Fault(..)), faults, 1000, |it| it.fault.clear());
+        self.replace(|line| matches!(line, Line::Fault(..)), faults, FAULTS_MAX, |it| it.fault.clear());
         self.remove_faults_of_file();
     }
 
@@ -106,19 +122,19 @@ impl<'a> Reducer<'a> {
 
     fn write_out_traffic(&mut self) {
         let Traffic { commands, lost, .. } =
-            self.case.listen(Some(Traffic::default()), false).listener.unwrap_or_default();
+            self.case.listen(Some(Traffic::default()), Encoding::AsConfigured).listener.unwrap_or_default();
         let loses = |line: &Line| match line {
             Line::Fault(what, ..) => matches!(**what, What::Lossy { .. }),
             other => matches!(other, Line::Message(message) if message.rule().delay.is_none()),
         };
-        self.replace(loses, lost, 1000, |it| {
+        self.replace(loses, lost, MESSAGES_MAX, |it| {
             (it.network.loss, it.network.burst) = (Probability::NEVER, None)
         });
         if !self.case.scenario.workload.is_empty() {
             self.replace(
                 |line| matches!(line, Line::Command(_)),
                 commands,
-                10_000,
+                COMMANDS_MAX,
                 |it| it.workload.0.clear(),
             );
         }
@@ -129,18 +145,28 @@ impl<'a> Reducer<'a> {
         let mut size = self.case.lines.len();
         while size > 0 && self.budget > 0 {
             let before = self.case.lines.len();
+            // The chunks go from the last to the first, so that a removal moves no line that is still to be tried.
             for end in (1..=before).rev().step_by(size) {
                 let lines = &self.case.lines;
                 self.attempt(self.case.with([&lines[..end.saturating_sub(size)], &lines[end..]].concat()));
             }
-            size = (size / 2).max((self.case.lines.len() < before).into());
+            let has_removed = self.case.lines.len() < before;
+            if size > 1 {
+                size /= 2;
+            } else if !has_removed {
+                // Single lines are tried until none goes, because a line may have been needed only for one that is gone.
+                break;
+            }
         }
     }
 
     fn simplify_world(&mut self) {
         let (target, keys) = (self.target, Keys::from_seed(0));
-        let _ = (0..4)
-            .any(|nth| self.change(|it| target.plain(it, &mut Dice::new(&keys, NodeId(0), Life(0), nth))));
+        for nth in 0..PLAIN_WORLDS {
+            if self.change(|it| target.plain(it, &mut Dice::new(&keys, NodeId(0), Life(0), nth))) {
+                break;
+            }
+        }
         self.change(|it| it.params.clone_from(&target.case.scenario.params));
         self.change(|it| it.disk = DiskSpec::default());
         self.change(|it| it.clocks = ClockSpec::default());
@@ -196,41 +222,59 @@ impl<'a> Reducer<'a> {
             self.case.lines.iter().flat_map(|line| [line.at(), line.end()]).chain([Duration::ZERO]).collect();
         times.sort_unstable();
         for pair in times.windows(2).rev() {
-            let gap = (pair[1] - pair[0]).as_millis();
-            // Whole periods of timers are the most likely to go unnoticed.
-            let cuts = [1, 300, 1000, gap / 2]
-                .map(|left| Duration::from_millis(gap.saturating_sub(left) / 100 * 100));
-            let _ = cuts.into_iter().filter(|cut| !cut.is_zero()).any(|cut| {
-                let mut case = self.case.clone();
-                for line in &mut case.lines {
-                    match (line.end(), line.durations()) {
-                        (_, [Some(at), ..]) if *at >= pair[1] => *at = *at - cut,
-                        (end, [_, Some(lasts), _]) if end >= pair[1] => *lasts = *lasts - cut,
-                        _ => {}
-                    }
-                }
-                self.attempt(case)
-            });
-        }
-    }
-
-    fn round(&mut self) {
-        for (index, part) in (0..self.case.lines.len()).flat_map(|index| [0, 1, 2].map(|part| (index, part)))
-        {
-            for (unit, up) in (3..=9).rev().flat_map(|power| [0, 1].map(|up| (10_u64.pow(power), up))) {
-                let mut case = self.case.clone();
-                let Some(value) = case.lines[index].durations()[part]
-                    .take()
-                    .filter(|it| self.budget > 0 && it.as_nanos() % unit > 0)
-                else {
-                    break;
-                };
-                let units = value.as_nanos() / unit;
-                *value = Duration::from_nanos((units + up) * unit);
-                if units > 0 && self.attempt(case) {
+            let (gap_start, gap_end) = (pair[0], pair[1]);
+            let gap_ms = (gap_end - gap_start).as_millis();
+            for left_ms in [1, 300, 1000, gap_ms / 2] {
+                // Whole periods of timers are the most likely to go unnoticed.
+                let cut = Duration::from_millis(gap_ms.saturating_sub(left_ms) / 100 * 100);
+                if !cut.is_zero() && self.attempt(cut_out(&self.case, cut, gap_end)) {
                     break;
                 }
             }
         }
     }
+
+    /// Rounds each duration of each line down or up, to the coarsest unit from seconds to microseconds that still fails.
+    fn round(&mut self) {
+        for index in 0..self.case.lines.len() {
+            for part in [Part::At, Part::Lasts, Part::Delay] {
+                self.round_part(index, part);
+            }
+        }
+    }
+
+    fn round_part(&mut self, index: usize, part: Part) {
+        for unit in (3..=9).rev().map(|power| 10_u64.pow(power)) {
+            for up in [0, 1] {
+                let mut case = self.case.clone();
+                let Some(value) = case.lines[index].duration_mut(part) else { return };
+                if self.budget == 0 || value.as_nanos().is_multiple_of(unit) {
+                    return;
+                }
+                let units = value.as_nanos() / unit;
+                *value = Duration::from_nanos((units + up) * unit);
+                if units > 0 && self.attempt(case) {
+                    return;
+                }
+            }
+        }
+    }
+}
+
+/// The case with `cut` less time before `gap_end`. Later lines come earlier, and those that span the gap get shorter.
+fn cut_out(case: &Case, cut: Duration, gap_end: Duration) -> Case {
+    let mut case = case.clone();
+    for line in &mut case.lines {
+        let part = if line.at() >= gap_end {
+            Part::At
+        } else if line.end() >= gap_end {
+            Part::Lasts
+        } else {
+            continue;
+        };
+        if let Some(value) = line.duration_mut(part) {
+            *value = *value - cut;
+        }
+    }
+    case
 }

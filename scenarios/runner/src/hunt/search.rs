@@ -7,15 +7,38 @@ use rayon::prelude::*;
 use seedbed_contract::{Dice, Duration, Keys, Life, NodeId};
 use seedbed_sim::fault::Selector;
 
-use super::novelty::Coverage;
-use super::swarm::{self, pick, spread};
+use super::novelty::{Coverage, Sighting};
+use super::swarm::{self, Odds, pick, spread};
 use super::{Case, Failure, Line, Target};
+use crate::run::driver::Encoding;
 use crate::scenario::AddedFault;
 
 /// So many runs are drawn together, whatever the number of threads.
 const ROUND: u64 = 32;
 /// A run with more added lines has no branches, so that it still fits into a scenario file.
 const LINES_MAX: usize = 400;
+/// Fresh runs choose among so many variants of the scenario. Every other one is the scenario itself.
+const VARIANTS: u32 = 32;
+/// The seeds of runs are below this bound.
+const SEEDS: u64 = 1 << 32;
+
+/// A run is a branch of an earlier one, as soon as there is a moment to branch from.
+const IS_BRANCH: Odds = Odds { part: 2, of: 3 };
+/// A branch begins at the rarest of up to so many random moments.
+const CANDIDATES_MAX: u64 = 31;
+/// A fresh run gets faults besides those of the file.
+const ADDS_FAULTS: Odds = Odds { part: 7, of: 8 };
+/// The length of such a run is halved up to so many times.
+const HALVINGS_MAX: u64 = 3;
+/// A branch keeps the faults that the earlier run had after the moment.
+const KEEPS_LATER_FAULTS: Odds = Odds { part: 1, of: 2 };
+/// A branch adds up to so many faults.
+const BRANCH_FAULTS_MAX: u64 = 3;
+/// Each of them follows the one before by fewer than so many ticks, which is about 200 ms.
+const GAP_TICKS: u64 = 2047;
+const TICK_MICROS: u64 = 100;
+/// The next fault of a branch aims at a random node, and not at that of the fault before.
+const CHANGES_NODE: Odds = Odds { part: 1, of: 2 };
 
 /// A kind of failure.
 #[derive(Clone, Debug)]
@@ -49,6 +72,7 @@ struct Moment {
     case: Arc<Case>,
     at: Duration,
     node: NodeId,
+    /// The number of runs that have shown the feature.
     seen: u64,
 }
 
@@ -68,6 +92,7 @@ pub struct Search {
     roles: &'static [&'static str],
     variants: Vec<Case>,
     moments: Vec<Moment>,
+    /// The place of each feature among the moments.
     index: BTreeMap<u16, usize>,
 }
 
@@ -77,16 +102,18 @@ impl Search {
     pub fn new(target: &Target<'_>, seed: u64) -> Self {
         let keys = Keys::from_seed(seed);
         let dice = &mut Dice::new(&keys, NodeId(1), Life(0), 0);
-        let varied = (0..32).map(|nth| (nth % 2 == 0).then(|| target.varied(&target.case, dice)).flatten());
-        Self::among(target, varied.map(|case| case.unwrap_or_else(|| target.case.clone())).collect(), seed)
+        let variant = |nth| {
+            let varied = if nth % 2 == 0 { target.varied(&target.case, dice) } else { None };
+            varied.unwrap_or_else(|| target.case.clone())
+        };
+        Self::among(target, (0..VARIANTS).map(variant).collect(), seed)
     }
 
     pub(super) fn among(target: &Target<'_>, variants: Vec<Case>, seed: u64) -> Self {
         let roles =
             target.registry.find(&target.case.scenario.protocol).map_or(&[][..], |entry| entry.roles());
-        let (findings, moments, index) = Default::default();
         Self {
-            findings,
+            findings: Vec::new(),
             runs: 0,
             undecided: 0,
             is_guided: true,
@@ -94,8 +121,8 @@ impl Search {
             keys: Keys::from_seed(seed),
             roles,
             variants,
-            moments,
-            index,
+            moments: Vec::new(),
+            index: BTreeMap::new(),
         }
     }
 
@@ -103,10 +130,8 @@ impl Search {
     pub fn advance(&mut self, runs_max: u64) -> bool {
         let run = |number| {
             let case = self.draw(&mut Dice::new(&self.keys, NodeId(0), Life(0), number));
-            (
-                case.listen(self.is_guided.then(|| Coverage::new(case.scenario.cluster.nodes)), false),
-                Arc::new(case),
-            )
+            let coverage = self.is_guided.then(|| Coverage::new(case.scenario.cluster.nodes));
+            (case.listen(coverage, Encoding::AsConfigured), Arc::new(case))
         };
         let round: Vec<_> = (self.runs..runs_max.min(self.runs + ROUND))
             .collect::<Vec<_>>()
@@ -115,38 +140,57 @@ impl Search {
             .map(run)
             .collect();
         for (ran, case) in round {
-            (self.runs, self.cost) = (self.runs + 1, self.cost + ran.cost);
+            self.runs += 1;
+            self.cost += ran.cost;
             self.undecided += u64::from(ran.is_undecided);
             let features = ran.listener.filter(|_| ran.failures.is_empty()).unwrap_or_default().features;
             note(&mut self.findings, &case, ran.failures, self.runs);
-            for (feature, (at, node)) in features.into_iter().filter(|(_, (at, _))| *at < case.duration) {
-                let place = *self.index.entry(feature).or_insert(self.moments.len());
-                match self.moments.get_mut(place) {
-                    None => self.moments.push(Moment { case: case.clone(), at, node, seen: 1 }),
-                    Some(known) if at < known.at => {
-                        *known = Moment { case: case.clone(), at, node, seen: known.seen + 1 }
-                    }
-                    Some(known) => known.seen += 1,
-                }
+            // Faults end when a run heals, so no branch begins later.
+            for sighting in features.into_iter().filter(|sighting| sighting.at < case.duration) {
+                self.remember(&case, sighting);
             }
         }
         self.runs < runs_max && !hangs(&self.findings)
     }
 
+    /// Counts a feature, and keeps the run in which it showed earliest.
+    fn remember(&mut self, case: &Arc<Case>, Sighting { feature, at, node }: Sighting) {
+        let place = *self.index.entry(feature).or_insert(self.moments.len());
+        match self.moments.get_mut(place) {
+            None => self.moments.push(Moment { case: case.clone(), at, node, seen: 1 }),
+            Some(known) if at < known.at => {
+                *known = Moment { case: case.clone(), at, node, seen: known.seen + 1 }
+            }
+            Some(known) => known.seen += 1,
+        }
+    }
+
+    /// Draws the next run.
     fn draw(&self, dice: &mut Dice<'_>) -> Case {
-        let rare = (0..spread(dice, 31)).filter_map(|_| pick(dice, &self.moments)).min_by_key(|it| it.seen);
-        if let Some(moment) = rare.filter(|it| {
-            dice.chance(2, 3) && it.case.lines.len() < LINES_MAX + it.case.scenario.script.command.len()
-        }) {
+        if let Some(moment) = self.rare_moment(dice)
+            && IS_BRANCH.draw(dice)
+            && moment.case.lines.len() < LINES_MAX + moment.case.scenario.script.command.len()
+        {
             return branch(dice, moment);
         }
-        let mut case = self.variants[dice.below(self.variants.len() as u64) as usize]
-            .only(|line| !line.is_draw())
-            .seeded(dice.below(1 << 32));
-        if dice.chance(7, 8) {
+        self.fresh(dice)
+    }
+
+    /// The rarest of some random moments. Rare ones mostly win, but each has a chance.
+    fn rare_moment(&self, dice: &mut Dice<'_>) -> Option<&Moment> {
+        let candidates = spread(dice, CANDIDATES_MAX);
+        (0..candidates).filter_map(|_| pick(dice, &self.moments)).min_by_key(|moment| moment.seen)
+    }
+
+    /// A variant of the scenario with a new seed, mostly with random faults.
+    fn fresh(&self, dice: &mut Dice<'_>) -> Case {
+        let variant = &self.variants[dice.below(self.variants.len() as u64) as usize];
+        let mut case = variant.only(|line| !line.is_draw()).seeded(dice.below(SEEDS));
+        if ADDS_FAULTS.draw(dice) {
             // Short runs are cheaper. One that heals keeps its length, because its clients must stop before.
             if case.heal.is_zero() && case.scenario.hunt.params {
-                case.duration = Duration::from_nanos((case.duration.as_nanos() >> dice.below(4)).max(1));
+                let halvings = dice.below(HALVINGS_MAX + 1);
+                case.duration = Duration::from_nanos((case.duration.as_nanos() >> halvings).max(1));
             }
             case.lines.extend(swarm::faults(dice, &case, self.roles));
         }
@@ -155,28 +199,27 @@ impl Search {
 }
 
 /// The same run up to the moment. Then other draws follow, and faults that aim at the moment's node.
-fn branch(dice: &mut Dice<'_>, Moment { case, at, node, .. }: &Moment) -> Case {
-    let keeps_faults = dice.chance(1, 2);
-    let mut case = case.only(|line| {
-        line.at() <= *at
-            || match line {
-                Line::Fault(..) => keeps_faults,
-                other => !other.is_draw(),
-            }
+fn branch(dice: &mut Dice<'_>, moment: &Moment) -> Case {
+    let keeps_later_faults = KEEPS_LATER_FAULTS.draw(dice);
+    let mut case = moment.case.only(|line| match line {
+        _ if line.at() <= moment.at => true,
+        Line::Fault(..) => keeps_later_faults,
+        other => !other.is_draw(),
     });
-    let (mut at, mut node) = (*at + Duration::from_nanos(1), node.0);
-    case.lines.push(Line::draw(at, dice.below(1 << 32), case.has_seeded_nodes()));
-    for _ in 0..dice.below(4) {
-        at += Duration::from_micros(100 * (spread(dice, 2047) - 1));
+    let mut at = moment.at + Duration::from_nanos(1);
+    let mut node = moment.node.0;
+    case.lines.push(Line::draw(at, dice.below(SEEDS), case.has_seeded_nodes()));
+    for _ in 0..dice.below(BRANCH_FAULTS_MAX + 1) {
+        at += Duration::from_micros(TICK_MICROS * (spread(dice, GAP_TICKS) - 1));
         let lasts = Duration::from_millis(spread(dice, case.duration.as_millis() / 2));
         // Messages count from the start of the run, so a rule for one would change the past.
-        let kind = pick(dice, &case.scenario.hunt.faults)
-            .copied()
-            .filter(|kind| at < case.duration && *kind != AddedFault::Message);
-        case.lines.extend(
-            kind.and_then(|kind| swarm::fault(dice, &case, kind, Selector::Index(node), (at, lasts))),
-        );
-        if dice.chance(1, 2) {
+        if let Some(&kind) = pick(dice, &case.scenario.hunt.faults)
+            && kind != AddedFault::Message
+            && at < case.duration
+        {
+            case.lines.extend(swarm::fault(dice, &case, kind, Selector::Index(node), at, lasts));
+        }
+        if CHANGES_NODE.draw(dice) {
             node = dice.below(case.scenario.cluster.nodes.into()) as u32;
         }
     }

@@ -3,6 +3,7 @@
 //! A run that depends on many draws seldom still fails with constant latencies. So the same violation is also searched for in
 //! small worlds without chance, and the shortest result wins.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use seedbed_contract::settings::Spanned;
@@ -46,9 +47,20 @@ impl fmt::Display for Shrunk {
     }
 }
 
-fn size(case: &Case) -> (bool, usize) {
+/// How large a case is. The order of the fields matters: any case without a seed is smaller than one with a seed.
+#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+struct Size {
+    has_seed: bool,
+    /// Its faults, messages, commands and workloads.
+    lines: usize,
+}
+
+fn size(case: &Case) -> Size {
     let lines = case.lines.iter().filter(|line| !line.is_draw()).count();
-    (lines < case.lines.len(), lines + case.scenario.fault.len() + case.scenario.workload.len())
+    Size {
+        has_seed: lines < case.lines.len(),
+        lines: lines + case.scenario.fault.len() + case.scenario.workload.len(),
+    }
 }
 
 /// Shrinks a run that shows the failure.
@@ -63,7 +75,7 @@ pub fn shrink(target: &Target<'_>, case: &Case, failure: &Failure) -> Shrunk {
             best.reduce(3 * REDUCING);
         }
     }
-    let (has_seed, lines) = size(&best.case);
+    let Size { has_seed, lines } = size(&best.case);
     Shrunk {
         text: target.text(&best.case, &best.failure),
         failure: best.failure,
@@ -80,8 +92,8 @@ fn search(best: &mut Reducer<'_>, worlds: Vec<Case>) {
     let mut search = Search::among(best.target, worlds, 0);
     // The shorter the best one is, the less a still shorter one is worth.
     let budget = |best: &Case| match size(best) {
-        (false, ..=2) => 0,
-        (false, ..=5) => SEARCHING / 10,
+        Size { has_seed: false, lines: ..=2 } => 0,
+        Size { has_seed: false, lines: ..=5 } => SEARCHING / 10,
         _ => SEARCHING,
     };
     while !best.has_hung && search.cost < budget(&best.case) && search.advance(u64::MAX) {
@@ -92,8 +104,9 @@ fn search(best: &mut Reducer<'_>, worlds: Vec<Case>) {
         next.reduce(REDUCING);
         best.has_hung |= next.has_hung;
         search.cost += REDUCING - next.budget;
+        let (new, old) = (size(&next.case), size(&best.case));
         // A small world that fails all by itself shows something else.
-        if size(&next.case) < size(&best.case) && (size(&next.case).1 > 0 || size(&best.case).1 == 0) {
+        if new < old && (new.lines > 0 || old.lines == 0) {
             *best = next;
         }
     }
@@ -102,20 +115,17 @@ fn search(best: &mut Reducer<'_>, worlds: Vec<Case>) {
 /// The case with no check but the violated one.
 fn alone(target: &Target<'_>, case: &Case, failure: &Failure) -> Option<Case> {
     let written = case.scenario.check.iter().find(|check| check.label() == failure.check).cloned();
-    let check = written.unwrap_or_else(|| {
-        let (name, always, eventually, within, from, metric, protocol, only) = Default::default();
-        Check {
-            check: Some(Spanned::from(failure.check.clone())),
-            name,
-            always,
-            eventually,
-            within,
-            from,
-            metric,
-            protocol,
-            only,
-            expect: Expect::Holds,
-        }
+    let check = written.unwrap_or_else(|| Check {
+        name: None,
+        check: Some(Spanned::from(failure.check.clone())),
+        always: None,
+        eventually: None,
+        within: None,
+        from: Duration::ZERO,
+        metric: None,
+        protocol: Vec::new(),
+        only: BTreeMap::new(),
+        expect: Expect::Holds,
     });
     target.changed(case, |it| it.check = vec![check])
 }
@@ -126,14 +136,13 @@ fn small_worlds(target: &Target<'_>, case: &Case, failure: &Failure) -> Vec<Case
     let needs_time = failure.is_late && failure.check != "linearizable";
     let case = case.only(|line| matches!(line, Line::Command(_)));
     let world = |_| {
-        let varied = dice.chance(1, 2).then(|| target.varied(&case, dice)).flatten();
+        let varied = if dice.chance(1, 2) { target.varied(&case, dice) } else { None };
         let mut case = target.changed(varied.as_ref().unwrap_or(&case), |it| {
             target.plain(it, dice);
             it.fault.retain(|_| dice.chance(1, 2));
-            it.workload
-                .0
-                .iter_mut()
-                .for_each(|workload| workload.count = workload.count.min(4 << dice.below(10)));
+            for workload in &mut it.workload.0 {
+                workload.count = workload.count.min(4 << dice.below(10));
+            }
             if !needs_time && dice.chance(2, 3) {
                 resize(it, it.cluster.nodes.min(3));
             }

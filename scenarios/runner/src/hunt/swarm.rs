@@ -7,6 +7,20 @@ use seedbed_sim::fault::Selector;
 use super::{Case, Line};
 use crate::scenario::{AddedFault, DiskLoss, MessageFate, MessageSpec, What};
 
+/// The odds of a random choice: it is made in `part` of `of` cases.
+#[derive(Clone, Copy)]
+pub(super) struct Odds {
+    pub(super) part: u64,
+    pub(super) of: u64,
+}
+
+impl Odds {
+    /// Draws whether the choice is made.
+    pub(super) fn draw(self, dice: &mut Dice<'_>) -> bool {
+        dice.chance(self.part, self.of)
+    }
+}
+
 pub(super) fn pick<'a, T>(dice: &mut Dice<'_>, all: &'a [T]) -> Option<&'a T> {
     all.get(dice.below(all.len() as u64) as usize)
 }
@@ -42,7 +56,7 @@ pub(super) fn faults(dice: &mut Dice<'_>, case: &Case, roles: &[&str]) -> Vec<Li
             );
             let (at, lasts) =
                 (dice.within(Duration::ZERO..width), Duration::from_millis(1 + dice.below(2 * scale)));
-            lines.extend(fault(dice, case, *kind, target, (at, lasts)));
+            lines.extend(fault(dice, case, *kind, target, at, lasts));
         }
     }
     lines
@@ -54,7 +68,8 @@ pub(super) fn fault(
     case: &Case,
     kind: AddedFault,
     target: Selector,
-    (at, lasts): (Duration, Duration),
+    at: Duration,
+    lasts: Duration,
 ) -> Option<Line> {
     let nodes = case.scenario.cluster.nodes;
     let node = if let Selector::Index(node) = target { node } else { dice.below(nodes.into()) as u32 };

@@ -13,7 +13,7 @@ use super::{Engine, RunOutcome};
 pub use super::{
     clients::{Clients, Earlier},
     conditions::Conditions,
-    execute::PreparedRun,
+    execute::{Encoding, PreparedRun},
     failure::caught,
     no_effect::Evidence,
     observer::Observer,

@@ -18,7 +18,7 @@ use super::observer::Observer;
 use super::past::{Past, Prefix};
 use super::prepare::Plan;
 use super::scratch::Scratch;
-use super::trial::{CoarseRelay, Examined, Listener, Relay, Trial};
+use super::trial::{Branches, CoarseRelay, Examined, Listener, Relay, Trial};
 use crate::explore::{Model, TypedModel};
 use crate::scenario::{CrashSpec, ExploreSpec, Rule};
 
@@ -34,6 +34,15 @@ pub struct Options<'a> {
     pub log: Option<&'a mut EventLog>,
     /// The digest takes in the contents of messages, too.
     pub audit: bool,
+}
+
+/// When the simulator encodes the messages of a run.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Encoding {
+    /// Only if the scenario sets `run.wire`.
+    AsConfigured,
+    /// In any case. Only an encoded message tells a watch, as it arrives, which sending it comes from.
+    Always,
 }
 
 /// What one run came to.
@@ -132,19 +141,23 @@ impl<P: Subject> PreparedRun<P> {
         P::config_of_run(&self.config, seed).map_or_else(|| self.config.clone(), Arc::new)
     }
 
-    /// The world and its observer, before the first moment. The seed comes with whether messages must be encoded.
+    /// The world and its observer, before the first moment.
     pub fn begin<'a>(
         &'a self,
-        (seed, is_wire): (u64, bool),
+        seed: u64,
+        encoding: Encoding,
         options: &mut Options<'_>,
         trial: Option<&'a Trial>,
     ) -> Run<'a, P> {
         let (plan, script) = (&self.plan, trial.map_or(&self.plan.script, |trial| &trial.script));
-        let own = plan.first_keys(script, seed);
+        let (own_seed, own_keys) = plan.first_keys(script, seed);
         let recorded = self.past.as_ref().and_then(Prefix::seed);
-        let (seed, keys) = recorded.map_or_else(|| own.clone(), |seed| plan.first_keys(&plan.script, seed));
+        let (seed, keys) = match recorded {
+            Some(recorded) => plan.first_keys(&plan.script, recorded),
+            None => (own_seed, own_keys.clone()),
+        };
         let mut setup = Setup { seed, is_audit: options.audit, ..plan.setup.clone() };
-        setup.is_wire |= is_wire;
+        setup.is_wire |= encoding == Encoding::Always;
         script.message.iter().for_each(|message| setup.network.script(message.rule()));
         let mut world = World::new(self.config_of(seed), setup, JobRunner::registered());
         let mut faults = match options.faults.take() {
@@ -157,15 +170,12 @@ impl<P: Subject> PreparedRun<P> {
         let (mut observer, mut agenda) = (Observer::new(self, &keys), Agenda::new(script));
         world.set_keys(keys);
         if let Some(past) = &self.past {
-            past.enter(own.1, &mut world, &mut observer, &mut agenda, &mut faults);
+            past.enter(own_keys, &mut world, &mut observer, &mut agenda, &mut faults);
         }
         let now = world.now();
-        script
-            .crash
-            .iter()
-            .map(CrashSpec::point)
-            .filter(|it| it.from >= now)
-            .for_each(|it| world.crash_at(it));
+        for point in script.crash.iter().map(CrashSpec::point).filter(|point| point.from >= now) {
+            world.crash_at(point);
+        }
         world.set_faults(faults);
         Run {
             prepared: self,
@@ -182,17 +192,18 @@ impl<P: Subject> PreparedRun<P> {
         }
     }
 
-    /// Simulates one run to its end. The seed comes with whether messages must be encoded.
+    /// Simulates one run to its end.
     pub fn execute(
         &self,
-        seed: (u64, bool),
+        seed: u64,
+        encoding: Encoding,
         mut options: Options<'_>,
         trial: Option<&Trial>,
         mut watch: Option<&mut dyn Watch<P>>,
         monitor: &Arc<Monitor>,
     ) -> Examined {
         let panicked = |at, message| Some(RunFailure { owed: RunGuarantee::NoPanic, at, message });
-        let mut run = match caught(|| self.begin(seed, &mut options, trial)) {
+        let mut run = match caught(|| self.begin(seed, encoding, &mut options, trial)) {
             Ok(run) => run,
             Err(message) => {
                 return RunOutcome { failure: panicked(None, message), ..RunOutcome::default() }.into();
@@ -202,8 +213,8 @@ impl<P: Subject> PreparedRun<P> {
         let mut branches = Vec::new();
         let played = caught(|| {
             run.start(&mut watch);
-            match trial.map(|trial| &trial.branches).filter(|(crashes, _)| !crashes.is_empty()) {
-                Some((crashes, length)) => {
+            match trial.map(|trial| &trial.branches).filter(|branches| !branches.crashes.is_empty()) {
+                Some(Branches { crashes, length }) => {
                     branches.extend(crashes.iter().map(|it| run.branch_fails(it, *length)))
                 }
                 None => run.play(&mut watch),
@@ -256,7 +267,8 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn run_watched(&self, seed: u64, mut options: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome {
         let mut log = options.log.take().map(Logger::new);
-        self.execute((seed, false), options, None, log.as_mut().map(|log| log as _), monitor).outcome
+        self.execute(seed, Encoding::AsConfigured, options, None, log.as_mut().map(|log| log as _), monitor)
+            .outcome
     }
 
     fn examine(
@@ -266,12 +278,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
         monitor: &Arc<Monitor>,
     ) -> Examined {
         let run = |watch: Option<&mut dyn Watch<P>>| {
-            self.execute((0, trial.is_wire), Options::default(), Some(trial), watch, monitor)
+            self.execute(0, trial.encoding, Options::default(), Some(trial), watch, monitor)
         };
         match listener {
-            Some(it) if it.is_coarse() => {
-                run(Some(&mut CoarseRelay(it, vec![""; self.plan.setup.nodes as usize])))
-            }
+            Some(it) if it.is_coarse() => run(Some(&mut CoarseRelay::new(it, self.plan.setup.nodes))),
             Some(it) => run(Some(&mut Relay(it))),
             None => run(None),
         }
@@ -455,7 +465,9 @@ impl<P: Subject> Run<'_, P> {
         };
         let (mut findings, undecided) =
             self.observer.finish(self.world.now(), self.world.traffic(), self.world.tally());
-        unused.into_iter().for_each(|unused| unused.note(&mut findings));
+        for unused in unused {
+            unused.note(&mut findings);
+        }
         // After a panic the states of nodes may be anything.
         let is_sound = self.failure.as_ref().is_none_or(|failure| failure.owed != RunGuarantee::NoPanic);
         RunOutcome {

@@ -11,6 +11,7 @@ use seedbed_sim::fault::{Action, Generator};
 use seedbed_sim::{Digest, Down, Drop, Watch, World};
 
 use super::RunOutcome;
+use super::execute::Encoding;
 use crate::scenario::{CrashSpec, Script};
 
 /// What differs from a prepared scenario. The seed is 0, unless the script has another one.
@@ -22,10 +23,17 @@ pub struct Trial {
     pub(crate) faults: Vec<Generator>,
     pub(crate) duration: Duration,
     pub(crate) heal: Duration,
-    /// Only then does a listener learn which message arrives.
-    pub(crate) is_wire: bool,
-    /// If there are any, the run branches at each of these crashes, which are in order, and each branch lasts so long.
-    pub(crate) branches: (Vec<CrashSpec>, Duration),
+    pub(crate) encoding: Encoding,
+    pub(crate) branches: Branches,
+}
+
+/// The crashes at which a trial branches. Without any, the trial is one run.
+#[derive(Debug, Default)]
+pub(crate) struct Branches {
+    /// In the order of their times.
+    pub(crate) crashes: Vec<CrashSpec>,
+    /// A branch heals so long after its crash.
+    pub(crate) length: Duration,
 }
 
 /// The end of a trial.
@@ -225,24 +233,41 @@ impl<P: Subject> Stepped for After<'_, P> {
     }
 }
 
-/// Serves a coarse listener. It remembers the role of each node.
-pub(super) struct CoarseRelay<'a>(pub &'a mut dyn Listener, pub(super) Vec<&'static str>);
+/// Serves a coarse listener.
+pub(super) struct CoarseRelay<'a> {
+    listener: &'a mut dyn Listener,
+    /// The role of each node that the listener has heard last.
+    roles: Vec<&'static str>,
+}
+
+impl<'a> CoarseRelay<'a> {
+    pub(super) fn new(listener: &'a mut dyn Listener, nodes: u32) -> Self {
+        Self { listener, roles: vec![""; nodes as usize] }
+    }
+}
 
 impl<P: Subject> Watch<P> for CoarseRelay<'_> {
     fn stepped(&mut self, world: &World<P>, node: NodeId, _: &VecDeque<EffectOf<P>>) {
-        let (role, known) = (world.state(node).map_or("", P::role), &mut self.1[node.0 as usize]);
-        if !std::ptr::eq(role, *known) && role != std::mem::replace(known, role) {
-            self.0.hear(world.now(), node, Happening::Role(role));
+        let role = world.state(node).map_or("", P::role);
+        let known = &mut self.roles[node.0 as usize];
+        // Most steps keep the role, and equal addresses show that faster than equal texts.
+        if std::ptr::eq(role, *known) {
+            return;
+        }
+        let has_changed = role != *known;
+        *known = role;
+        if has_changed {
+            self.listener.hear(world.now(), node, Happening::Role(role));
         }
     }
 
     fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
-        self.0.hear(world.now(), node, Happening::Notice(notice));
+        self.listener.hear(world.now(), node, Happening::Notice(notice));
     }
 
     fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
-        self.1[node.0 as usize] = "";
-        self.0.hear(world.now(), node, Happening::Down);
+        self.roles[node.0 as usize] = "";
+        self.listener.hear(world.now(), node, Happening::Down);
     }
 }
 

@@ -6,7 +6,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// The experiment that is running.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Running(Arc<Mutex<Option<State>>>, Arc<AtomicBool>);
+pub(super) struct Running {
+    /// None between experiments.
+    state: Arc<Mutex<Option<State>>>,
+    is_interrupted: Arc<AtomicBool>,
+}
 
 #[derive(Debug)]
 struct State {
@@ -21,26 +25,20 @@ struct State {
 
 impl Running {
     /// An experiment begins, or its next round.
-    pub(super) fn begin(
-        &self,
-        name: &str,
-        folder: &Path,
-        (kept, all): (Arc<AtomicUsize>, usize),
-        ends: bool,
-    ) {
+    pub(super) fn begin(&self, name: &str, folder: &Path, kept: Arc<AtomicUsize>, all: usize, ends: bool) {
         let (name, folder) = (name.to_owned(), folder.to_path_buf());
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) =
+        *self.state.lock().unwrap_or_else(PoisonError::into_inner) =
             Some(State { name, folder, kept, all, ends });
     }
 
     /// Whether a signal has asked this process to stop.
     pub(super) fn is_interrupted(&self) -> bool {
-        self.1.load(Ordering::Relaxed)
+        self.is_interrupted.load(Ordering::Relaxed)
     }
 
     /// Nothing runs any more.
     pub(super) fn end(&self) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.state.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 
     /// Tells it when a signal asks this process to stop, and ends the process.
@@ -51,11 +49,11 @@ impl Running {
         /// The journal has written what it got by then.
         const WRITTEN: Duration = Duration::from_millis(200);
         let signals = seedbed_runner::signals::Signals::listen()?;
-        let (state, is_interrupted) = (self.clone(), Arc::clone(&self.1));
+        let running = self.clone();
         let wait = move || {
             let Some(signal) = signals.next() else { return };
-            is_interrupted.store(true, Ordering::Relaxed);
-            let state = state.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+            running.is_interrupted.store(true, Ordering::Relaxed);
+            let state = running.state.lock().unwrap_or_else(PoisonError::into_inner).take();
             std::thread::sleep(WRITTEN);
             if let Some(State { name, folder, kept, all, .. }) = &state {
                 let done = kept.load(Ordering::Relaxed);

@@ -83,8 +83,17 @@ impl From<Chosen> for Engine {
 impl Run {
     /// Runs an experiment that is loaded already.
     pub fn loaded(experiment: &mut Experiment, jobs: Option<u16>, out: PathBuf) -> Done {
-        let (files, seeds, set, until, shard, quick) = Default::default();
-        let run = Self { files, seeds, jobs, set, out: Some(out), until, shard, engine: Chosen::Sim, quick };
+        let run = Self {
+            files: Vec::new(),
+            seeds: None,
+            jobs,
+            set: Vec::new(),
+            out: Some(out),
+            until: None,
+            shard: None,
+            engine: Chosen::Sim,
+            quick: false,
+        };
         let pool = rayon::ThreadPoolBuilder::new().num_threads(jobs.map_or(0, usize::from)).build()?;
         let running = Running::default();
         running.listen().context("cannot listen for signals")?;
@@ -175,7 +184,7 @@ impl Run {
                 writeln!(stderr(), "{name}: {runs} run{plural} in real time: about {}", rounded(expected));
         }
         let is_sim = experiment.request.engine == Engine::Sim;
-        running.begin(&name, filling.shown(), (filling.kept(), all), is_sim);
+        running.begin(&name, filling.shown(), filling.kept(), all, is_sim);
         let progress = Progress::new(&name, jobs.len(), "runs", expected);
         let found = run_on(experiment, pool, &jobs, &|done| progress.at(done), &|run| {
             // What a signal has ended is not finished.

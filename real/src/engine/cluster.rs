@@ -180,7 +180,9 @@ impl<P: Subject> Cluster<P> {
     pub(super) fn begun(&mut self, node: NodeId, life: Life, handle: Handle<P>, disk: Disk) {
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
         disk.fill(member.is_full);
-        member.stalled_until.into_iter().for_each(|until| disk.stall(until));
+        if let Some(until) = member.stalled_until {
+            disk.stall(until);
+        }
         if matches!(member.phase, Phase::Starting { doomed: true }) {
             handle.kill();
             let _ = disk.crash(store::Loss::Unsynced);

@@ -413,7 +413,9 @@ impl<'a, P: Subject> RealRun<'a, P> {
         // Whoever cannot remove it will find it among the temporary files.
         let _ = std::fs::remove_dir_all(folder);
         let (mut findings, undecided) = self.observer.finish(end, traffic, tally);
-        unused.into_iter().for_each(|unused| unused.note(&mut findings));
+        for unused in unused {
+            unused.note(&mut findings);
+        }
         // Nobody has counted them.
         findings.numbers.remove("records_lost");
         RunOutcome {

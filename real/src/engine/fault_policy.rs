@@ -11,25 +11,32 @@ use seedbed_sim::network::{self, Network, Traffic};
 
 /// The simulated network between all nodes of a run. Clones share it.
 #[derive(Clone, Debug)]
-pub(super) struct SimulatedNetwork(Arc<Mutex<(Network, Traffic)>>);
+pub(super) struct SimulatedNetwork(Arc<Mutex<Shared>>);
+
+#[derive(Debug)]
+struct Shared {
+    network: Network,
+    /// What the network has lost and doubled.
+    traffic: Traffic,
+}
 
 impl SimulatedNetwork {
     pub(super) fn new(network: Network) -> Self {
-        Self(Arc::new(Mutex::new((network, Traffic::default()))))
+        Self(Arc::new(Mutex::new(Shared { network, traffic: Traffic::default() })))
     }
 
-    fn lock(&self) -> MutexGuard<'_, (Network, Traffic)> {
+    fn lock(&self) -> MutexGuard<'_, Shared> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Looks at the network, or changes it.
     pub(super) fn with<T>(&self, act: impl FnOnce(&mut Network) -> T) -> T {
-        act(&mut self.lock().0)
+        act(&mut self.lock().network)
     }
 
     /// What was lost and doubled so far; nobody has counted here what was sent and came.
     pub(super) fn traffic(&self) -> Traffic {
-        self.lock().1
+        self.lock().traffic
     }
 
     /// The faults of what arrives at one node.
@@ -67,7 +74,7 @@ impl FaultPolicy for SimulatedFaults {
             lane: passage.lane,
             size: passage.size as u64,
         };
-        let (network, traffic) = &mut *self.network.lock();
+        let Shared { network, traffic } = &mut *self.network.lock();
         match network.send(roll, passage.draw(roll), passage) {
             // The codec would refuse it, and the host hang up: a checksum finds every flipped bit.
             Ok(network::Fate { is_damaged: true, .. }) => {
@@ -86,7 +93,7 @@ impl FaultPolicy for SimulatedFaults {
     }
 
     fn passes(&mut self, from: NodeId) -> bool {
-        let (network, traffic) = &mut *self.network.lock();
+        let Shared { network, traffic } = &mut *self.network.lock();
         let passes = network.is_linked(from, self.me);
         traffic.cut += u64::from(!passes);
         passes

@@ -75,7 +75,9 @@ impl<P: Protocol> World<P> {
         if let Some(point @ CrashPoint { loss, lasts, .. }) = point {
             self.usage.note_crash(point);
             self.end_life(node, loss, Down::Crash, watch);
-            lasts.into_iter().for_each(|lasts| self.faults.act(now + lasts, Action::Restart { node }));
+            if let Some(lasts) = lasts {
+                self.faults.act(now + lasts, Action::Restart { node });
+            }
         }
     }
 

@@ -254,7 +254,9 @@ impl<P: Protocol> World<P> {
             return self.drop_message(NodeId(source), to, Drop::Cut, watch);
         }
         // What the node itself brought about has its bounds there.
-        command(&body).into_iter().for_each(|id| watch.queued(self, id));
+        if let Some(id) = command(&body) {
+            watch.queued(self, id);
+        }
         let is_foreign = source != NOBODY || command(&body).is_some();
         let rare = self.rare(to);
         if is_foreign && rare.inbox.len() >= INBOX_MAX {

@@ -28,7 +28,7 @@ impl<P: Protocol> World<P> {
         }
         let origin = Origin::new(&self.keys, node, life.0);
         let (config, members) = match self.deployed.get(node.0 as usize) {
-            Some((config, members)) => (config, members.clone()),
+            Some(deployed) => (&deployed.config, deployed.members.clone()),
             None => (&self.config, None),
         };
         let state = P::boot(config, node);

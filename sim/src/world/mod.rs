@@ -125,7 +125,7 @@ impl<P: Subject> JobRunner<P> {
 pub struct World<P: Protocol> {
     config: Arc<P::Config>,
     /// If the world has a recorded past: what each node gets when it starts again.
-    deployed: Vec<(Arc<P::Config>, Option<Members>)>,
+    deployed: Vec<Deployed<P::Config>>,
     job_runner: JobRunner<P>,
     setup: Arc<Setup>,
     keys: Keys,
@@ -145,6 +145,20 @@ pub struct World<P: Protocol> {
     tally: Tally,
     tie: u64,
     modes: Modes,
+}
+
+/// What a node of a recorded past gets when it starts again.
+struct Deployed<C> {
+    config: Arc<C>,
+    /// The members that it was told last, if it was told any.
+    members: Option<Members>,
+}
+
+/// This is written by hand, because a derive would require `C: Clone`.
+impl<C> Clone for Deployed<C> {
+    fn clone(&self) -> Self {
+        Self { config: self.config.clone(), members: self.members.clone() }
+    }
 }
 
 /// The parts of the setup that every event needs, stored together.

@@ -15,7 +15,7 @@ use seedbed_contract::{
 };
 
 use super::effects::SENDS_BITS;
-use super::{Body, NOBODY, Other, World, number};
+use super::{Body, Deployed, NOBODY, Other, World, number};
 use crate::clock::Origin;
 use crate::disk::DurableEffect;
 use crate::{Digest, Down, Loss, Watch};
@@ -60,14 +60,28 @@ struct Open<P: Protocol> {
     own: VecDeque<(P::Message, Option<Blob>)>,
     /// Jobs, and what it has asked of its blobs.
     work: VecDeque<EffectOf<P>>,
-    /// Steps that are not durable, each with the number of writes up to its end.
-    unsynced: VecDeque<(u64, u64)>,
+    /// Oldest first.
+    unsynced: VecDeque<UnsyncedStep>,
+}
+
+/// A step whose writes are not durable yet.
+struct UnsyncedStep {
+    step: u64,
+    /// The number of the node's writes up to the end of the step.
+    writes: u64,
 }
 
 impl<P: Protocol> Open<P> {
     fn new(keys: Keys, twin: Option<P>) -> Self {
-        let (timers, own, work, unsynced) = Default::default();
-        Self { keys, twin, is_twin_alike: true, timers, own, work, unsynced }
+        Self {
+            keys,
+            twin,
+            is_twin_alike: true,
+            timers: HashMap::default(),
+            own: VecDeque::new(),
+            work: VecDeque::new(),
+            unsynced: VecDeque::new(),
+        }
     }
 
     fn settle(&mut self, is_it: impl Fn(&EffectOf<P>) -> bool) -> Option<EffectOf<P>> {
@@ -98,7 +112,7 @@ impl<P: Protocol> Replaying<P> {
     #[must_use]
     pub fn new(mut world: World<P>) -> Self {
         world.crash_points.clear();
-        world.deployed = vec![(world.config.clone(), None); world.slots.len()];
+        world.deployed = vec![Deployed { config: world.config.clone(), members: None }; world.slots.len()];
         let nodes = world.slots.iter().map(|_| Open::new(world.keys.clone(), None)).collect();
         Self { world, nodes, tags: HashMap::default(), has_older_data: false }
     }
@@ -128,7 +142,7 @@ impl<P: Protocol> Replaying<P> {
         let slot = self.world.slot(node);
         (slot.state, slot.life, slot.steps) = (P::boot(&config, node), number(life), 0);
         (slot.origin, slot.is_up) = (Origin::ZERO, true);
-        self.world.deployed[node.0 as usize].0 = changed.unwrap_or(config);
+        self.world.deployed[node.0 as usize].config = changed.unwrap_or(config);
     }
 
     /// Ends a life as a signal does: the disk keeps all that was written.
@@ -172,7 +186,9 @@ impl<P: Protocol> Replaying<P> {
             state.step(input, &mut Context::new(now, wall, node, dice.clone(), effects).speaking(version));
         };
         let mut others = VecDeque::new();
-        open.twin.iter_mut().for_each(|twin| run(twin, input.clone(), &mut others));
+        if let Some(twin) = &mut open.twin {
+            run(twin, input.clone(), &mut others);
+        }
         run(&mut slot.state, input, effects);
         open.is_twin_alike &= others.len() == effects.len()
             && others.iter().zip(&*effects).all(|pair| match pair {
@@ -190,10 +206,12 @@ impl<P: Protocol> Replaying<P> {
             Input::Start { log } => self.start(node, log, watch),
             Input::Timer { timer } => _ = open.timers.remove(timer),
             Input::Message { from, message, .. } if *from == node => {
-                open.own.iter().position(|(own, _)| own == message).map(|place| open.own.remove(place));
+                if let Some(place) = open.own.iter().position(|(own, _)| own == message) {
+                    open.own.remove(place);
+                }
             }
             Input::Command { id, command } => watch.command(&self.world, node, *id, command),
-            Input::Members(members) => self.world.deployed[node.0 as usize].1 = Some(members.clone()),
+            Input::Members(members) => self.world.deployed[node.0 as usize].members = Some(members.clone()),
             Input::Ran { job, .. } => {
                 _ = open.settle(|it| matches!(it, Effect::Run { job: own } if own == job))
             }
@@ -238,7 +256,8 @@ impl<P: Protocol> Replaying<P> {
 
     /// Notes the effects of the last step.
     pub fn carry_out(&mut self, node: NodeId, watch: &mut dyn Watch<P>) {
-        let (step, written) = (self.world.slot(node).steps - 1, self.world.writes(node).0);
+        let step = self.world.slot(node).steps - 1;
+        let (writes_before, _) = self.world.writes(node);
         let mut ordinal = step << SENDS_BITS;
         for (nth, effect) in std::mem::take(&mut self.world.effects).into_iter().enumerate() {
             let open = &mut self.nodes[node.0 as usize];
@@ -273,8 +292,9 @@ impl<P: Protocol> Replaying<P> {
                 }
             }
         }
-        if self.world.writes(node).0 > written {
-            self.nodes[node.0 as usize].unsynced.push_back((step, self.world.writes(node).0));
+        let (writes, _) = self.world.writes(node);
+        if writes > writes_before {
+            self.nodes[node.0 as usize].unsynced.push_back(UnsyncedStep { step, writes });
         }
     }
 
@@ -290,17 +310,19 @@ impl<P: Protocol> Replaying<P> {
             DurableEffect::Reply { id, reply } => watch.reply(&self.world, node, id, &reply),
             DurableEffect::Send { to, ordinal, message, blob } => {
                 watch.sent(&self.world, node, to, ordinal, &message);
-                self.nodes[node.0 as usize].own.extend((to == node).then_some((message, blob)));
+                if to == node {
+                    self.nodes[node.0 as usize].own.push_back((message, blob));
+                }
             }
         }
     }
 
     /// The disk has the writes of all steps up to this one.
     pub fn sync(&mut self, node: NodeId, step: u64, watch: &mut dyn Watch<P>) {
-        while let Some((_, upto)) = self.nodes[node.0 as usize].unsynced.pop_front_if(|it| it.0 <= step) {
-            self.world.disk(node).commit(upto, false);
+        while let Some(synced) = self.nodes[node.0 as usize].unsynced.pop_front_if(|it| it.step <= step) {
+            self.world.disk(node).commit(synced.writes, false);
         }
-        let durable = self.world.writes(node).1;
+        let (_, durable) = self.world.writes(node);
         while let Some(gated) = self.world.rare(node).gated.pop_front_if(|gated| gated.needs <= durable) {
             self.promise(node, false, gated.effect, watch);
         }
@@ -324,7 +346,7 @@ impl<P: Protocol> Replaying<P> {
 
     /// A node was told the members later. If it has not lived yet, it gets these when it starts.
     pub fn expect_members(&mut self, node: NodeId, members: Members) {
-        self.world.deployed[node.0 as usize].1.get_or_insert(members);
+        self.world.deployed[node.0 as usize].members.get_or_insert(members);
     }
 
     fn arrive(&mut self, at: u64, (from, to): (NodeId, NodeId), message: P::Message, blob: Option<Blob>) {
@@ -348,7 +370,9 @@ impl<P: Protocol> Replaying<P> {
                 Some(_) => outdated.push(node),
                 None => {}
             }
-            open.own.into_iter().for_each(|(message, blob)| self.arrive(0, (node, node), message, blob));
+            for (message, blob) in open.own {
+                self.arrive(0, (node, node), message, blob);
+            }
             let mut timers = Vec::from_iter(open.timers);
             timers.sort_unstable_by_key(|(_, order)| *order);
             for (timer, (deadline, _)) in timers {

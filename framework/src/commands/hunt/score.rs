@@ -45,12 +45,13 @@ fn row([bug, found, time, runs, unguided, plain, shrinking, shrunk]: [&str; 8]) 
 }
 
 /// Plain seeds get so much time, and stop after so many failures.
-const PLAIN: (std::time::Duration, usize) = (std::time::Duration::from_secs(2), 10);
+const PLAIN_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(2);
+const PLAIN_FAILURES_MAX: usize = 10;
 
 /// The runs of the file as it is that one failure takes.
 fn plain_seeds(target: &Target<'_>) -> String {
     let (began, mut runs, mut failed) = (Instant::now(), 0, 0);
-    while began.elapsed() < PLAIN.0 && failed < PLAIN.1 {
+    while began.elapsed() < PLAIN_TIME_MAX && failed < PLAIN_FAILURES_MAX {
         let failures = (runs..runs + 32).into_par_iter().filter_map(|seed| target.seed(seed).failure());
         failed += failures.filter(|it| target.planted.contains(&it.check)).count();
         runs += 32;

@@ -9,6 +9,18 @@ use super::Side;
 use crate::hunt::{Case, Line};
 
 const MOMENTS_MAX: usize = 40;
+/// A rise is a jump if it is larger than one in so many branches.
+const JUMP_ONE_IN: u64 = 8;
+/// The seeds of branches begin here, above those that a search draws.
+const FIRST_SEED: u64 = 1 << 40;
+
+/// A moment whose branches have run.
+#[derive(Clone, Copy)]
+struct Tried {
+    /// Its place among all moments.
+    index: usize,
+    failed: u64,
+}
 
 /// The futures of one moment.
 #[derive(Clone, Debug)]
@@ -30,30 +42,32 @@ pub fn why(case: &Case, branches: u64) -> Result<Vec<Likelihood>, String> {
     for event in Side::Run(case.clone()).end()?.events {
         moments.entry(event.at + 1).or_insert_with(|| format!("after {event}"));
     }
-    let moments: Vec<_> = moments.into_iter().collect();
-    let failed = |index: usize| {
-        let at = Duration::from_nanos(moments[index].0);
+    let (times, words): (Vec<u64>, Vec<String>) = moments.into_iter().unzip();
+    let try_moment = |index: usize| {
+        let at = Duration::from_nanos(times[index]);
         let fails = |seed: &u64| {
             let mut case = case.only(|line| !line.is_draw() || line.at() < at);
-            case.lines.push(Line::draw(at, (1 << 40) + seed, case.has_seeded_nodes()));
+            case.lines.push(Line::draw(at, FIRST_SEED + seed, case.has_seeded_nodes()));
             case.run().failures.iter().any(|it| it.is_like(&failure))
         };
-        (index, (0..branches).into_par_iter().filter(fails).count() as u64)
+        Tried { index, failed: (0..branches).into_par_iter().filter(fails).count() as u64 }
     };
-    let mut known = vec![failed(0), failed(moments.len() - 1)];
-    let rise =
-        |pair: &[(usize, u64)]| Some(pair[1].1.saturating_sub(pair[0].1)).filter(|rise| rise * 8 > branches);
-    while known.len() < MOMENTS_MAX {
-        let open = known.windows(2).enumerate().filter(|(_, pair)| pair[1].0 > pair[0].0 + 1);
-        let Some((_, place)) = open.filter_map(|(place, pair)| Some((rise(pair)?, place))).max() else {
+    let jump = |before: Tried, after: Tried| {
+        let rise = after.failed.saturating_sub(before.failed);
+        (rise * JUMP_ONE_IN > branches).then_some(rise)
+    };
+    let mut tried = vec![try_moment(0), try_moment(times.len() - 1)];
+    while tried.len() < MOMENTS_MAX {
+        // The highest jump that still has moments within it is halved next.
+        let open = tried.windows(2).enumerate().filter(|(_, pair)| pair[1].index > pair[0].index + 1);
+        let Some((_, place)) = open.filter_map(|(place, pair)| Some((jump(pair[0], pair[1])?, place))).max()
+        else {
             break;
         };
-        known.insert(place + 1, failed(known[place].0.midpoint(known[place + 1].0)));
+        tried.insert(place + 1, try_moment(tried[place].index.midpoint(tried[place + 1].index)));
     }
-    let jumps = known.windows(2).filter(|pair| rise(pair).is_some()).flatten();
-    let shown: BTreeMap<_, _> = jumps.chain(known.first()).chain(known.last()).copied().collect();
-    Ok(shown
-        .into_iter()
-        .map(|(index, failed)| Likelihood { moment: moments[index].1.clone(), failed })
-        .collect())
+    let jumps = tried.windows(2).filter(|pair| jump(pair[0], pair[1]).is_some()).flatten();
+    let shown: BTreeMap<_, _> =
+        jumps.chain(tried.first()).chain(tried.last()).map(|it| (it.index, it.failed)).collect();
+    Ok(shown.into_iter().map(|(index, failed)| Likelihood { moment: words[index].clone(), failed }).collect())
 }

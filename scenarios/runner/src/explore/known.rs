@@ -21,7 +21,9 @@ impl Known {
         if 2 * self.count >= self.places.len() {
             let larger = Self { places: vec![0; 2 * self.places.len()], count: 0 };
             let old = std::mem::replace(self, larger).places;
-            old.into_iter().filter(|hash| *hash != 0).for_each(|hash| _ = self.insert(hash));
+            for hash in old.into_iter().filter(|hash| *hash != 0) {
+                self.insert(hash);
+            }
         }
         let (hash, mask) = (hash.max(1), self.places.len() - 1);
         let mut place = hash as usize & mask;

@@ -30,9 +30,9 @@ pub(crate) struct TypedModel<'a, P: Subject> {
     locals: Vec<Local<P>>,
     inputs: Vec<(NodeId, InputOf<P>)>,
     /// The numbers of both, by their hashes.
-    numbers: [HashMap<u64, u32, FixedState>; 2],
-    /// Of each outcome: its node and event, and the effects that have left the node.
-    seen: Vec<(NodeId, u32, Vec<EffectOf<P>>)>,
+    local_numbers: HashMap<u64, u32, FixedState>,
+    input_numbers: HashMap<u64, u32, FixedState>,
+    seen: Vec<Seen<P>>,
     /// One for each state of this depth.
     probes: Vec<P::Probe>,
     /// The copy that has seen the last step, and those for the next depth.
@@ -41,6 +41,14 @@ pub(crate) struct TypedModel<'a, P: Subject> {
     promises: Vec<&'a str>,
     /// The promises that the probe would report as broken if the run ended in some state.
     decided_at_end: Vec<&'a str>,
+}
+
+/// What the probe sees of one outcome of a step.
+struct Seen<P: Subject> {
+    node: NodeId,
+    event: u32,
+    /// The effects that have left the node.
+    left: Vec<EffectOf<P>>,
 }
 
 /// A state as the probe sees it.
@@ -88,7 +96,8 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             keys: Keys::from_seed(0),
             locals: Vec::new(),
             inputs: Vec::new(),
-            numbers: Default::default(),
+            local_numbers: HashMap::default(),
+            input_numbers: HashMap::default(),
             seen: Vec::new(),
             probes: Vec::new(),
             copy: None,
@@ -99,12 +108,12 @@ impl<'a, P: Subject> TypedModel<'a, P> {
     }
 
     fn local(&mut self, local: Local<P>) -> u32 {
-        number(&mut self.numbers[0], &mut self.locals, local.fingerprint(), local)
+        number(&mut self.local_numbers, &mut self.locals, local.fingerprint(), local)
     }
 
     fn input(&mut self, node: NodeId, input: InputOf<P>) -> u32 {
         let hash = FixedState::default().hash_one((node, &input));
-        number(&mut self.numbers[1], &mut self.inputs, hash, (node, input))
+        number(&mut self.input_numbers, &mut self.inputs, hash, (node, input))
     }
 
     /// The conditions that must hold from the start.
@@ -173,7 +182,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
         }
         let is_command = matches!(self.inputs.get(event as usize), Some((_, Input::Command { .. })));
         let seen = (is_command || [START, CRASH].contains(&event) || !left.is_empty()).then(|| {
-            self.seen.push((from, event, left));
+            self.seen.push(Seen { node: from, event, left });
             self.seen.len() - 1
         });
         Outcome { local: self.local(local), sent, seen }
@@ -196,7 +205,8 @@ impl<'a, P: Subject> TypedModel<'a, P> {
     }
 
     fn show(&self, probe: &mut P::Probe, seen: usize, scene: &Scene<'_, P>) -> Result<(), Stop> {
-        let ((node, event, left), mut findings) = (&self.seen[seen], Findings::default());
+        let Seen { node, event, left } = &self.seen[seen];
+        let mut findings = Findings::default();
         let (node, mut show) = (*node, |what| probe.observe(what, scene, &mut findings));
         match (*event, self.inputs.get(*event as usize)) {
             (START, _) => show(Observation::Up { node, life: Life(0) }),
@@ -224,7 +234,9 @@ impl<'a, P: Subject> TypedModel<'a, P> {
 
 fn memory<P: Subject>(probe: Option<&P::Probe>) -> u64 {
     let mut hasher = FixedState::default().build_hasher();
-    probe.into_iter().for_each(|probe| probe.memory(&mut hasher));
+    if let Some(probe) = probe {
+        probe.memory(&mut hasher);
+    }
     hasher.finish()
 }
 
@@ -268,12 +280,15 @@ impl<P: Subject> Model for TypedModel<'_, P> {
             _ => self.inputs[event as usize].1.clone(),
         };
         before.set_timer(event, false);
-        let later = fingerprint::<P>(&mut self.run(before.clone(), &input, 0, NOW + PAUSE).1);
+        // The same step at a later time must have the same effects, or the protocol needs a clock.
+        let (_, mut later_effects) = self.run(before.clone(), &input, 0, NOW + PAUSE);
+        let later_hash = fingerprint::<P>(&mut later_effects);
         let (mut outcomes, mut known) = (Vec::new(), Vec::new());
         for draw in 0..self.spec.draws.into() {
             let (mut after, mut effects) = self.run(before.clone(), &input, draw, NOW);
-            let hashes = (fingerprint::<P>(&mut effects), after.fingerprint());
-            if draw == 0 && hashes.0 != later {
+            let effects_hash = fingerprint::<P>(&mut effects);
+            let hashes = (effects_hash, after.fingerprint());
+            if draw == 0 && effects_hash != later_hash {
                 return Err(Stop::Refused(format!(
                     "the effects of {input:?} at {} depend on the clock, which `explore` lacks: switch off leases and the like, or try `hunt`",
                     before.node

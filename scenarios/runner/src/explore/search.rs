@@ -107,6 +107,22 @@ struct Move {
     is_loss: bool,
 }
 
+/// A move from a state.
+#[derive(Clone, Copy)]
+struct Edge {
+    /// The number of that state. The first state has 0.
+    from: u32,
+    by: Move,
+}
+
+/// A successor that may be new.
+struct Candidate {
+    by: Move,
+    /// The number of the move's outcome. A loss has none.
+    outcome: Option<usize>,
+    hash: u64,
+}
+
 /// The states of one depth, one after the other.
 #[derive(Default)]
 struct Level {
@@ -124,14 +140,14 @@ struct Search<'a> {
     /// As in TLC, a hash of 64 bits stands for a state.
     known: Known,
     /// For each state, the one before it and the move from there.
-    parents: Vec<(u32, Move)>,
+    parents: Vec<Edge>,
     next: Level,
-    /// The moves from one state, each with its outcome and the hash of its successor.
-    candidates: Vec<(Move, Option<usize>, u64)>,
+    /// The successors of one state. The list is kept only for its memory.
+    candidates: Vec<Candidate>,
     successor: Vec<u32>,
     depth: u32,
     /// The move that is being tried.
-    trying: (u32, Move),
+    trying: Edge,
     explored: Explored,
 }
 
@@ -140,7 +156,7 @@ struct Search<'a> {
 /// # Errors
 /// If the protocol needs a clock, blobs or jobs.
 pub fn explore(model: &mut dyn Model, spec: &ExploreSpec) -> Result<Explored, String> {
-    let trying = (0, Move { node: 0, event: START, is_loss: false });
+    let trying = Edge { from: 0, by: Move { node: 0, event: START, is_loss: false } };
     let mut search = Search {
         model,
         spec,
@@ -201,7 +217,7 @@ impl Search<'_> {
                 }
                 let state = &level.words[std::mem::replace(&mut start, end)..end];
                 self.list_moves(state, &mut moves);
-                self.trying.0 = (first + probe) as u32;
+                self.trying.from = (first + probe) as u32;
                 self.expand(state, probe, &moves)?;
             }
             first += level.ends.len();
@@ -229,11 +245,16 @@ impl Search<'_> {
         }
         for (node, local) in nodes.iter().enumerate() {
             let (timers, has_unsynced) = self.model.enabled(*local);
-            timers.iter().filter(|_| state[TIMERS] > 0).for_each(|timer| add(node, *timer, false));
-            for (event, _) in
-                [(SYNC, has_unsynced), (CRASH, state[CRASHES] > 0)].into_iter().filter(|it| it.1)
-            {
-                add(node, event, false);
+            if state[TIMERS] > 0 {
+                for timer in timers {
+                    add(node, *timer, false);
+                }
+            }
+            if has_unsynced {
+                add(node, SYNC, false);
+            }
+            if state[CRASHES] > 0 {
+                add(node, CRASH, false);
             }
         }
     }
@@ -243,7 +264,8 @@ impl Search<'_> {
         let memory = self.model.observe(probe, None, &[], self.depth)?;
         let mut candidates = std::mem::take(&mut self.candidates);
         for &next in moves {
-            self.trying.1 = next;
+            self.trying.by = next;
+            // A loss is no step: it has one successor, and no outcome.
             let outcomes = if next.is_loss { 0..0 } else { self.outcomes_of(state, next)? };
             for outcome in outcomes.map(Some).chain(next.is_loss.then_some(None)) {
                 self.explored.transitions += u64::from(state[STARTED] as usize == self.nodes);
@@ -254,13 +276,13 @@ impl Search<'_> {
                         self.model.observe(probe, seen, &self.successor[NODES..][..self.nodes], self.depth)?
                     }
                 };
-                candidates.push((next, outcome, hash(&self.successor, memory)));
+                candidates.push(Candidate { by: next, outcome, hash: hash(&self.successor, memory) });
             }
         }
-        candidates.retain(|(.., hash)| !self.known.has_at_once(*hash));
-        for (next, outcome, hash) in candidates.drain(..) {
+        candidates.retain(|candidate| !self.known.has_at_once(candidate.hash));
+        for Candidate { by: next, outcome, hash } in candidates.drain(..) {
             if self.known.insert(hash) {
-                self.trying.1 = next;
+                self.trying.by = next;
                 let seen = self.follow(state, next, outcome);
                 self.keep(probe, seen)?;
             }
@@ -323,9 +345,9 @@ impl Search<'_> {
 
     /// The moves up to the one that is being tried.
     fn path(&self) -> Vec<String> {
-        let before = |(state, _): &(u32, Move)| (*state > 0).then(|| self.parents[*state as usize]);
+        let before = |edge: &Edge| (edge.from > 0).then(|| self.parents[edge.from as usize]);
         let moves: Vec<_> = std::iter::successors(Some(self.trying), before).collect();
-        let words = |(_, Move { node, event, is_loss }): (u32, Move)| match event {
+        let words = |Move { node, event, is_loss }| match event {
             START => None,
             SYNC => Some(format!("n{node} syncs a write")),
             CRASH => Some(format!("n{node} crashes, and starts again")),
@@ -335,6 +357,6 @@ impl Search<'_> {
                 self.model.describe(event)
             )),
         };
-        moves.into_iter().rev().filter_map(words).collect()
+        moves.into_iter().rev().map(|edge| edge.by).filter_map(words).collect()
     }
 }

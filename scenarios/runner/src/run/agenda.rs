@@ -88,7 +88,9 @@ impl<'a> Agenda<'a> {
             Some((_, Item::Keys(keys))) => world.set_keys(*keys),
             Some((at, Item::Command(nth, spec))) => {
                 let (id, Ok(command)) = (CommandId(FIRST_ID + nth), command::<P>(spec)) else { return };
-                recorder.iter_mut().for_each(|recorder| recorder.sent(format!("c{nth}"), id, at, &command));
+                if let Some(recorder) = recorder {
+                    recorder.sent(format!("c{nth}"), id, at, &command);
+                }
                 world.command(at, NodeId(*spec.to), id, command);
             }
             None => {}

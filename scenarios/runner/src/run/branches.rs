@@ -21,8 +21,10 @@ impl<P: Subject> Run<'_, P> {
         self.until(Time::ZERO + crash.at, &mut None);
         let mut branch = self.clone();
         branch.duration = self.duration.min(crash.at + length);
-        if branch.duration < self.duration {
-            branch.observer.clients.iter_mut().for_each(|clients| clients.stop(branch.duration));
+        if branch.duration < self.duration
+            && let Some(clients) = &mut branch.observer.clients
+        {
+            clients.stop(branch.duration);
         }
         branch.world.crash_at(crash.point());
         if caught(|| branch.play(&mut None)).is_err() || branch.is_cut_short || branch.failure.is_some() {

@@ -40,10 +40,15 @@ fn parameter(points: &[Point], name: &str) -> Option<Vec<String>> {
 impl Names<'_> {
     pub(super) fn chart(&mut self, chart: &ChartSpec) {
         let is_over_time = chart.is_over_time();
-        if chart.kind != Kind::Timeline && !is_over_time {
-            chart.x.iter().for_each(|x| self.axis(x));
+        if chart.kind != Kind::Timeline
+            && !is_over_time
+            && let Some(x) = &chart.x
+        {
+            self.axis(x);
         }
-        chart.group.iter().for_each(|group| self.axis(group));
+        if let Some(group) = &chart.group {
+            self.axis(group);
+        }
         let unit = match &chart.y {
             Some(y) if is_over_time => {
                 let series = self.series.clone();

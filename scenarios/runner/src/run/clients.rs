@@ -257,7 +257,9 @@ impl Group {
         {
             self.deadlines.pop_first();
             if let Some(waiting) = self.waiting.remove(&id) {
-                recorder.iter_mut().for_each(|recorder| recorder.gave_up(CommandId(id)));
+                if let Some(recorder) = recorder {
+                    recorder.gave_up(CommandId(id));
+                }
                 self.measured.failed += u64::from(waiting.is_measured);
                 self.measured.timed_out += u64::from(waiting.is_measured);
                 self.think(system.keys(), waiting.client, id, now, PAUSE_FAILED);

@@ -165,6 +165,6 @@ fn first_run(bytes: &[u8]) -> Option<(Option<FinishedRun>, usize)> {
     let number = |at: usize| Some(u32::from_le_bytes(bytes.get(at..at + 4)?.try_into().ok()?));
     let end = HEAD + number(0)? as usize;
     let run = bytes.get(HEAD..end)?;
-    let run = (crc32c::crc32c(run) == number(4)?).then(|| postcard::from_bytes(run).ok()).flatten();
+    let run = if crc32c::crc32c(run) == number(4)? { postcard::from_bytes(run).ok() } else { None };
     Some((run, end))
 }

@@ -184,7 +184,9 @@ fn unused_links(scenario: &Scenario, network: &Network) -> Vec<usize> {
         for from in nodes(&entry.from) {
             for to in receivers.iter().copied().filter(|to| *to != from) {
                 taken.insert((from, to));
-                taken.extend(entry.both.then_some((to, from)));
+                if entry.both {
+                    taken.insert((to, from));
+                }
             }
         }
         taken.len() > before

@@ -188,7 +188,9 @@ impl<P: Subject> Watch<P> for Observer<P> {
         if self.is_in_past || self.recorded.contains(&(node, id)) {
             self.recorded.insert((node, id));
             id = unique(node, id);
-            self.recorder.iter_mut().for_each(|it| it.sent(format!("r{:x}", id.0), id, world.now(), command));
+            if let Some(it) = &mut self.recorder {
+                it.sent(format!("r{:x}", id.0), id, world.now(), command);
+            }
         } else if id.0 >= FIRST_ID {
             self.delivered.insert(id);
         }

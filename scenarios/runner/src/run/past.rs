@@ -94,7 +94,9 @@ impl<P: Subject> Prefix<P> {
         };
         let (mut clients, at) = (observer.clients.take(), self.told.at);
         let built = built.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        clients.iter_mut().for_each(|clients| clients.resume(at, &built.commands));
+        if let Some(clients) = &mut clients {
+            clients.resume(at, &built.commands);
+        }
         (*world, *observer) = (built.world, built.observer);
         observer.clients = clients;
         agenda.skip(at);

@@ -207,7 +207,7 @@ impl Experiment {
             let made = at(point).map_err(|report| {
                 // What is wrong at the other end of the sweep, too, is not wrong because of the point.
                 let other = if point.index == 0 { expanded.len() - 1 } else { 0 };
-                let elsewhere = (other != point.index).then(|| at(&expanded[other]).err()).flatten();
+                let elsewhere = if other == point.index { None } else { at(&expanded[other]).err() };
                 report.at_point(&point.labels, elsewhere.as_ref())
             });
             points.push(made?);

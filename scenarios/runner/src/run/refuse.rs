@@ -38,12 +38,12 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
     }
     refuse_cpus(&scenario.cpu, &mut cannot);
     let script = &scenario.script;
-    for (key, _) in
+    for (key, count) in
         [("command", script.command.len()), ("crash", script.crash.len()), ("draw", script.draw.len())]
-            .iter()
-            .filter(|it| it.1 > 0)
     {
-        cannot(&[key], &format!("cannot follow `[[{key}]]`"), "run the scenario with `--engine sim`");
+        if count > 0 {
+            cannot(&[key], &format!("cannot follow `[[{key}]]`"), "run the scenario with `--engine sim`");
+        }
     }
     if scenario.past.is_some() {
         cannot(&["past"], "cannot go on from recordings", "run the scenario with `--engine sim`");

@@ -127,7 +127,7 @@ pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<
     let monitor = Arc::new(Monitor::default());
     let (ready, seen) = (Arc::clone(&point.ready), Arc::clone(&monitor));
     let Replay { faults, audit, log } = how;
-    let log = log.map(|log| Shared(Arc::new(Mutex::new(log)), Arc::clone(&monitor)));
+    let log = log.map(|log| Shared { out: Arc::new(Mutex::new(log)), monitor: Arc::clone(&monitor) });
     let (there, struck) = (log.clone(), faults.clone());
     let ran = apart(&monitor, u32::MAX, move || {
         let mut log = there.map(|log| EventLog::new(Box::new(log)));
@@ -142,15 +142,18 @@ pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<
 
 /// A log that two threads can reach. Its reader may take its time, which is no step's fault.
 #[derive(Clone)]
-struct Shared(Arc<Mutex<Box<dyn Write + Send>>>, Arc<Monitor>);
+struct Shared {
+    out: Arc<Mutex<Box<dyn Write + Send>>>,
+    monitor: Arc<Monitor>,
+}
 
 impl Write for Shared {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.1.rest();
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).write(bytes)
+        self.monitor.rest();
+        self.out.lock().unwrap_or_else(PoisonError::into_inner).write(bytes)
     }
     fn flush(&mut self) -> io::Result<()> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).flush()
+        self.out.lock().unwrap_or_else(PoisonError::into_inner).flush()
     }
 }
 

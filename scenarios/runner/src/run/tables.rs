@@ -105,8 +105,12 @@ fn checks(experiment: &Experiment, rows: &[FinishedRun]) -> Vec<reports::Check> 
                 counts.push((reports::Check { name, about, holds: 0, violated: 0 }, check.expect));
                 counts.len() - 1
             });
-            counts[place].0.holds += u64::from(*held);
-            counts[place].0.violated += u64::from(!held);
+            let (count, _) = &mut counts[place];
+            if *held {
+                count.holds += 1;
+            } else {
+                count.violated += 1;
+            }
         }
     }
     let checks = counts.into_iter().map(|(check, expect)| match expect {
@@ -127,8 +131,9 @@ fn flaw(experiment: &Experiment, rows: &[FinishedRun], check: &reports::Check) -
     let looked_at = rows.iter().filter_map(|row| {
         let point = &experiment.points[row.run.point as usize];
         let is_meant = |named: &NamedCheck| named.label == check.name && named.expect == Expect::Violated;
-        let held = point.checks.iter().zip(&row.held).find(|(named, held)| is_meant(named) && held.is_some());
-        Some((point, row.run.seed, !(*held?.1)?))
+        let mut verdicts = point.checks.iter().zip(&row.held).filter(|(named, _)| is_meant(named));
+        let has_held = verdicts.find_map(|(_, held)| *held)?;
+        Some((point, row.run.seed, !has_held))
     });
     let looked_at: Vec<_> = looked_at.collect();
     let runs = check.holds + check.violated;
@@ -179,24 +184,34 @@ fn settings(experiment: &Experiment) -> Vec<reports::PointSetting> {
 /// The check that fails if clients were to send commands and none did.
 const COMMANDS: &str = "clients-send-commands";
 
+/// The runs of one point.
+struct PointRuns {
+    first_seed: u64,
+    count: u64,
+    /// Whether no client has sent a command in any of them.
+    are_idle: bool,
+}
+
 /// An experiment whose clients sent nothing at some point says nothing about it.
 fn idle(experiment: &Experiment, tables: &mut reports::Experiment) {
     let columns = tables.columns_of(&[reports::Role::Metric, reports::Role::Text]);
     let Some(commands) = columns.into_iter().position(|column| column.name == "commands") else { return };
-    let mut points: BTreeMap<u32, (u64, u64, bool)> = BTreeMap::new();
+    let mut points: BTreeMap<u32, PointRuns> = BTreeMap::new();
     for run in &tables.runs {
         let is_idle = run.values[commands] == reports::Value::Number(0.0);
-        let point = points.entry(run.point).or_insert((run.seed, 0, true));
-        (point.1, point.2) = (point.1 + 1, point.2 && is_idle);
+        let point =
+            points.entry(run.point).or_insert(PointRuns { first_seed: run.seed, count: 0, are_idle: true });
+        point.count += 1;
+        point.are_idle &= is_idle;
     }
     let has_clients = |point: &u32| {
         // In a recorded past, they may have sent all that they had.
         let scenario = &experiment.points[*point as usize].scenario;
         !scenario.workload.is_empty() && scenario.past.is_none()
     };
-    let idle = points.iter().filter(|(point, (.., is_idle))| *is_idle && has_clients(point));
+    let idle = points.iter().filter(|(point, runs)| runs.are_idle && has_clients(point));
     let mut violated = 0;
-    for (point, (seed, runs, _)) in idle {
+    for (point, PointRuns { first_seed: seed, count: runs, .. }) in idle {
         violated += runs;
         let at = &experiment.points[*point as usize];
         tables.violations.push(reports::Violation {

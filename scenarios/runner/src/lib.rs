@@ -9,3 +9,5 @@ pub mod library;
 pub mod run;
 pub mod scenario;
 pub mod signals;
+#[cfg(test)]
+mod testing;

@@ -3,6 +3,8 @@
 mod diverge;
 mod event;
 mod exports;
+#[cfg(test)]
+mod tests;
 mod trace;
 mod why;
 

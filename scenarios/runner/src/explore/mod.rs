@@ -8,6 +8,8 @@ mod known;
 mod model;
 mod node;
 mod search;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use model::TypedModel;
 pub use search::{Counterexample, Explored, Model, explore};

@@ -112,3 +112,67 @@ impl Listener for Coverage {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    /// Lets n0 do something. Returns how many features are new.
+    fn news(coverage: &mut Coverage, what: Happening<'_>) -> usize {
+        let before = coverage.features.len();
+        coverage.hear(Time::ZERO, NodeId(0), what);
+        coverage.features.len() - before
+    }
+
+    fn features(run: &[Happening<'_>]) -> BTreeSet<u16> {
+        let mut coverage = Coverage::new(1);
+        for what in run {
+            news(&mut coverage, *what);
+        }
+        coverage.features.iter().map(|sighting| sighting.feature).collect()
+    }
+
+    #[test]
+    fn a_feature_has_the_time_and_the_node_of_its_first_showing() {
+        let mut coverage = Coverage::new(2);
+        coverage.hear(Time(5), NodeId(1), Happening::Role("leader"));
+        let sightings: Vec<_> = coverage.features.iter().map(|it| (it.at.as_nanos(), it.node)).collect();
+        assert_eq!(sightings, [(5, NodeId(1)); 4]);
+    }
+
+    #[test]
+    fn a_repeated_notice_is_new_at_small_counts_and_then_at_each_doubling() {
+        let mut coverage = Coverage::new(1);
+        let new: Vec<_> =
+            (1..=100).filter(|_| news(&mut coverage, Happening::Notice(&Some(1))) > 0).collect();
+        assert_eq!(new, [1, 2, 3, 4, 5, 6, 7, 8, 16, 32, 64]);
+    }
+
+    #[test]
+    fn the_order_of_roles_is_a_feature() {
+        let (leader, follower) = (Happening::Role("leader"), Happening::Role("follower"));
+        assert_ne!(features(&[leader, follower]), features(&[follower, leader]));
+    }
+
+    #[test]
+    fn a_restart_makes_the_same_role_new() {
+        let leader = Happening::Role("leader");
+        assert_ne!(features(&[leader]), features(&[Happening::Down, leader]));
+    }
+
+    #[test]
+    fn only_a_small_first_number_tells_notices_apart() {
+        let of = |number: u64| features(&[Happening::Notice(&Some(number))]);
+        assert_ne!(of(15), of(16));
+        assert_eq!(of(16), of(1000));
+    }
+
+    #[test]
+    fn notices_beyond_the_limit_are_not_read() {
+        let mut coverage = Coverage { notices: NOTICES_MAX - 1, ..Coverage::new(1) };
+        assert!(news(&mut coverage, Happening::Notice(&Some(1))) > 0);
+        assert_eq!(news(&mut coverage, Happening::Notice(&None::<u8>)), 0);
+    }
+}

@@ -278,3 +278,97 @@ fn cut_out(case: &Case, cut: Duration, gap_end: Duration) -> Case {
     }
     case
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::Command::{Panic, Take, Tell};
+    use crate::testing::{CHECK, target};
+
+    fn reducer<'a>(target: &'a Target<'a>) -> Reducer<'a> {
+        let failure = target.case.failure().expect("the run fails");
+        Reducer { budget: u64::MAX, ..Reducer::new(target, target.case.clone(), failure) }
+    }
+
+    fn times_ms(case: &Case) -> Vec<u64> {
+        case.lines.iter().map(|line| line.at().as_millis()).collect()
+    }
+
+    /// Each mark from 1 to 13 is taken at so many milliseconds.
+    fn thirteen_marks(forbidden: &[u32]) -> Target<'static> {
+        let commands: Vec<_> = (1..=13).map(|mark| (mark.into(), 0, Take(mark))).collect();
+        target(forbidden, &commands, "")
+    }
+
+    #[test]
+    fn remove_lines_keeps_exactly_the_lines_that_the_failure_needs() {
+        for needed in [&[1][..], &[13], &[6, 7], &[1, 5, 13], &[2, 4, 6, 8, 10, 12]] {
+            let target = thirteen_marks(needed);
+            let mut reducer = reducer(&target);
+            reducer.remove_lines();
+            assert_eq!(times_ms(&reducer.case), Vec::from_iter(needed.iter().copied().map(u64::from)));
+        }
+    }
+
+    #[test]
+    fn remove_lines_tries_a_line_again_after_another_has_gone() {
+        // The first message from n0 to n1 is lost. Mark 2 arrives only behind mark 1, until the rule for that loss is gone.
+        let commands = [(1, 0, Tell { to: 1, mark: 1 }), (2, 0, Tell { to: 1, mark: 2 })];
+        let target = target(&[2], &commands, "message = [{ from = 0, to = 1, nth = 1, fate = \"lose\" }]");
+        let mut reducer = reducer(&target);
+        assert!(matches!(reducer.case.lines[0], Line::Message(_)), "the rule is tried last");
+        reducer.remove_lines();
+        assert_eq!(times_ms(&reducer.case), [2]);
+    }
+
+    #[test]
+    fn remove_lines_does_not_trade_the_failure_for_another() {
+        let target = target(&[1], &[(1, 0, Take(1)), (2, 0, Panic)], "");
+        let mut reducer = reducer(&target);
+        assert!(
+            !reducer.attempt(target.case.with(target.case.lines[1..].to_vec())),
+            "a panic is another failure"
+        );
+        reducer.remove_lines();
+        assert_eq!((times_ms(&reducer.case), reducer.failure.check.as_str()), (vec![1], CHECK));
+    }
+
+    #[test]
+    fn remove_lines_runs_nothing_after_its_budget_is_spent() {
+        let target = thirteen_marks(&[1]);
+        let mut reducer = Reducer { budget: 1, ..reducer(&target) };
+        reducer.remove_lines();
+        assert_eq!((reducer.case.lines.len(), reducer.budget), (13, 0));
+    }
+
+    #[test]
+    fn cut_out_moves_later_lines_and_shortens_those_that_span_the_gap() {
+        let ms = Duration::from_millis;
+        let pause = |at, lasts| {
+            let what = What::Pause { target: seedbed_sim::fault::Selector::Index(0).into() };
+            Line::Fault(what.into(), ms(at), Some(ms(lasts)))
+        };
+        let case = target(&[], &[], "").case.with(vec![pause(10, 20), pause(20, 500), pause(520, 30)]);
+        assert_eq!(cut_out(&case, ms(400), ms(520)).lines, [pause(10, 20), pause(20, 100), pause(120, 30)]);
+    }
+
+    #[test]
+    fn round_takes_the_coarsest_unit_that_leaves_a_time_above_zero() {
+        let target = target(&[1, 2], &[(37, 0, Take(1)), (456, 0, Take(2))], "");
+        let mut reducer = reducer(&target);
+        reducer.round();
+        assert_eq!(times_ms(&reducer.case), [30, 400]);
+    }
+
+    #[test]
+    fn reduce_drops_needless_faults_and_the_seed_and_ends_the_run_soon_after_the_failure() {
+        let fault = "fault = [{ kind = \"pause\", target = \"n2\", at = \"5ms\", lasts = \"5ms\" }]";
+        let target = target(&[2], &[(1, 0, Take(1)), (700, 1, Take(2))], fault);
+        let mut reducer = Reducer { case: target.seed(7), ..reducer(&target) };
+        reducer.reduce(1_000_000);
+        assert!(matches!(reducer.case.lines[..], [Line::Command(_)]), "{:?}", reducer.case);
+        assert!(reducer.case.scenario.fault.is_empty());
+        assert!(reducer.case.duration <= Duration::from_millis(200), "{}", reducer.case.duration);
+        assert_eq!(reducer.case.failure(), Some(reducer.failure));
+    }
+}

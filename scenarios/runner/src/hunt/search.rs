@@ -225,3 +225,127 @@ fn branch(dice: &mut Dice<'_>, moment: &Moment) -> Case {
     }
     case
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::What;
+    use crate::testing::Command::{Take, Write};
+    use crate::testing::{CHECK, target};
+
+    const DRAWS: u64 = 2000;
+    const MOMENT: Duration = Duration::from_millis(300);
+
+    /// The share of seeded draws for which `holds` is true, in percent.
+    fn percent(mut holds: impl FnMut(&mut Dice<'_>) -> bool) -> u64 {
+        let keys = Keys::from_seed(1);
+        let count = (0..DRAWS).filter(|nth| holds(&mut Dice::new(&keys, NodeId(0), Life(0), *nth))).count();
+        count as u64 * 100 / DRAWS
+    }
+
+    #[track_caller]
+    fn assert_about(percent: u64, expected: u64) {
+        assert!(percent.abs_diff(expected) <= 3, "{percent} %, but expected about {expected} %");
+    }
+
+    fn moment(case: &Case, seen: u64) -> Moment {
+        Moment { case: Arc::new(case.clone()), at: MOMENT, node: NodeId(1), seen }
+    }
+
+    fn pause(at: Duration) -> Line {
+        Line::Fault(What::Pause { target: Selector::Index(2).into() }.into(), at, None)
+    }
+
+    fn is_branch(case: &Case) -> bool {
+        case.lines.iter().any(|line| line.is_draw() && line.at() > MOMENT)
+    }
+
+    #[test]
+    fn two_of_three_runs_are_branches_once_there_is_a_moment() {
+        let target = target(&[], &[], "");
+        let mut search = Search::new(&target, 0);
+        assert_eq!(percent(|dice| is_branch(&search.draw(dice))), 0);
+        search.moments.push(moment(&target.case, 1));
+        assert_about(percent(|dice| is_branch(&search.draw(dice))), 66);
+    }
+
+    #[test]
+    fn a_run_with_too_many_lines_has_no_branches() {
+        let target = target(&[], &[], "");
+        let mut search = Search::new(&target, 0);
+        search.moments.push(moment(&target.case.with(vec![pause(MOMENT); LINES_MAX]), 1));
+        assert_eq!(percent(|dice| is_branch(&search.draw(dice))), 0);
+    }
+
+    #[test]
+    fn a_rare_moment_mostly_wins_and_a_common_one_has_a_chance() {
+        let target = target(&[], &[], "");
+        let mut search = Search::new(&target, 0);
+        search.moments = vec![moment(&target.case, 100), moment(&target.case, 1)];
+        assert_about(percent(|dice| search.rare_moment(dice).unwrap().seen == 1), 85);
+    }
+
+    #[test]
+    fn one_of_eight_fresh_runs_is_left_alone_and_the_others_are_halved_up_to_three_times() {
+        let target = target(&[], &[], "");
+        let search = Search::new(&target, 0);
+        // The whole length: 1/8 + 7/8 * 1/4. Each other one: 7/8 * 1/4.
+        for (length_ms, expected) in [(1000, 34), (500, 22), (250, 22), (125, 22)] {
+            assert_about(percent(|dice| search.fresh(dice).duration.as_millis() == length_ms), expected);
+        }
+    }
+
+    #[test]
+    fn a_run_that_heals_keeps_its_length() {
+        let search = Search::new(&target(&[], &[], "run.heal = \"1s\""), 0);
+        assert_eq!(percent(|dice| search.fresh(dice).duration.as_millis() == 1000), 100);
+    }
+
+    #[test]
+    fn a_branch_changes_nothing_up_to_its_moment() {
+        let mut case = target(&[], &[(100, 0, Take(1))], "").seed(5);
+        case.lines.push(pause(MOMENT));
+        let moment = moment(&case, 1);
+        let past = |case: Case| case.only(|line| line.at() <= MOMENT).lines;
+        assert_eq!(percent(|dice| past(branch(dice, &moment)) == case.lines), 100);
+    }
+
+    #[test]
+    fn a_branch_keeps_later_commands_drops_later_draws_and_keeps_later_faults_half_of_the_time() {
+        let later = Duration::from_millis(900);
+        let mut case = target(&[], &[(900, 0, Take(1))], "").case;
+        case.lines.extend([Line::draw(later, 5, false), pause(later)]);
+        let moment = moment(&case, 1);
+        let kept = |index: usize| percent(|dice| branch(dice, &moment).lines.contains(&case.lines[index]));
+        assert_eq!((kept(0), kept(1)), (100, 0));
+        assert_about(kept(2), 50);
+    }
+
+    #[test]
+    fn a_feature_keeps_its_earliest_moment_and_counts_all_runs() {
+        let target = target(&[], &[], "");
+        let mut search = Search::new(&target, 0);
+        for (at_ms, node) in [(20, 0), (10, 1), (30, 2)] {
+            let sighting = Sighting { feature: 7, at: Duration::from_millis(at_ms), node: NodeId(node) };
+            search.remember(&Arc::new(target.case.clone()), sighting);
+        }
+        let [moment] = &search.moments[..] else { panic!("{:?}", search.moments) };
+        assert_eq!((moment.at.as_millis(), moment.node, moment.seen), (10, NodeId(1), 3));
+    }
+
+    #[test]
+    fn a_search_finds_a_failure_that_needs_a_crash_and_its_seed_repeats_it() {
+        let target = target(&[1], &[(1, 0, Write(1))], "");
+        assert_eq!(target.case.failure(), None);
+        let found = |seed| {
+            let mut search = Search::new(&target, seed);
+            while search.advance(64) {}
+            let [finding] = &search.findings[..] else { panic!("{:?}", search.findings) };
+            assert_eq!(finding.failure.check, CHECK);
+            assert_eq!(finding.case.failure().as_ref(), Some(&finding.failure));
+            (finding.run, finding.count, finding.case.lines.clone())
+        };
+        assert_eq!(found(1), found(1));
+        assert_ne!(found(1), found(2));
+    }
+}

@@ -1,4 +1,4 @@
-//! Header fields.
+//! Reads, writes and removes the header fields of requests and responses.
 
 use std::borrow::Cow;
 use std::time::SystemTime;
@@ -52,5 +52,7 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
         headers.remove("content-length");
     }
     let named: Vec<String> = list(headers, CONNECTION).map(Cow::into_owned).collect();
-    named.iter().map(String::as_str).chain(HOP_BY_HOP).for_each(|name| _ = headers.remove(name));
+    for name in named.iter().map(String::as_str).chain(HOP_BY_HOP) {
+        headers.remove(name);
+    }
 }

@@ -5,51 +5,40 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::header::{
-    CACHE_CONTROL, CONTENT_LENGTH, COOKIE, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, RANGE,
+    CACHE_CONTROL, CONTENT_LENGTH, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, RANGE,
 };
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use seedbed_contract::NodeId;
 use seedbed_runtime::http::Problem;
-use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
 use super::edge::Edge;
 use super::fields::text;
-use super::stored::{Stored, now};
+use super::peers::OwnerAnswer;
+use super::state::{Asker, Miss, Source, Whole};
+use super::stored::{Arrival, Stored, now};
 use super::{origin, policy};
 
 const CONDITIONS: [&str; 6] =
     ["range", "if-range", "if-match", "if-none-match", "if-modified-since", "if-unmodified-since"];
-const VARIANTS_MAX: usize = 32;
-/// How long requests go straight to the origin after a response that could not be shared.
-const PASS: Duration = Duration::from_secs(10);
 /// How long an owner waits for the end of a response that it only hands on. It may be an endless stream.
 const RELAY: Duration = Duration::from_millis(500);
 
-pub(super) struct Miss {
-    pub(super) key: String,
-    pub(super) asked: HeaderMap,
-    /// A stored response that needs revalidation.
-    pub(super) old: Option<Arc<Stored>>,
-    /// The purges that the store had applied when the miss began.
-    pub(super) version: u64,
-    /// The same for invalidations.
-    pub(super) invalidations: u64,
-    /// Unless this node is the owner.
-    pub(super) owner: Option<NodeId>,
-    /// Whether other requests may wait for it.
-    pub(super) is_shared: bool,
-    /// Whether the request has credentials, forbids storing, or accepts what others would not.
-    pub(super) is_private: bool,
-    pub(super) for_peer: bool,
+/// The response that a miss has brought.
+pub(super) enum Filled {
+    /// It is in memory, so that others can use it, too.
+    Whole(Whole),
+    /// It passes through to one client.
+    Stream(Response),
 }
 
-pub(super) enum Filled {
-    Whole(Whole),
-    Stream(Response),
+/// How far the edge has read a body.
+enum Read {
+    Complete(Bytes),
+    /// The body is too long, too slow or not wanted. This is all of it, from its first byte.
+    Incomplete(Body),
 }
 
 impl Filled {
@@ -61,98 +50,65 @@ impl Filled {
     }
 }
 
-#[derive(Clone)]
-pub(super) struct Whole {
-    pub(super) stored: Arc<Stored>,
-    /// No purge up to this one covers it.
-    pub(super) version: u64,
-    pub(super) source: Source,
+/// The errors in whose place a stale response may be served (RFC 5861, section 4).
+pub(super) fn is_origin_failure(status: StatusCode) -> bool {
+    matches!(status.as_u16(), 500 | 502..=504)
 }
 
-#[derive(Clone, Copy, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) enum Source {
-    Store,
-    Stale,
-    Origin,
-    Revalidated,
-    Collapsed,
-    Pass,
-}
-
-impl Source {
-    pub(super) const fn status(self) -> &'static str {
-        match self {
-            Self::Store => "seedbed; hit",
-            Self::Stale => "seedbed; hit; detail=stale",
-            Self::Origin => "seedbed; fwd=miss",
-            Self::Revalidated => "seedbed; fwd=stale; fwd-status=304",
-            Self::Collapsed => "seedbed; fwd=miss; collapsed",
-            Self::Pass => "seedbed; fwd=bypass",
-        }
-    }
+/// Whether a status says something about the URL. Others may be about one request only.
+fn describes_the_url(status: StatusCode) -> bool {
+    matches!(status.as_u16(), 200..=205 | 300..=303 | 307 | 308 | 404 | 410)
 }
 
 impl Edge {
     pub(super) async fn fill(&self, miss: &Miss) -> Result<Filled, Problem> {
         let filled = match self.ask_owner(miss).await {
-            Some(Ok(Some(whole))) => Ok(Filled::Whole(whole)),
-            Some(Ok(None)) => {
+            OwnerAnswer::Whole(whole) => Ok(Filled::Whole(whole)),
+            OwnerAnswer::Stream => {
                 self.keep(miss, None);
                 self.get(&miss.key, miss.asked.clone()).await.map(Filled::Stream)
             }
-            Some(Err(problem)) => Err(problem),
-            None => self.ask_origin(miss).await,
+            OwnerAnswer::Failed(problem) => Err(problem),
+            OwnerAnswer::Missing => self.ask_origin(miss).await,
         };
-        let status = filled.as_ref().map_or_else(|problem| problem.status, Filled::status).as_u16();
-        if matches!(status, 500 | 502..=504)
-            && let Some(old) = miss.old.clone().filter(|old| old.may_be_stale()[1])
-            && self.lock().may_serve(&miss.key, &old, miss.version)
+        let status = filled.as_ref().map_or_else(|problem| problem.status, Filled::status);
+        if is_origin_failure(status)
+            && let Some(stale) = self.lock().stale_on_error(miss, now())
         {
-            return Ok(Filled::Whole(Whole { stored: old, version: miss.version, source: Source::Stale }));
+            return Ok(Filled::Whole(stale));
         }
         match &filled {
             Ok(Filled::Whole(whole)) if whole.stored.is_worth_storing() => {
                 self.keep(miss, Some(&whole.stored))
             }
-            // Other answers may be about this one request.
-            _ if !miss.is_private && matches!(status, 200..=205 | 300..=303 | 307 | 308 | 404 | 410) => {
-                self.keep(miss, None)
-            }
+            _ if !miss.is_private && describes_the_url(status) => self.keep(miss, None),
             _ => {}
         }
         filled
     }
 
-    /// Replaces the variant of this request, by a response or by none. A response to a cookie removes nothing.
     fn keep(&self, miss: &Miss, stored: Option<&Arc<Stored>>) {
-        let state = &mut *self.lock();
-        let (is_invalid, store) = (*state.invalidations(&miss.key) != miss.invalidations, &mut state.store);
-        if is_invalid || stored.is_some_and(|stored| !store.is_current(&miss.key, &**stored, miss.version)) {
-            return;
-        }
-        let mut known = store.peek(&miss.key).cloned().unwrap_or_default();
-        let is_personal = stored.is_none() && miss.asked.contains_key(COOKIE);
-        let others = known.responses.iter().filter(|other| is_personal || !other.matches(&miss.asked));
-        known.responses = stored.into_iter().chain(others).take(VARIANTS_MAX).cloned().collect();
-        let until =
-            if stored.is_some_and(|stored| stored.is_reusable()) { Duration::ZERO } else { now() + PASS };
-        known.pass_until[usize::from(is_personal)..].fill(until);
-        store.insert(&miss.key, known, miss.owner.is_some());
+        self.lock().keep(miss, stored, now());
     }
 
-    async fn ask_owner(&self, miss: &Miss) -> Option<Result<Option<Whole>, Problem>> {
-        let (owner, mut asked) = (miss.owner.filter(|_| miss.is_shared)?, miss.asked.clone());
+    async fn ask_owner(&self, miss: &Miss) -> OwnerAnswer {
+        let owner = match miss.owner {
+            Some(owner) if miss.is_shared => owner,
+            _ => return OwnerAnswer::Missing,
+        };
+        let mut asked = miss.asked.clone();
         if miss.old.is_some() {
             // A stale copy is of no use to an edge that has one.
             asked.append(CACHE_CONTROL, HeaderValue::from_static("min-fresh=0"));
         }
-        let answer = self.get_from(owner, &miss.key, &asked).await?;
+        let answer = self.get_from(owner, &miss.key, &asked).await;
         // The owner may not know of a purge yet.
+        if let OwnerAnswer::Whole(whole) = &answer
+            && !self.lock().store.is_current(&miss.key, &*whole.stored, whole.version)
+        {
+            return OwnerAnswer::Missing;
+        }
         answer
-            .iter()
-            .flatten()
-            .all(|whole| self.lock().store.is_current(&miss.key, &*whole.stored, whole.version))
-            .then_some(answer)
     }
 
     async fn get(&self, key: &str, headers: HeaderMap) -> Result<Response, Problem> {
@@ -161,72 +117,77 @@ impl Edge {
     }
 
     async fn ask_origin(&self, miss: &Miss) -> Result<Filled, Problem> {
-        let (mut headers, began, wants_all) =
-            (miss.asked.clone(), now(), miss.is_shared || miss.old.is_some());
+        let mut headers = miss.asked.clone();
+        let began = now();
+        // A response for the store must be complete, whatever part of it this client wants.
+        let wants_all = miss.is_shared || miss.old.is_some();
         if wants_all {
-            CONDITIONS.into_iter().for_each(|name| _ = headers.remove(name));
+            for name in CONDITIONS {
+                headers.remove(name);
+            }
         }
-        for (validator, condition) in [(ETAG, IF_NONE_MATCH), (LAST_MODIFIED, IF_MODIFIED_SINCE)] {
-            headers.extend(
-                miss.old.as_ref().and_then(|old| Some((condition, old.headers.get(validator)?.clone()))),
-            );
+        if let Some(old) = &miss.old {
+            for (validator, condition) in [(ETAG, IF_NONE_MATCH), (LAST_MODIFIED, IF_MODIFIED_SINCE)] {
+                if let Some(value) = old.headers.get(validator) {
+                    headers.insert(condition, value.clone());
+                }
+            }
         }
         let (head, body) = self.get(&miss.key, headers).await?.into_parts();
-        let age = policy::age(&head.headers) + (now() - began);
+        // The time on the way counts as age (RFC 9111, section 4.2.3).
+        let arrival = Arrival::now(policy::age(&head.headers) + (now() - began));
         let whole =
             |stored, source| Filled::Whole(Whole { stored: Arc::new(stored), version: miss.version, source });
-        if let Some(old) = miss.old.as_ref().filter(|_| head.status == StatusCode::NOT_MODIFIED) {
-            let stored = Stored::new(
-                &miss.asked,
-                (old.status, &old.updated(head.headers)),
-                old.body.clone(),
-                age,
-                &self.parameters,
-            );
+        if let Some(old) = &miss.old
+            && head.status == StatusCode::NOT_MODIFIED
+        {
+            let fields = old.updated(head.headers);
+            let stored =
+                Stored::new(&miss.asked, old.status, &fields, old.body.clone(), arrival, &self.parameters);
             return Ok(whole(stored, Source::Revalidated));
         }
         let mut stored =
-            Stored::new(&miss.asked, (head.status, &head.headers), Bytes::new(), age, &self.parameters);
-        let fits = text(&head.headers, CONTENT_LENGTH).and_then(|length| length.parse().ok())
-            <= Some(self.parameters.object_max.0);
-        let patience = if stored.is_worth_storing() {
-            Some(self.parameters.timeout.into())
+            Stored::new(&miss.asked, head.status, &head.headers, Bytes::new(), arrival, &self.parameters);
+        let length: Option<u64> = text(&head.headers, CONTENT_LENGTH).and_then(|length| length.parse().ok());
+        let read = if length.is_some_and(|length| length > self.parameters.object_max.0) {
+            Read::Incomplete(body)
+        } else if stored.is_worth_storing() {
+            self.read(body, self.parameters.timeout.into()).await?
+        } else if miss.asker == Asker::Peer {
+            self.read(body, RELAY).await?
         } else {
-            miss.for_peer.then_some(RELAY)
+            Read::Incomplete(body)
         };
-        let read = match patience.filter(|_| fits) {
-            Some(patience) => self.read(body, patience).await?,
-            None => Err(body),
-        };
+        // The origin has not seen the conditions and the range of the client, so the edge must honour them.
+        let owes_conditions = wants_all && miss.asker == Asker::Client;
         Ok(match read {
-            Ok(body) => {
+            Read::Complete(body) => {
                 stored.body = body;
                 whole(stored, Source::Origin)
             }
-            // The origin has not seen the conditions of the client, and their answer needs no body.
-            Err(_) if wants_all && !miss.for_peer && stored.conditional_status(&miss.asked).is_some() => {
+            // The answer to the conditions needs no body.
+            Read::Incomplete(_) if owes_conditions && stored.conditional_status(&miss.asked).is_some() => {
                 if !miss.is_private {
                     self.keep(miss, None);
                 }
                 Filled::Stream(stored.respond(&miss.asked, now()))
             }
-            Err(_)
-                if wants_all
-                    && !miss.for_peer
-                    && head.status == StatusCode::OK
-                    && miss.asked.contains_key(RANGE) =>
+            // The edge cannot cut a range from a stream, so it asks the origin again.
+            Read::Incomplete(_)
+                if owes_conditions && head.status == StatusCode::OK && miss.asked.contains_key(RANGE) =>
             {
                 self.keep(miss, None);
                 Filled::Stream(self.get(&miss.key, miss.asked.clone()).await?)
             }
-            Err(body) => Filled::Stream(Response::from_parts(head, body)),
+            Read::Incomplete(body) => Filled::Stream(Response::from_parts(head, body)),
         })
     }
 
-    /// All of a body; or the same body again, if it is too long or too slow.
-    async fn read(&self, body: Body, patience: Duration) -> Result<Result<Bytes, Body>, Problem> {
-        let (mut parts, mut bytes, deadline) =
-            (body.into_data_stream(), Vec::new(), Instant::now() + patience);
+    /// Reads a body into memory, unless it is too long or too slow, or the buffers are full.
+    async fn read(&self, body: Body, patience: Duration) -> Result<Read, Problem> {
+        let mut parts = body.into_data_stream();
+        let mut bytes = Vec::new();
+        let deadline = Instant::now() + patience;
         let mut room = Arc::clone(&self.buffers)
             .try_acquire_many_owned(0)
             .map_err(|error| origin::unreachable(&error))?;
@@ -234,15 +195,14 @@ impl Edge {
             && let Ok(part) = timeout_at(deadline, parts.next()).await
         {
             let Some(part) = part.transpose().map_err(|error| origin::unreachable(&error))? else {
-                return Ok(Ok(Bytes::copy_from_slice(&bytes)));
+                return Ok(Read::Complete(Bytes::copy_from_slice(&bytes)));
             };
             bytes.extend_from_slice(&part);
             let Ok(more) = Arc::clone(&self.buffers).try_acquire_many_owned(part.len() as u32) else { break };
             room.merge(more);
         }
-        Ok(Err(Body::from_stream(
-            stream::iter([Ok(Bytes::from_owner(Counted { bytes, _room: room }))]).chain(parts),
-        )))
+        let beginning = Bytes::from_owner(Counted { bytes, _room: room });
+        Ok(Read::Incomplete(Body::from_stream(stream::iter([Ok(beginning)]).chain(parts))))
     }
 }
 

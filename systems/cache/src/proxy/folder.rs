@@ -38,7 +38,8 @@ pub(super) async fn serve(
     };
     let headers = response.headers_mut();
     // On its own port, a page cannot reach the keys in the tab of the cloud's page.
-    [CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY].into_iter().for_each(|name| _ = headers.remove(name));
+    headers.remove(CONTENT_DISPOSITION);
+    headers.remove(CONTENT_SECURITY_POLICY);
     set(headers, X_CONTENT_TYPE_OPTIONS, "nosniff");
     set(headers, DATE, &httpdate::fmt_http_date(std::time::SystemTime::now()));
     if headers.get(CONTENT_TYPE).is_some_and(|kind| kind == "application/octet-stream")

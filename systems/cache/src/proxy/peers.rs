@@ -12,22 +12,38 @@ use seedbed_runtime::http::Problem;
 use serde::{Deserialize, Serialize};
 
 use super::edge::Edge;
-use super::fill::{Filled, Source, Whole};
-use super::stored::{Stored, now};
+use super::fill::Filled;
+use super::state::{Asker, Source, Whole};
+use super::stored::{Arrival, Stored, now};
 
+/// What an edge gets from the owner of a key.
+pub(super) enum OwnerAnswer {
+    /// The owner was not asked, or is lost, or has sent a response that a purge covers.
+    Missing,
+    Whole(Whole),
+    /// The response is a stream, which the owner cannot hand on.
+    Stream,
+    /// The owner could not reach the origin.
+    Failed(Problem),
+}
+
+/// The names and values of header fields, as they travel between edges.
 type Fields = Vec<(String, Bytes)>;
 
 #[derive(Deserialize, Serialize)]
 enum Question {
-    Get(String, Fields),
-    Invalidate(Vec<String>),
+    Get { key: String, asked: Fields },
+    Invalidate { keys: Vec<String> },
 }
 
 #[derive(Deserialize, Serialize)]
 enum Answer {
     /// After a `Get`: ask the origin yourself.
     Nothing,
-    Failed(u16, String),
+    Failed {
+        status: u16,
+        detail: String,
+    },
     Whole {
         status: u16,
         fields: Fields,
@@ -63,7 +79,7 @@ impl Edge {
                 let (keys, bytes) = state.store.used();
                 Status {
                     purges: state.store.version(),
-                    leased: began < state.lease,
+                    leased: state.is_leased(began),
                     keys,
                     bytes,
                     ..state.status.clone()
@@ -76,7 +92,8 @@ impl Edge {
             };
             let mut state = self.lock();
             state.store.purge(&news.history);
-            (state.lease, state.owners) = (began + Duration::from(news.lease), news.owners);
+            state.lease_end = began + Duration::from(news.lease);
+            state.owners = news.owners;
             for (ticket, question) in news.requests {
                 tokio::spawn(Arc::clone(&self).answer(ticket, question));
             }
@@ -85,7 +102,7 @@ impl Edge {
 
     async fn answer(self: Arc<Self>, ticket: Ticket, question: Blob) {
         let answer = match postcard::from_bytes(question.bytes().unwrap_or_default()) {
-            Ok(Question::Get(key, asked)) => match self.obtain(&key, &headers(asked), true).await {
+            Ok(Question::Get { key, asked }) => match self.obtain(&key, &headers(asked), Asker::Peer).await {
                 Ok(Filled::Whole(Whole { stored, version, source })) => Answer::Whole {
                     status: stored.status.as_u16(),
                     fields: fields(&stored.headers),
@@ -95,10 +112,10 @@ impl Edge {
                     source,
                 },
                 Ok(Filled::Stream(_)) => Answer::Nothing,
-                Err(problem) => Answer::Failed(problem.status.as_u16(), problem.detail),
+                Err(problem) => Answer::Failed { status: problem.status.as_u16(), detail: problem.detail },
             },
-            Ok(Question::Invalidate(keys)) => {
-                self.forget(&keys);
+            Ok(Question::Invalidate { keys }) => {
+                self.lock().invalidate(&keys);
                 Answer::Nothing
             }
             Err(_) => Answer::Nothing,
@@ -115,34 +132,21 @@ impl Edge {
         postcard::from_bytes(answer?.bytes()?).ok()
     }
 
-    /// Nothing if the owner is lost; no response if that is a stream, which the owner cannot hand on.
-    pub(super) async fn get_from(
-        &self,
-        owner: NodeId,
-        key: &str,
-        asked: &HeaderMap,
-    ) -> Option<Result<Option<Whole>, Problem>> {
-        Some(match self.ask(owner, &Question::Get(key.into(), fields(asked))).await? {
-            Answer::Nothing => Ok(None),
-            Answer::Failed(status, detail) => Err(Problem::new(status.try_into().ok()?, detail)),
-            Answer::Whole { status, fields, body, age, version, source } => {
-                let stored = Stored::new(
-                    asked,
-                    (status.try_into().ok()?, &headers(fields)),
-                    body,
-                    age,
-                    &self.parameters,
-                );
-                Ok(Some(Whole { stored: stored.into(), version, source }))
+    pub(super) async fn get_from(&self, owner: NodeId, key: &str, asked: &HeaderMap) -> OwnerAnswer {
+        let question = Question::Get { key: key.into(), asked: fields(asked) };
+        match self.ask(owner, &question).await {
+            None => OwnerAnswer::Missing,
+            Some(Answer::Nothing) => OwnerAnswer::Stream,
+            Some(Answer::Failed { status, detail }) => {
+                let Ok(status) = StatusCode::from_u16(status) else { return OwnerAnswer::Missing };
+                OwnerAnswer::Failed(Problem::new(status, detail))
             }
-        })
-    }
-
-    fn forget(&self, keys: &[String]) {
-        let mut state = self.lock();
-        for key in keys {
-            state.store.remove(key);
-            *state.invalidations(key) += 1;
+            Some(Answer::Whole { status, fields, body, age, version, source }) => {
+                let Ok(status) = StatusCode::from_u16(status) else { return OwnerAnswer::Missing };
+                let stored =
+                    Stored::new(asked, status, &headers(fields), body, Arrival::now(age), &self.parameters);
+                OwnerAnswer::Whole(Whole { stored: stored.into(), version, source })
+            }
         }
     }
 
@@ -152,9 +156,9 @@ impl Edge {
         let nodes = self.lock().owners.clone();
         let owners =
             keys.iter().filter_map(|key| cache::owner(key.as_bytes(), nodes.iter().copied())).collect();
-        let question = Question::Invalidate(keys.clone());
+        let question = Question::Invalidate { keys: keys.clone() };
         for round in [owners, nodes] {
-            self.forget(&keys);
+            self.lock().invalidate(&keys);
             join_all(round.iter().filter(|node| **node != self.me).map(|node| self.ask(*node, &question)))
                 .await;
         }

@@ -36,8 +36,37 @@ const KNOWN: [&str; 15] = [
 ];
 const GUESS_MAX: Duration = Duration::from_secs(86_400);
 
-/// Names in lower case, with their values as seconds: 0 if they are none.
-pub(super) struct Directives(Vec<(String, Option<u64>)>);
+/// The known directives of a `Cache-Control` field, each once.
+pub(super) struct Directives(Vec<Directive>);
+
+struct Directive {
+    /// In lower case.
+    name: String,
+    /// The value, if the directive has one. A value that is no number counts as 0.
+    seconds: Option<u64>,
+}
+
+impl Directive {
+    fn parse(text: &str) -> Self {
+        match text.split_once('=') {
+            Some((name, value)) => Self {
+                name: name.trim().to_ascii_lowercase(),
+                seconds: Some(seconds(value.trim_matches('"')).unwrap_or(0)),
+            },
+            None => Self { name: text.to_ascii_lowercase(), seconds: None },
+        }
+    }
+
+    fn write(&self, headers: &mut HeaderMap) {
+        let line = match self.seconds {
+            Some(seconds) => format!("{}={seconds}", self.name),
+            None => self.name.clone(),
+        };
+        if let Ok(line) = HeaderValue::try_from(line) {
+            headers.append(CACHE_CONTROL, line);
+        }
+    }
+}
 
 fn seconds(text: &str) -> Option<u64> {
     (!text.is_empty() && text.bytes().all(|digit| digit.is_ascii_digit()))
@@ -46,16 +75,11 @@ fn seconds(text: &str) -> Option<u64> {
 
 impl Directives {
     fn parse(members: impl Iterator<Item = impl AsRef<str>>) -> Self {
-        let directive = |text: &str| match text.split_once('=') {
-            Some((name, value)) => {
-                (name.trim().to_ascii_lowercase(), Some(seconds(value.trim_matches('"')).unwrap_or(0)))
-            }
-            None => (text.to_ascii_lowercase(), None),
-        };
         let mut all = Self(Vec::new());
-        for (name, value) in members.map(|member| directive(member.as_ref())) {
-            if KNOWN.contains(&&*name) && !all.any(&[&name]) {
-                all.0.push((name, value));
+        for member in members {
+            let directive = Directive::parse(member.as_ref());
+            if KNOWN.contains(&directive.name.as_str()) && !all.any(&[&directive.name]) {
+                all.0.push(directive);
             }
         }
         all
@@ -76,22 +100,17 @@ impl Directives {
     }
 
     pub(super) fn any(&self, names: &[&str]) -> bool {
-        self.0.iter().any(|(name, _)| names.contains(&name.as_str()))
+        self.0.iter().any(|directive| names.contains(&directive.name.as_str()))
     }
 
     fn time(&self, name: &str) -> Duration {
-        Duration::from_secs(
-            self.0.iter().find(|(other, _)| other == name).and_then(|(_, value)| *value).unwrap_or(0),
-        )
+        let directive = self.0.iter().find(|directive| directive.name == name);
+        Duration::from_secs(directive.and_then(|directive| directive.seconds).unwrap_or(0))
     }
 
     fn write(&self, headers: &mut HeaderMap) {
-        for (name, value) in self.0.iter().filter(|(name, _)| name != "proxy-revalidate") {
-            if let Ok(line) =
-                HeaderValue::try_from(value.map_or(name.clone(), |value| format!("{name}={value}")))
-            {
-                headers.append(CACHE_CONTROL, line);
-            }
+        for directive in self.0.iter().filter(|directive| directive.name != "proxy-revalidate") {
+            directive.write(headers);
         }
     }
 }
@@ -99,11 +118,11 @@ impl Directives {
 /// The age that a response comes with. One that cannot be read makes it stale.
 pub(super) fn age(headers: &HeaderMap) -> Duration {
     let mut ages = list(headers, AGE);
-    Duration::from_secs(
-        ages.next()
-            .map_or(Some(0), |age| seconds(&age).filter(|_| ages.next().is_none()))
-            .unwrap_or(SECONDS_MAX),
-    )
+    Duration::from_secs(match (ages.next(), ages.next()) {
+        (None, _) => 0,
+        (Some(age), None) => seconds(&age).unwrap_or(SECONDS_MAX),
+        (Some(_), Some(_)) => SECONDS_MAX,
+    })
 }
 
 /// Media types whose clients act on each part as it arrives.
@@ -113,18 +132,23 @@ const ENDLESS: [&str; 2] = ["text/event-stream", "multipart/x-mixed-replace"];
 pub(super) struct Policy {
     library: CachePolicy,
     received: SystemTime,
-    may_be_stale: bool,
+    /// Whether a client may ask for it with `max-stale` after its lifetime.
+    allows_max_stale: bool,
     /// The age up to which it is fresh.
     pub(super) lifetime: Duration,
-    /// How much longer it may be used while it is revalidated, and if the origin fails (RFC 5861).
-    pub(super) stale: [Duration; 2],
+    /// How much longer it may be used while it is revalidated (RFC 5861, section 3).
+    pub(super) stale_while_revalidate: Duration,
+    /// How much longer it may be used if the origin fails (RFC 5861, section 4).
+    pub(super) stale_if_error: Duration,
 }
 
 impl Policy {
+    /// Returns `None` if the response must not be stored. `received` is the time of day at which it arrived.
     pub(super) fn new(
         asked: &HeaderMap,
         status: StatusCode,
         headers: &HeaderMap,
+        received: SystemTime,
         parameters: &Parameters,
     ) -> Option<Self> {
         let mut directives = Directives::of_response(headers);
@@ -141,11 +165,15 @@ impl Policy {
         {
             return None;
         }
-        let (mut request, mut response, received) = (Request::new(()), Response::new(()), SystemTime::now());
+        // The library sees only the fields that are copied into this request and this response.
+        let mut request = Request::new(());
+        let mut response = Response::new(());
         let is_explicit = directives.any(&["max-age", "s-maxage"]) || headers.contains_key(EXPIRES);
         if !is_explicit && !directives.any(&["public"]) {
             // The standard would allow a guess, but the page may be personal.
-            (!asked.contains_key("cookie") || parameters.origin.starts_with("files:")).then_some(())?;
+            if asked.contains_key("cookie") && !parameters.origin.starts_with("files:") {
+                return None;
+            }
             *response.status_mut() = status;
         }
         for name in [DATE, EXPIRES, LAST_MODIFIED].into_iter().filter(|name| headers.contains_key(name)) {
@@ -156,34 +184,40 @@ impl Policy {
             );
         }
         if directives.0.is_empty() && list(headers, PRAGMA).any(|it| it.eq_ignore_ascii_case("no-cache")) {
-            directives.0.push(("no-cache".into(), None));
+            directives.0.push(Directive { name: "no-cache".into(), seconds: None });
         }
         directives.write(response.headers_mut());
-        (!Directives::of(asked).any(&["no-store"])).then_some(())?;
-        request
-            .headers_mut()
-            .extend(asked.get(AUTHORIZATION).map(|_| (AUTHORIZATION, HeaderValue::from_static(""))));
+        if Directives::of(asked).any(&["no-store"]) {
+            return None;
+        }
+        if asked.contains_key(AUTHORIZATION) {
+            request.headers_mut().insert(AUTHORIZATION, HeaderValue::from_static(""));
+        }
         let decide = |response: &Response<()>| {
             CachePolicy::new_options(&request, response, received, CacheOptions::default())
         };
-        let mut library = Some(decide(&response)).filter(CachePolicy::is_storable)?;
+        let mut library = decide(&response);
+        if !library.is_storable() {
+            return None;
+        }
         if !is_explicit {
             let configured =
                 if status.as_u16() >= 400 { Some(parameters.negative_ttl) } else { parameters.ttl };
             let guess = configured.map_or(library.time_to_live(received).min(GUESS_MAX), Duration::from);
-            Directives(vec![("max-age".into(), Some(guess.as_secs()))]).write(response.headers_mut());
+            Directive { name: "max-age".into(), seconds: Some(guess.as_secs()) }
+                .write(response.headers_mut());
             library = decide(&response);
         }
         let is_strict = directives.any(&["must-revalidate", "proxy-revalidate", "no-cache"]);
-        let stale = ["stale-while-revalidate", "stale-if-error"]
-            .map(|name| if is_strict { Duration::ZERO } else { directives.time(name) });
+        let stale_for = |name| if is_strict { Duration::ZERO } else { directives.time(name) };
         let lifetime = library.time_to_live(received);
         Some(Self {
-            may_be_stale: !is_strict && !lifetime.is_zero() && !directives.any(&["s-maxage"]),
+            allows_max_stale: !is_strict && !lifetime.is_zero() && !directives.any(&["s-maxage"]),
             lifetime,
             library,
             received,
-            stale,
+            stale_while_revalidate: stale_for("stale-while-revalidate"),
+            stale_if_error: stale_for("stale-if-error"),
         })
     }
 
@@ -194,12 +228,12 @@ impl Policy {
         }
         let mut request = Request::new(());
         Directives::of(asked).write(request.headers_mut());
-        (age < self.lifetime || self.may_be_stale)
+        (age < self.lifetime || self.allows_max_stale)
             && self.library.before_request(&request, self.received + age).satisfies_without_revalidation()
     }
 
     /// Whether the origin lets one answer serve several clients.
     pub(super) fn is_reusable(&self) -> bool {
-        !(self.lifetime + self.stale[0]).is_zero()
+        !(self.lifetime + self.stale_while_revalidate).is_zero()
     }
 }

@@ -1,3 +1,5 @@
+//! The REST resources that manage the cache: its status, its purges and its voters.
+
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::Response;

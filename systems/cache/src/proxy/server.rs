@@ -1,3 +1,5 @@
+//! The port of a node's cache: it accepts the connections of clients, and hands their requests to the edge.
+
 use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
@@ -56,7 +58,9 @@ impl CacheServer {
 
 impl Drop for CacheServer {
     fn drop(&mut self) {
-        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
     }
 }
 
@@ -84,7 +88,8 @@ async fn accept(listener: std::net::TcpListener, edge: Arc<Edge>) -> io::Result<
     let maximum = getrlimit(Resource::Nofile).maximum;
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
     let room = CONNECTIONS_MAX.min(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) / 3);
-    let (listener, room) = (TcpListener::from_std(listener)?, Arc::new(Semaphore::new(room as usize)));
+    let room = Arc::new(Semaphore::new(room as usize));
+    let listener = TcpListener::from_std(listener)?;
     while let Ok(place) = Arc::clone(&room).acquire_owned().await {
         let Ok((stream, client)) = listener.accept().await else {
             tokio::time::sleep(Duration::from_millis(50)).await;
@@ -92,7 +97,10 @@ async fn accept(listener: std::net::TcpListener, edge: Arc<Edge>) -> io::Result<
         };
         let edge = Arc::clone(&edge);
         tokio::spawn(async move {
-            let (_place, _, edge) = (place, stream.set_nodelay(true), &edge);
+            // The connection holds its place until it ends.
+            let _place = place;
+            let _ = stream.set_nodelay(true);
+            let edge = &edge;
             let service = service_fn(move |request| async move {
                 Ok::<_, Infallible>(edge.serve(request, client.ip()).await)
             });

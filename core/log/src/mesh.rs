@@ -2,6 +2,9 @@
 //!
 //! A node sends a blob again until its peer acknowledges it, or is lost. At most one life of the peer gets it, and only once.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::VecDeque;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -12,21 +15,34 @@ use serde::{Deserialize, Serialize};
 pub const HEARTBEAT: Duration = Duration::from_millis(500);
 /// A peer that is silent for so long is lost.
 const SILENCE: Duration = Duration::from_secs(2);
-/// The bytes and the blobs on their way to one peer.
-const WINDOW: (u64, usize) = (2 << 20, 256);
+/// No further blob leaves for a peer while so many bytes are on their way to it.
+const WINDOW_BYTES: u64 = 2 << 20;
+/// The most blobs on their way to one peer.
+const WINDOW_BLOBS: usize = 256;
+/// A large blob takes longer. The sender waits one more heartbeat for each so many bytes before it sends again.
+const BYTES_PER_HEARTBEAT: u64 = 256 << 10;
 /// A lost peer may not have lost this node, and still wait for its answers. They are kept for so long.
 const FORGOTTEN: Duration = Duration::from_secs(10);
-/// Further bytes and blobs for one peer are refused.
-const QUEUED_MAX: (u64, usize) = (256 << 20, 8192);
+/// The most bytes that wait for one peer, including those on their way. Further blobs are refused.
+const QUEUED_BYTES_MAX: u64 = 256 << 20;
+/// The same for the number of blobs.
+const QUEUED_BLOBS_MAX: usize = 8192;
+/// Incarnations are drawn below this number.
+const INCARNATIONS: u64 = 1 << 52;
 
 /// A message between two nodes, with a status `S` or with a header `H` that describes a blob.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Packet<S, H> {
-    /// The sender's incarnation, which is random, and its status.
-    Heartbeat(u64, S),
+    /// The sender is alive.
+    Heartbeat(
+        /// Its incarnation, which it draws at each start.
+        u64,
+        /// Its status.
+        S,
+    ),
     /// Comes with a blob.
     Data {
-        /// The incarnations of sender and receiver.
+        /// The incarnation of the sender, then that of the receiver.
         incarnations: (u64, u64),
         /// It rises with each blob of the sender.
         number: u64,
@@ -35,8 +51,11 @@ pub enum Packet<S, H> {
         /// What the blob is.
         header: H,
     },
-    /// The blob with this number has arrived.
-    Ack(u64),
+    /// A blob has arrived.
+    Ack(
+        /// Its number.
+        u64,
+    ),
 }
 
 impl<S, H> Packet<S, H> {
@@ -49,8 +68,13 @@ impl<S, H> Packet<S, H> {
 /// What the owner of a mesh must handle.
 #[derive(Debug)]
 pub enum Arrival<H> {
-    /// A blob has arrived for the first time, with its header.
-    Blob(H, Blob),
+    /// A blob has arrived for the first time.
+    Blob(
+        /// Its header.
+        H,
+        /// The blob.
+        Blob,
+    ),
     /// The peer has started again, and has forgotten its requests.
     Restart,
 }
@@ -60,22 +84,44 @@ pub enum Arrival<H> {
 pub struct Mesh<S, H> {
     members: Vec<NodeId>,
     incarnation: u64,
-    last: u64,
+    last_number: u64,
     peers: OrderedMap<NodeId, Peer<S, H>>,
-    /// For each incarnation of a sender: its floor, and the numbers that have arrived from there on.
-    seen: OrderedMap<u64, (u64, OrderedSet<u64>)>,
+    /// What has arrived from each incarnation of a sender. It outlasts the entry in `peers`, because a forgotten peer may
+    /// come back and send a blob again. No entry is ever removed.
+    seen: OrderedMap<u64, Seen>,
 }
 
+/// One life of another node.
 #[derive(Clone, Debug, Serialize)]
 struct Peer<S, H> {
     incarnation: u64,
     status: S,
-    heard: Time,
+    /// When its last heartbeat arrived.
+    heard_at: Time,
     is_lost: bool,
-    queue: VecDeque<(u64, H, Blob)>,
-    bytes: u64,
-    /// How many of the queue are sent, and when the peer last made progress.
-    sent: (usize, Time),
+    /// The blobs that it has not acknowledged, the oldest first.
+    queue: VecDeque<Queued<H>>,
+    queued_bytes: u64,
+    /// So many blobs at the front of the queue are on their way.
+    in_flight: usize,
+    /// When the oldest blob was last sent, or the one before it was acknowledged.
+    progress_at: Time,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Queued<H> {
+    number: u64,
+    header: H,
+    blob: Blob,
+}
+
+/// The blobs that have arrived from one life of a sender.
+#[derive(Clone, Debug, Default, Serialize)]
+struct Seen {
+    /// The sender has finished with all lower numbers.
+    floor: u64,
+    /// The numbers that have arrived, from the floor on.
+    numbers: OrderedSet<u64>,
 }
 
 impl<S: Data, H: Data> Mesh<S, H> {
@@ -84,7 +130,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
         Self {
             members: (0..nodes).map(NodeId).collect(),
             incarnation: 0,
-            last: 0,
+            last_number: 0,
             peers: OrderedMap::new(),
             seen: OrderedMap::new(),
         }
@@ -92,14 +138,14 @@ impl<S: Data, H: Data> Mesh<S, H> {
 
     /// Draws the incarnation by which peers tell this life from earlier ones.
     pub fn start<P: Protocol>(&mut self, cx: &mut Context<'_, P>) {
-        self.incarnation = cx.dice.below(1 << 52);
-        self.last = self.incarnation;
+        self.incarnation = cx.dice.below(INCARNATIONS);
+        self.last_number = self.incarnation;
     }
 
     /// A number that no earlier life of this node is likely to have used.
     pub const fn next_number(&mut self) -> u64 {
-        self.last += 1;
-        self.last
+        self.last_number += 1;
+        self.last_number
     }
 
     /// Sets the nodes that get heartbeats.
@@ -119,7 +165,9 @@ impl<S: Data, H: Data> Mesh<S, H> {
 
     /// Counts a peer as lost until its next heartbeat.
     pub fn lose(&mut self, node: NodeId) {
-        self.peers.get_mut(&node).into_iter().for_each(|peer| peer.is_lost = true);
+        if let Some(peer) = self.peers.get_mut(&node) {
+            peer.is_lost = true;
+        }
     }
 
     /// Tells all members the status.
@@ -139,21 +187,22 @@ impl<S: Data, H: Data> Mesh<S, H> {
         self.tell(status, cx);
         let mut lost = Vec::new();
         for (node, peer) in self.peers.iter_mut().filter(|(_, peer)| !peer.is_lost) {
-            if cx.now.since(peer.heard) >= SILENCE {
+            if cx.now.since(peer.heard_at) >= SILENCE {
                 lost.push(*node);
-            } else if let Some((.., first)) = peer.queue.front()
-                && cx.now.since(peer.sent.1) >= HEARTBEAT * (1 + (first.length() >> 18))
-            {
-                peer.sent.0 = 0;
+            } else if peer.is_overdue(cx.now) {
+                // The whole window leaves again.
+                peer.in_flight = 0;
                 peer.flush(*node, self.incarnation, cx);
             }
         }
-        lost.iter().for_each(|node| self.lose(*node));
-        self.peers.retain(|_, peer| cx.now.since(peer.heard) < FORGOTTEN);
+        for node in &lost {
+            self.lose(*node);
+        }
+        self.peers.retain(|_, peer| cx.now.since(peer.heard_at) < FORGOTTEN);
         lost
     }
 
-    /// Returns false if the blob cannot leave.
+    /// Queues a blob for a peer. Returns false if the peer is unknown, or its queue is full.
     pub fn send<P: Protocol<Message: From<Packet<S, H>>>>(
         &mut self,
         to: NodeId,
@@ -162,14 +211,11 @@ impl<S: Data, H: Data> Mesh<S, H> {
         cx: &mut Context<'_, P>,
     ) -> bool {
         let number = self.next_number();
-        let has_room = |peer: &&mut Peer<S, H>| {
-            blob.length() <= QUEUED_MAX.0 - peer.bytes && peer.queue.len() < QUEUED_MAX.1
-        };
-        let Some(peer) = self.peers.get_mut(&to).filter(has_room) else {
+        let Some(peer) = self.peers.get_mut(&to).filter(|peer| peer.has_room_for(&blob)) else {
             return false;
         };
-        peer.bytes += blob.length();
-        peer.queue.push_back((number, header, blob));
+        peer.queued_bytes += blob.length();
+        peer.queue.push_back(Queued { number, header, blob });
         peer.flush(to, self.incarnation, cx);
         true
     }
@@ -182,66 +228,118 @@ impl<S: Data, H: Data> Mesh<S, H> {
         blob: Option<Blob>,
         cx: &mut Context<'_, P>,
     ) -> Option<Arrival<H>> {
-        match (packet, self.peers.get_mut(&from)) {
-            (Packet::Heartbeat(incarnation, status), Some(peer)) if peer.incarnation == incarnation => {
-                (peer.status, peer.heard, peer.is_lost) = (status, cx.now, false)
-            }
-            (Packet::Heartbeat(incarnation, status), _) => {
-                let peer = Peer {
-                    incarnation,
-                    status,
-                    heard: cx.now,
-                    is_lost: false,
-                    bytes: 0,
-                    queue: VecDeque::new(),
-                    sent: (0, cx.now),
-                };
-                return self.peers.insert(from, peer).map(|_| Arrival::Restart);
-            }
-            (Packet::Data { incarnations, number, floor, header }, Some(peer))
-                if incarnations == (peer.incarnation, self.incarnation) =>
-            {
-                cx.send_now(from, Packet::Ack(number).into());
-                let (lowest, seen) = self.seen.entry(peer.incarnation).or_default();
-                *lowest = floor.max(*lowest);
-                while seen.first().is_some_and(|first| first < lowest) {
-                    seen.pop_first();
+        match packet {
+            Packet::Heartbeat(incarnation, status) => self.on_heartbeat(from, incarnation, status, cx.now),
+            Packet::Data { incarnations: (sender, receiver), number, floor, header } => {
+                // A blob from or for another life gets no acknowledgement.
+                if sender != self.peers.get(&from)?.incarnation || receiver != self.incarnation {
+                    return None;
                 }
-                return (number >= *lowest && seen.insert(number)).then_some(Arrival::Blob(header, blob?));
+                // A repeated blob gets one, because the first may have been lost.
+                cx.send_now(from, Packet::Ack(number).into());
+                let is_new = self.seen.entry(sender).or_default().insert(number, floor);
+                if is_new { Some(Arrival::Blob(header, blob?)) } else { None }
             }
-            (Packet::Ack(number), Some(peer)) => {
-                let at = peer.queue.iter().take(peer.sent.0).position(|(other, ..)| *other == number)?;
-                peer.bytes -= peer.queue.remove(at)?.2.length();
-                peer.sent = (peer.sent.0 - 1, if at == 0 { cx.now } else { peer.sent.1 });
-                peer.flush(from, self.incarnation, cx);
+            Packet::Ack(number) => {
+                let peer = self.peers.get_mut(&from)?;
+                if peer.acknowledge(number, cx.now) {
+                    peer.flush(from, self.incarnation, cx);
+                }
+                None
             }
-            _ => {}
         }
-        None
+    }
+
+    fn on_heartbeat(&mut self, from: NodeId, incarnation: u64, status: S, now: Time) -> Option<Arrival<H>> {
+        if let Some(peer) = self.peers.get_mut(&from)
+            && peer.incarnation == incarnation
+        {
+            peer.status = status;
+            peer.heard_at = now;
+            peer.is_lost = false;
+            return None;
+        }
+        // The queue of an earlier life is dropped, because that life may have got the blobs.
+        let earlier_life = self.peers.insert(from, Peer::new(incarnation, status, now));
+        earlier_life.map(|_| Arrival::Restart)
     }
 }
 
 impl<S, H: Clone> Peer<S, H> {
+    const fn new(incarnation: u64, status: S, now: Time) -> Self {
+        Self {
+            incarnation,
+            status,
+            heard_at: now,
+            is_lost: false,
+            queue: VecDeque::new(),
+            queued_bytes: 0,
+            in_flight: 0,
+            progress_at: now,
+        }
+    }
+
+    fn has_room_for(&self, blob: &Blob) -> bool {
+        blob.length() <= QUEUED_BYTES_MAX - self.queued_bytes && self.queue.len() < QUEUED_BLOBS_MAX
+    }
+
+    /// Whether the oldest blob should have been acknowledged by now.
+    fn is_overdue(&self, now: Time) -> bool {
+        self.queue.front().is_some_and(|oldest| {
+            now.since(self.progress_at) >= HEARTBEAT * (1 + oldest.blob.length() / BYTES_PER_HEARTBEAT)
+        })
+    }
+
+    /// Takes a blob out of the queue. Returns false if it was not on its way.
+    fn acknowledge(&mut self, number: u64, now: Time) -> bool {
+        let position = self.queue.iter().take(self.in_flight).position(|queued| queued.number == number);
+        let Some(acknowledged) = position.and_then(|position| self.queue.remove(position)) else {
+            return false;
+        };
+        self.queued_bytes -= acknowledged.blob.length();
+        self.in_flight -= 1;
+        // Only the oldest blob counts as progress. Otherwise, later ones would put off the repetition of a lost one.
+        if position == Some(0) {
+            self.progress_at = now;
+        }
+        true
+    }
+
+    /// Sends as many blobs as the window allows.
     fn flush<P: Protocol<Message: From<Packet<S, H>>>>(
         &mut self,
         to: NodeId,
-        own: u64,
+        own_incarnation: u64,
         cx: &mut Context<'_, P>,
     ) {
-        let mut bytes: u64 = self.queue.iter().take(self.sent.0).map(|(.., blob)| blob.length()).sum();
-        while bytes < WINDOW.0
-            && self.sent.0 < WINDOW.1
-            && let Some((number, header, blob)) = self.queue.get(self.sent.0)
+        let mut bytes: u64 = self.queue.iter().take(self.in_flight).map(|queued| queued.blob.length()).sum();
+        while bytes < WINDOW_BYTES
+            && self.in_flight < WINDOW_BLOBS
+            && let Some(next) = self.queue.get(self.in_flight)
         {
             let packet = Packet::Data {
-                incarnations: (own, self.incarnation),
-                number: *number,
-                floor: self.queue[0].0,
-                header: header.clone(),
+                incarnations: (own_incarnation, self.incarnation),
+                number: next.number,
+                floor: self.queue[0].number,
+                header: next.header.clone(),
             };
-            cx.send_blob_now(to, packet.into(), blob.clone());
-            bytes += blob.length();
-            self.sent = (self.sent.0 + 1, if self.sent.0 == 0 { cx.now } else { self.sent.1 });
+            cx.send_blob_now(to, packet.into(), next.blob.clone());
+            bytes += next.blob.length();
+            if self.in_flight == 0 {
+                self.progress_at = cx.now;
+            }
+            self.in_flight += 1;
         }
+    }
+}
+
+impl Seen {
+    /// Notes a blob, and the floor that came with it. Returns whether the blob is new.
+    fn insert(&mut self, number: u64, floor: u64) -> bool {
+        self.floor = self.floor.max(floor);
+        while self.numbers.first().is_some_and(|first| *first < self.floor) {
+            self.numbers.pop_first();
+        }
+        number >= self.floor && self.numbers.insert(number)
     }
 }

@@ -106,7 +106,10 @@ impl Load {
 
     fn drawn(&self) -> Vec<u64> {
         let Written { keys, zipf, requests, sample, .. } = self.written;
-        let (mut sums, mut sum, seed) = (Vec::new(), 0, Keys::from_seed(sample));
+        let seed = Keys::from_seed(sample);
+        // For each key, the sum of the weights up to it.
+        let mut sums = Vec::new();
+        let mut sum = 0;
         for rank in 1..=keys {
             sum += (1e12 * libm::pow(rank as f64, -zipf)) as u64;
             sums.push(sum);

@@ -1,3 +1,5 @@
+//! What the nodes of the cache exchange with each other, with clients and with their edges.
+
 use std::sync::Arc;
 
 use seedbed_contract::{Blob, Duration, Lane, NodeId, Wire};
@@ -37,13 +39,19 @@ impl Wire for Message {
 /// What a blob between two edges is.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Header {
-    /// A request, with its number.
-    Request(u64),
-    /// The response to it.
-    Response(u64),
+    /// A request.
+    Request(
+        /// The sender's number for it.
+        u64,
+    ),
+    /// A response.
+    Response(
+        /// The number of its request.
+        u64,
+    ),
 }
 
-/// The sender and the number of a request.
+/// Names the request of another edge: the node that has sent it, then that node's number for it.
 pub type Ticket = (NodeId, u64);
 
 /// The state of an edge, with counts since its start.
@@ -90,9 +98,19 @@ pub enum Command {
     /// The edge reports its state, and waits for news.
     Poll(Status),
     /// The edge sends a request to another one.
-    Forward(NodeId, Blob),
+    Forward(
+        /// The node of the other edge.
+        NodeId,
+        /// The request, which the protocol does not read.
+        Blob,
+    ),
     /// The edge answers another one.
-    Respond(Ticket, Blob),
+    Respond(
+        /// The ticket that came with the request in [`News::requests`].
+        Ticket,
+        /// The response, which the protocol does not read.
+        Blob,
+    ),
     /// In scenarios: a client asks for a path.
     Get(String),
 }
@@ -104,8 +122,11 @@ pub enum Reply {
     Log(Outcome<Answer>),
     /// It is done.
     Done,
-    /// The edges that this node hears.
-    Status(Vec<(NodeId, Status)>),
+    /// The answer to [`Command::Status`].
+    Status(
+        /// This node and each node that it hears, with the state of its edge.
+        Vec<(NodeId, Status)>,
+    ),
     /// For the edge.
     News(News),
     /// The response of another edge, unless that is lost.

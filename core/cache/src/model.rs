@@ -29,6 +29,7 @@ impl Cached for Content {
 #[derive(Clone, Debug, Serialize)]
 struct Miss {
     path: String,
+    /// The purges that the store had applied when the miss began.
     version: u64,
     is_forwarded: bool,
     waiters: Vec<Waiter>,
@@ -60,24 +61,26 @@ impl Cache {
     }
 
     fn look_up(&mut self, waiter: Waiter, path: String, cx: &mut Cx<'_>) {
-        let (is_leased, version) = (cx.now < self.lease, self.model.store.version());
+        let is_leased = cx.now < self.lease_end;
+        let version = self.model.store.version();
         if is_leased && let Some(&content) = self.model.store.get(&path) {
             return self.respond(waiter, content, version, cx);
         }
         let may_forward = is_leased && matches!(waiter, Waiter::Client(_));
         let owner = owner(path.as_bytes(), self.owners(cx.me)).filter(|owner| may_forward && *owner != cx.me);
         let is_same = |miss: &&mut Miss| {
-            (&miss.path, miss.version, miss.is_forwarded) == (&path, version, owner.is_some())
+            miss.path == path && miss.version == version && miss.is_forwarded == owner.is_some()
         };
         if is_leased && let Some(miss) = self.model.misses.values_mut().find(is_same) {
             return miss.waiters.push(waiter);
         }
-        let (number, request) = (self.mesh.next_number(), Blob::new(path.as_bytes()));
+        let number = self.mesh.next_number();
+        let request = Blob::new(path.as_bytes());
         self.model
             .misses
             .insert(number, Miss { path, version, is_forwarded: owner.is_some(), waiters: vec![waiter] });
         match owner {
-            Some(owner) => self.forward((None, number), owner, request, cx),
+            Some(owner) => self.forward(None, number, owner, request, cx),
             None => self.on_response(number, None, cx),
         }
     }
@@ -109,7 +112,9 @@ impl Cache {
         {
             self.model.store.insert(&path, content, is_forwarded);
         }
-        waiters.into_iter().for_each(|waiter| self.respond(waiter, content, version, cx));
+        for waiter in waiters {
+            self.respond(waiter, content, version, cx);
+        }
     }
 
     fn respond(&mut self, waiter: Waiter, content: Content, version: u64, cx: &mut Cx<'_>) {

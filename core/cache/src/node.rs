@@ -34,18 +34,52 @@ pub struct Cache {
     /// When the node got this history. It matters only if the log loses purges, so digests leave it out.
     #[serde(skip)]
     history_since: Time,
-    /// When the lease ends.
-    pub(super) lease: Time,
-    /// For each purge: its version, and the nodes that it waits for with the ends of their leases.
-    purging: OrderedMap<CommandId, (u64, Vec<(NodeId, Time)>)>,
-    /// Requests to other edges: the command, unless the model has asked; the edge; the deadline.
-    forwarded: OrderedMap<u64, (Option<CommandId>, NodeId, Time)>,
+    pub(super) lease_end: Time,
+    /// The committed purges whose clients wait.
+    purging: OrderedMap<CommandId, Purging>,
+    /// The open requests to other edges, by their numbers.
+    forwarded: OrderedMap<u64, Forwarded>,
+    /// The requests of other edges, until this node's edge polls.
     requests: Vec<(Ticket, Blob)>,
-    poll: Option<(CommandId, Time)>,
+    poll: Option<Poll>,
+    /// Whether something has changed since the edge last got news.
     has_news: bool,
     pub(super) model: Model,
 }
 
+/// A purge that is committed, but not complete.
+#[derive(Clone, Debug, Serialize)]
+struct Purging {
+    /// The version of the history with this purge.
+    version: u64,
+    /// The nodes that may still serve what it covers.
+    awaited: Vec<Awaited>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Awaited {
+    node: NodeId,
+    /// By then, a lease from before the purge has ended.
+    until: Time,
+}
+
+/// A request to another edge.
+#[derive(Clone, Debug, Serialize)]
+struct Forwarded {
+    /// The command that waits for the response, unless the model has asked.
+    command: Option<CommandId>,
+    edge: NodeId,
+    deadline: Time,
+}
+
+/// The edge waits for news.
+#[derive(Clone, Debug, Serialize)]
+struct Poll {
+    command: CommandId,
+    since: Time,
+}
+
+/// Who waits for an outcome of the log.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) enum Waiter {
     Client(CommandId),
@@ -105,7 +139,7 @@ impl Protocol for Cache {
             status: Status::default(),
             history: Arc::default(),
             history_since: Time::ZERO,
-            lease: Time::ZERO,
+            lease_end: Time::ZERO,
             purging: OrderedMap::new(),
             forwarded: OrderedMap::new(),
             requests: Vec::new(),
@@ -143,21 +177,7 @@ impl Protocol for Cache {
             self.withdraw(cx);
         }
         self.end_purges(cx);
-        if self.has_news
-            && let Some((id, since)) = self.poll.take()
-        {
-            self.has_news = false;
-            let (history, requests) = (Arc::clone(&self.history), std::mem::take(&mut self.requests));
-            cx.reply_now(
-                id,
-                Reply::News(News {
-                    history,
-                    lease: self.lease.since(since),
-                    owners: self.owners(cx.me),
-                    requests,
-                }),
-            );
-        }
+        self.answer_poll(cx);
     }
 
     fn role(&self) -> &'static str {
@@ -195,12 +215,12 @@ impl Cache {
                 cx.reply_now(id, Reply::Status(all.map(|(node, status)| (node, status.clone())).collect()));
             }
             Command::Poll(status) => {
-                self.poll = Some((id, cx.now));
+                self.poll = Some(Poll { command: id, since: cx.now });
                 self.set_status(status, cx);
             }
             Command::Forward(to, request) => {
                 let number = self.mesh.next_number();
-                self.forward((Some(id), number), to, request, cx);
+                self.forward(Some(id), number, to, request, cx);
             }
             Command::Respond((to, number), response) => {
                 if !self.mesh.send(to, Header::Response(number), response, cx) {
@@ -213,6 +233,23 @@ impl Cache {
         }
     }
 
+    /// Gives the edge its news, if there are any and it waits for them.
+    fn answer_poll(&mut self, cx: &mut Cx<'_>) {
+        if self.has_news
+            && let Some(poll) = self.poll.take()
+        {
+            self.has_news = false;
+            let news = News {
+                history: Arc::clone(&self.history),
+                lease: self.lease_end.since(poll.since),
+                owners: self.owners(cx.me),
+                requests: std::mem::take(&mut self.requests),
+            };
+            cx.reply_now(poll.command, Reply::News(news));
+        }
+    }
+
+    /// Other nodes hear of a confirmed purge or a changed lease at once, and of the counts with the next heartbeat.
     fn set_status(&mut self, status: Status, cx: &mut Cx<'_>) {
         if (status.purges, status.leased) != (self.status.purges, self.status.leased) {
             self.mesh.tell(&status, cx);
@@ -249,30 +286,35 @@ impl Cache {
 
     pub(super) fn forward(
         &mut self,
-        (id, number): (Option<CommandId>, u64),
+        command: Option<CommandId>,
+        number: u64,
         to: NodeId,
         request: Blob,
         cx: &mut Cx<'_>,
     ) {
-        self.forwarded.insert(number, (id, to, cx.now + self.config.parameters.timeout + HEARTBEAT * 2));
+        // The other edge may itself wait for the origin until its timeout.
+        let deadline = cx.now + self.config.parameters.timeout + HEARTBEAT * 2;
+        self.forwarded.insert(number, Forwarded { command, edge: to, deadline });
         if self.mesh.status_mut(to).is_none() || !self.mesh.send(to, Header::Request(number), request, cx) {
             self.end_forward(number, None, cx);
         }
     }
 
     fn end_forward(&mut self, number: u64, response: Option<Blob>, cx: &mut Cx<'_>) {
-        match self.forwarded.remove(&number) {
-            Some((Some(id), ..)) => cx.reply_now(id, Reply::Response(response)),
-            Some(_) => self.on_response(number, response.as_ref(), cx),
-            None => {}
+        let Some(forwarded) = self.forwarded.remove(&number) else { return };
+        match forwarded.command {
+            Some(id) => cx.reply_now(id, Reply::Response(response)),
+            None => self.on_response(number, response.as_ref(), cx),
         }
     }
 
     /// Ends the requests to these nodes, and those that are late.
     fn give_up(&mut self, lost: &[NodeId], cx: &mut Cx<'_>) {
         self.has_news = true;
-        let ended =
-            self.forwarded.iter().filter(|(_, (_, to, deadline))| lost.contains(to) || *deadline <= cx.now);
+        let ended = self
+            .forwarded
+            .iter()
+            .filter(|(_, request)| lost.contains(&request.edge) || request.deadline <= cx.now);
         for number in ended.map(|(number, _)| *number).collect::<Vec<_>>() {
             self.end_forward(number, None, cx);
         }
@@ -280,14 +322,14 @@ impl Cache {
 
     fn tend(&mut self, cx: &mut Cx<'_>) {
         cx.set(Timer::Heartbeat, HEARTBEAT);
-        self.status.leased &= cx.now < self.lease;
+        self.status.leased &= cx.now < self.lease_end;
         let lost = self.mesh.beat(&self.status, cx);
         self.give_up(&lost, cx);
         self.renew(cx);
     }
 
     fn renew(&mut self, cx: &mut Cx<'_>) {
-        let query = Query(cx.me, self.history.version, self.config.parameters.lease);
+        let query = Query { node: cx.me, version: self.history.version, lease: self.config.parameters.lease };
         self.ask(Waiter::Lease(cx.now), replication::Command::Query(query), cx);
     }
 
@@ -301,14 +343,19 @@ impl Cache {
                     history.version > self.history.version || asked > self.history_since
                 };
                 if let Some(history) = history.filter(counts) {
-                    (self.history, self.history_since) = (history, cx.now);
+                    self.history = history;
+                    self.history_since = cx.now;
                 }
-                (self.lease, self.has_news) = (self.lease.max(asked + length), true);
+                // The lease counts from the question, because a purge may have been committed right after it.
+                self.lease_end = self.lease_end.max(asked + length);
+                self.has_news = true;
             }
             Answer::Unknown => {
                 // If the voters have lost their log, its versions begin again. Other answers on their way are for the old one.
                 self.log.retain_waiters(|waiter| matches!(waiter, Waiter::Client(_)));
-                (self.history, self.lease, self.has_news) = (Arc::default(), Time::ZERO, true);
+                self.history = Arc::default();
+                self.lease_end = Time::ZERO;
+                self.has_news = true;
                 self.ask(
                     Waiter::Lease(asked),
                     replication::Command::Change { entry: Entry::Join(cx.me, length), key: None },
@@ -320,7 +367,7 @@ impl Cache {
         if self.is_model() {
             self.model.store.purge(&self.history);
             self.set_status(
-                Status { purges: self.history.version, leased: cx.now < self.lease, ..Status::default() },
+                Status { purges: self.history.version, leased: cx.now < self.lease_end, ..Status::default() },
                 cx,
             );
         }
@@ -328,8 +375,8 @@ impl Cache {
 
     /// The log has halted, so this node cannot tell which purges count. It gives up its lease, and all requests go to the origin.
     fn withdraw(&mut self, cx: &mut Cx<'_>) {
-        self.has_news |= self.lease != Time::ZERO;
-        self.lease = Time::ZERO;
+        self.has_news |= self.lease_end != Time::ZERO;
+        self.lease_end = Time::ZERO;
         if self.status.leased {
             self.set_status(Status { leased: false, ..self.status.clone() }, cx);
         }
@@ -339,17 +386,18 @@ impl Cache {
         }
     }
 
+    /// Answers the purges that wait for no node any more.
     fn end_purges(&mut self, cx: &mut Cx<'_>) {
-        self.purging.retain(|id, (version, edges)| {
-            edges.retain(|(node, end)| {
-                let status =
-                    if *node == cx.me { Some(&mut self.status) } else { self.mesh.status_mut(*node) };
-                cx.now < *end && status.is_none_or(|status| status.purges < *version)
+        self.purging.retain(|id, Purging { version, awaited }| {
+            awaited.retain(|&Awaited { node, until }| {
+                let status = if node == cx.me { Some(&mut self.status) } else { self.mesh.status_mut(node) };
+                let has_confirmed = status.is_some_and(|status| status.purges >= *version);
+                cx.now < until && !has_confirmed
             });
-            if edges.is_empty() {
+            if awaited.is_empty() {
                 cx.reply_now(*id, Reply::Done);
             }
-            !edges.is_empty()
+            !awaited.is_empty()
         });
     }
 
@@ -383,15 +431,15 @@ impl Cache {
 
     /// A purge is committed. It ends when each of these nodes has confirmed it, or has no lease any more.
     fn await_edges(&mut self, id: CommandId, version: u64, edges: &[(NodeId, Duration)], cx: &mut Cx<'_>) {
-        let mut ends = Vec::new();
+        let mut awaited = Vec::new();
         for &(node, lease) in edges {
             cx.send_now(node, Message::Renew);
             let wait = match self.config.parameters.flaw {
                 Flaw::NoWait => HEARTBEAT,
                 _ => lease + Duration::from_nanos(lease.as_nanos() / LEASE_MARGIN_PARTS),
             };
-            ends.push((node, cx.now + wait));
+            awaited.push(Awaited { node, until: cx.now + wait });
         }
-        self.purging.insert(id, (version, ends));
+        self.purging.insert(id, Purging { version, awaited });
     }
 }

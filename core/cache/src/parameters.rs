@@ -1,3 +1,5 @@
+//! The parameters of the cache, and the checks that they fit together.
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -76,12 +78,11 @@ impl Parameters {
                 "must name a folder, such as `files:site`: the cache makes its files public".into(),
             ));
         }
-        match self.origin.is_empty()
-            || ["http://", "https://", "files:"].iter().any(|start| self.origin.starts_with(start))
-        {
-            true => Ok(()),
-            false => Err(("origin", "must begin with `http://`, `https://` or `files:`".into())),
+        let has_scheme = ["http://", "https://", "files:"].iter().any(|start| self.origin.starts_with(start));
+        if !self.origin.is_empty() && !has_scheme {
+            return Err(("origin", "must begin with `http://`, `https://` or `files:`".into()));
         }
+        Ok(())
     }
 }
 

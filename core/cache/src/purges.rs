@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
+use std::fmt;
 use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
@@ -37,11 +38,10 @@ impl Purge {
     pub(super) fn covers(&self, key: &str, value: &impl Cached) -> bool {
         match self {
             Self::Path(path) => {
+                let is_key =
+                    |path| matches!(decoded(key).strip_prefix(&*decoded(path)), Some([] | [b'?', ..]));
                 let folder = path.strip_suffix("index.html").filter(|folder| folder.ends_with('/'));
-                folder
-                    .into_iter()
-                    .chain([&**path])
-                    .any(|path| matches!(decoded(key).strip_prefix(&*decoded(path)), Some([] | [b'?', ..])))
+                folder.is_some_and(is_key) || is_key(path)
             }
             Self::Prefix(prefix) => decoded(key).starts_with(&decoded(prefix)),
             Self::Tag(tag) => value.has_tag(tag),
@@ -59,6 +59,7 @@ const JUMP_MIN: u64 = 1 << 16;
 pub struct History {
     /// It rises by one with each purge, and jumps ahead after a restore.
     pub(super) version: u64,
+    /// The newest first.
     recent: VecDeque<Purge>,
 }
 
@@ -87,15 +88,51 @@ pub struct Purges {
 /// A change.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Entry {
-    /// A node will take leases of this length.
-    Join(NodeId, Duration),
+    /// A node will take leases, so purges must wait for it.
+    Join(
+        /// The node.
+        NodeId,
+        /// The length of its leases.
+        Duration,
+    ),
     /// A purge.
     Purge(Purge),
 }
 
-/// A node that knows this version asks for a lease of this length.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
-pub struct Query(pub(super) NodeId, pub(super) u64, pub(super) Duration);
+/// A node asks for a lease.
+#[derive(Clone, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(from = "QueryTuple", into = "QueryTuple")]
+pub struct Query {
+    pub(super) node: NodeId,
+    /// The version of the history that the node has.
+    pub(super) version: u64,
+    /// The length of the lease.
+    pub(super) lease: Duration,
+}
+
+/// Commands and recordings have a [`Query`] as a list, without the names of its fields.
+#[derive(Deserialize, Serialize)]
+#[serde(rename = "Query")]
+struct QueryTuple(NodeId, u64, Duration);
+
+impl From<QueryTuple> for Query {
+    fn from(QueryTuple(node, version, lease): QueryTuple) -> Self {
+        Self { node, version, lease }
+    }
+}
+
+impl From<Query> for QueryTuple {
+    fn from(Query { node, version, lease }: Query) -> Self {
+        Self(node, version, lease)
+    }
+}
+
+/// Traces show the same list as recordings.
+impl fmt::Debug for Query {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_tuple("Query").field(&self.node).field(&self.version).field(&self.lease).finish()
+    }
+}
 
 /// The result of a change or a query.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -106,8 +143,13 @@ pub enum Answer {
     Unknown,
     /// A lease, with the history if it has changed.
     Lease(Option<Arc<History>>),
-    /// The version with this purge, and the nodes that may have leases from before it.
-    Purged(u64, Vec<(NodeId, Duration)>),
+    /// The purge is committed.
+    Purged(
+        /// The version of the history with this purge.
+        u64,
+        /// The nodes that may have leases from before it, each with the length of its longest lease.
+        Vec<(NodeId, Duration)>,
+    ),
 }
 
 impl Machine for Purges {
@@ -148,9 +190,11 @@ impl Machine for Purges {
         }
     }
 
-    fn query(&self, Query(node, version, lease): &Query, _: bool) -> Option<Answer> {
+    fn query(&self, Query { node, version, lease }: &Query, _: bool) -> Option<Answer> {
         let news = (*version != self.history.version).then(|| Arc::clone(&self.history));
-        Some(if self.edges.get(node) >= Some(lease) { Answer::Lease(news) } else { Answer::Unknown })
+        // Purges wait only as long as the node has announced, so it gets no longer lease.
+        let has_joined = self.edges.get(node).is_some_and(|longest| longest >= lease);
+        Some(if has_joined { Answer::Lease(news) } else { Answer::Unknown })
     }
 
     fn page(&mut self, _: &[u8]) -> Page {

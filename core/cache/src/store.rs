@@ -1,3 +1,5 @@
+//! The content of an edge: it evicts values when it is full, and removes those that purges cover.
+
 use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
@@ -21,9 +23,34 @@ pub trait Cached {
 #[derive(Clone, Debug, Serialize)]
 pub struct Store<V> {
     capacity: u64,
-    entries: OrderedMap<Arc<str>, (V, bool)>,
-    queues: [S3Fifo<Arc<str>>; 2],
+    entries: OrderedMap<Arc<str>, Held<V>>,
+    queues: Queues,
+    /// The purges that it has applied.
     history: Arc<History>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Held<V> {
+    value: V,
+    /// Whether another node owns the key.
+    is_copy: bool,
+}
+
+/// The order in which keys leave.
+#[derive(Clone, Debug, Serialize)]
+struct Queues {
+    owned: S3Fifo<Arc<str>>,
+    copies: S3Fifo<Arc<str>>,
+}
+
+impl Queues {
+    const fn of_kind(&mut self, is_copy: bool) -> &mut S3Fifo<Arc<str>> {
+        if is_copy { &mut self.copies } else { &mut self.owned }
+    }
+
+    const fn size(&self) -> u64 {
+        self.owned.size() + self.copies.size()
+    }
 }
 
 impl<V: Cached> Store<V> {
@@ -33,7 +60,7 @@ impl<V: Cached> Store<V> {
         Self {
             capacity,
             entries: OrderedMap::new(),
-            queues: [capacity, capacity / COPIES_SHARE].map(S3Fifo::new),
+            queues: Queues { owned: S3Fifo::new(capacity), copies: S3Fifo::new(capacity / COPIES_SHARE) },
             history: Arc::default(),
         }
     }
@@ -41,7 +68,7 @@ impl<V: Cached> Store<V> {
     /// The number of keys, and their bytes.
     #[must_use]
     pub const fn used(&self) -> (u64, u64) {
-        (self.entries.len() as u64, self.queues[0].size() + self.queues[1].size())
+        (self.entries.len() as u64, self.queues.size())
     }
 
     /// The number of purges that it has applied. Note it before you ask the origin.
@@ -52,15 +79,15 @@ impl<V: Cached> Store<V> {
 
     /// Counts a hit.
     pub fn get(&mut self, key: &str) -> Option<&V> {
-        let (key, (value, is_copy)) = self.entries.get_key_value(key)?;
-        self.queues[usize::from(*is_copy)].hit(key);
+        let (key, Held { value, is_copy }) = self.entries.get_key_value(key)?;
+        self.queues.of_kind(*is_copy).hit(key);
         Some(value)
     }
 
     /// Counts no hit.
     #[must_use]
     pub fn peek(&self, key: &str) -> Option<&V> {
-        self.entries.get(key).map(|(value, _)| value)
+        self.entries.get(key).map(|held| &held.value)
     }
 
     /// Whether no purge covers a value that was asked for at this version. Only such a value may be inserted.
@@ -70,27 +97,35 @@ impl<V: Cached> Store<V> {
 
     /// Adds or replaces a value, and evicts others.
     pub fn insert(&mut self, key: &str, value: V, is_copy: bool) {
-        let (is_main, size, key) = (self.remove(key), value.size() + key.len() as u64, Arc::from(key));
+        let is_main = self.remove(key);
+        let size = value.size() + key.len() as u64;
+        let key = Arc::from(key);
         if size > self.capacity {
             return;
         }
-        while self.used().1 + size > self.capacity {
-            let copies = self.queues[1].size() + if is_copy { size } else { 0 };
-            let from = usize::from(copies > self.capacity / COPIES_SHARE);
-            let Some(evicted) = self.queues[from].evict().or_else(|| self.queues[1 - from].evict()) else {
-                return;
+        while self.queues.size() + size > self.capacity {
+            let Queues { owned, copies } = &mut self.queues;
+            let copied_bytes = copies.size() + if is_copy { size } else { 0 };
+            // Copies leave first while they have more than their share.
+            let evicted = if copied_bytes > self.capacity / COPIES_SHARE {
+                copies.evict().or_else(|| owned.evict())
+            } else {
+                owned.evict().or_else(|| copies.evict())
             };
+            let Some(evicted) = evicted else { return };
             self.entries.remove(&evicted);
         }
-        self.queues[usize::from(is_copy)].insert(Arc::clone(&key), size, is_main);
-        self.entries.insert(key, (value, is_copy));
+        self.queues.of_kind(is_copy).insert(Arc::clone(&key), size, is_main);
+        self.entries.insert(key, Held { value, is_copy });
     }
 
     /// Returns whether the key was popular.
     pub fn remove(&mut self, key: &str) -> bool {
         let key = Arc::from(key);
         self.entries.remove(&key);
-        self.queues[0].remove(&key) | self.queues[1].remove(&key)
+        let was_popular_as_owned = self.queues.owned.remove(&key);
+        let was_popular_as_copy = self.queues.copies.remove(&key);
+        was_popular_as_owned || was_popular_as_copy
     }
 
     /// Applies the purges that are new. If it cannot tell which they are, it removes everything.
@@ -99,11 +134,11 @@ impl<V: Cached> Store<V> {
             return;
         }
         let purges = history.since(self.version()).filter(|_| history.version > self.version());
-        self.entries.retain(|key, (value, is_copy)| {
+        self.entries.retain(|key, Held { value, is_copy }| {
             let stays =
                 purges.clone().is_some_and(|mut purges| !purges.any(|purge| purge.covers(key, value)));
             if !stays {
-                self.queues[usize::from(*is_copy)].remove(key);
+                self.queues.of_kind(*is_copy).remove(key);
             }
             stays
         });

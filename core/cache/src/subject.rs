@@ -157,7 +157,7 @@ impl Probe<Cache> for CacheProbe {
         self.log.observe(&what, view, findings);
         match what {
             Observation::Notice { notice: Notice::Fetched(number), .. } => {
-                _ = self.fetched.insert(*number, view.now())
+                self.fetched.insert(*number, view.now());
             }
             Observation::Command { id, command: Command::Get(path), .. } => {
                 let purged = self.purged(path);

@@ -1,3 +1,5 @@
+//! Tests of the eviction policies, the owners of keys, and the store.
+
 use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedSet;

@@ -7,46 +7,70 @@ use super::queue::Queue;
 /// The target moves by fractions of a page.
 const ONE: u64 = 1 << 32;
 
-/// Each pair has the keys that were used once, then those that were used again.
+/// The four lists of the paper, and its target. A *ghost* is a key that has left the cache.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Adaptive {
-    cached: [Queue<u64>; 2],
-    ghosts: [Queue<u64>; 2],
-    /// How many of the first kind it wants, times [`ONE`].
+    /// T1: the cached keys that were used once.
+    recent: Queue<u64>,
+    /// T2: the cached keys that were used again.
+    frequent: Queue<u64>,
+    /// B1: the keys that have left T1.
+    recent_ghosts: Queue<u64>,
+    /// B2: the keys that have left T2.
+    frequent_ghosts: Queue<u64>,
+    /// p: how many keys T1 should have, times [`ONE`].
     target: u64,
 }
 
 impl Adaptive {
     pub(super) fn hit(&mut self, key: u64) {
-        self.cached.iter_mut().find_map(|queue| queue.remove(&key));
-        self.cached[1].push(key);
+        if self.recent.remove(&key).is_none() {
+            self.frequent.remove(&key);
+        }
+        self.frequent.push(key);
     }
 
     pub(super) fn admit(&mut self, key: u64, capacity: u64) -> Option<u64> {
-        let [once, again] = [self.ghosts[0].size, self.ghosts[1].size];
-        let ghost = self.ghosts.iter_mut().position(|queue| queue.remove(&key).is_some());
-        let cached = self.cached[0].size + self.cached[1].size;
-        match ghost {
-            Some(0) => self.target = (capacity * ONE).min(self.target + (again * ONE / once).max(ONE)),
-            Some(_) => self.target = self.target.saturating_sub((once * ONE / again).max(ONE)),
-            None if self.cached[0].size == capacity => {
-                self.cached[0].push(key);
-                return Some(self.cached[0].pop()?.0);
-            }
-            None if self.cached[0].size + once == capacity => _ = self.ghosts[0].pop(),
-            None if cached + once + again == 2 * capacity => _ = self.ghosts[1].pop(),
-            None => {}
+        let recent_ghosts = self.recent_ghosts.size;
+        let frequent_ghosts = self.frequent_ghosts.size;
+        let cached = self.recent.size + self.frequent.size;
+        let was_recent = self.recent_ghosts.remove(&key).is_some();
+        let was_frequent = !was_recent && self.frequent_ghosts.remove(&key).is_some();
+        // A ghost that returns shows that its list was too short.
+        if was_recent {
+            let step = (frequent_ghosts * ONE / recent_ghosts).max(ONE);
+            self.target = (self.target + step).min(capacity * ONE);
+        } else if was_frequent {
+            let step = (recent_ghosts * ONE / frequent_ghosts).max(ONE);
+            self.target = self.target.saturating_sub(step);
+        } else if self.recent.size == capacity {
+            // T1 and B1 together hold no more than the capacity, so the key that leaves becomes no ghost.
+            self.recent.push(key);
+            return self.recent.pop().map(|(oldest, _)| oldest);
+        } else if self.recent.size + recent_ghosts == capacity {
+            self.recent_ghosts.pop();
+        } else if cached + recent_ghosts + frequent_ghosts == 2 * capacity {
+            self.frequent_ghosts.pop();
         }
-        let evicted = if cached == capacity { self.replace(ghost == Some(1)) } else { None };
-        self.cached[usize::from(ghost.is_some())].push(key);
+        let evicted = if cached == capacity { self.replace(was_frequent) } else { None };
+        if was_recent || was_frequent {
+            self.frequent.push(key);
+        } else {
+            self.recent.push(key);
+        }
         evicted
     }
 
+    /// Makes a ghost of the oldest key of the list that is too long.
     fn replace(&mut self, was_frequent: bool) -> Option<u64> {
-        let once = self.cached[0].size;
-        let from = usize::from(once == 0 || once + u64::from(was_frequent) <= self.target / ONE);
-        let (key, _) = self.cached[from].pop()?;
-        self.ghosts[from].push(key);
+        let recent = self.recent.size;
+        let (cached, ghosts) = if recent > 0 && recent + u64::from(was_frequent) > self.target / ONE {
+            (&mut self.recent, &mut self.recent_ghosts)
+        } else {
+            (&mut self.frequent, &mut self.frequent_ghosts)
+        };
+        let (key, _) = cached.pop()?;
+        ghosts.push(key);
         Some(key)
     }
 }

@@ -7,7 +7,7 @@ mod tinylfu;
 
 use serde::Serialize;
 
-use self::queue::Queue;
+use self::queue::{Place, Queue};
 pub(super) use self::s3fifo::S3Fifo;
 
 seedbed_contract::choice! {
@@ -41,7 +41,8 @@ pub struct Eviction {
     policy: Policy,
     capacity: u64,
     queue: Queue<u64>,
-    hand: (u64, u64),
+    /// Where `sieve` goes on.
+    hand: Place,
     s3fifo: S3Fifo<u64>,
     adaptive: adaptive::Adaptive,
     tinylfu: tinylfu::TinyLfu,
@@ -50,8 +51,15 @@ pub struct Eviction {
 impl Eviction {
     /// An empty cache with room for so many keys.
     pub fn new(policy: Policy, capacity: u64) -> Self {
-        let (queue, hand, adaptive, tinylfu) = Default::default();
-        Self { policy, capacity, queue, hand, s3fifo: S3Fifo::new(capacity), adaptive, tinylfu }
+        Self {
+            policy,
+            capacity,
+            queue: Queue::default(),
+            hand: Place::default(),
+            s3fifo: S3Fifo::new(capacity),
+            adaptive: adaptive::Adaptive::default(),
+            tinylfu: tinylfu::TinyLfu::default(),
+        }
     }
 
     /// Notes a request for a key that is in the cache.
@@ -59,10 +67,12 @@ impl Eviction {
         match self.policy {
             Policy::Fifo => {}
             Policy::Clock | Policy::Sieve => {
-                self.queue.get_mut(&key).into_iter().for_each(|item| item.hits = 1)
+                if let Some(item) = self.queue.get_mut(&key) {
+                    item.hits = 1;
+                }
             }
             Policy::Lru | Policy::Lfu | Policy::Belady => {
-                let rank = self.queue.remove(&key).map_or(0, |item| item.place.0);
+                let rank = self.queue.remove(&key).map_or(0, |item| item.place.rank);
                 self.enqueue(key, rank, next);
             }
             Policy::S3Fifo => self.s3fifo.hit(&key),
@@ -93,7 +103,8 @@ impl Eviction {
     fn enqueue(&mut self, key: u64, old_rank: u64, next: u64) {
         let rank = match self.policy {
             Policy::Lfu => old_rank + 1,
-            Policy::Belady => !next,
+            // The key that is needed last comes first.
+            Policy::Belady => u64::MAX - next,
             _ => 0,
         };
         self.queue.insert(key, rank, 1, 0);
@@ -103,7 +114,7 @@ impl Eviction {
         loop {
             let mut rest = self.queue.order.range(self.hand..);
             let key = *rest.next()?.1;
-            self.hand = rest.next().map_or((0, 0), |(place, _)| *place);
+            self.hand = rest.next().map_or(Place::default(), |(place, _)| *place);
             if std::mem::take(&mut self.queue.get_mut(&key)?.hits) == 0 {
                 return self.queue.remove(&key).map(|_| key);
             }

@@ -1,3 +1,5 @@
+//! A queue of keys that also finds and removes a key in its middle. All policies are made of it.
+
 use seedbed_contract::ordered::OrderedMap;
 use serde::Serialize;
 
@@ -5,7 +7,7 @@ use serde::Serialize;
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Queue<K> {
     items: OrderedMap<K, Item>,
-    pub(super) order: OrderedMap<(u64, u64), K>,
+    pub(super) order: OrderedMap<Place, K>,
     arrivals: u64,
     /// The sum of the sizes.
     pub(super) size: u64,
@@ -13,18 +15,26 @@ pub(super) struct Queue<K> {
 
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Item {
-    /// Rank and arrival.
-    pub(super) place: (u64, u64),
+    pub(super) place: Place,
     pub(super) size: u64,
     pub(super) hits: u8,
+}
+
+/// Where a key stands. The lowest place is the front.
+#[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(super) struct Place {
+    pub(super) rank: u64,
+    arrival: u64,
 }
 
 impl<K: Ord + Clone> Queue<K> {
     /// Adds a key that is not there.
     pub(super) fn insert(&mut self, key: K, rank: u64, size: u64, hits: u8) {
-        (self.arrivals, self.size) = (self.arrivals + 1, self.size + size);
-        self.order.insert((rank, self.arrivals), key.clone());
-        self.items.insert(key, Item { place: (rank, self.arrivals), size, hits });
+        self.arrivals += 1;
+        self.size += size;
+        let place = Place { rank, arrival: self.arrivals };
+        self.order.insert(place, key.clone());
+        self.items.insert(key, Item { place, size, hits });
     }
 
     pub(super) fn push(&mut self, key: K) {

@@ -4,11 +4,19 @@ use serde::Serialize;
 
 use super::queue::Queue;
 
+/// A key counts no more hits than these.
+const HITS_MAX: u8 = 3;
+/// A key with so many hits moves from the small queue to the main one.
+const HITS_TO_STAY: u8 = 2;
+/// The small queue has one part in so many of the capacity.
+const SMALL_SHARE: u64 = 10;
+
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct S3Fifo<K> {
     capacity: u64,
     small: Queue<K>,
     main: Queue<K>,
+    /// The keys that have recently left the small queue.
     ghosts: Queue<K>,
 }
 
@@ -23,27 +31,28 @@ impl<K: Ord + Clone + Default> S3Fifo<K> {
 
     pub(crate) fn hit(&mut self, key: &K) {
         if let Some(item) = self.main.get_mut(key).or_else(|| self.small.get_mut(key)) {
-            item.hits = (item.hits + 1).min(3);
+            item.hits = (item.hits + 1).min(HITS_MAX);
         }
     }
 
     /// Forgets a key. Returns whether it belongs into the main queue if it returns.
     pub(crate) fn remove(&mut self, key: &K) -> bool {
-        self.small.remove(key).is_some_and(|item| item.hits >= 2)
+        self.small.remove(key).is_some_and(|item| item.hits >= HITS_TO_STAY)
             || self.main.remove(key).or_else(|| self.ghosts.remove(key)).is_some()
     }
 
     pub(crate) fn insert(&mut self, key: K, size: u64, is_main: bool) {
-        if is_main { &mut self.main } else { &mut self.small }.insert(key, 0, size, 0);
+        let queue = if is_main { &mut self.main } else { &mut self.small };
+        queue.insert(key, 0, size, 0);
     }
 
     pub(crate) fn evict(&mut self) -> Option<K> {
-        while (self.small.size >= self.capacity / 10 || self.main.size == 0)
+        while (self.small.size >= self.capacity / SMALL_SHARE || self.main.size == 0)
             && let Some((key, item)) = self.small.pop()
         {
-            if item.hits < 2 {
+            if item.hits < HITS_TO_STAY {
                 self.ghosts.insert(key.clone(), 0, item.size, 0);
-                while self.ghosts.size > self.capacity - self.capacity / 10 {
+                while self.ghosts.size > self.capacity - self.capacity / SMALL_SHARE {
                     self.ghosts.pop();
                 }
                 return Some(key);

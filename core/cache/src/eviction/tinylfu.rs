@@ -5,6 +5,13 @@ use serde::Serialize;
 
 use super::queue::Queue;
 
+/// The counters of the paper have four bits.
+const COUNT_MAX: u8 = 15;
+/// All counts are halved after so many requests for each key of the capacity.
+const SAMPLE_PER_KEY: u64 = 10;
+/// The window has one part in so many of the capacity.
+const WINDOW_SHARE: u64 = 100;
+
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct TinyLfu {
     window: Queue<u64>,
@@ -17,8 +24,9 @@ pub(super) struct TinyLfu {
 impl TinyLfu {
     fn count(&mut self, key: u64, capacity: u64) {
         let count = self.counts.entry(key).or_default();
-        (*count, self.counted) = ((*count + 1).min(15), self.counted + 1);
-        if self.counted >= 10 * capacity {
+        *count = (*count + 1).min(COUNT_MAX);
+        self.counted += 1;
+        if self.counted >= SAMPLE_PER_KEY * capacity {
             self.counted /= 2;
             self.counts.values_mut().for_each(|count| *count /= 2);
             self.counts.retain(|_, count| *count > 0);
@@ -32,7 +40,7 @@ impl TinyLfu {
         }
         self.probation.remove(&key).or_else(|| self.protected.remove(&key));
         self.protected.push(key);
-        if self.protected.size > (capacity - capacity.div_ceil(100)) * 4 / 5
+        if self.protected.size > (capacity - capacity.div_ceil(WINDOW_SHARE)) * 4 / 5
             && let Some((oldest, _)) = self.protected.pop()
         {
             self.probation.push(oldest);
@@ -42,13 +50,15 @@ impl TinyLfu {
     pub(super) fn admit(&mut self, key: u64, capacity: u64) -> Option<u64> {
         self.count(key, capacity);
         self.window.push(key);
-        (self.window.size > capacity.div_ceil(100)).then_some(())?;
+        if self.window.size <= capacity.div_ceil(WINDOW_SHARE) {
+            return None;
+        }
         let (candidate, _) = self.window.pop()?;
         self.probation.push(candidate);
-        let victim = self
-            .probation
-            .first()
-            .filter(|_| self.window.size + self.probation.size + self.protected.size > capacity)?;
+        if self.window.size + self.probation.size + self.protected.size <= capacity {
+            return None;
+        }
+        let victim = self.probation.first()?;
         let loser = if self.counts.get(&candidate) > self.counts.get(&victim) { victim } else { candidate };
         self.probation.remove(&loser).map(|_| loser)
     }

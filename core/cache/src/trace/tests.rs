@@ -1,3 +1,5 @@
+//! Tests of the forms of traces that the reader knows, and of what it refuses to guess.
+
 use super::*;
 
 /// The objects of ten requests.

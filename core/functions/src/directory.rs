@@ -12,7 +12,10 @@ use super::{BYTES_MAX, CallError, TIME_MAX};
 
 pub(super) const FUNCTIONS_MAX: usize = 256;
 pub(super) const MODULES_MAX: usize = 128 << 20;
+/// The bytes of a module that fit into one page of a checkpoint.
 const PAGE: usize = 60 << 10;
+const NAME_MAX: usize = 64;
+const MEMORY_MAX: u64 = 1 << 30;
 
 /// How a function runs.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -38,23 +41,39 @@ impl Default for Function {
 
 /// The state machine. It keeps each module in pieces of a page.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Directory(OrderedMap<String, (Function, Vec<Bytes>)>);
+pub struct Directory {
+    functions: OrderedMap<String, Installed>,
+}
+
+#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
+struct Installed {
+    function: Function,
+    /// The pieces of its module.
+    pieces: Vec<Bytes>,
+}
 
 /// A change.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Entry {
-    /// Adds or replaces a function with its module.
-    Add(String, Function, Bytes),
-    /// Removes it.
+    /// Adds or replaces a function.
+    Add(
+        /// Its name.
+        String,
+        /// How it runs.
+        Function,
+        /// Its WebAssembly module.
+        Bytes,
+    ),
+    /// Removes the function with this name.
     Remove(String),
 }
 
 /// A question.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Query {
-    /// A function.
+    /// The function with this name.
     Find(String),
-    /// A function with its module.
+    /// The function with this name, and its module.
     Module(String),
     /// All functions.
     List,
@@ -65,9 +84,14 @@ pub enum Query {
 pub enum Answer {
     /// The change is made.
     Done,
-    /// A function, with the pieces of its module if they were asked for.
-    Found(Function, Vec<Bytes>),
-    /// All functions.
+    /// The function exists.
+    Found(
+        /// How it runs.
+        Function,
+        /// The pieces of its module after [`Query::Module`], and none after [`Query::Find`].
+        Vec<Bytes>,
+    ),
+    /// All functions, each with its name.
     Listed(Vec<(String, Function)>),
     /// Why not.
     Refused(CallError),
@@ -88,56 +112,52 @@ impl Machine for Directory {
 
     fn refuse(&self, entry: &Entry) -> Option<Answer> {
         let Entry::Add(name, Function { limits, .. }, module) = entry else { return None };
-        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
-        let others = || self.0.iter().filter(|(other, _)| *other != name);
-        let error =
-            if name.len() > 64 || !name.starts_with(char::is_alphanumeric) || !name.chars().all(is_plain) {
-                CallError::Name
-            } else if limits.time > TIME_MAX
-                || limits.time.is_zero()
-                || !(1..=1 << 30).contains(&limits.memory.0)
-                || limits.fuel == 0
-            {
-                CallError::Limits
-            } else {
-                let bytes: usize = others().flat_map(|(_, (_, pieces))| pieces).map(Bytes::len).sum();
-                (others().count() >= FUNCTIONS_MAX || bytes + module.len() > MODULES_MAX)
-                    .then_some(CallError::Full)?
-            };
+        let error = if !is_valid_name(name) {
+            CallError::Name
+        } else if !are_valid_limits(limits) {
+            CallError::Limits
+        } else if !self.has_room_for(name, module) {
+            CallError::Full
+        } else {
+            return None;
+        };
         Some(Answer::Refused(error))
     }
 
     fn apply(&mut self, _: Moment, entry: &Entry, _: &mut Vec<Never>) -> Answer {
         match entry {
             Entry::Add(name, function, module) => {
-                self.0.insert(
-                    name.clone(),
-                    (*function, module.chunks(PAGE).map(|piece| module.slice_ref(piece)).collect()),
-                );
+                let pieces = module.chunks(PAGE).map(|piece| module.slice_ref(piece)).collect();
+                self.functions.insert(name.clone(), Installed { function: *function, pieces });
                 Answer::Done
             }
-            Entry::Remove(name) => {
-                self.0.remove(name).map_or(Answer::Refused(CallError::Unknown), |_| Answer::Done)
-            }
+            Entry::Remove(name) => match self.functions.remove(name) {
+                Some(_) => Answer::Done,
+                None => Answer::Refused(CallError::Unknown),
+            },
         }
     }
 
     fn query(&self, query: &Query, _: bool) -> Option<Answer> {
         let found = match query {
-            Query::Find(name) => self.0.get(name).map(|(function, _)| Answer::Found(*function, Vec::new())),
-            Query::Module(name) => {
-                self.0.get(name).map(|(function, pieces)| Answer::Found(*function, pieces.clone()))
+            Query::Find(name) => {
+                self.functions.get(name).map(|found| Answer::Found(found.function, Vec::new()))
             }
-            Query::List => Some(Answer::Listed(
-                self.0.iter().map(|(name, (function, _))| (name.clone(), *function)).collect(),
-            )),
+            Query::Module(name) => {
+                self.functions.get(name).map(|found| Answer::Found(found.function, found.pieces.clone()))
+            }
+            Query::List => {
+                let all = self.functions.iter().map(|(name, installed)| (name.clone(), installed.function));
+                Some(Answer::Listed(all.collect()))
+            }
         };
-        found.or(Some(Answer::Refused(CallError::Unknown)))
+        Some(found.unwrap_or(Answer::Refused(CallError::Unknown)))
     }
 
+    /// A page has the name of a function, the function, and one piece of its module. An empty module takes a page, too.
     fn page(&mut self, place: &[u8]) -> Page {
         let number = place.try_into().map_or(0, u32::from_le_bytes);
-        let all = self.0.iter().flat_map(|(name, (function, pieces))| {
+        let all = self.functions.iter().flat_map(|(name, Installed { function, pieces })| {
             (0..pieces.len().max(1)).map(move |nth| (name, function, pieces.get(nth)))
         });
         let mut rest = all.skip(number as usize);
@@ -150,10 +170,32 @@ impl Machine for Directory {
             return false;
         };
         if let Some((name, function, piece)) = page {
-            self.0.entry(name).or_insert((function, Vec::new())).1.extend(piece);
+            let installed = self.functions.entry(name).or_insert(Installed { function, pieces: Vec::new() });
+            installed.pieces.extend(piece);
         }
         true
     }
+}
+
+impl Directory {
+    /// The function that a new one replaces does not count.
+    fn has_room_for(&self, name: &str, module: &[u8]) -> bool {
+        let others = || self.functions.iter().filter(|(other, _)| *other != name);
+        let bytes: usize = others().flat_map(|(_, other)| &other.pieces).map(Bytes::len).sum();
+        others().count() < FUNCTIONS_MAX && bytes + module.len() <= MODULES_MAX
+    }
+}
+
+fn is_valid_name(name: &str) -> bool {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
+    name.len() <= NAME_MAX && name.starts_with(char::is_alphanumeric) && name.chars().all(is_plain)
+}
+
+fn are_valid_limits(limits: &Limits) -> bool {
+    !limits.time.is_zero()
+        && limits.time <= TIME_MAX
+        && (1..=MEMORY_MAX).contains(&limits.memory.0)
+        && limits.fuel > 0
 }
 
 #[cfg(test)]
@@ -162,7 +204,8 @@ mod tests {
 
     #[test]
     fn pages_restore_modules_of_any_size() {
-        let (mut first, mut second) = <(Directory, Directory)>::default();
+        let mut first = Directory::default();
+        let mut second = Directory::default();
         for size in [0, 1, PAGE, 3 * PAGE + 1] {
             let module = (0..size).map(|at| (at % 251) as u8).collect();
             first.apply(
@@ -176,6 +219,82 @@ mod tests {
             assert!(page.bytes.len() < 64 << 10 && second.load(&page.bytes));
             place = page.next;
         }
-        assert!(first.0 == second.0);
+        assert!(first.functions == second.functions);
+    }
+
+    /// Makes a change as the log does: it applies only what the directory does not refuse.
+    fn change(directory: &mut Directory, entry: &Entry) -> Answer {
+        directory.refuse(entry).unwrap_or_else(|| directory.apply(Moment::default(), entry, &mut Vec::new()))
+    }
+
+    fn add(name: &str, module: Bytes) -> Entry {
+        Entry::Add(name.into(), Function::default(), module)
+    }
+
+    #[test]
+    fn a_name_is_short_plain_and_begins_with_a_letter_or_digit() {
+        let longest = "a".repeat(NAME_MAX);
+        for name in ["a", "7", "Resize-2_b.wasm", &longest] {
+            assert_eq!(change(&mut Directory::default(), &add(name, Bytes::new())), Answer::Done, "{name}");
+        }
+        for name in ["", ".a", "-a", "a/b", "a b", "é", &format!("{longest}a")] {
+            let answer = change(&mut Directory::default(), &add(name, Bytes::new()));
+            assert_eq!(answer, Answer::Refused(CallError::Name), "{name}");
+        }
+    }
+
+    #[test]
+    fn no_limit_is_zero_or_above_its_maximum() {
+        for (time, memory, fuel, is_valid) in [
+            (TIME_MAX, MEMORY_MAX, u64::MAX, true),
+            (Duration::from_nanos(1), 1, 1, true),
+            (TIME_MAX + Duration::from_nanos(1), 1, 1, false),
+            (Duration::ZERO, 1, 1, false),
+            (TIME_MAX, MEMORY_MAX + 1, 1, false),
+            (TIME_MAX, 0, 1, false),
+            (TIME_MAX, 1, 0, false),
+        ] {
+            let limits =
+                Limits { time, memory: seedbed_contract::settings::Bytes(memory), fuel, ..Limits::default() };
+            let entry = Entry::Add("a".into(), Function { limits, ..Function::default() }, Bytes::new());
+            let expected = if is_valid { Answer::Done } else { Answer::Refused(CallError::Limits) };
+            assert_eq!(change(&mut Directory::default(), &entry), expected, "{limits:?}");
+        }
+    }
+
+    #[test]
+    fn a_full_directory_takes_a_replacement_but_no_further_function() {
+        // The first is full by its number of functions, and the second by their bytes.
+        for (functions, size) in [(FUNCTIONS_MAX, 1), (128, MODULES_MAX / 128)] {
+            let mut directory = Directory::default();
+            let module = Bytes::from(vec![0; size]);
+            for number in 0..functions {
+                assert_eq!(change(&mut directory, &add(&number.to_string(), module.clone())), Answer::Done);
+            }
+            let further = add("further", Bytes::from_static(b"1"));
+            assert_eq!(change(&mut directory, &further), Answer::Refused(CallError::Full));
+            assert_eq!(change(&mut directory, &add("0", module)), Answer::Done);
+            assert_eq!(change(&mut directory, &Entry::Remove("0".into())), Answer::Done);
+            assert_eq!(change(&mut directory, &further), Answer::Done);
+        }
+    }
+
+    #[test]
+    fn queries_see_the_latest_function_until_it_is_removed() {
+        let mut directory = Directory::default();
+        let function = Function { repeatable: true, ..Function::default() };
+        change(&mut directory, &add("a", "old".into()));
+        change(&mut directory, &Entry::Add("a".into(), function, "new".into()));
+        for (query, answer) in [
+            (Query::Find("a".into()), Answer::Found(function, Vec::new())),
+            (Query::Module("a".into()), Answer::Found(function, vec!["new".into()])),
+            (Query::List, Answer::Listed(vec![("a".into(), function)])),
+        ] {
+            assert_eq!(directory.query(&query, true), Some(answer));
+        }
+        let unknown = Answer::Refused(CallError::Unknown);
+        assert_eq!(change(&mut directory, &Entry::Remove("a".into())), Answer::Done);
+        assert_eq!(change(&mut directory, &Entry::Remove("a".into())), unknown);
+        assert_eq!(directory.query(&Query::Find("a".into()), true), Some(unknown));
     }
 }

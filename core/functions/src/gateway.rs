@@ -1,5 +1,8 @@
 //! The calls of a node's clients, until each has its one answer.
 
+#[cfg(test)]
+mod tests;
+
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Blob, CommandId, NodeId, Time};
 use seedbed_core_log::Command;
@@ -9,13 +12,20 @@ use serde::Serialize;
 use super::node::Waiter;
 use super::{Call, CallError, Cx, Function, Header, Query, Reply, Services};
 
-/// The open calls of a gateway or a worker, and the bytes of their inputs.
-pub(super) const OPEN_MAX: (usize, u64) = (4096, 256 << 20);
+/// The most open calls of a gateway, and the most waiting calls of a worker.
+pub(super) const OPEN_CALLS_MAX: usize = 4096;
+/// The most bytes of inputs that a gateway or a worker holds.
+pub(super) const OPEN_BYTES_MAX: u64 = 256 << 20;
+/// How often a gateway sends the call of a repeatable function.
 pub(super) const ATTEMPTS_MAX: u8 = 3;
+/// A gateway waits so many heartbeats longer than a call may wait and run.
+const GRACE_HEARTBEATS: u64 = 4;
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Gateway {
+    /// The calls without an answer, by their numbers.
     open: OrderedMap<u64, Open>,
+    /// The bytes of their inputs.
     bytes: u64,
 }
 
@@ -25,11 +35,19 @@ struct Open {
     call: Call,
     input: Blob,
     attempts: u8,
-    /// With its deadline.
-    sent: Option<(Function, NodeId, Time)>,
+    /// The latest attempt. There is none while the directory looks the function up.
+    sent: Option<Attempt>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Attempt {
+    function: Function,
+    worker: NodeId,
+    deadline: Time,
 }
 
 impl Services {
+    /// Takes the call of a client. Only a function that is not built in needs the directory.
     pub(super) fn call(
         &mut self,
         id: CommandId,
@@ -38,10 +56,11 @@ impl Services {
         input: Blob,
         cx: &mut Cx<'_>,
     ) {
-        if self.gateway.open.len() >= OPEN_MAX.0 || input.length() > OPEN_MAX.1 - self.gateway.bytes {
+        if self.gateway.open.len() >= OPEN_CALLS_MAX || input.length() > OPEN_BYTES_MAX - self.gateway.bytes {
             return cx.reply_now(id, Reply::Refused(CallError::Busy));
         }
-        let (number, name) = (self.mesh.next_number(), call.name.clone());
+        let number = self.mesh.next_number();
+        let name = call.name.clone();
         self.gateway.bytes += input.length();
         self.gateway.open.insert(number, Open { id, call, input, attempts: 0, sent: None });
         match built_in {
@@ -50,8 +69,10 @@ impl Services {
         }
     }
 
+    /// Draws some nodes, and sends the call to the one with the least load.
     pub(super) fn dispatch(&mut self, number: u64, function: Function, cx: &mut Cx<'_>) {
-        let (mut nodes, parameters) = (self.statuses(cx.me), &self.config.parameters);
+        let mut nodes = self.statuses(cx.me);
+        let parameters = &self.config.parameters;
         let Some(open) = self.gateway.open.get_mut(&number) else { return };
         nodes.retain(|(node, _)| parameters.workers.is_none_or(|workers| node.0 < workers));
         cx.dice.shuffle(&mut nodes);
@@ -60,14 +81,19 @@ impl Services {
             .take(parameters.choices as usize)
             .min_by_key(|(_, status)| status.load)
             .map_or(cx.me, |(node, _)| *node);
-        // Until the node reports its load again.
-        self.mesh.status_mut(to).into_iter().for_each(|status| status.load += 1);
-        open.sent = Some((function, to, cx.now + parameters.patience + function.limits.time + HEARTBEAT * 4));
+        // The gateway counts the call itself, until the node reports its load again.
+        if let Some(status) = self.mesh.status_mut(to) {
+            status.load += 1;
+        }
+        let deadline = cx.now + parameters.patience + function.limits.time + HEARTBEAT * GRACE_HEARTBEATS;
+        open.sent = Some(Attempt { function, worker: to, deadline });
         open.attempts += 1;
-        let (header, input) = (Header::Input(number, open.call.clone(), function), open.input.clone());
+        let header = Header::Input(number, open.call.clone(), function);
+        let input = open.input.clone();
         self.send(to, header, input, cx);
     }
 
+    /// Ends a call, unless it has ended already.
     pub(super) fn answer(&mut self, number: u64, reply: Reply, cx: &mut Cx<'_>) {
         if let Some(open) = self.gateway.open.remove(&number) {
             self.gateway.bytes -= open.input.length();
@@ -80,23 +106,22 @@ impl Services {
 
     /// Repeats or ends the calls at these nodes, and ends those that are late.
     pub(super) fn give_up(&mut self, lost: &[NodeId], cx: &mut Cx<'_>) {
-        let ended = self.gateway.open.iter().filter_map(|(number, open)| {
-            let (function, to, _) =
-                open.sent.filter(|(_, to, deadline)| lost.contains(to) || *deadline <= cx.now)?;
-            Some((
-                *number,
-                (function.repeatable && lost.contains(&to) && open.attempts < ATTEMPTS_MAX)
-                    .then_some(function),
-            ))
-        });
-        for (number, again) in ended.collect::<Vec<_>>() {
-            match again {
-                Some(function) => self.dispatch(number, function, cx),
-                None => {
-                    // No worker counts this call.
-                    self.worker.status.failed += 1;
-                    self.answer(number, Reply::Refused(CallError::Lost), cx);
-                }
+        let mut ended = Vec::new();
+        for (number, open) in self.gateway.open.iter() {
+            let Some(Attempt { function, worker, deadline }) = open.sent else { continue };
+            let is_lost = lost.contains(&worker);
+            if is_lost || deadline <= cx.now {
+                let may_repeat = is_lost && function.repeatable && open.attempts < ATTEMPTS_MAX;
+                ended.push((*number, function, may_repeat));
+            }
+        }
+        for (number, function, may_repeat) in ended {
+            if may_repeat {
+                self.dispatch(number, function, cx);
+            } else {
+                // No worker counts this call.
+                self.worker.status.failed += 1;
+                self.answer(number, Reply::Refused(CallError::Lost), cx);
             }
         }
     }

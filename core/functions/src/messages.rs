@@ -1,3 +1,5 @@
+//! What nodes that run functions exchange with each other, with clients and with their job runners.
+
 use bytes::Bytes;
 use seedbed_contract::{Blob, BlobId, Lane, NodeId, Wire};
 use seedbed_core_log::mesh::Packet;
@@ -34,10 +36,24 @@ impl Wire for Message {
 /// What a blob between two nodes is.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Header {
-    /// The input of the call with this number.
-    Input(u64, Call, Function),
-    /// Its output, unless it has failed; and the sender's status after it.
-    Output(u64, Option<CallError>, Status),
+    /// The blob is the input of a call, from a gateway to a worker.
+    Input(
+        /// The gateway's number for the call.
+        u64,
+        /// The name and the parameters.
+        Call,
+        /// The function, as the gateway has found it.
+        Function,
+    ),
+    /// The blob is the output of a call, from a worker to the gateway.
+    Output(
+        /// The gateway's number for the call.
+        u64,
+        /// Why the call has failed, if it has. Then the blob is empty.
+        Option<CallError>,
+        /// The worker's status after the call.
+        Status,
+    ),
 }
 
 /// A call, without its input.
@@ -78,8 +94,13 @@ pub enum Timer {
 pub enum Command {
     /// For the directory.
     Log(replication::Command<Entry, Query>),
-    /// A call with its input.
-    Call(Call, Blob),
+    /// Calls a function.
+    Call(
+        /// The name and the parameters.
+        Call,
+        /// The input.
+        Blob,
+    ),
     /// Asks for the load of all nodes.
     Status,
 }
@@ -89,10 +110,18 @@ pub enum Command {
 pub enum Reply {
     /// Of the directory. A list has the functions of the program, too.
     Log(Outcome<Answer>),
-    /// The node that has run a call, and the output.
-    Output(NodeId, Blob),
-    /// The nodes that this one hears.
-    Status(Vec<(NodeId, Status)>),
+    /// A call has succeeded.
+    Output(
+        /// The node that has run it.
+        NodeId,
+        /// The output.
+        Blob,
+    ),
+    /// The answer to [`Command::Status`].
+    Status(
+        /// This node and each node that it hears, with its load.
+        Vec<(NodeId, Status)>,
+    ),
     /// Why not.
     Refused(CallError),
 }
@@ -157,6 +186,11 @@ pub enum JobOutcome {
 pub enum Notice {
     /// Of the directory's log.
     Log(replication::Notice),
-    /// A function begins to run on the input with this hash; whether it is repeatable.
-    Began(BlobId, bool),
+    /// A function begins to run.
+    Began(
+        /// The hash of its input.
+        BlobId,
+        /// Whether the function is repeatable.
+        bool,
+    ),
 }

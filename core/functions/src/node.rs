@@ -28,10 +28,13 @@ pub struct Services {
     pub(super) worker: Worker,
 }
 
+/// Who waits for an outcome of the directory.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) enum Waiter {
     Client(CommandId),
+    /// The call with this number waits for its function.
     Gateway(u64),
+    /// The run with this number waits for its module.
     Worker(u64),
 }
 
@@ -179,29 +182,30 @@ impl Services {
 
     fn deliver(&mut self, from: NodeId, header: Header, blob: Blob, cx: &mut Cx<'_>) {
         match header {
-            Header::Input(number, call, function) => self.accept((from, number), call, function, blob, cx),
+            Header::Input(number, call, function) => self.accept(from, number, call, function, blob, cx),
             Header::Output(number, error, status) => {
-                self.mesh.status_mut(from).into_iter().for_each(|known| *known = status);
+                if let Some(known) = self.mesh.status_mut(from) {
+                    *known = status;
+                }
                 self.answer(number, error.map_or(Reply::Output(from, blob), Reply::Refused), cx);
             }
         }
     }
 
-    /// To another node, or to this one.
+    /// Sends an input or an output to another node, or to this one.
     pub(super) fn send(&mut self, to: NodeId, header: Header, blob: Blob, cx: &mut Cx<'_>) {
         if to == cx.me {
             return self.deliver(to, header, blob, cx);
         }
+        if self.mesh.send(to, header.clone(), blob, cx) {
+            return;
+        }
         match header {
-            _ if self.mesh.send(to, header.clone(), blob, cx) => {}
             Header::Input(number, ..) => self.answer(number, Reply::Refused(CallError::Busy), cx),
             Header::Output(number, _, status) => {
-                _ = self.mesh.send(
-                    to,
-                    Header::Output(number, Some(CallError::Lost), status),
-                    Blob::new([]),
-                    cx,
-                )
+                // An empty blob may still fit, and spares the gateway the wait for its deadline.
+                let header = Header::Output(number, Some(CallError::Lost), status);
+                self.mesh.send(to, header, Blob::new([]), cx);
             }
         }
     }

@@ -1,3 +1,5 @@
+//! The parameters of the nodes that run functions, and of the calls that simulated clients make.
+
 use std::sync::Arc;
 
 use seedbed_contract::Duration;

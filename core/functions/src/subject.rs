@@ -12,8 +12,10 @@ use super::{
     Call, CallError, Command, Config, Directory, Job, JobOutcome, Load, Notice, Parameters, Reply, Services,
 };
 
-/// The functions of simulated nodes.
-const MODELS: [(&str, bool); 2] = [("once", false), ("repeatable", true)];
+/// The function of simulated nodes that runs at most once.
+const ONCE: &str = "once";
+/// The function of simulated nodes that may run again.
+const REPEATABLE: &str = "repeatable";
 
 impl Subject for Services {
     type Settings = Parameters;
@@ -89,7 +91,8 @@ impl Subject for Services {
     }
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
-        let call = Call { name: MODELS[usize::from(load.repeatable)].0.into(), parameters: String::new() };
+        let name = if load.repeatable { REPEATABLE } else { ONCE };
+        let call = Call { name: name.into(), parameters: String::new() };
         let input = Blob::synthetic(Blob::new(dice.below(u64::MAX).to_le_bytes()).id(), load.input.0);
         load.calls.is_none_or(|calls| turn.nth < calls).then_some(Command::Call(call, input))
     }
@@ -108,9 +111,7 @@ impl Subject for Services {
 
     fn perform(config: &Config, job: &Job, _: &dyn Store) -> Option<JobOutcome> {
         Some(match job {
-            Job::List => {
-                JobOutcome::Listed(MODELS.map(|(name, repeatable)| (name.into(), repeatable)).into())
-            }
+            Job::List => JobOutcome::Listed(vec![(ONCE.into(), false), (REPEATABLE.into(), true)]),
             Job::Run { input, .. } => {
                 JobOutcome::Ran(Ok(Blob::synthetic(input.id(), config.parameters.output.0)))
             }

@@ -8,26 +8,36 @@ use seedbed_contract::{Blob, BlobId, NodeId, Time};
 use seedbed_core_log::Command;
 use serde::Serialize;
 
-use super::gateway::OPEN_MAX;
+use super::gateway::{OPEN_BYTES_MAX, OPEN_CALLS_MAX};
 use super::node::Waiter;
 use super::{Call, CallError, Cx, Function, Header, Job, Notice, Query, Services, Status};
 
+/// A worker keeps so many modules, so that it need not ask the directory for each call.
 const MODULES_KEPT: usize = 8;
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Worker {
     pub(super) status: Status,
     waiting: VecDeque<Run>,
+    /// The calls that have a slot, by this node's numbers for them.
     running: OrderedMap<u64, Run>,
+    /// The bytes of the inputs of all these calls.
     bytes: u64,
     /// The last used first.
-    modules: VecDeque<(BlobId, Vec<Bytes>)>,
+    modules: VecDeque<Module>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Module {
+    id: BlobId,
+    pieces: Vec<Bytes>,
 }
 
 #[derive(Clone, Debug, Serialize)]
 struct Run {
-    /// The gateway, and its number for the call.
-    from: (NodeId, u64),
+    gateway: NodeId,
+    /// The gateway's number for the call.
+    gateway_number: u64,
     call: Call,
     function: Function,
     input: Blob,
@@ -37,7 +47,8 @@ struct Run {
 impl Services {
     pub(super) fn accept(
         &mut self,
-        from: (NodeId, u64),
+        gateway: NodeId,
+        gateway_number: u64,
         call: Call,
         function: Function,
         input: Blob,
@@ -47,26 +58,31 @@ impl Services {
         worker.status.load += 1;
         worker.status.accepted += 1;
         worker.bytes += input.length();
-        let run = Run { from, call, function, input, arrived: cx.now };
-        match worker.waiting.len() < OPEN_MAX.0 && worker.bytes <= OPEN_MAX.1 {
-            true => worker.waiting.push_back(run),
-            false => self.finish(&run, Err(CallError::Busy), cx),
+        let run = Run { gateway, gateway_number, call, function, input, arrived: cx.now };
+        if worker.waiting.len() < OPEN_CALLS_MAX && worker.bytes <= OPEN_BYTES_MAX {
+            worker.waiting.push_back(run);
+        } else {
+            self.finish(&run, Err(CallError::Busy), cx);
         }
     }
 
+    /// Gives the free slots to the calls that have waited longest.
     pub(super) fn fill_slots(&mut self, cx: &mut Cx<'_>) {
         while self.worker.running.len() < self.config.parameters.slots as usize
             && let Some(run) = self.worker.waiting.pop_front()
         {
-            let (number, function, name) = (self.mesh.next_number(), run.function, run.call.name.clone());
+            let number = self.mesh.next_number();
+            let function = run.function;
+            let name = run.call.name.clone();
             self.worker.running.insert(number, run);
-            match self.worker.modules.iter().find(|(id, _)| Some(*id) == function.module) {
-                None if function.module.is_some() => {
-                    self.ask(Waiter::Worker(number), Command::Query(Query::Module(name)), cx)
-                }
-                kept => {
-                    self.run(number, function, kept.map(|(_, module)| module.clone()).unwrap_or_default(), cx)
-                }
+            let Some(id) = function.module else {
+                // The function is a part of the program.
+                self.run(number, function, Vec::new(), cx);
+                continue;
+            };
+            match self.worker.modules.iter().find(|module| module.id == id) {
+                Some(module) => self.run(number, function, module.pieces.clone(), cx),
+                None => self.ask(Waiter::Worker(number), Command::Query(Query::Module(name)), cx),
             }
         }
     }
@@ -83,8 +99,8 @@ impl Services {
             return self.end_run(number, Err(CallError::Busy), cx);
         }
         if let Some(id) = function.module {
-            modules.retain(|(other, _)| *other != id);
-            modules.push_front((id, module.clone()));
+            modules.retain(|other| other.id != id);
+            modules.push_front(Module { id, pieces: module.clone() });
             modules.truncate(MODULES_KEPT);
         }
         cx.notify(Notice::Began(input.id(), function.repeatable));
@@ -107,14 +123,15 @@ impl Services {
 
     fn finish(&mut self, run: &Run, output: Result<Blob, CallError>, cx: &mut Cx<'_>) {
         let Worker { status, bytes, .. } = &mut self.worker;
-        (status.load, *bytes) = (status.load - 1, *bytes - run.input.length());
+        status.load -= 1;
+        *bytes -= run.input.length();
         if output.is_ok() {
             status.completed += 1;
             status.total_us += cx.now.since(run.arrived).as_nanos() / 1000;
         } else {
             status.failed += 1;
         }
-        let header = Header::Output(run.from.1, output.clone().err(), *status);
-        self.send(run.from.0, header, output.unwrap_or_else(|_| Blob::new([])), cx);
+        let header = Header::Output(run.gateway_number, output.clone().err(), *status);
+        self.send(run.gateway, header, output.unwrap_or_else(|_| Blob::new([])), cx);
     }
 }

@@ -1,3 +1,5 @@
+//! The handlers of the routes: each turns a request into a command of the node, and its reply into a response.
+
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, RawQuery, Request, State};
 use axum::http::StatusCode;
@@ -41,7 +43,8 @@ pub(super) async fn call(
     RawQuery(query): RawQuery,
     request: Request,
 ) -> Result<Response, Problem> {
-    let call = Call { name: name?.0, parameters: query.unwrap_or_default() };
+    let Path(name) = name?;
+    let call = Call { name, parameters: query.unwrap_or_default() };
     let input = Blob::from_bytes(api.body(request, &[], BYTES_MAX).await?.bytes);
     match api.ask_patiently(Command::Call(call, input)).await? {
         Reply::Output(node, output) => {
@@ -80,11 +83,13 @@ pub(super) async fn add(
     let module = checked
         .map_err(|_| Problem::unexpected_reply())?
         .map_err(|error| Problem::bad_request(error.to_string()))?;
-    change(&api, Entry::Add(name?.0, function, module)).await
+    let Path(name) = name?;
+    change(&api, Entry::Add(name, function, module)).await
 }
 
 pub(super) async fn remove(api: Api, name: Named) -> Result<StatusCode, Problem> {
-    change(&api, Entry::Remove(name?.0)).await
+    let Path(name) = name?;
+    change(&api, Entry::Remove(name)).await
 }
 
 pub(super) async fn list(api: Api, caller: Caller) -> Result<Response, Problem> {

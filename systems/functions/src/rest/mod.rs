@@ -14,6 +14,9 @@ use seedbed_runtime::host;
 use seedbed_runtime::http::Resources;
 use seedbed_system_tasks::compute;
 
+/// The most characters of a function's message that its caller gets.
+const MESSAGE_MAX: usize = 1000;
+
 /// What a function gets.
 #[derive(Clone, Copy, Debug)]
 pub struct Input<'a> {
@@ -46,7 +49,13 @@ pub enum Repeat {
 
 /// The functions of a program. By default, `hide` and `reveal`.
 #[derive(Clone, Debug)]
-pub struct Functions(BTreeMap<&'static str, (Repeat, Function)>);
+pub struct Functions(BTreeMap<&'static str, BuiltIn>);
+
+#[derive(Clone, Debug)]
+struct BuiltIn {
+    repeat: Repeat,
+    function: Function,
+}
 
 impl Default for Functions {
     fn default() -> Self {
@@ -62,7 +71,7 @@ impl Functions {
     /// Adds or replaces one.
     #[must_use]
     pub fn with(mut self, name: &'static str, repeat: Repeat, function: Function) -> Self {
-        self.0.insert(name, (repeat, function));
+        self.0.insert(name, BuiltIn { repeat, function });
         self
     }
 
@@ -77,15 +86,16 @@ impl Functions {
             return JobOutcome::Listed(
                 self.0
                     .iter()
-                    .map(|(name, (repeat, _))| (name.to_string(), *repeat == Repeat::Allowed))
+                    .map(|(name, built_in)| (name.to_string(), built_in.repeat == Repeat::Allowed))
                     .collect(),
             );
         };
-        let (bytes, parameters) = (input.bytes().unwrap_or_default(), call.parameters.as_str());
+        let bytes = input.bytes().unwrap_or_default();
+        let parameters = call.parameters.as_str();
         let run = || match (function.module, self.0.get(call.name.as_str())) {
             (Some(id), _) => compute::run_module(id, module, (bytes, parameters), &function.limits)
                 .map_err(|error| error.to_string().replacen("the task", "the call", 1)),
-            (None, Some((_, function))) => function(Input { bytes, parameters }),
+            (None, Some(BuiltIn { function, .. })) => function(Input { bytes, parameters }),
             (None, None) => Err("the program of this node lacks the function: upgrade all nodes".into()),
         };
         JobOutcome::Ran(match catch_unwind(AssertUnwindSafe(run)) {
@@ -93,7 +103,7 @@ impl Functions {
             Ok(Ok(output)) => {
                 Err(format!("the output has {} bytes, more than the limit of {BYTES_MAX}", output.len()))
             }
-            Ok(Err(message)) => Err(message.chars().take(1000).collect()),
+            Ok(Err(message)) => Err(message.chars().take(MESSAGE_MAX).collect()),
             Err(_) => Err("the function panicked: see the log of its node".into()),
         })
     }

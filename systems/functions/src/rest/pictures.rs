@@ -12,6 +12,7 @@ use seedbed_core_functions::BYTES_MAX;
 use super::{Input, sealed};
 
 const MARK: [u8; 4] = *b"SBh1";
+/// The bytes of the mark, the length and the CRC.
 const HEAD: usize = 12;
 const PIXELS_MAX: usize = 16 << 20;
 const RECEIVERS_MAX: usize = 32;
@@ -36,8 +37,10 @@ impl Picture {
             return Err(format!("the picture must have at most {PIXELS_MAX} pixels, and no animation"));
         }
         let mut info = Info::with_size(old.width, old.height);
-        (info.color_type, info.source_gamma, info.icc_profile) =
-            (reader.output_color_type().0, old.gamma(), old.icc_profile.clone());
+        let (colour_type, _depth) = reader.output_color_type();
+        info.color_type = colour_type;
+        info.source_gamma = old.gamma();
+        info.icc_profile = old.icc_profile.clone();
         let mut samples = vec![0; reader.output_buffer_size().unwrap_or_default()];
         reader.next_frame(&mut samples).map_err(damaged)?;
         Ok(Self { info, samples })
@@ -72,7 +75,9 @@ impl Picture {
     /// All samples but those of transparency.
     fn colours(&mut self) -> impl Iterator<Item = &mut u8> {
         let samples = self.info.color_type.samples();
-        self.samples.chunks_mut(samples).flat_map(move |pixel| &mut pixel[..if samples < 3 { 1 } else { 3 }])
+        let is_grey = samples < 3;
+        let colours = if is_grey { 1 } else { 3 };
+        self.samples.chunks_mut(samples).flat_map(move |pixel| &mut pixel[..colours])
     }
 
     fn capacity(&mut self, receivers: usize) -> Option<usize> {
@@ -108,7 +113,7 @@ pub(super) fn hide(input: Input<'_>) -> Result<Vec<u8>, String> {
     let mut picture =
         if cover.is_empty() { Picture::plain(HEAD + sealed.len()) } else { Picture::decode(cover)? };
     let capacity = picture.capacity(keys.len());
-    if capacity < Some(content.len()) {
+    if capacity.is_none_or(|capacity| capacity < content.len()) {
         return Err(format!(
             "the cover has a capacity of {} bytes, and the content has {}",
             capacity.unwrap_or_default(),
@@ -118,9 +123,14 @@ pub(super) fn hide(input: Input<'_>) -> Result<Vec<u8>, String> {
     let head = [MARK, (sealed.len() as u32).to_le_bytes(), crc32c::crc32c(&sealed).to_le_bytes()];
     let bits =
         head.as_flattened().iter().chain(&sealed).flat_map(|byte| (0..8).map(move |bit| byte >> bit & 1));
-    picture.colours().zip(bits).for_each(|(colour, bit)| *colour = *colour & !1 | bit);
-    let png = Some(picture.encode().map_err(|error| error.to_string())?).filter(|png| png.len() <= BYTES_MAX);
-    png.ok_or_else(|| format!("the PNG would have more than {} MiB: take a smaller cover", BYTES_MAX >> 20))
+    for (colour, bit) in picture.colours().zip(bits) {
+        *colour = (*colour & !1) | bit;
+    }
+    let png = picture.encode().map_err(|error| error.to_string())?;
+    if png.len() > BYTES_MAX {
+        return Err(format!("the PNG would have more than {} MiB: take a smaller cover", BYTES_MAX >> 20));
+    }
+    Ok(png)
 }
 
 /// Returns the sealed content, so that the private key can stay with its owner.
@@ -129,7 +139,8 @@ pub(super) fn reveal(input: Input<'_>) -> Result<Vec<u8>, String> {
     let mut colours = picture.colours();
     let mut bytes =
         std::iter::from_fn(|| (0..8).try_fold(0, |byte, bit| Some(byte | (*colours.next()? & 1) << bit)));
-    let [MARK, length, crc] = *bytes.by_ref().take(HEAD).collect::<Vec<u8>>().as_chunks().0 else {
+    let head: Vec<u8> = bytes.by_ref().take(HEAD).collect();
+    let (&[MARK, length, crc], _) = head.as_chunks() else {
         return Err("the picture hides nothing: it is not from `hide`, or was scaled or edited since".into());
     };
     let sealed: Vec<u8> = bytes.take(u32::from_le_bytes(length) as usize).collect();

@@ -1,3 +1,5 @@
+//! The routes that call, add, remove and list functions, with their descriptions for the API's reference.
+
 use axum::routing::{delete, get, post, put};
 use seedbed_core_functions::{BYTES_MAX, Services};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;

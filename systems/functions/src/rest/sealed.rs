@@ -10,8 +10,12 @@ use ring::error::Unspecified;
 use ring::rand::{SystemRandom, generate};
 use x25519_dalek::{X25519_BASEPOINT_BYTES, x25519};
 
+/// The bytes of a key, for X25519 and for AES alike.
+const KEY: usize = 32;
+/// The bytes that the cipher adds to a text.
 const TAG: usize = 16;
-const SLOT: usize = 32 + 32 + TAG;
+/// A public key, and the content's key encrypted.
+const SLOT: usize = KEY + KEY + TAG;
 
 /// What sealing adds.
 pub(super) const fn overhead(receivers: usize) -> usize {
@@ -23,7 +27,8 @@ fn slot_key(shared: &[u8], sender: &[u8], receiver: &[u8]) -> [u8; 32] {
 }
 
 fn encrypt(key: &[u8], text: &[u8]) -> Result<Vec<u8>, Unspecified> {
-    let (key, mut text) = (LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key)?), text.to_vec());
+    let key = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key)?);
+    let mut text = text.to_vec();
     key.seal_in_place_append_tag(Nonce::assume_unique_for_key([0; 12]), Aad::empty(), &mut text)
         .map(|()| text)
 }
@@ -39,7 +44,8 @@ fn decrypt(key: &[u8], text: &[u8]) -> Option<Vec<u8>> {
 
 pub(super) fn seal(content: &[u8], receivers: &[Vec<u8>]) -> Result<Vec<u8>, Unspecified> {
     let random = SystemRandom::new();
-    let (key, mut sealed): ([u8; 32], _) = (generate(&random)?.expose(), vec![receivers.len() as u8]);
+    let key: [u8; KEY] = generate(&random)?.expose();
+    let mut sealed = vec![receivers.len() as u8];
     for receiver in receivers {
         let private = EphemeralPrivateKey::generate(&X25519, &random)?;
         let public = private.compute_public_key()?;

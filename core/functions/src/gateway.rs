@@ -10,7 +10,7 @@ use seedbed_core_log::mesh::HEARTBEAT;
 use serde::Serialize;
 
 use super::node::Waiter;
-use super::{Call, CallError, Cx, Function, Header, Query, Reply, Services};
+use super::{Call, CallError, Cx, Function, FunctionNode, Header, Query, Reply};
 
 /// The most open calls of a gateway, and the most waiting calls of a worker.
 pub(super) const OPEN_CALLS_MAX: usize = 4096;
@@ -46,7 +46,7 @@ struct Attempt {
     deadline: Time,
 }
 
-impl Services {
+impl FunctionNode {
     /// Takes the call of a client. Only a function that is not built in needs the directory.
     pub(super) fn call(
         &mut self,

@@ -15,7 +15,7 @@ pub use directory::{Answer, Directory, Entry, Function, Query};
 pub use messages::{
     Call, CallError, Command, Header, Job, JobOutcome, Message, Notice, Reply, Status, Timer,
 };
-pub use node::Services;
+pub use node::FunctionNode;
 pub use parameters::{Config, Load, Parameters};
 pub use subject::ServicesProbe;
 
@@ -28,4 +28,7 @@ pub const BYTES_MAX: usize = 15 << 20;
 /// The longest time limit of a function.
 pub const TIME_MAX: Duration = Duration::from_secs(50);
 
-type Cx<'a> = seedbed_contract::Context<'a, Services>;
+/// The earlier name of [`FunctionNode`].
+pub type Services = FunctionNode;
+
+type Cx<'a> = seedbed_contract::Context<'a, FunctionNode>;

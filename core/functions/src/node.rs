@@ -17,7 +17,7 @@ use super::{
 
 /// A node that takes calls, and runs them.
 #[derive(Clone, Debug, Serialize)]
-pub struct Services {
+pub struct FunctionNode {
     #[serde(skip)]
     pub(super) config: Arc<Config>,
     pub(super) log: Embedded<Directory, Waiter>,
@@ -38,7 +38,7 @@ pub(super) enum Waiter {
     Worker(u64),
 }
 
-impl EmbedsLog for Services {
+impl EmbedsLog for FunctionNode {
     type Machine = Directory;
 
     fn embedded_log(&self) -> Option<&Embedded<Directory, impl Sized>> {
@@ -70,7 +70,7 @@ impl EmbedsLog for Services {
     }
 }
 
-impl Protocol for Services {
+impl Protocol for FunctionNode {
     const VERSION: u16 = 1;
     type Config = Config;
     type Message = Message;
@@ -146,7 +146,7 @@ impl Protocol for Services {
     }
 }
 
-impl Services {
+impl FunctionNode {
     fn command(&mut self, id: CommandId, command: Command, cx: &mut Cx<'_>) {
         let Some(built_in) = &self.built_in else { return cx.reply_now(id, Reply::Refused(CallError::Busy)) };
         match command {

@@ -9,7 +9,8 @@ use seedbed_core_log::{self as replication, LogProbe};
 
 use super::gateway::ATTEMPTS_MAX;
 use super::{
-    Call, CallError, Command, Config, Directory, Job, JobOutcome, Load, Notice, Parameters, Reply, Services,
+    Call, CallError, Command, Config, Directory, FunctionNode, Job, JobOutcome, Load, Notice, Parameters,
+    Reply,
 };
 
 /// The function of simulated nodes that runs at most once.
@@ -17,7 +18,7 @@ const ONCE: &str = "once";
 /// The function of simulated nodes that may run again.
 const REPEATABLE: &str = "repeatable";
 
-impl Subject for Services {
+impl Subject for FunctionNode {
     type Settings = Parameters;
     type Load = Load;
     type Probe = ServicesProbe;
@@ -155,15 +156,15 @@ impl Runs {
     }
 }
 
-impl Probe<Services> for ServicesProbe {
+impl Probe<FunctionNode> for ServicesProbe {
     fn new(_: &Config, _: u32) -> Self {
         Self::default()
     }
 
     fn observe(
         &mut self,
-        what: Observation<'_, Services>,
-        view: &dyn View<Services>,
+        what: Observation<'_, FunctionNode>,
+        view: &dyn View<FunctionNode>,
         findings: &mut Findings,
     ) {
         self.log.observe(&what, view, findings);
@@ -201,7 +202,7 @@ impl Probe<Services> for ServicesProbe {
         }
     }
 
-    fn holds(&self, condition: &str, view: &dyn View<Services>) -> bool {
+    fn holds(&self, condition: &str, view: &dyn View<FunctionNode>) -> bool {
         self.log.holds(condition, view)
     }
 }

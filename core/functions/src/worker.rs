@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::gateway::{OPEN_BYTES_MAX, OPEN_CALLS_MAX};
 use super::node::Waiter;
-use super::{Call, CallError, Cx, Function, Header, Job, Notice, Query, Services, Status};
+use super::{Call, CallError, Cx, Function, FunctionNode, Header, Job, Notice, Query, Status};
 
 /// A worker keeps so many modules, so that it need not ask the directory for each call.
 const MODULES_KEPT: usize = 8;
@@ -44,7 +44,7 @@ struct Run {
     arrived: Time,
 }
 
-impl Services {
+impl FunctionNode {
     pub(super) fn accept(
         &mut self,
         gateway: NodeId,

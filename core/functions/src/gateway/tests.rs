@@ -12,7 +12,7 @@ const ONCE: &str = "once";
 const REPEATABLE: &str = "repeatable";
 const LOST: Reply = Reply::Refused(CallError::Lost);
 
-type Effects = Vec<EffectOf<Services>>;
+type Effects = Vec<EffectOf<FunctionNode>>;
 
 /// An input that the gateway has sent.
 #[derive(Clone, Copy, Debug)]
@@ -23,9 +23,10 @@ struct Sent {
 }
 
 /// A gateway that has heard of workers with these loads, and compares all of them.
-fn gateway(loads: &[u64]) -> Bench<Services> {
+fn gateway(loads: &[u64]) -> Bench<FunctionNode> {
     let parameters = Parameters { choices: GATEWAY + 1, ..Parameters::default() };
-    let mut bench = Bench::<Services>::new(Services::config(&parameters, GATEWAY + 1).unwrap(), GATEWAY);
+    let mut bench =
+        Bench::<FunctionNode>::new(FunctionNode::config(&parameters, GATEWAY + 1).unwrap(), GATEWAY);
     bench.start(Vec::new());
     let outcome = JobOutcome::Listed(vec![(ONCE.into(), false), (REPEATABLE.into(), true)]);
     bench.step(Input::Ran { job: Job::List, outcome });
@@ -37,22 +38,22 @@ fn gateway(loads: &[u64]) -> Bench<Services> {
 }
 
 /// The incarnation of a worker is its number.
-fn heartbeat(bench: &mut Bench<Services>, worker: u32, load: u64) {
+fn heartbeat(bench: &mut Bench<FunctionNode>, worker: u32, load: u64) {
     bench.hear(worker, Packet::Heartbeat(worker.into(), Status { load, ..Status::default() }).into());
 }
 
-fn call(bench: &mut Bench<Services>, name: &str, length: u64) -> Effects {
+fn call(bench: &mut Bench<FunctionNode>, name: &str, length: u64) -> Effects {
     let call = Call { name: name.into(), parameters: String::new() };
     let command = crate::Command::Call(call, Blob::synthetic(BlobId([0; 32]), length));
     bench.step(Input::Command { id: CommandId(1), command })
 }
 
-fn lose(bench: &mut Bench<Services>, worker: u32) -> Effects {
+fn lose(bench: &mut Bench<FunctionNode>, worker: u32) -> Effects {
     bench.step(Input::Link { peer: NodeId(worker), up: false })
 }
 
 /// The worker answers with an empty output, or with an error.
-fn finish(bench: &mut Bench<Services>, sent: Sent, error: Option<CallError>) -> Effects {
+fn finish(bench: &mut Bench<FunctionNode>, sent: Sent, error: Option<CallError>) -> Effects {
     let packet = Packet::Data {
         incarnations: (sent.worker.into(), sent.gateway_incarnation),
         number: sent.number,
@@ -67,7 +68,7 @@ fn finish(bench: &mut Bench<Services>, sent: Sent, error: Option<CallError>) -> 
 }
 
 fn sent(effects: &Effects) -> Option<Sent> {
-    sends::<Services>(effects).into_iter().find_map(|(worker, message)| {
+    sends::<FunctionNode>(effects).into_iter().find_map(|(worker, message)| {
         let Message::Mesh(packet) = message else { return None };
         let Packet::Data {
             incarnations: (gateway_incarnation, _), header: Header::Input(number, ..), ..
@@ -80,7 +81,7 @@ fn sent(effects: &Effects) -> Option<Sent> {
 }
 
 fn replies(effects: &Effects) -> Vec<Reply> {
-    let reply = |effect: &EffectOf<Services>| match effect {
+    let reply = |effect: &EffectOf<FunctionNode>| match effect {
         Effect::Reply { reply, .. } => Some(reply.clone()),
         _ => None,
     };

@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use seedbed_contract::users::Level;
 use seedbed_contract::{Blob, Duration};
 use seedbed_core_functions::{
-    Answer, BYTES_MAX, Call, CallError, Command, Entry, Function, Query, Reply, Services, Status,
+    Answer, BYTES_MAX, Call, CallError, Command, Entry, Function, FunctionNode, Query, Reply, Status,
 };
 use seedbed_core_log::{self as replication, GroupStatus, Outcome};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
@@ -16,7 +16,7 @@ use seedbed_system_log::voters::{self, Replicated};
 use seedbed_system_tasks::compute;
 use serde_json::{Value, json};
 
-type Api = State<ApiState<Services>>;
+type Api = State<ApiState<FunctionNode>>;
 type Named = Result<Path<String>, PathRejection>;
 
 fn refusal(reply: Reply) -> Problem {
@@ -121,7 +121,7 @@ pub(super) async fn status(api: Api) -> Result<Response, Problem> {
     Ok(rest::json(&json!({ "nodes": nodes.collect::<Value>() })))
 }
 
-impl Replicated<crate::Command> for Services {
+impl Replicated<crate::Command> for FunctionNode {
     fn ask(change: Option<voters::Change>) -> Command {
         Command::Log(change.map_or(replication::Command::Status, voters::command))
     }

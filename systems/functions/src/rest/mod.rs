@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use seedbed_contract::Blob;
-use seedbed_core_functions::{BYTES_MAX, Job, JobOutcome, Services};
+use seedbed_core_functions::{BYTES_MAX, FunctionNode, Job, JobOutcome};
 use seedbed_runtime::host;
 use seedbed_runtime::http::Resources;
 use seedbed_system_tasks::compute;
@@ -77,7 +77,7 @@ impl Functions {
 
     /// What does the jobs of a node with these functions.
     #[must_use]
-    pub fn jobs(self) -> host::Services<Services> {
+    pub fn jobs(self) -> host::Services<FunctionNode> {
         host::Services::none().with("perform", move |_, job, _| Some(self.perform(job)))
     }
 
@@ -112,6 +112,6 @@ impl Functions {
 /// The REST resources of nodes that run functions.
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles all handlers.
-pub fn resources() -> Resources<Services> {
+pub fn resources() -> Resources<FunctionNode> {
     Resources { routes: routes::ROUTES, schemas: seedbed_system_log::voters::schemas }
 }

@@ -1,7 +1,7 @@
 //! The routes that call, add, remove and list functions, with their descriptions for the API's reference.
 
 use axum::routing::{delete, get, post, put};
-use seedbed_core_functions::{BYTES_MAX, Services};
+use seedbed_core_functions::{BYTES_MAX, FunctionNode};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
 use seedbed_runtime::http::rest::schema::{boolean, natural, text};
 use seedbed_runtime::http::rest::{NO_REPLY, NODE_DOWN};
@@ -28,7 +28,7 @@ const MEMORY: Parameter = Parameter { name: "memory", about: "Its most bytes of 
 const REPEATABLE: Parameter =
     Parameter { name: "repeatable", about: "Whether it may run twice.", schema: boolean, ..FUEL };
 
-pub(super) const ROUTES: &[Route<ApiState<Services>>] = &[
+pub(super) const ROUTES: &[Route<ApiState<FunctionNode>>] = &[
     Route {
         operation: Operation::read(
             "/api/v1/services",

@@ -16,7 +16,7 @@ use seedbed_core::contract::frame::{self, Header};
 use seedbed_core::contract::{Context, Input, InputOf, Lane, Life, Never, NodeId, Protocol, Wire};
 use seedbed_transport::Limits;
 use seedbed_transport::clock::Skew;
-use seedbed_transport::host::{Handle, Services, Setup, start};
+use seedbed_transport::host::{Handle, JobRunner, Setup, start};
 use seedbed_transport::link::{Frames, Incoming, Link, SendError};
 use seedbed_transport::recording::{About, Recorder};
 use seedbed_transport::store::log::{Log, Options};
@@ -134,7 +134,7 @@ fn setup() -> Setup<Diligent> {
         members: None,
         limits: Limits::default(),
         key: None,
-        services: Services::none(),
+        services: JobRunner::none(),
         skew: Skew::default(),
         version: 1,
     }

@@ -19,7 +19,7 @@ use seedbed_core::settings::Bytes;
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::{Link, Network};
-use seedbed_sim::{CpuModel, Loss, Services, Setup, Watch, World};
+use seedbed_sim::{CpuModel, JobRunner, Loss, Setup, Watch, World};
 
 /// As in the command `seedbed`.
 #[global_allocator]
@@ -66,7 +66,7 @@ fn run<P: Subject>(
     let cpus = vec![CpuModel { cores: 128, ..CpuModel::default() }];
     let setup = Setup { nodes, network, cpus, ..Setup::default() };
     let (mut world, mut watch) =
-        (World::<P>::new(config, setup, Services::registered()), Stopwatch::default());
+        (World::<P>::new(config, setup, JobRunner::registered()), Stopwatch::default());
     let wait = |world: &mut World<P>, watch: &mut Stopwatch, time| world.run_until(world.now() + time, watch);
     world.start(&mut watch);
     wait(&mut world, &mut watch, Duration::from_secs(2));

@@ -16,7 +16,7 @@ use seedbed::election::raft::{Parameters, Raft};
 use seedbed::sim::distribution::Distribution;
 use seedbed::sim::fault::Action;
 use seedbed::sim::network::{Disturbance, Link, Network};
-use seedbed::sim::{Loss, Services, Setup, World};
+use seedbed::sim::{JobRunner, Loss, Setup, World};
 
 const NODES: u32 = 5;
 
@@ -25,7 +25,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let setup =
         Setup { nodes: NODES, seed: 7, network: Network::uniform(Link::new(latency)), ..Setup::default() };
     let config = Raft::config(&Parameters::default(), NODES)?;
-    let mut past: World<Raft> = World::new(Arc::new(config), setup, Services::registered());
+    let mut past: World<Raft> = World::new(Arc::new(config), setup, JobRunner::registered());
     past.start(&mut ());
     go_on("before the copies", &mut past);
     let leader = *leaders(&past).first().ok_or("two seconds were too short for an election")?;

@@ -7,7 +7,7 @@ use seedbed_core::contract::Subject;
 use seedbed_framework::Check;
 use seedbed_scenarios::run::Registry;
 #[cfg(feature = "real")]
-use seedbed_transport::{host::Services, http::Resources};
+use seedbed_transport::{host::JobRunner, http::Resources};
 
 /// The `seedbed` command, with the protocols that it can run.
 #[derive(Debug)]
@@ -32,14 +32,14 @@ impl Cli {
     /// Adds a protocol under this name, with REST resources for its nodes and services for its jobs.
     ///
     /// The module [`http::rest`](seedbed_transport::http::rest) shows how to write resources. A protocol
-    /// without resources and services of its own takes [`Resources::none`] and [`Services::registered`].
+    /// without resources and services of its own takes [`Resources::none`] and [`JobRunner::registered`].
     #[cfg(feature = "real")]
     #[must_use]
     pub fn protocol_with<P: Subject>(
         mut self,
         name: &'static str,
         resources: Resources<P>,
-        services: Services<P>,
+        services: JobRunner<P>,
     ) -> Self {
         self.registry = self.registry.with_services(name, resources, services);
         self

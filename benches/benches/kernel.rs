@@ -10,7 +10,7 @@ use seedbed_core::election::bully::Bully;
 use seedbed_core::election::raft::Raft;
 use seedbed_core::election::ring::Ring;
 use seedbed_sim::fault::Action;
-use seedbed_sim::{Loss, Services, Setup, World};
+use seedbed_sim::{JobRunner, Loss, Setup, World};
 
 /// Messages delivered per measured batch.
 const MESSAGES: u64 = 10_000;
@@ -43,7 +43,7 @@ fn elect<P: Subject>(criterion: &mut Criterion, name: &str) {
     let config = Arc::new(P::config(&P::Settings::default(), 5).expect("the defaults suit five nodes"));
     let world = || {
         let setup = Setup { nodes: 5, seed: 1, ..Setup::default() };
-        World::<P>::new(config.clone(), setup, Services::registered())
+        World::<P>::new(config.clone(), setup, JobRunner::registered())
     };
     group.bench_function(name, |bencher| {
         bencher.iter_batched(world, minute, BatchSize::SmallInput);

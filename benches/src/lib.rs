@@ -9,7 +9,7 @@ use std::sync::Arc;
 use seedbed_core::contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Wire};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::network::{Link, Network};
-use seedbed_sim::{Services, Setup, World};
+use seedbed_sim::{JobRunner, Setup, World};
 use serde::{Deserialize, Serialize};
 
 /// Two nodes and one message, a millisecond each way.
@@ -35,7 +35,7 @@ const USABLE: &str = "the parameters of this distribution are in range";
 
 fn world<P: Protocol<Config = u32>>(nodes: u32, seed: u64, link: Link) -> World<P> {
     let setup = Setup { nodes, seed, network: Network::uniform(link), ..Setup::default() };
-    World::new(Arc::new(nodes), setup, Services::none())
+    World::new(Arc::new(nodes), setup, JobRunner::none())
 }
 
 /// Sixteen bytes, as the peers send.

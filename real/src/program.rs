@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use seedbed_contract::Subject;
 use seedbed_framework::Check;
 use seedbed_runner::run::Registry;
-use seedbed_runtime::host::Services;
+use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::http::Resources;
 
 use crate::Registration;
@@ -32,13 +32,13 @@ impl Cli {
     /// Adds a protocol under this name, with REST resources for its nodes and runners for its jobs.
     ///
     /// The module [`http::rest`](seedbed_runtime::http::rest) shows how to write resources. A protocol without resources and
-    /// job runners of its own takes [`Resources::none`] and [`Services::registered`].
+    /// job runners of its own takes [`Resources::none`] and [`JobRunner::registered`].
     #[must_use]
     pub fn protocol_with<P: Subject>(
         self,
         name: &'static str,
         resources: Resources<P>,
-        jobs: Services<P>,
+        jobs: JobRunner<P>,
     ) -> Self {
         self.register(|registry| {
             Registration::default().resources(resources).jobs(jobs).add_to(registry, name)

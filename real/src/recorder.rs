@@ -7,7 +7,7 @@ use std::sync::Arc;
 use seedbed_contract::{CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time};
 use seedbed_runner::run::driver::{Encoding, PreparedRun};
 use seedbed_runner::run::{Engine, Options, RunOutcome, Scratch};
-use seedbed_runtime::host::Services;
+use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::host::{Moment, Watch as Records};
 use seedbed_runtime::recording::{About, Meter, Recorder};
 use seedbed_sim::{Down, Watch, World};
@@ -16,7 +16,7 @@ use crate::recorded::RECORDED_NODES_MAX;
 
 pub(crate) fn record<P: Subject>(
     prepared: &PreparedRun<P>,
-    jobs: &Services<P>,
+    jobs: &JobRunner<P>,
     seed: u64,
     engine: Engine,
     folder: &Path,

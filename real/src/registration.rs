@@ -11,7 +11,7 @@ use seedbed_runner::run::driver::{self, Driver, Prepare, PreparedRun, written};
 use seedbed_runner::run::trial::Listener;
 use seedbed_runner::run::{self, Engine, Registry, RunOutcome};
 use seedbed_runner::scenario::{PastSpec, Scenario};
-use seedbed_runtime::host::Services;
+use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::http::Resources;
 use seedbed_runtime::recording::{self, Messages, RecordingError, Recordings, ReplayReport};
 
@@ -24,7 +24,7 @@ use crate::{engine, recorded, recorder};
 /// protocols does that in a function that is not generic and has `#[inline(never)]`.
 pub struct Registration<P: Subject> {
     resources: Option<Resources<P>>,
-    jobs: Services<P>,
+    jobs: JobRunner<P>,
     operations: &'static dyn Operations,
     views: &'static str,
     attachment: Attachment,
@@ -40,7 +40,7 @@ impl<P: Subject> Default for Registration<P> {
     fn default() -> Self {
         Self {
             resources: None,
-            jobs: Services::registered(),
+            jobs: JobRunner::registered(),
             operations: &Plain,
             views: "",
             attachment: Attachment(|entry| Some(entry.downcast_ref::<driver::Registration<P>>()?)),
@@ -57,7 +57,7 @@ impl<P: Subject> Registration<P> {
 
     /// Sets who does its jobs on real machines.
     #[must_use]
-    pub fn jobs(self, jobs: Services<P>) -> Self {
+    pub fn jobs(self, jobs: JobRunner<P>) -> Self {
         Self { jobs, ..self }
     }
 

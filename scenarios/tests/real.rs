@@ -10,7 +10,7 @@ use seedbed_core::contract::Subject;
 use seedbed_scenarios::real::Scratch;
 use seedbed_scenarios::run::{Engine, Experiment, Registry, Request, RunOutcome, Seeds, run_all_real};
 use seedbed_sim::fault::Action;
-use seedbed_transport::host::Services;
+use seedbed_transport::host::JobRunner;
 
 fn load(name: &str, text: &str) -> Result<Experiment, String> {
     load_from(&Registry::ours(), name, text)
@@ -113,7 +113,7 @@ fn bully_and_ring_elect_a_leader() {
 fn jobs_are_done_by_the_services_that_were_registered_as_many_at_once_as_there_are_cores() {
     let (now, most) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
     let (running, seen) = (Arc::clone(&now), Arc::clone(&most));
-    let services = Services::none().with("perform", move |config, job, blobs| {
+    let services = JobRunner::none().with("perform", move |config, job, blobs| {
         seen.fetch_max(running.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
         std::thread::sleep(std::time::Duration::from_millis(20));
         let outcome = Chunks::perform(config, job, blobs);

@@ -6,7 +6,7 @@ mod counting;
 use std::sync::Arc;
 
 use seedbed_contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time};
-use seedbed_sim::{CpuModel, Discipline, Services, Setup, World};
+use seedbed_sim::{CpuModel, Discipline, JobRunner, Setup, World};
 use serde::Serialize;
 
 use counting::allocations;
@@ -51,7 +51,7 @@ impl Protocol for Mill {
 fn a_cpu_asks_for_no_memory_but_for_its_events() {
     for &discipline in Discipline::ALL {
         let cpus = vec![CpuModel { cores: 4, discipline, ..CpuModel::default() }];
-        let services = Services { cost: |_, job| Duration::from_nanos(*job), perform: |_, _, _| Some(()) };
+        let services = JobRunner { cost: |_, job| Duration::from_nanos(*job), perform: |_, _, _| Some(()) };
         let mut world = World::<Mill>::new(
             Arc::new(()),
             Setup { nodes: 10, seed: 1, cpus, ..Setup::default() },

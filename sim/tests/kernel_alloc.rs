@@ -7,7 +7,7 @@ use std::sync::Arc;
 use seedbed_contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time, Wire};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::network::{Link, Network};
-use seedbed_sim::{Services, Setup, World};
+use seedbed_sim::{JobRunner, Setup, World};
 use serde::{Deserialize, Serialize};
 
 use counting::allocations;
@@ -83,7 +83,7 @@ fn a_steady_world_allocates_nothing() {
     // Without loss: a ball that is lost is not replaced, and the steady state would be silence.
     let setup =
         Setup { nodes: NODES, seed: 7, network: Network::uniform(Link::new(latency)), ..Setup::default() };
-    let mut world = World::<Juggler>::new(Arc::new(()), setup, Services::none());
+    let mut world = World::<Juggler>::new(Arc::new(()), setup, JobRunner::none());
     world.start(&mut ());
     world.run_until(Time::ZERO + Duration::from_secs(20), &mut ());
     let (before, delivered) = (allocations(), world.traffic().delivered);

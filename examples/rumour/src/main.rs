@@ -7,8 +7,8 @@ mod tests;
 
 use std::process::ExitCode;
 
-use seedbed::transport::host::Services;
+use seedbed::transport::host::JobRunner;
 
 fn main() -> ExitCode {
-    seedbed::cli().protocol_with("rumour", api::RESOURCES, Services::registered()).run()
+    seedbed::cli().protocol_with("rumour", api::RESOURCES, JobRunner::registered()).run()
 }

@@ -9,7 +9,7 @@ use proptest::test_runner::RngSeed;
 use seedbed::contract::{CommandId, Duration, NodeId, Subject, View};
 use seedbed::sim::distribution::Distribution;
 use seedbed::sim::fault::Action;
-use seedbed::sim::{DiskModel, Loss, Services, Setup, Watch, World};
+use seedbed::sim::{DiskModel, JobRunner, Loss, Setup, Watch, World};
 
 use crate::protocol::{Gossip, Parameters, Rumour};
 
@@ -57,7 +57,7 @@ proptest! {
         let disk = DiskModel { sync: Some(sync), ..DiskModel::default() };
         let config = Gossip::config(&Parameters::default(), NODES).unwrap();
         let setup = Setup { nodes: NODES, seed, disk, ..Setup::default() };
-        let mut world = World::<Gossip>::new(Arc::new(config), setup, Services::registered());
+        let mut world = World::<Gossip>::new(Arc::new(config), setup, JobRunner::registered());
         let mut acknowledged = Acknowledged::default();
         world.start(&mut acknowledged);
         for (number, (pause, event)) in (1..).zip(history) {

@@ -11,7 +11,7 @@ use seedbed_runner::run::Registry;
 
 use super::node::{NAMES_MAX, check_names};
 use super::operations::operations_of;
-use super::service::{self, Services};
+use super::service::{self, ServiceTable};
 use super::{Api, Limits, LogLevel};
 
 /// The most nodes of a cluster on one machine.
@@ -32,7 +32,7 @@ settings! {
         /// Parameters of the protocol.
         pub params: Option<Node> = None;
         /// The services of a cloud by name, in the place of `protocol` and `params`.
-        pub service: Services = Services::default();
+        pub service: ServiceTable = ServiceTable::default();
         /// Number of nodes.
         pub nodes: Spanned<u32>, in 1..=NODES_MAX;
         /// Number of hubs, from node 0 on, for a protocol that has the parameter `replicas`. It can be raised later, and not

@@ -43,8 +43,11 @@ pub use seedbed_runner::signals::Signals;
 pub use seedbed_runtime::Limits;
 pub use seedbed_runtime::identity::{SecretKey, Token};
 pub use serve::{NodeRunner, ServeError};
-pub use service::{Run, Service, Services};
+pub use service::{Run, Service, ServiceTable};
 pub use stored::{StoredService, StoredVoters};
+
+/// The older name of [`ServiceTable`].
+pub type Services = ServiceTable;
 
 /// Names of version 0.1.0, for programs that use them.
 #[doc(hidden)]

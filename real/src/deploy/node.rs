@@ -11,7 +11,7 @@ use seedbed_runner::run::Registry;
 use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Validity};
 
-use super::service::{self, Services};
+use super::service::{self, ServiceTable};
 use super::{Address, Limits, NodeRunner};
 
 /// The most members that a cluster may have.
@@ -35,7 +35,7 @@ settings! {
         /// Parameters of the protocol.
         pub params: Option<Node> = None;
         /// The services of a cloud by name, in the place of `protocol` and `params`.
-        pub service: Services = Services::default();
+        pub service: ServiceTable = ServiceTable::default();
         /// File with the secret key of the node. Only its owner may have access to it.
         pub key: String = "key".into(), in 1..=4096;
         /// Folder for the records, blobs and events of the node.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use seedbed_contract::{Life, Members, NodeId, Occasion, Restore, Subject, Tag};
 use seedbed_runtime::Limits;
-use seedbed_runtime::host::{self, ExitReason, LifeHandle, Services, Setup};
+use seedbed_runtime::host::{self, ExitReason, JobRunner, LifeHandle, Setup};
 use seedbed_runtime::http::events::{EventLog, Observer};
 use seedbed_runtime::http::{self, HostedNode, Lanes, Resources, TypedApi, typed_api};
 use seedbed_runtime::identity::RosterService;
@@ -82,7 +82,7 @@ impl Runner {
         config: P::Config,
         about: About,
         resources: Option<Resources<P>>,
-        services: Services<P>,
+        services: JobRunner<P>,
     ) -> Self {
         let begin = move |foundation| {
             let Foundation { me, members, limits, link, opened, observer, recorder, version } = foundation;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{NodeId, Subject};
 use seedbed_runner::format::Report;
-use seedbed_runtime::host::{ExitReason, LifeHandle, Services};
+use seedbed_runtime::host::{ExitReason, JobRunner, LifeHandle};
 use seedbed_runtime::http::events::EventLog;
 use seedbed_runtime::http::{
     self, CertificateError, Cloud, HostedNode, HttpServer, HttpServerError, Lanes, Resources,
@@ -60,7 +60,7 @@ impl NodeRunner {
         config: P::Config,
         about: About,
         resources: Option<Resources<P>>,
-        services: Services<P>,
+        services: JobRunner<P>,
         operations: &'static dyn Operations,
         plan: &NodePlan,
     ) -> Self {

@@ -28,9 +28,9 @@ settings! {
 ///
 /// A table without `protocol` runs the protocol of its name, and its other keys are parameters.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Services(BTreeMap<String, Service>);
+pub struct ServiceTable(BTreeMap<String, Service>);
 
-impl std::ops::Deref for Services {
+impl std::ops::Deref for ServiceTable {
     type Target = BTreeMap<String, Service>;
 
     fn deref(&self) -> &Self::Target {
@@ -38,13 +38,13 @@ impl std::ops::Deref for Services {
     }
 }
 
-impl std::ops::DerefMut for Services {
+impl std::ops::DerefMut for ServiceTable {
     fn deref_mut(&mut self) -> &mut Self::Target {
         &mut self.0
     }
 }
 
-impl Setting for Services {
+impl Setting for ServiceTable {
     fn shape() -> Shape {
         BTreeMap::<String, Service>::shape()
     }
@@ -96,7 +96,7 @@ impl<'a> Run<'a> {
     fn all(
         protocol: &'a str,
         params: Option<&'a Node>,
-        services: &'a Services,
+        services: &'a ServiceTable,
     ) -> impl Iterator<Item = Self> {
         let only = services.is_empty().then_some(Self { service: None, protocol, params });
         let services = services.iter().map(|(name, service)| Self {
@@ -159,7 +159,7 @@ pub(super) fn number(name: &str, protocol: &str) -> u16 {
 /// Checks what a file lets its nodes run: one protocol, or services.
 pub(super) fn check(
     (protocol, params): (&Spanned<String>, Option<&Node>),
-    services: &Services,
+    services: &ServiceTable,
     nodes: u32,
     registry: &Registry,
     problems: &mut Problems,
@@ -202,7 +202,7 @@ fn wrong_name(name: &str, protocol: &str) -> Option<String> {
 }
 
 /// What is wrong between a service and one before it.
-fn clash(name: &str, protocol: &str, services: &Services) -> Option<String> {
+fn clash(name: &str, protocol: &str, services: &ServiceTable) -> Option<String> {
     services.iter().take_while(|(other, _)| *other != name).find_map(|(other, service)| {
         if service.protocol.value == protocol {
             return Some(format!(
@@ -215,7 +215,7 @@ fn clash(name: &str, protocol: &str, services: &Services) -> Option<String> {
 }
 
 /// Without a secret, anybody could compute the keys of all users.
-pub(super) fn check_secret(services: &Services, registry: &Registry, problems: &mut Problems) {
+pub(super) fn check_secret(services: &ServiceTable, registry: &Registry, problems: &mut Problems) {
     let Some(service) = services.get(users::SERVICE) else { return };
     let params = registry.params(users::SERVICE, service.params.as_ref());
     let secret = params.table().and_then(|table| table.find("secret")?.text());

@@ -19,7 +19,7 @@ use seedbed_runner::run::driver::PreparedRun;
 use seedbed_runner::run::driver::caught;
 use seedbed_runtime::Limits;
 use seedbed_runtime::clock::Skew;
-use seedbed_runtime::host::Services;
+use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::host::{ExitReason, Handle};
 use seedbed_runtime::recording::About;
 use seedbed_runtime::store::faulty::Settings;
@@ -69,7 +69,7 @@ pub(super) enum Event<P: Protocol> {
 /// Runs a scenario at one point with one seed, in real time; stores lie below `scratch`. Its nodes may record to a folder.
 pub(crate) fn run<P: Subject>(
     prepared: &PreparedRun<P>,
-    jobs: &Services<P>,
+    jobs: &JobRunner<P>,
     seed: u64,
     scratch: &Path,
     record: Option<(PathBuf, About)>,
@@ -132,7 +132,7 @@ const SHUTDOWN: Span = Span::from_secs(5);
 impl<'a, P: Subject> RealRun<'a, P> {
     fn new(
         prepared: &'a PreparedRun<P>,
-        jobs: &Services<P>,
+        jobs: &JobRunner<P>,
         seed: u64,
         scratch: &Path,
     ) -> std::io::Result<Self> {

@@ -9,7 +9,7 @@ use std::time::{Duration as Span, Instant};
 use seedbed_contract::{Duration, Keys, Life, NodeId, Purpose, Subject};
 use seedbed_runtime::Limits;
 use seedbed_runtime::clock::Skew;
-use seedbed_runtime::host::{self, Services, Setup};
+use seedbed_runtime::host::{self, JobRunner, Setup};
 use seedbed_runtime::link::StreamLink;
 use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
 use seedbed_runtime::recording::{About, Recorder};
@@ -42,7 +42,7 @@ pub(super) struct Lives<P: Subject> {
     pub(super) news: Sender<NodeEvent>,
     pub(super) limits: Limits,
     /// Who does jobs, and how many a node does at once: the nodes take these numbers in turn.
-    pub(super) services: Services<P>,
+    pub(super) services: JobRunner<P>,
     pub(super) cores: Vec<usize>,
     /// How disks behave; each has a seed of its own.
     pub(super) disk: Settings,

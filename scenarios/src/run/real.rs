@@ -2,7 +2,7 @@
 
 use seedbed_core::contract::Subject;
 use seedbed_real::{Entry, Registration};
-use seedbed_runtime::host::Services;
+use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::http::Resources;
 use seedbed_system_functions::rest::Functions;
 
@@ -41,7 +41,7 @@ impl Registry {
     /// Knows one more, which has REST resources of its own.
     #[must_use]
     pub fn with_resources<P: Subject>(self, name: &'static str, resources: Resources<P>) -> Self {
-        self.with_services(name, resources, Services::registered())
+        self.with_services(name, resources, JobRunner::registered())
     }
 
     /// Knows one more, whose jobs these runners do where they are real: in deployed nodes, and in the engine `real`. It may
@@ -51,7 +51,7 @@ impl Registry {
         self,
         name: &'static str,
         resources: impl Into<Option<Resources<P>>>,
-        services: Services<P>,
+        services: JobRunner<P>,
     ) -> Self {
         Self(Registration::default().resources(resources).jobs(services).add_to(self.0, name))
     }

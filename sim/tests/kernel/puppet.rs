@@ -7,7 +7,7 @@ use seedbed_contract::{CommandId, Context, Duration, InputOf, Lane, Life, NodeId
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Action, Schedule, Timed};
 use seedbed_sim::network::{Link, Network};
-use seedbed_sim::{Down, Drop, Services, Setup, Watch, World};
+use seedbed_sim::{Down, Drop, JobRunner, Setup, Watch, World};
 use serde::{Deserialize, Serialize};
 
 /// What a puppet does with an input.
@@ -191,8 +191,8 @@ impl Watch<Puppet> for Log {
 }
 
 /// A job costs as many nanoseconds as its number says below [`NTH`], and comes to the same number.
-pub(crate) fn services() -> Services<Puppet> {
-    Services { cost: |_, job| Duration::from_nanos(*job % NTH), perform: |_, job, _| Some(*job) }
+pub(crate) fn services() -> JobRunner<Puppet> {
+    JobRunner { cost: |_, job| Duration::from_nanos(*job % NTH), perform: |_, job, _| Some(*job) }
 }
 
 /// What tells jobs of the same cost apart: `nth * NTH + cost`.

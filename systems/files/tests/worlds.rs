@@ -8,7 +8,7 @@ use seedbed_core_files::{Answer, Assignment, Command, Entry, Files, FilesProbe, 
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::{Link, Network};
-use seedbed_sim::{DiskModel, Loss, Services, Setup, Watch, World};
+use seedbed_sim::{DiskModel, JobRunner, Loss, Setup, Watch, World};
 
 #[derive(Clone)]
 struct LastReply(Option<Reply>);
@@ -33,7 +33,7 @@ impl Store {
         let setup = Setup { nodes: 4, network: Network::uniform(Link::new(time)), disk, ..Setup::default() };
         let parameters = Parameters { keep_uploads: Duration::from_secs(10), ..Parameters::default() };
         let world =
-            World::new(Arc::new(Files::config(&parameters, 4).unwrap()), setup, Services::registered());
+            World::new(Arc::new(Files::config(&parameters, 4).unwrap()), setup, JobRunner::registered());
         let mut store = Self { world, reply: LastReply(None) };
         store.world.start(&mut store.reply);
         store.ask(Command::Upload("a".into(), 1, size), 10);

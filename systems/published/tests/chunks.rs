@@ -11,7 +11,7 @@ use seedbed_core_published::chunks::{Chunks, ChunksProbe, Command, Load, Notice,
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Action, Generator, Kind, Schedule, Selector, When};
 use seedbed_sim::network::{Link, Network};
-use seedbed_sim::{DiskModel, Down, Loss, Services, Setup, Watch, World};
+use seedbed_sim::{DiskModel, Down, JobRunner, Loss, Setup, Watch, World};
 
 const GATEWAY: NodeId = NodeId(0);
 
@@ -87,7 +87,7 @@ fn setup(nodes: u32, seed: u64) -> Setup {
 
 fn world(parameters: &Parameters, setup: Setup) -> (World<Chunks>, Probed) {
     let config = Arc::new(Chunks::config(parameters, setup.nodes).unwrap());
-    let mut world = World::new(config, setup, Services::registered());
+    let mut world = World::new(config, setup, JobRunner::registered());
     let mut probed = Probed::new(&world);
     world.start(&mut probed);
     (world, probed)

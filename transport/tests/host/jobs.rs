@@ -4,7 +4,7 @@ use std::sync::{Arc, Condvar, Mutex};
 use std::time::Duration;
 
 use seedbed_core::contract::{Blob, BlobInput, Input, Tag};
-use seedbed_transport::host::{ExitReason, Services, Setup};
+use seedbed_transport::host::{ExitReason, JobRunner, Setup};
 
 use crate::fixture::{Net, Shelf, soon};
 use crate::puppet::{Act, Lived, Puppet, setup};
@@ -27,7 +27,7 @@ impl Brake {
     }
 }
 
-fn with(services: Services<Puppet>) -> Setup<Puppet> {
+fn with(services: JobRunner<Puppet>) -> Setup<Puppet> {
     Setup { services, ..setup() }
 }
 
@@ -41,7 +41,7 @@ fn ran(input: Input<crate::puppet::Message, u8, Vec<Act>, u64, u64, u64>) -> Opt
 #[tokio::test]
 async fn a_job_brings_its_outcome_and_one_that_fails_brings_none() {
     let (net, shelf) = (Net::default(), Shelf::default());
-    let services = Services::none()
+    let services = JobRunner::none()
         .with("double", |_, job, _| Some(job * 2))
         .with("fail", |_, _, _| None)
         .with("panic", |_, _, _| panic!("as told"))
@@ -65,7 +65,7 @@ async fn a_job_brings_its_outcome_and_one_that_fails_brings_none() {
 async fn only_so_many_jobs_run_and_wait() {
     let (net, shelf, brake) = (Net::default(), Shelf::default(), Brake::default());
     let theirs = brake.clone();
-    let services = Services::none().with("perform", move |_, job, _| {
+    let services = JobRunner::none().with("perform", move |_, job, _| {
         theirs.wait();
         Some(*job)
     });
@@ -88,7 +88,7 @@ async fn only_so_many_jobs_run_and_wait() {
 async fn a_job_that_takes_too_long_is_given_up_and_keeps_its_place_until_it_ends() {
     let (net, shelf, brake) = (Net::default(), Shelf::default(), Brake::default());
     let theirs = brake.clone();
-    let services = Services::none().with("perform", move |_, job, _| {
+    let services = JobRunner::none().with("perform", move |_, job, _| {
         if *job == 0 {
             theirs.wait();
         }
@@ -108,7 +108,7 @@ async fn a_job_that_takes_too_long_is_given_up_and_keeps_its_place_until_it_ends
     // A node ends although a job would run for ever.
     let stuck = Brake::default();
     let theirs = stuck.clone();
-    let services = Services::none().with("perform", move |_, job, _| {
+    let services = JobRunner::none().with("perform", move |_, job, _| {
         theirs.wait();
         Some(*job)
     });
@@ -123,7 +123,7 @@ async fn a_job_sees_the_blobs_of_its_node() {
     let (net, shelf) = (Net::default(), Shelf::default());
     let blob = Blob::new(*b"what a job reads");
     let (here, gone) = (blob.id(), Blob::new(*b"never stored").id());
-    let services = Services::none().with("perform", move |_, job, store| {
+    let services = JobRunner::none().with("perform", move |_, job, store| {
         store.blob(if *job == 0 { here } else { gone }).map(|blob| blob.length())
     });
     let mut node = Lived::new(with(services), &net, &shelf);

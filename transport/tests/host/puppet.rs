@@ -8,7 +8,7 @@ use seedbed_core::contract::{
 };
 use seedbed_transport::Limits;
 use seedbed_transport::clock::Skew;
-use seedbed_transport::host::{Handle, Moment, Services, Setup, Watch, start};
+use seedbed_transport::host::{Handle, JobRunner, Moment, Setup, Watch, start};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
@@ -125,7 +125,7 @@ pub(crate) fn setup() -> Setup<Puppet> {
         members: None,
         limits: Limits::default(),
         key: None,
-        services: Services::none(),
+        services: JobRunner::none(),
         skew: Skew::default(),
         version: 1,
     }

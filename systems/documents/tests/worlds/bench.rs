@@ -9,7 +9,7 @@ use seedbed_contract::{
 use seedbed_core_documents::replica::{Command, Load, Notice, Parameters, Replica, ReplicaProbe, Reply};
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::Disturbance;
-use seedbed_sim::{Down, Services, Setup, Watch, World};
+use seedbed_sim::{Down, JobRunner, Setup, Watch, World};
 
 use crate::ground::ms;
 
@@ -34,7 +34,7 @@ impl Bench {
     pub(crate) fn new(parameters: &Parameters, setup: Setup) -> Self {
         let config = Arc::new(Replica::config(parameters, setup.nodes).unwrap());
         let probe = ReplicaProbe::new(&config, setup.nodes);
-        let mut world = World::new(config, setup, Services::registered());
+        let mut world = World::new(config, setup, JobRunner::registered());
         let mut eyes = Eyes { probe, findings: Findings::default(), refused: Vec::new() };
         world.start(&mut eyes);
         Self { world, eyes, asked: 0 }

@@ -6,7 +6,7 @@ use seedbed_contract::{CommandId, Duration, Findings, Life, NodeId, Observation,
 use seedbed_core_elections::{Command, ElectionProbe, Elector};
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::Disturbance;
-use seedbed_sim::{Down, Loss, Services, Setup, Watch, World};
+use seedbed_sim::{Down, JobRunner, Loss, Setup, Watch, World};
 
 use crate::ground::cut;
 
@@ -32,7 +32,7 @@ impl<P: Subjected> Bench<P> {
     pub(crate) fn new(settings: &Settings<P>, setup: Setup) -> Self {
         let config = Arc::new(P::config(settings, setup.nodes).unwrap());
         let probe = P::Probe::new(&*config, setup.nodes);
-        let mut world = World::new(config, setup, Services::registered());
+        let mut world = World::new(config, setup, JobRunner::registered());
         let mut eyes = Eyes { probe, findings: Findings::default() };
         world.start(&mut eyes);
         Self { world, eyes }

@@ -8,7 +8,7 @@ use seedbed_contract::{Duration, Findings, Life, NodeId, Observation, Probe, Vie
 use seedbed_core_elections::swim::{Config, Message, Notice, Parameters, Standing, Swim, SwimProbe};
 use seedbed_sim::fault::{Action, Schedule};
 use seedbed_sim::network::{Link, Network};
-use seedbed_sim::{Down, Loss, Services, Setup, Watch, World};
+use seedbed_sim::{Down, JobRunner, Loss, Setup, Watch, World};
 
 use crate::ground::{at, cut, ms, secs, setup, uniform};
 
@@ -29,7 +29,7 @@ impl Bench {
         let config = Config::new(parameters, setup.nodes).unwrap();
         let probe = SwimProbe::new(&config, setup.nodes);
         let mut eyes = Eyes { probe, findings: Findings::default(), notices: 0 };
-        let mut world = World::new(Arc::new(config), setup, Services::registered());
+        let mut world = World::new(Arc::new(config), setup, JobRunner::registered());
         world.start(&mut eyes);
         Self { world, eyes }
     }

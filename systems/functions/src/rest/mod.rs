@@ -77,8 +77,8 @@ impl Functions {
 
     /// What does the jobs of a node with these functions.
     #[must_use]
-    pub fn jobs(self) -> host::Services<FunctionNode> {
-        host::Services::none().with("perform", move |_, job, _| Some(self.perform(job)))
+    pub fn jobs(self) -> host::JobRunner<FunctionNode> {
+        host::JobRunner::none().with("perform", move |_, job, _| Some(self.perform(job)))
     }
 
     fn perform(&self, job: &Job) -> JobOutcome {

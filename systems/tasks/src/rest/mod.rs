@@ -13,7 +13,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use seedbed_core_log::{self as replication, GroupStatus};
 use seedbed_core_tasks::cluster::{Cluster, Command, Job, JobOutcome, Reply};
-use seedbed_runtime::host::Services;
+use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::http::{Problem, Resources};
 use seedbed_system_log::voters::{self, Replicated};
 
@@ -45,8 +45,8 @@ impl Replicated<crate::Command> for Cluster {
 
 /// What workers compute with: see [`compute`].
 #[must_use]
-pub fn services() -> Services<Cluster> {
-    Services::none().with("perform", |_, job: &Job, blobs| {
+pub fn services() -> JobRunner<Cluster> {
+    JobRunner::none().with("perform", |_, job: &Job, blobs| {
         // Without an outcome, nobody would learn that the task failed.
         let done = catch_unwind(AssertUnwindSafe(|| compute::perform(&job.call, job.work, blobs)));
         Some(match done {

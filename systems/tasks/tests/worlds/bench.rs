@@ -8,7 +8,7 @@ use seedbed_contract::{
 use seedbed_core_tasks::cluster::{
     Cluster, ClusterProbe, Command, HUB, Load, Message, Notice, Parameters, Reply, Submissions,
 };
-use seedbed_sim::{Down, Services, Setup, Watch, World};
+use seedbed_sim::{Down, JobRunner, Setup, Watch, World};
 
 use crate::ground::ms;
 
@@ -40,7 +40,7 @@ impl Bench {
         };
         let setup = Setup { cpus: (0..setup.nodes).map(cpu).collect(), ..setup };
         let probe = ClusterProbe::new(&config, setup.nodes);
-        let mut world = World::new(config, setup, Services::registered());
+        let mut world = World::new(config, setup, JobRunner::registered());
         let mut eyes = Eyes { probe, findings: Findings::default(), replies: Vec::new() };
         world.start(&mut eyes);
         Self { world, eyes, asked: 0, last: Time::ZERO }

@@ -20,18 +20,18 @@ pub type Service<P> = dyn Fn(&<P as Protocol>::Config, &<P as Protocol>::Job, &d
     + Sync;
 
 /// The services of a node, by name, and which one does a job.
-pub struct Services<P: Protocol> {
+pub struct JobRunner<P: Protocol> {
     named: Vec<(&'static str, Arc<Service<P>>)>,
     choose: fn(&P::Job) -> &'static str,
 }
 
-impl<P: Protocol> Clone for Services<P> {
+impl<P: Protocol> Clone for JobRunner<P> {
     fn clone(&self) -> Self {
         Self { named: self.named.clone(), choose: self.choose }
     }
 }
 
-impl<P: Protocol> fmt::Debug for Services<P> {
+impl<P: Protocol> fmt::Debug for JobRunner<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.named.iter().map(|(name, _)| name)).finish()
     }
@@ -40,7 +40,7 @@ impl<P: Protocol> fmt::Debug for Services<P> {
 /// The service that does what [`Subject::perform`] does.
 const PERFORM: &str = "perform";
 
-impl<P: Subject> Services<P> {
+impl<P: Subject> JobRunner<P> {
     /// Every job is done by the protocol's own [`Subject::perform`], under the name `perform`.
     #[must_use]
     pub fn registered() -> Self {
@@ -48,7 +48,7 @@ impl<P: Subject> Services<P> {
     }
 }
 
-impl<P: Protocol> Services<P> {
+impl<P: Protocol> JobRunner<P> {
     /// No services: no job is ever done.
     #[must_use]
     pub fn none() -> Self {
@@ -83,7 +83,7 @@ impl<P: Protocol> Services<P> {
 /// The jobs of one life. Each that runs has a thread; there are at most so many, and a job that is given up keeps its
 /// own until it really ends: a thread cannot be stopped from outside.
 pub(super) struct Jobs<P: Protocol> {
-    services: Services<P>,
+    services: JobRunner<P>,
     config: Arc<P::Config>,
     limits: JobLimits,
     running: usize,
@@ -123,7 +123,7 @@ pub(super) enum JobEvent<P: Protocol> {
 }
 
 impl<P: Protocol> Jobs<P> {
-    pub(super) fn new(services: Services<P>, config: Arc<P::Config>, limits: JobLimits) -> Self {
+    pub(super) fn new(services: JobRunner<P>, config: Arc<P::Config>, limits: JobLimits) -> Self {
         let (tell, news) = unbounded_channel();
         Self { services, config, limits, running: 0, waiting: VecDeque::new(), news, tell }
     }

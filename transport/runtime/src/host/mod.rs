@@ -24,7 +24,7 @@ pub use counters::Counters;
 pub(crate) use effects::SENDS_BITS;
 pub(crate) use handle::Unanswered;
 pub use handle::{CommandError, ExitReason, Handle, LifeHandle};
-pub use jobs::{Service, Services};
+pub use jobs::{JobRunner, Service};
 pub use setup::{Setup, encoded_start_record, start};
 
 use std::collections::VecDeque;
@@ -129,3 +129,6 @@ pub struct Moment {
     /// For a received message, the life of its sender, and its number among the messages of that life.
     pub origin: Option<(Life, u64)>,
 }
+
+/// The older name of [`JobRunner`].
+pub type Services<P> = JobRunner<P>;

@@ -12,7 +12,7 @@ use tokio::task::AbortHandle;
 use super::disk::Disk;
 use super::gate::Gate;
 use super::handle::{ExitReason, Handle, LifeHandle};
-use super::jobs::{JobLimits, Jobs, Services};
+use super::jobs::{JobLimits, JobRunner, Jobs};
 use super::lazy::LazyRecords;
 use super::node::{Inbox, Node, Watcher};
 use super::timers::Timers;
@@ -35,7 +35,7 @@ pub struct Setup<P: Protocol> {
     /// The run key of this life: its draws follow from it. Drawn from the operating system if none is given.
     pub key: Option<[u8; 32]>,
     /// Who does its jobs.
-    pub services: Services<P>,
+    pub services: JobRunner<P>,
     /// How its clocks are wrong.
     pub skew: Skew,
     /// The version of the protocol that all members read.
@@ -47,7 +47,7 @@ impl<P: Subject> Setup<P> {
     /// clocks.
     #[must_use]
     pub fn new(me: NodeId, config: Arc<P::Config>) -> Self {
-        let (limits, services, skew) = (Limits::default(), Services::registered(), Skew::default());
+        let (limits, services, skew) = (Limits::default(), JobRunner::registered(), Skew::default());
         Self { me, config, members: None, limits, key: None, services, skew, version: P::VERSION }
     }
 }

@@ -32,7 +32,7 @@ impl Cli {
     /// Adds a protocol under this name, with REST resources for its nodes and services for its jobs.
     ///
     /// The module [`http::rest`](seedbed_transport::http::rest) shows how to write resources. A protocol
-    /// without resources and services of its own takes [`Resources::none`] and [`JobRunner::registered`].
+    /// without resources and job runners of its own takes [`Resources::none`] and [`JobRunner::registered`].
     #[cfg(feature = "real")]
     #[must_use]
     pub fn protocol_with<P: Subject>(

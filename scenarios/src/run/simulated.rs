@@ -43,6 +43,6 @@ protocols! {
     "raft" => seedbed_core::election::raft::Raft,
     "ring" => seedbed_core::election::ring::Ring,
     "scheduler" => seedbed_core::scheduler::cluster::Cluster,
-    "services" => seedbed_core::services::Services,
+    "services" => seedbed_core::services::FunctionNode,
     "swim" => seedbed_core::swim::Swim,
 }

@@ -5,7 +5,7 @@ pub mod rest;
 
 use clap::Subcommand;
 use seedbed_contract::Protocol;
-use seedbed_core_functions::{NAME, Services};
+use seedbed_core_functions::{FunctionNode, NAME};
 use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
@@ -60,6 +60,6 @@ struct FunctionOperations;
 
 impl Operations for FunctionOperations {
     fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
-        stored_voters::<<Services as Protocol>::Record, _>(stored, Some)
+        stored_voters::<<FunctionNode as Protocol>::Record, _>(stored, Some)
     }
 }

@@ -1,4 +1,4 @@
-//! JobRunner that compute: what a task's [`Call`] comes to, within its limits.
+//! The programs that compute: what a task's [`Call`] comes to, within its limits.
 //!
 //! The same call has the same answer on every machine, byte for byte, so that answers can be compared. Failures are
 //! the same, too, except that a slower machine may run out of time and a smaller one out of memory.
@@ -112,7 +112,7 @@ pub fn compute(call: &Call, work: Duration, module: Option<&[u8]>) -> Result<Vec
 }
 
 /// As [`compute`], with the module from a node's blobs, where it is looked for only if it is not compiled yet: for
-/// [services of a host](seedbed_runtime::host::JobRunner).
+/// [job runner of a host](seedbed_runtime::host::JobRunner).
 ///
 /// # Errors
 /// Why there is no answer.

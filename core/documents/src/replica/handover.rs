@@ -135,9 +135,7 @@ impl Replica {
     ) {
         let mut refused = None;
         for (document, state) in documents {
-            let is_back = state.is_alive()
-                && self.store.state(collection.as_str(), document).is_none()
-                && self.was_collected(&collection, &state);
+            let is_back = state.is_alive() && self.has_returned(&collection, document, &state);
             if is_back {
                 refused = self.delete_again((from, &collection), document, &state, cx).err().or(refused);
                 continue;

@@ -392,7 +392,7 @@ impl Replica {
     fn apply(&mut self, change: &Change, cx: &mut Context<'_, Self>) -> Result<bool, Refusal> {
         if let Change::Document { collection, id, state, .. } = change {
             let mine = self.store.state(collection.as_str(), *id);
-            if mine.is_none() && self.was_collected(collection, state) {
+            if self.has_returned(collection, *id, state) {
                 return Ok(false);
             }
             let is_tie = mine.is_some_and(|mine| mine.version() == state.version());

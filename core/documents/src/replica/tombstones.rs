@@ -86,8 +86,17 @@ impl Replica {
         state.seen().iter().all(is_confirmed)
     }
 
+    /// Whether a member has sent a life of a document that was deleted everywhere, and whose tombstone was removed.
+    pub(super) fn has_returned(&self, collection: &Name, id: DocumentId, state: &DocumentState) -> bool {
+        // The tombstone of a second deletion ends only the life that has returned. Another old copy may bring a later life.
+        let is_earlier_tombstone =
+            |mine: &DocumentState| state.is_alive() && !mine.is_alive() && mine.epoch() < state.epoch();
+        self.store.state(collection.as_str(), id).is_none_or(is_earlier_tombstone)
+            && self.was_collected(collection, state)
+    }
+
     /// Whether a missing document was here, and its tombstone was removed.
-    pub(super) fn was_collected(&self, collection: &Name, state: &DocumentState) -> bool {
+    fn was_collected(&self, collection: &Name, state: &DocumentState) -> bool {
         let Some(SyncIndex { confirmed, .. }) = self.indexes.get(collection) else { return false };
         let is_remembered = self.config.parameters.tombstones == Tombstones::Acknowledged
             && self.config.parameters.flaw != Flaw::CollectEarly;

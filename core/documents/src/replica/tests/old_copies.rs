@@ -39,6 +39,33 @@ fn documents_come_back_and_deleted_ones_do_not() {
     }
 }
 
+/// Each copy has another life of one document, and both lives were deleted.
+#[test]
+fn two_old_copies_bring_back_no_life_of_a_document() {
+    const C: usize = 2;
+    for method in METHODS {
+        let mut net = Net::new(3, &parameters(method));
+        let mut copies = Vec::new();
+        for node in [B, C] {
+            net.put(A, 0, r#"{"a":1}"#);
+            rounds(&mut net);
+            copies.push((node, net.logs[node].clone()));
+            net.delete(A, 0);
+            rounds(&mut net);
+            assert!(is_clean(&net), "{method:?}");
+        }
+        for (node, copy) in copies {
+            net.logs[node] = copy;
+            net.restart(node);
+        }
+        net.sync(A, B);
+        net.sync(A, C);
+        rounds(&mut net);
+        rounds(&mut net);
+        assert!(same(&net) && !net.holds(A, 0), "{method:?}");
+    }
+}
+
 /// A replica alone, with an old copy each time: nobody can tell it what it lacks before it writes.
 #[test]
 fn increments_and_elements_survive_old_copies() {

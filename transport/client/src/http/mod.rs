@@ -3,6 +3,7 @@
 //! A request goes to the node that it names: never to a proxy, and not to where an answer points.
 
 pub mod blocking;
+mod connector;
 mod outgoing;
 mod trust;
 
@@ -11,18 +12,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use hyper::body::Incoming;
 pub use hyper::{Method, Request, Response, Uri};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::{self, connect::HttpConnector};
+use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
 use tokio::time::{Instant, timeout};
 pub use trust::Trust;
 
+use self::connector::Connector;
 use self::outgoing::Outgoing;
 use crate::Error;
 use crate::connection::no_answer;
 
-/// The time to connect, and to keep an idle connection.
-const SHORT: Duration = Duration::from_secs(5);
+/// How long an idle connection is kept: less than a node keeps it.
+const IDLE: Duration = Duration::from_secs(5);
 /// A node that takes no byte of a request for this time has stopped reading: longer than it may take to store a chunk.
 const STALL: Duration = Duration::from_secs(15);
 /// The time between two looks at how much of a request has left.
@@ -30,7 +31,7 @@ const LOOK: Duration = Duration::from_millis(500);
 
 /// Connections to nodes, which are kept for the next request. Clones share them.
 #[derive(Clone, Debug)]
-pub struct Connections(legacy::Client<HttpsConnector<HttpConnector>, Outgoing>);
+pub struct Connections(legacy::Client<Connector, Outgoing>);
 
 impl Connections {
     /// No connection is made before the first request.
@@ -38,16 +39,8 @@ impl Connections {
     /// # Errors
     /// If the system has no root certificates, and these are to be trusted.
     pub fn new(trust: Trust) -> Result<Self, Error> {
-        let mut tcp = HttpConnector::new();
-        tcp.set_connect_timeout(Some(SHORT));
-        tcp.set_nodelay(true);
-        tcp.enforce_http(false);
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(trust.config()?)
-            .https_or_http()
-            .enable_http1()
-            .wrap_connector(tcp);
-        Ok(Self(legacy::Client::builder(TokioExecutor::new()).pool_idle_timeout(SHORT).build(connector)))
+        let connector = Connector::new(trust.config()?);
+        Ok(Self(legacy::Client::builder(TokioExecutor::new()).pool_idle_timeout(IDLE).build(connector)))
     }
 
     /// Sends a request, and waits for the head of the answer. `patience` counts from the last byte of the request.
@@ -59,7 +52,13 @@ impl Connections {
         request: Request<Bytes>,
         patience: Duration,
     ) -> Result<Response<Incoming>, Error> {
-        let request = request.map(Outgoing::new);
+        let has_empty_body = request.body().is_empty()
+            && matches!(*request.method(), Method::POST | Method::PUT | Method::PATCH);
+        let mut request = request.map(Outgoing::new);
+        if has_empty_body {
+            // Some proxies refuse these methods without a length.
+            request.headers_mut().insert(hyper::header::CONTENT_LENGTH, 0.into());
+        }
         let progress = request.body().progress();
         let mut answer = std::pin::pin!(self.0.request(request));
         let mut unsent = progress.unsent();

@@ -1,0 +1,55 @@
+//! Opens connections, with one limit of time for TCP and TLS together.
+//!
+//! The system of a frozen node still accepts connections. Only the handshake of TLS then shows that nobody is there.
+
+use std::pin::Pin;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use hyper::Uri;
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::connect::HttpConnector;
+use rustls::ClientConfig;
+use tower_service::Service;
+
+/// A node that takes longer to connect is not there.
+const CONNECT: Duration = Duration::from_secs(5);
+
+type Unlimited = HttpsConnector<HttpConnector>;
+
+#[derive(Clone, Debug)]
+pub(super) struct Connector(Unlimited);
+
+impl Connector {
+    pub(super) fn new(tls: ClientConfig) -> Self {
+        let mut tcp = HttpConnector::new();
+        // With several addresses for a name, each gets its share of this time.
+        tcp.set_connect_timeout(Some(CONNECT));
+        tcp.set_nodelay(true);
+        tcp.enforce_http(false);
+        Self(
+            HttpsConnectorBuilder::new()
+                .with_tls_config(tls)
+                .https_or_http()
+                .enable_http1()
+                .wrap_connector(tcp),
+        )
+    }
+}
+
+impl Service<Uri> for Connector {
+    type Response = <Unlimited as Service<Uri>>::Response;
+    type Error = <Unlimited as Service<Uri>>::Error;
+    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Self::Error>> + Send>>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        self.0.poll_ready(cx)
+    }
+
+    fn call(&mut self, address: Uri) -> Self::Future {
+        let connecting = self.0.call(address);
+        Box::pin(async move {
+            tokio::time::timeout(CONNECT, connecting).await.map_err(|_| "no connection in time")?
+        })
+    }
+}

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use clap::builder::StyledStr;
 use clap::{ArgMatches, Command};
 use seedbed_contract::Subject;
+use seedbed_runner::library;
 use seedbed_runner::run::Registry;
 
 use crate::commands::{self, Commands, Done, Heading, RecordingTools, Verdict, program, tell};
@@ -119,7 +120,7 @@ impl Cli {
     /// Runs the subcommand in the arguments of this process, and returns its exit code.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        let matches = self.with_headings(with_own_name(self.arguments(), &program())).get_matches();
+        let matches = self.with_headings(self.with_own_examples(self.arguments(), &program())).get_matches();
         let group = matches.subcommand_name().and_then(|name| self.group_of(name));
         let group = group.expect("the parser demands a subcommand, and knows only those of the groups");
         match (group.execute)(&matches, &self) {
@@ -169,17 +170,33 @@ impl Cli {
         template += &format!("\n{style}Options:{style:#}\n{{options}}{{after-help}}");
         command.help_template(StyledStr::from(template))
     }
-}
 
-/// Lets the examples in all help texts call the program by its own name.
-fn with_own_name(command: Command, name: &str) -> Command {
-    let examples =
-        command.get_after_help().map(|help| help.to_string().replace("  seedbed ", &format!("  {name} ")));
-    let command = match examples {
-        Some(examples) => command.after_help(examples),
-        None => command,
-    };
-    command.mut_subcommands(|sub| with_own_name(sub, name))
+    /// Lets the examples in all help texts call the program by its own name, and leaves out those that it cannot run.
+    fn with_own_examples(&self, mut command: Command, name: &str) -> Command {
+        if let Some(help) = command.get_after_help().map(ToString::to_string) {
+            let own = |line: &str| match line.strip_prefix("  seedbed ") {
+                None => Some(line.to_owned()),
+                Some(example) => self.can_run(example).then(|| format!("  {name} {example}")),
+            };
+            command = command.after_help(help.lines().filter_map(own).collect::<Vec<_>>().join("\n"));
+        }
+        command.mut_subcommands(|sub| self.with_own_examples(sub, name))
+    }
+
+    /// Whether the program has the built-in scenario or protocol that an example names.
+    fn can_run(&self, example: &str) -> bool {
+        let has_scenario = |name: &str| library::find(self.registry.library().scenarios, name).is_some();
+        let is_name = |word: &str| !word.contains(['.', '/']) && !word.starts_with('-');
+        match example.split_whitespace().collect::<Vec<_>>()[..] {
+            ["new", _] => has_scenario("template"),
+            ["new", _, "--from", name] => has_scenario(name),
+            ["list", "raft"] => self.registry.find("raft").is_some(),
+            ["run" | "replay" | "hunt" | "shrink" | "crashpoints" | "why", name, ..] if is_name(name) => {
+                has_scenario(name)
+            }
+            _ => true,
+        }
+    }
 }
 
 /// Lets all subcommands take a word such as `-5` as a value. No option has a digit as its name.

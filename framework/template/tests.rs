@@ -9,7 +9,7 @@ use proptest::test_runner::RngSeed;
 use seedbed::contract::{CommandId, Duration, NodeId, Subject, View};
 use seedbed::sim::distribution::Distribution;
 use seedbed::sim::fault::Action;
-use seedbed::sim::{DiskModel, Loss, JobRunner, Setup, Watch, World};
+use seedbed::sim::{DiskModel, JobRunner, Loss, Setup, Watch, World};
 
 use crate::protocol::{Gossip, Parameters, Rumour};
 

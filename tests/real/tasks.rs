@@ -196,7 +196,7 @@ fn the_command_gives_tasks_and_reads_what_came_of_them() {
     for (node, arguments, code, told) in [
         (HUB, &["status", "77"][..], 1, "there is no task 77"),
         (HUB, &["result", long.trim()], 1, "is cancelled"),
-        (HUB, &["submit"], 2, "--service"),
+        (HUB, &["submit"], 2, "--program"),
         (HUB, &["submit", "--service", "prime"], 2, "primes"),
         (HUB, &["submit", "--service", "wasm"], 2, "needs a module"),
         (HUB, &["module", "long.wasm"], 2, "at most 4 MiB"),

@@ -53,7 +53,7 @@ fn writer() {
 fn spawn(dir: &str) -> Child {
     let program = std::env::current_exe().expect("this test");
     let mut command = Command::new(program);
-    command.args(["--exact", "writer", "--ignored", "--nocapture"]).env(DIR, dir);
+    command.args(["--exact", "kill::writer", "--ignored", "--nocapture"]).env(DIR, dir);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().expect("a process")
 }
 

@@ -178,7 +178,9 @@ impl Cli {
                 None => Some(line.to_owned()),
                 Some(example) => self.can_run(example).then(|| format!("  {name} {example}")),
             };
-            command = command.after_help(help.lines().filter_map(own).collect::<Vec<_>>().join("\n"));
+            let help = help.lines().filter_map(own).collect::<Vec<_>>().join("\n");
+            // No example may be left.
+            command = command.after_help(help.trim_start_matches("Examples:\n\n").to_owned());
         }
         command.mut_subcommands(|sub| self.with_own_examples(sub, name))
     }

@@ -90,6 +90,10 @@ fn a_new_protocol_is_a_crate_of_that_name() {
     assert_eq!(manifest["dependencies"]["seedbed"]["path"].as_str(), Some(&*format!("{source}/framework")));
     assert!(manifest.contains_key("workspace"), "it belongs to no workspace around it");
     assert!(fixture.read("paxos/paxos.toml").contains("protocol = \"paxos\""));
+    assert!(
+        fixture.read("paxos/Cargo.lock").contains("name = \"rustls\""),
+        "it begins with the tested versions"
+    );
     let program = fixture.read("paxos/src/main.rs");
     assert!(program.contains("\"paxos\"") && !program.contains("\"rumour\""), "{program}");
     for (name, message) in [

@@ -70,8 +70,15 @@ pub(super) fn write(name: &str, seedbed: Option<&str>, registry: &Registry) -> D
             "cannot find the source of this program: name its folder, or the URL of its repository, with --seedbed",
         )?,
     };
-    let files =
-        FILES.map(|(path, text)| (Path::new(name).join(named(path, name)), made(text, name, &source)));
+    let mut files = Vec::from(
+        FILES.map(|(path, text)| (Path::new(name).join(named(path, name)), made(text, name, &source))),
+    );
+    // The crate begins with the versions of dependencies that Seedbed was tested with. Cargo drops those that it does not need.
+    if let Source::Folder(folder) = &source
+        && let Ok(versions) = std::fs::read_to_string(folder.join("Cargo.lock"))
+    {
+        files.push((Path::new(name).join("Cargo.lock"), versions));
+    }
     super::write(&files)?;
     print(&format!(
         "wrote {name}/: a protocol, a scenario and tests, with seedbed from {source}. Next:

@@ -1,4 +1,6 @@
 //! `kill -9`, again and again: what was acknowledged is there.
+//!
+//! This is a binary of its own. While it starts a child, that child holds the locks of all stores that other tests have open.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
@@ -53,7 +55,7 @@ fn writer() {
 fn spawn(dir: &str) -> Child {
     let program = std::env::current_exe().expect("this test");
     let mut command = Command::new(program);
-    command.args(["--exact", "kill::writer", "--ignored", "--nocapture"]).env(DIR, dir);
+    command.args(["--exact", "writer", "--ignored", "--nocapture"]).env(DIR, dir);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().expect("a process")
 }
 

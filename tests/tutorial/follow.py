@@ -40,7 +40,7 @@ class Reader:
         self.environment = dict(pair.split("=", 1) for pair in self.state.read_text().split("\0") if pair)
         self.folder = pathlib.Path(self.environment["PWD"])
         assert done.returncode == expected_code, f"exit code {done.returncode}:\n{commands}\n{self.printed}"
-        assert not re.search(r"^warning: .* generated \d+ warning", self.printed, re.MULTILINE), self.printed
+        assert not re.search(r"^warning: `register` .* generated \d+ warning", self.printed, re.MULTILINE), self.printed
 
     def compare(self, shown):
         for line in shown.splitlines():

@@ -71,6 +71,7 @@ impl Source {
         }
         tcp.set_nodelay(true);
         tcp.enforce_http(false);
+        #[allow(deprecated, reason = "later versions of rustls prefer a provider that needs more C code")]
         let tls = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
         let tls = tls
             .with_safe_default_protocol_versions()

@@ -24,6 +24,7 @@ pub enum Trust {
 
 impl Trust {
     pub(super) fn config(self) -> Result<ClientConfig, Error> {
+        #[allow(deprecated, reason = "later versions of rustls prefer a provider that needs more C code")]
         let provider = crypto::ring::default_provider();
         let algorithms = provider.signature_verification_algorithms;
         let builder = ClientConfig::builder_with_provider(provider.into())

@@ -86,6 +86,7 @@ fn config(
     }
     let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|_| failed(key_file, "expected a private key in the format PEM, without a password"))?;
+    #[allow(deprecated, reason = "later versions of rustls prefer a provider that needs more C code")]
     let config = ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
         .with_safe_default_protocol_versions()
         .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key));

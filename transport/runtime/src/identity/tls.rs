@@ -92,6 +92,7 @@ pub fn client_config(key: &SecretKey, roster: &Roster, to: NodeId) -> Result<Arc
 /// # Errors
 /// As [`server_config`].
 pub fn serving(key: &SecretKey, trust: Trust, alpn: &[&[u8]]) -> Result<Arc<ServerConfig>, Error> {
+    #[allow(deprecated, reason = "later versions of rustls prefer a provider that needs more C code")]
     let provider = Arc::new(ring::default_provider());
     let own = AlwaysResolvesServerRawPublicKeys::new(certified(key, &provider)?);
     let verifier = Arc::new(Verifier::new(trust, &provider));
@@ -112,6 +113,7 @@ pub fn serving(key: &SecretKey, trust: Trust, alpn: &[&[u8]]) -> Result<Arc<Serv
 /// # Errors
 /// As [`server_config`].
 pub fn dialling(key: &SecretKey, trust: Trust, alpn: &[u8]) -> Result<Arc<ClientConfig>, Error> {
+    #[allow(deprecated, reason = "later versions of rustls prefer a provider that needs more C code")]
     let provider = Arc::new(ring::default_provider());
     let own = AlwaysResolvesClientRawPublicKeys::new(certified(key, &provider)?);
     let verifier = Arc::new(Verifier::new(trust, &provider));

@@ -175,11 +175,12 @@ fn is_a(name: &str, value: &Value) -> bool {
 }
 
 /// In these runs, a client creates a document anew while an old copy of a disk brings back its earlier life. The second
-/// deletion of that life once took the new document with it.
+/// deletion of that life once took the new document with it. In the run with seed 252, replicas once ignored the tombstone
+/// of a second deletion for ever.
 #[test]
 fn a_document_that_is_created_anew_survives_an_old_copy() {
     let fixture = Fixture::new("created-anew");
-    for seed in ["254", "691", "837"] {
+    for seed in ["252", "254", "691", "837"] {
         let told = fixture.seedbed(["replay", "sync-old-copies", "--seed", seed]);
         assert!(
             told.code == 0 && told.out.contains("\u{2713} nothing-acknowledged-is-lost"),

@@ -101,7 +101,7 @@ impl Replica {
         let is_remembered = self.config.parameters.tombstones == Tombstones::Acknowledged
             && self.config.parameters.flaw != Flaw::CollectEarly;
         // A new life of a replica is not listed yet. Its documents are new, even if its clock is behind.
-        let began = state.epoch();
+        let began = write_that_began(state);
         is_remembered
             && if began == Stamp::ZERO {
                 state.seen().writes().all(|stamp| confirmed.lists(stamp))
@@ -139,4 +139,14 @@ impl Replica {
             cx.notify(Notice::Collected { tombstones: due.len() as u64 });
         }
     }
+}
+
+/// The write that began the epoch of a state. The epoch of a second deletion lies before the deletion itself. That is still the
+/// last write of its writer, because a later one would have begun another epoch.
+fn write_that_began(state: &DocumentState) -> Stamp {
+    let epoch = state.epoch();
+    if state.is_alive() || epoch == Stamp::ZERO {
+        return epoch;
+    }
+    state.seen().writes().find(|write| write.writer == epoch.writer).unwrap_or(epoch)
 }

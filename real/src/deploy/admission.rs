@@ -14,7 +14,8 @@ use seedbed_runtime::identity::{
     self, Configuration, JoinError, KeyFileError, LIFETIME_MAX, SecretKey, Token, TokenParseError, Welcome,
 };
 
-use super::home::{HomeError, NODE_FILE, kept_key, kept_secret, make_folder, replace};
+use super::home::{HomeError, NODE_FILE};
+use super::private_files::{kept_key, kept_secret, make_folder, replace};
 use super::{Address, AddressError, NodeFile, NodePlan, ports};
 
 /// Why a token cannot be issued, or a machine cannot join.

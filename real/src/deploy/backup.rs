@@ -460,7 +460,7 @@ fn mark_restored(folder: &Path, info: &BackupInfo, version_floor: u64) -> Result
     }
     let text = restored::text(restored::now(&earlier, version_floor));
     for data in &folders {
-        super::home::replace(&data.join(restored::NAME), text.as_bytes())?;
+        super::private_files::replace(&data.join(restored::NAME), text.as_bytes())?;
     }
     Ok(())
 }

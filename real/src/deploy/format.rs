@@ -12,7 +12,8 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use super::home::{HomeError, replace};
+use super::home::HomeError;
+use super::private_files::replace;
 
 const NAME: &str = "format";
 const VERSION: u16 = 1;

@@ -13,19 +13,19 @@
 //! ```
 
 use std::cmp::Reverse;
-use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{self, File, OpenOptions, TryLockError};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::NodeId;
 use seedbed_contract::settings::{Node, Problem, Problems, Table, Value};
 use seedbed_runner::format::Report;
 use seedbed_runner::run::{Entry, Registry};
-use seedbed_runtime::identity::{KeyFileError, SecretKey};
+use seedbed_runtime::identity::KeyFileError;
 
 use super::change::Change;
 use super::ports::Ports;
+use super::private_files::{failed, kept_key, kept_secret, make_folder, replace};
 use super::stored::StoredService;
 use super::{Address, Api, ClusterPlan, Member, NodeFile, NodePlan, Process};
 
@@ -103,8 +103,6 @@ const TOKEN: &str = "token";
 const SECRET: &str = "secret";
 /// The file with the keys that wrap the keys of stored files.
 pub(super) const CLUSTER_KEY: &str = "cluster-key";
-/// The bytes of a new token, before they are written as text.
-const TOKEN_SIZE: usize = 32;
 
 impl Home {
     /// The cluster in this folder, which need not be there yet.
@@ -470,55 +468,6 @@ pub(super) fn voters(file: &NodeFile) -> Vec<u32> {
     let mut voters: Vec<u32> = voters.map(|member| *member.index).collect();
     voters.sort_unstable();
     voters
-}
-
-fn failed(path: &Path, error: io::Error) -> HomeError {
-    HomeError::Failed { path: path.into(), error }
-}
-
-pub(super) fn make_folder(path: &Path) -> Result<(), HomeError> {
-    // Keys and data are nobody else's business.
-    let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
-    made.map_err(|error| failed(path, error))
-}
-
-pub(super) fn kept_key(path: &Path) -> Result<SecretKey, HomeError> {
-    if path.exists() {
-        return Ok(SecretKey::load(path)?);
-    }
-    let key = SecretKey::generate().map_err(|error| failed(path, error))?;
-    key.save(path)?;
-    Ok(key)
-}
-
-/// A text that nobody can guess, in a file that nobody else can read: drawn the first time.
-pub(super) fn kept_secret(path: &Path) -> Result<String, HomeError> {
-    use std::io::Read;
-    if path.exists() {
-        let text = fs::read_to_string(path).map_err(|error| failed(path, error))?;
-        return Ok(text.trim().to_owned());
-    }
-    let mut bytes = [0; TOKEN_SIZE];
-    let random = Path::new("/dev/urandom");
-    let read = File::open(random).and_then(|mut file| file.read_exact(&mut bytes));
-    read.map_err(|error| failed(random, error))?;
-    let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    replace(path, format!("{text}\n").as_bytes())?;
-    Ok(text)
-}
-
-/// Writes a file that nobody else can read; whoever reads it meanwhile sees the old one or the new one.
-pub(super) fn replace(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
-    let mut name = path.file_name().unwrap_or_default().to_os_string();
-    name.push(".new");
-    let new = path.with_file_name(name);
-    let write = || {
-        let mut file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&new)?;
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        fs::rename(&new, path)
-    };
-    write().map_err(|error| failed(path, error))
 }
 
 fn write_node(plan: &ClusterPlan, node_folder: &NodeFolder, members: &[Member]) -> Result<(), HomeError> {

@@ -19,6 +19,7 @@ mod memory;
 mod node;
 mod operations;
 mod ports;
+mod private_files;
 mod process;
 mod reconfigure;
 mod restored;

@@ -11,8 +11,9 @@ use seedbed_runner::format::Document;
 use seedbed_runtime::identity::{Configuration, FIRST_JOINED, RosterService};
 
 use super::admission::settings_file;
-use super::home::{NODE_FILE, replace};
+use super::home::NODE_FILE;
 use super::log::Log;
+use super::private_files::replace;
 use super::{NodeFile, NodePlan};
 
 /// Returns once the node has a new file. Nodes that the operator has set up never do.

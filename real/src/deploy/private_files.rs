@@ -1,0 +1,62 @@
+//! Files and folders that only their owner can read: keys, secrets, and whatever names them.
+
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::Path;
+
+use seedbed_runtime::identity::SecretKey;
+
+use super::HomeError;
+
+/// The random bytes in a token or a secret.
+const SECRET_BYTES: usize = 32;
+
+pub(super) fn failed(path: &Path, error: io::Error) -> HomeError {
+    HomeError::Failed { path: path.into(), error }
+}
+
+pub(super) fn make_folder(path: &Path) -> Result<(), HomeError> {
+    // Keys and data are nobody else's business.
+    let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
+    made.map_err(|error| failed(path, error))
+}
+
+/// The node key in a file. The first call draws it.
+pub(super) fn kept_key(path: &Path) -> Result<SecretKey, HomeError> {
+    if path.exists() {
+        return Ok(SecretKey::load(path)?);
+    }
+    let key = SecretKey::generate().map_err(|error| failed(path, error))?;
+    key.save(path)?;
+    Ok(key)
+}
+
+/// A text that nobody can guess, in a file that nobody else can read: drawn the first time.
+pub(super) fn kept_secret(path: &Path) -> Result<String, HomeError> {
+    if path.exists() {
+        let text = fs::read_to_string(path).map_err(|error| failed(path, error))?;
+        return Ok(text.trim().to_owned());
+    }
+    let mut bytes = [0; SECRET_BYTES];
+    let random = Path::new("/dev/urandom");
+    let read = File::open(random).and_then(|mut file| file.read_exact(&mut bytes));
+    read.map_err(|error| failed(random, error))?;
+    let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    replace(path, format!("{text}\n").as_bytes())?;
+    Ok(text)
+}
+
+/// Writes a file that nobody else can read; whoever reads it meanwhile sees the old one or the new one.
+pub(super) fn replace(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
+    let mut name = path.file_name().unwrap_or_default().to_os_string();
+    name.push(".new");
+    let new = path.with_file_name(name);
+    let write = || {
+        let mut file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&new)?;
+        file.write_all(bytes)?;
+        file.sync_all()?;
+        fs::rename(&new, path)
+    };
+    write().map_err(|error| failed(path, error))
+}

@@ -1,13 +1,16 @@
 //! The command line and the tests of a crate that has all built-in protocols beside its own.
 
+use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use seedbed_core::contract::Subject;
 use seedbed_framework::Check;
 use seedbed_library::Library;
 use seedbed_library::opaque::Program;
 use seedbed_scenarios::run::Registry;
+use seedbed_scenarios::run::guests::Loader;
 #[cfg(feature = "real")]
 use seedbed_transport::{host::JobRunner, http::Resources};
 
@@ -80,7 +83,19 @@ impl Cli {
     /// Runs the subcommand in the arguments of this process, and returns its exit code.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        commands().register(|_| self.registry.into()).run()
+        self.run_with(std::env::args_os().collect()).into()
+    }
+
+    /// The same with these arguments. The first one is the name of the program.
+    #[must_use]
+    pub fn run_with(self, arguments: Vec<OsString>) -> u8 {
+        commands().register(|_| self.registry.into()).run_with(arguments)
+    }
+
+    /// Lets scenario and cluster files name code in another language.
+    #[must_use]
+    pub fn loader(self, loader: Arc<dyn Loader>) -> Self {
+        Self { registry: self.registry.register(|registry| registry.with_loader(loader)) }
     }
 }
 
@@ -100,8 +115,38 @@ pub(crate) fn commands() -> seedbed_framework::Cli {
 
 #[cfg(not(feature = "real"))]
 fn commands() -> seedbed_framework::Cli {
-    seedbed_framework::cli()
+    seedbed_framework::cli().lacking(REAL_COMMANDS)
 }
+
+/// The subcommands that need the real engine.
+#[cfg(any(test, not(feature = "real")))]
+const REAL_COMMANDS: &[&str] = &[
+    "ask",
+    "backup",
+    "cache",
+    "calibrate",
+    "call",
+    "docs",
+    "down",
+    "events",
+    "files",
+    "function",
+    "join",
+    "key",
+    "kv",
+    "members",
+    "node",
+    "restore",
+    "share",
+    "shares",
+    "status",
+    "task",
+    "token",
+    "up",
+    "user",
+    "view",
+    "whatif",
+];
 
 /// Tests a protocol with the scenario of a file.
 ///
@@ -126,4 +171,16 @@ pub fn hunt<P: Subject>(file: impl AsRef<Path>, runs: u64) {
 
 fn registry_with<P: Subject>(name: &'static str) -> seedbed_framework::scenarios::run::Registry {
     Registry::ours().with::<P>(name).into()
+}
+
+#[cfg(all(test, feature = "real"))]
+mod tests {
+    #[test]
+    fn a_program_without_the_real_engine_knows_which_commands_it_lacks() {
+        let (all, simulator) = (super::commands().arguments(), seedbed_framework::cli());
+        let names = all.get_subcommands().map(|command| command.get_name());
+        let mut lacking: Vec<_> = names.filter(|name| simulator.heading_of(name).is_none()).collect();
+        lacking.sort_unstable();
+        assert_eq!(lacking, super::REAL_COMMANDS);
+    }
 }

@@ -17,6 +17,7 @@
 
 mod check;
 pub mod commands;
+pub mod embedding;
 mod program;
 
 pub use check::{Check, check, check_str, hunt};

@@ -1,5 +1,6 @@
 //! The program: its protocols, its subcommands, and its help.
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::builder::StyledStr;
@@ -13,6 +14,8 @@ use crate::commands::{self, Commands, Done, Heading, RecordingTools, Verdict, pr
 const ABOUT: &str =
     "Simulate distributed systems deterministically: run scenario files, and get tables, charts and a report";
 const WIDTH_MAX: usize = 110;
+/// The exit code of a command that has failed.
+const FAILED: u8 = 2;
 
 const EXAMPLES: &str = "Examples:
   seedbed run quickstart
@@ -32,6 +35,7 @@ pub struct Cli {
     /// In the order of their headings.
     groups: Vec<Group>,
     recordings: Option<&'static dyn RecordingTools>,
+    lacking: &'static [&'static str],
 }
 
 /// Some [`Commands`], without their type.
@@ -51,7 +55,12 @@ impl std::fmt::Debug for Cli {
 /// The `seedbed` command for the simulator, without any protocol.
 #[must_use]
 pub fn cli() -> Cli {
-    commands::add_to(Cli { registry: Registry::default(), groups: Vec::new(), recordings: None })
+    commands::add_to(Cli {
+        registry: Registry::default(),
+        groups: Vec::new(),
+        recordings: None,
+        lacking: &[],
+    })
 }
 
 impl Cli {
@@ -88,6 +97,12 @@ impl Cli {
         Self { recordings: Some(tools), ..self }
     }
 
+    /// Names the subcommands that only a build with the real engine has, so that the program can say so.
+    #[must_use]
+    pub fn lacking(self, subcommands: &'static [&'static str]) -> Self {
+        Self { lacking: subcommands, ..self }
+    }
+
     /// The protocols of the program.
     #[must_use]
     pub const fn registry(&self) -> &Registry {
@@ -120,18 +135,33 @@ impl Cli {
     /// Runs the subcommand in the arguments of this process, and returns its exit code.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        let matches = self.with_headings(self.with_own_examples(self.arguments(), &program())).get_matches();
+        self.run_with(std::env::args_os().collect()).into()
+    }
+
+    /// The same with these arguments. The first one is the name of the program.
+    #[must_use]
+    pub fn run_with(self, arguments: Vec<OsString>) -> u8 {
+        if let Some(name) =
+            self.lacking.iter().find(|name| arguments.get(1).is_some_and(|asked| asked == **name))
+        {
+            tell(&anyhow::anyhow!(
+                "this program has the simulator alone, and `{name}` needs the real engine, which runs on Linux and macOS"
+            ));
+            return FAILED;
+        }
+        let command = self.with_headings(self.with_own_examples(self.arguments(), &program()));
+        let matches = command.get_matches_from(arguments);
         let group = matches.subcommand_name().and_then(|name| self.group_of(name));
         let group = group.expect("the parser demands a subcommand, and knows only those of the groups");
         match (group.execute)(&matches, &self) {
-            Ok(Verdict::Holds) => ExitCode::SUCCESS,
-            Ok(Verdict::Violated) => ExitCode::from(1),
-            Ok(Verdict::Undecided) => ExitCode::from(3),
+            Ok(Verdict::Holds) => 0,
+            Ok(Verdict::Violated) => 1,
+            Ok(Verdict::Undecided) => 3,
             // EX_TEMPFAIL of sysexits.h.
-            Ok(Verdict::TryAgain) => ExitCode::from(75),
+            Ok(Verdict::TryAgain) => 75,
             Err(error) => {
                 tell(&error);
-                ExitCode::from(2)
+                FAILED
             }
         }
     }

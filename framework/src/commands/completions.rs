@@ -8,6 +8,7 @@ use clap_complete::Shell;
 
 use super::{Done, Verdict, print};
 use crate::Cli;
+use crate::embedding::Embedding;
 
 /// Print the command completions for a shell.
 #[derive(Args, Debug)]
@@ -34,7 +35,10 @@ pub(super) struct Manual {
 impl Completions {
     pub(super) fn execute(&self, cli: &Cli) -> Done {
         let mut text = Vec::new();
-        let program = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+        let program = PathBuf::from(match Embedding::installed() {
+            Some(_) => "seedbed".into(),
+            None => std::env::args_os().next().unwrap_or_default(),
+        });
         let name = program.file_stem().unwrap_or_default().to_string_lossy();
         clap_complete::generate(self.shell, &mut cli.arguments(), name, &mut text);
         print(&String::from_utf8(text)?)?;

@@ -10,6 +10,7 @@ use seedbed_runner::run::Experiment;
 use serde_json::json;
 
 use super::repeated::{EXPERIMENT, INPUTS, experiment_name, inputs};
+use crate::embedding::Embedding;
 
 /// What differs when a run is repeated.
 pub(super) const NOTE: &str = "run.json";
@@ -108,7 +109,7 @@ impl Folder {
         ran: Duration,
         runs: usize,
     ) -> Result<()> {
-        self.note(json!({
+        let mut note = json!({
             "seconds": ran.as_secs_f64(),
             "runs": runs,
             "runs_per_second": runs as f64 / ran.as_secs_f64().max(1e-9),
@@ -126,7 +127,11 @@ impl Folder {
             "results": RESULTS_VERSION,
             INPUTS: inputs(experiment),
             EXPERIMENT: experiment_name(experiment),
-        }))
+        });
+        if let Some(embedding) = Embedding::installed() {
+            note["interpreter"] = embedding.interpreter.as_str().into();
+        }
+        self.note(note)
     }
 
     /// Writes `run.json` with the time at which this began.

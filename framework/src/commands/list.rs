@@ -1,12 +1,15 @@
 //! `seedbed list`: the built-in scenarios and clusters, and what scenarios can name.
 
-use anyhow::bail;
+use std::path::Path;
+
+use anyhow::{anyhow, bail};
 use clap::Args;
 use seedbed_contract::settings::{Fields, Setting, Shape, nearest};
 use seedbed_contract::{Check, Metric, MetricKind};
 use seedbed_runner::format::listing;
 use seedbed_runner::library;
 use seedbed_runner::run::Entry;
+use seedbed_runner::run::guests::GuestName;
 use seedbed_runner::scenario::{Arrivals, What};
 use seedbed_sim::distribution::DistributionSpec;
 
@@ -21,7 +24,7 @@ use super::{Done, Verdict, print};
   seedbed list raft
   seedbed list faults")]
 pub(super) struct List {
-    /// What to list: the name of a protocol, or `faults`, `distributions`, `workloads`, `clusters` or
+    /// What to list: the name of a protocol, a Python class such as `gossip.py:Gossip`, or `faults`, `distributions`, `workloads`, `clusters` or
     /// `scenarios`. Default: everything.
     name: Option<String>,
 }
@@ -29,6 +32,12 @@ pub(super) struct List {
 impl List {
     pub(super) fn execute(&self, cli: &crate::Cli) -> Done {
         let registry = cli.registry();
+        if let Some(name) = &self.name
+            && let Some(guest) = GuestName::parse(name)
+        {
+            let loaded = registry.load_guest(&name.clone().into(), guest, Path::new(""));
+            loaded.map_err(|problem| anyhow!("{problem}"))?;
+        }
         let library = registry.library();
         let mut files = Vec::new();
         if cli.has_real_engine() && !library.clusters.is_empty() {
@@ -89,6 +98,7 @@ fn protocol(name: &str, entry: &dyn Entry) -> String {
     section("metrics", metrics(&entry.metrics()));
     section("checks: [[check]] check = ...", checks(&entry.checks()));
     section("conditions: [[check]] always = ... or eventually = ...", checks(&entry.conditions()));
+    section("invariants: [[check]] check = ...", checks(&entry.invariants()));
     section("limitations", entry.caveats().iter().map(|caveat| format!("{caveat}\n")).collect());
     text
 }

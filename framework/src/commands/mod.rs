@@ -28,6 +28,7 @@ use seedbed_runner::format::Report;
 use seedbed_runner::run::{Registry, quoted};
 
 use crate::Cli;
+use crate::embedding::Embedding;
 
 /// Subcommands that a crate adds to the program: an enum that derives [`Subcommand`]. See [`Cli::commands`].
 pub trait Commands: Subcommand {
@@ -215,6 +216,9 @@ pub fn assignment(text: &str) -> Result<(String, String), String> {
 /// The manual installs `seedbed` itself. Any other program is called by its name only if a shell would find it.
 #[must_use]
 pub fn program() -> String {
+    if let Some(embedding) = Embedding::installed() {
+        return embedding.name.clone();
+    }
     let path = PathBuf::from(std::env::args_os().next().unwrap_or_default());
     let name = path.file_stem().unwrap_or_default().to_string_lossy();
     let folders = std::env::var_os("PATH").unwrap_or_default();

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
+use crate::embedding::Embedding;
+
 const SECOND: Duration = Duration::from_secs(1);
 /// Without a terminal, a line is written this often.
 const LINES_APART: Duration = Duration::from_secs(10);
@@ -68,7 +70,9 @@ impl Progress {
         match &self.bar {
             Some(bar) => bar.set_position(done as u64),
             None => {
-                let due = self.began.elapsed().as_secs() / LINES_APART.as_secs();
+                let interval =
+                    Embedding::installed().and_then(|it| it.progress_interval).unwrap_or(LINES_APART);
+                let due = self.began.elapsed().div_duration_f64(interval) as u64;
                 if self.lines.fetch_max(due, Ordering::Relaxed) < due {
                     // Nobody may be listening.
                     let _ =

@@ -11,6 +11,7 @@ use seedbed_runner::run::{Experiment, Point};
 use serde_json::Value;
 
 use super::folder::{NOTE, RESULTS};
+use crate::embedding::Embedding;
 
 /// The newest folders of a scenario that are searched.
 const FOLDERS_MAX: usize = 32;
@@ -47,7 +48,13 @@ pub(super) fn inputs(experiment: &Experiment) -> Option<String> {
 /// Identifies this build of the program, wherever it is copied. None where the system does not tell.
 fn build() -> Option<blake3::Hash> {
     static BUILD: OnceLock<Option<blake3::Hash>> = OnceLock::new();
-    *BUILD.get_or_init(|| std::env::current_exe().and_then(|path| hash_program(&path)).ok())
+    *BUILD.get_or_init(|| {
+        let Some(Embedding { library, interpreter, .. }) = Embedding::installed() else {
+            return std::env::current_exe().and_then(|path| hash_program(&path)).ok();
+        };
+        let library = hash_program(library).ok()?;
+        Some(blake3::Hasher::new().update(library.as_bytes()).update(interpreter.as_bytes()).finalize())
+    })
 }
 
 /// A hash of the content of a program. A build ID is the linker's hash of all of it, so the bytes after one need no reading.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use clap::Args;
 use seedbed_reports::Drawing;
+use seedbed_runner::run::guests::GuestName;
 use seedbed_runner::run::{
     ARBITRARY, Engine, Experiment, Point, Registry, Replay as Repeat, Request, RunGuarantee, RunOutcome,
     Seeds, panics, read_faults, replay,
@@ -60,6 +61,9 @@ pub(super) struct Replay {
     /// Include the contents of messages in the digest, which then differs from that in runs.csv.
     #[arg(long)]
     audit: bool,
+    /// Stop in Python's debugger at the exception or the first violation of a Python class.
+    #[arg(long, requires = "seed", conflicts_with = "record")]
+    pdb: bool,
     /// Record the inputs of all nodes in this new folder, for `whatif` and `diverge`.
     #[arg(long, value_name = "FOLDER", requires = "seed", conflicts_with_all = ["faults", "log", "audit"])]
     record: Option<PathBuf>,
@@ -116,7 +120,21 @@ impl Replay {
         let faults = self.faults.as_deref().map(|path| read_faults(path, nodes)).transpose()?;
         let log = self.log.as_deref().map(open_log).transpose()?;
         let is_same_run = faults.is_none() && !self.audit && engine == Engine::Sim;
-        panics::keep_backtrace();
+        let is_guest = GuestName::parse(&point.scenario.protocol).is_some();
+        if self.pdb {
+            let loader =
+                registry.loader().filter(|_| is_guest).context("--pdb is for protocols in Python")?;
+            // A first run shows where the second one must stop.
+            let (outcome, _) = replay(point, seed, Repeat { faults: faults.clone(), ..Repeat::default() });
+            match experiment.first_violation(point, &outcome) {
+                Some(stop) => loader.debug(stop),
+                None => eprintln!("note: this run violates no check, so only a `breakpoint()` stops it"),
+            }
+        }
+        // The exception of a guest has its own frames.
+        if !is_guest {
+            panics::keep_backtrace();
+        }
         let (outcome, written) = match self.record(&experiment, seed)? {
             Some(outcome) => (outcome, Ok(())),
             None => replay(point, seed, Repeat { faults, audit: self.audit, log }),

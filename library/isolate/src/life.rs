@@ -4,7 +4,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::JoinHandle;
 
 use seedbed_library::library::Io;
-use seedbed_library::opaque::{Call, Instance, Maker};
+use seedbed_library::opaque::{Call, Instance, Maker, Oracle};
 use seedbed_library::scenarios::run::panics;
 
 use crate::ambient;
@@ -29,7 +29,8 @@ impl Thread {
                 ambient::begin_step(&io);
                 let mut returned = None;
                 // Tokio catches the panics of its tasks, and they must count all the same.
-                let result = panics::caught_even_if_handled(|| returned = Some(instance.call(call, io)));
+                let result =
+                    panics::caught_even_if_handled(|| returned = Some(instance.call(call, io, &mut ())));
                 returned.iter_mut().for_each(|io| ambient::end_step(io));
                 let _ = ended.send(result.and_then(|()| returned.ok_or_else(String::new)));
             }
@@ -46,7 +47,7 @@ impl Thread {
 }
 
 impl Instance for Thread {
-    fn call(&mut self, call: Call, io: Box<Io>) -> Box<Io> {
+    fn call(&mut self, call: Call, io: Box<Io>, _: &mut dyn Oracle) -> Box<Io> {
         if let Some(calls) = &self.calls {
             let _ = calls.send((call, io));
         }

@@ -1,17 +1,16 @@
 //! The commands that clients send to a library, and its replies.
 
-use seedbed_contract::history::{Action, Operation, Outcome, Value};
-use seedbed_contract::settings::{self, Node, Probability, Problem, Problems, Setting, Shape, Spanned};
-use seedbed_contract::{Answer, Dice, Json, NodeId, Turn};
-use serde::{Deserialize, Serialize};
+use std::fmt;
 
-/// The number of an act is below this bound.
-const ACT_NUMBERS: u64 = 1000;
-/// A swap expects the value of one of so many commands before it, so that some swaps succeed.
-const RECENT_VALUES: u64 = 4;
+use seedbed_contract::history::{Action, Operation, Outcome, Value};
+use seedbed_contract::{Answer, Json, NodeId};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::Data;
 
 /// What a client asks. Keys and values are numbers, and each written value is new.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[derive(Clone, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 #[non_exhaustive]
 pub enum Command {
     /// Asks for the value of a key. The reply is [`Reply::Value`].
@@ -46,10 +45,13 @@ pub enum Command {
     },
     /// Anything else. No workload sends it, but `[[command]]` and `seedbed ask` can.
     Other(Json),
+    /// The command of a [guest](crate::opaque), in any form. No library gets it.
+    Data(Data),
 }
 
 /// What a node answers.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[derive(Clone, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 #[non_exhaustive]
 pub enum Reply {
     /// The command has had its effect.
@@ -66,18 +68,34 @@ pub enum Reply {
     Unknown,
     /// Any other success.
     Other(Json),
+    /// The answer of a [guest](crate::opaque) to a command that has had its effect.
+    Data(Data),
+    /// The same as [`Failed`](Self::Failed), with a guest's reason.
+    Error(Data),
 }
 
 impl Reply {
     pub(crate) const fn answer(&self) -> Answer {
         match self {
-            Self::Done | Self::Value(_) | Self::Refused | Self::Other(_) => Answer::Done,
-            Self::Failed | Self::Redirect(_) | Self::Unknown => Answer::Failed,
+            Self::Done | Self::Value(_) | Self::Refused | Self::Other(_) | Self::Data(_) => Answer::Done,
+            Self::Failed | Self::Redirect(_) | Self::Unknown | Self::Error(_) => Answer::Failed,
         }
     }
 }
 
 impl Command {
+    /// Whether it does no harm if a node gets it twice, as far as Seedbed can tell.
+    pub(crate) fn may_repeat(&self) -> bool {
+        self.operation(None).is_none_or(|operation| operation.action == Action::Read)
+    }
+
+    /// Says why JSON that has become [`Data`](Self::Data) is no command of a library.
+    pub(crate) fn check_for_library(&self) -> Result<(), String> {
+        let Self::Data(data) = self else { return Ok(()) };
+        Err(Self::deserialize(data.value())
+            .map_or_else(|error| error.to_string(), |_| "unknown fields".into()))
+    }
+
     /// What the check `linearizable` sees.
     ///
     /// # Panics
@@ -90,6 +108,7 @@ impl Command {
                 (key, Action::Swap { expected: expected.into(), value: value.into() })
             }
             Self::Act { .. } | Self::Other(_) => return None,
+            Self::Data(ref data) => return data.operation(reply),
         };
         let outcome = match (&action, reply) {
             (_, None | Some(Reply::Unknown)) => Outcome::Unknown,
@@ -105,72 +124,107 @@ impl Command {
     }
 }
 
-seedbed_contract::settings! {
-    /// The commands of the clients. Those that are no acts, reads or swaps are writes.
-    pub struct MixSettings {
-        /// The number of keys.
-        keys: u64 = 1, in 1..=1_000_000;
-        /// The share of the library's own acts among all commands, if it has any.
-        acts: Probability = Probability::of(0.1);
-        /// The acts that clients send. Default: all.
-        only: Vec<Spanned<String>> = Vec::new(), in 0..=100;
-        /// The share of reads among the other commands.
-        reads: Probability = Probability::of(0.5);
-        /// The share of swaps among the commands that are left then.
-        swaps: Probability = Probability::NEVER;
-    }
-}
-
-/// A workload, with what it needs to know of its library.
-#[derive(Clone, Debug, Default)]
-pub struct Mix {
-    settings: MixSettings,
-    acts: Vec<&'static str>,
-    pub(crate) nodes: u32,
-}
-
-impl Mix {
-    /// Reads `[workload.command]` for a library with these acts.
-    pub(crate) fn of(command: Option<&Node>, acts: &[&'static str]) -> Result<Self, Problems> {
-        let settings: MixSettings = command.map_or_else(|| Ok(MixSettings::default()), settings::read)?;
-        if let Some(name) = settings.only.iter().find(|name| !acts.contains(&name.as_str())) {
-            return Err(Problem::unknown(name.span, "act", name, acts.iter().copied()).into());
+/// In JSON, the command of a guest stands for itself.
+impl Serialize for Command {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Data(data) if to.is_human_readable() => data.serialize(to),
+            _ => Self::serialize(self, to),
         }
-        let is_sent =
-            |act: &&str| settings.only.is_empty() || settings.only.iter().any(|name| name.value == *act);
-        Ok(Self { acts: acts.iter().copied().filter(is_sent).collect(), settings, nodes: 0 })
     }
+}
 
-    pub(crate) fn command(&self, turn: Turn, dice: &mut Dice<'_>) -> Command {
-        let MixSettings { keys, acts, reads, swaps, .. } = self.settings;
-        let (key, value) = (dice.below(keys), turn.number + 1);
-        let [is_act, is_read, is_swap] =
-            [acts, reads, swaps].map(|share| dice.below(u64::MAX) < share.parts());
-        if is_act && let Some(name) = self.acts.get(dice.below(self.acts.len() as u64) as usize) {
-            Command::Act {
-                name: (*name).into(),
-                node: NodeId(dice.below(self.nodes.into()) as u32),
-                number: dice.below(ACT_NUMBERS),
+/// Any JSON is a command. It is that of a library if this loses nothing of it.
+impl<'de> Deserialize<'de> for Command {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        if !from.is_human_readable() {
+            return Self::deserialize(from);
+        }
+        let json = serde_json::Value::deserialize(from)?;
+        let is_whole = |command: &Self| {
+            matches!(command, Self::Other(_))
+                || serde_json::to_value(command).is_ok_and(|again| again == json)
+        };
+        Ok(Self::deserialize(&json).ok().filter(is_whole).unwrap_or_else(|| Self::Data(Data::of(&json))))
+    }
+}
+
+/// In JSON, the answer of a guest stands for itself.
+impl Serialize for Reply {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Data(data) if to.is_human_readable() => data.serialize(to),
+            _ => Self::serialize(self, to),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Reply {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Self::deserialize(from)
+    }
+}
+
+/// As derived, but the kind of a guest's command comes first, where hunts look for it.
+impl fmt::Debug for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Read { key } => f.debug_struct("Read").field("key", key).finish(),
+            Self::Write { key, value } => {
+                f.debug_struct("Write").field("key", key).field("value", value).finish()
             }
-        } else if is_read {
-            Command::Read { key }
-        } else if is_swap {
-            Command::Swap { key, expected: turn.number.saturating_sub(dice.below(RECENT_VALUES)), value }
-        } else {
-            Command::Write { key, value }
+            Self::Swap { key, expected, value } => f
+                .debug_struct("Swap")
+                .field("key", key)
+                .field("expected", expected)
+                .field("value", value)
+                .finish(),
+            Self::Act { name, node, number } => {
+                f.debug_struct("Act").field("name", name).field("node", node).field("number", number).finish()
+            }
+            Self::Other(json) => f.debug_tuple("Other").field(json).finish(),
+            Self::Data(data) => data.fmt(f),
         }
     }
 }
 
-/// [`Mix::of`] reads the workloads of scenarios. Without its library, a workload has no acts.
-impl Setting for Mix {
-    fn shape() -> Shape {
-        MixSettings::shape()
+/// The same for replies.
+impl fmt::Debug for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Done => f.write_str("Done"),
+            Self::Value(value) => f.debug_tuple("Value").field(value).finish(),
+            Self::Refused => f.write_str("Refused"),
+            Self::Failed => f.write_str("Failed"),
+            Self::Redirect(node) => f.debug_tuple("Redirect").field(node).finish(),
+            Self::Unknown => f.write_str("Unknown"),
+            Self::Other(json) => f.debug_tuple("Other").field(json).finish(),
+            Self::Data(data) => data.fmt(f),
+            Self::Error(reason) => f.debug_tuple("Error").field(reason).finish(),
+        }
     }
-    fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        Some(Self { settings: MixSettings::read(node, problems)?, ..Self::default() })
-    }
-    fn write(&self) -> Option<settings::Value> {
-        self.settings.write()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::library::{decode, encode};
+
+    #[test]
+    fn any_json_is_a_command_and_comes_back_as_it_was() {
+        for (json, is_of_library) in [
+            (json!({"Read": {"key": 1}}), true),
+            (json!({"Read": {"key": 1, "more": 2}}), false),
+            (json!({"Data": "5"}), false),
+            (json!({"type": "write", "value": 1.0}), false),
+            (json!(7), false),
+        ] {
+            let command: Command = serde_json::from_value(json.clone()).unwrap();
+            assert_eq!(command.check_for_library().is_ok(), is_of_library, "{json}");
+            assert_eq!(serde_json::to_value(&command).unwrap(), json);
+            assert_eq!(decode::<Command>(&encode(&command)), Some(command));
+        }
     }
 }

@@ -118,6 +118,19 @@ impl Io {
         neighbours.clone()
     }
 
+    /// The same, or `None` if there is no overlay.
+    #[must_use]
+    pub fn overlay(&self) -> Option<&[NodeId]> {
+        self.neighbours.as_deref()
+    }
+
+    /// Asks for any effect. This is for [guests](crate::opaque): a library would never get the outcome of a job or a blob.
+    #[doc(hidden)]
+    #[inline]
+    pub fn request(&mut self, request: Request) {
+        self.requests.push(request);
+    }
+
     /// Sends a message once the records so far are on disk for which the node has asked for a sync.
     pub fn send(&mut self, to: NodeId, bytes: Vec<u8>) {
         self.requests.push(Request::Send { to, bytes, waits: true });

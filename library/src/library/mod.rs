@@ -1,16 +1,19 @@
 //! All that the glue of a library needs: write `use seedbed::library::*`.
 
 mod commands;
+mod data;
 mod description;
 mod io;
+mod mix;
 
 use std::fmt::Debug;
 
-pub(crate) use commands::Mix;
 pub use commands::{Command, Reply};
+pub use data::Data;
 pub use description::Description;
 pub(crate) use io::{Entropy, Shown};
 pub use io::{Io, Timer};
+pub(crate) use mix::Mix;
 use seedbed_contract::settings::Setting;
 pub use seedbed_contract::{Check, CommandId, Duration, FaultKind, NodeId, Time, ready};
 use serde::Serialize;

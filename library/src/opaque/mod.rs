@@ -2,17 +2,33 @@
 //!
 //! A [`Program`] says how to make an [`Instance`], which is one life of one node. The protocol [`Opaque`] drives any of them, so
 //! the engines are compiled once for all. Its state is the list of its inputs, and a copy replays them.
+//!
+//! A [`Library`](crate::Library) is one kind of program. A *guest*, such as a Python class, implements [`Definition`] itself. It gets
+//! all inputs that a protocol can get, and may let Seedbed look at its state.
 
+mod definition;
+mod instance;
 mod node;
+mod of_library;
+mod onlooker;
 mod program;
+mod questions;
+mod request;
+mod tree;
 mod values;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-pub use node::Opaque;
-pub use program::{Call, Instance, Maker, Program};
-pub(crate) use values::Request;
-pub use values::{Bytes, Name, Notice};
+pub use definition::{Commands, Configured, Definition};
+pub use instance::{Call, Instance, Occurrence, StateHash};
+pub use node::{LEAVE_TIMER, Opaque};
+pub use of_library::Maker;
+pub use onlooker::{Measure, Onlooker};
+pub use program::Program;
+pub use questions::{Oracle, Question};
+pub use request::{Parcel, Request};
+pub use tree::Tree;
+pub use values::{Bytes, Job, Name, Notice};
 
 static HAS_PREDICTABLE_KEYS: AtomicBool = AtomicBool::new(false);
 

@@ -5,10 +5,10 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use seedbed_contract::ready::Claim;
-use seedbed_contract::{CommandId, Duration, Lane, NodeId, Wire};
+use seedbed_contract::{Duration, Lane, Wire};
 use serde::{Deserialize, Deserializer, Serialize, de};
 
-use crate::library::{Reply, Timer};
+use super::Measure;
 
 /// The most names that a process reads from recordings, and their greatest length.
 const NAMES_MAX: usize = 10_000;
@@ -18,6 +18,12 @@ const NAME_MAX: usize = 200;
 #[derive(Clone, Copy, Eq, Hash, PartialEq, Serialize)]
 #[serde(transparent)]
 pub struct Name(pub(crate) &'static str);
+
+impl From<&'static str> for Name {
+    fn from(name: &'static str) -> Self {
+        Self(name)
+    }
+}
 
 impl fmt::Debug for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -58,7 +64,29 @@ pub(super) fn add_printer(number: u32, printer: Printer) {
 #[derive(Clone, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Bytes {
     pub(super) printer: u32,
+    /// The size that simulated bandwidths use, or 0 for the true one.
+    #[serde(skip)]
+    pub(super) size: u32,
     pub(super) bytes: Vec<u8>,
+}
+
+impl Bytes {
+    pub(super) const fn new(printer: u32, bytes: Vec<u8>) -> Self {
+        Self { printer, size: 0, bytes }
+    }
+}
+
+impl AsRef<[u8]> for Bytes {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+/// Work that a guest asks of its CPU.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Job {
+    pub(super) what: Bytes,
+    pub(super) cost: Duration,
 }
 
 impl Wire for Bytes {
@@ -68,7 +96,7 @@ impl Wire for Bytes {
     }
 
     fn size(&self) -> u64 {
-        self.bytes.len() as u64
+        if self.size == 0 { self.bytes.len() as u64 } else { self.size.into() }
     }
 }
 
@@ -91,7 +119,8 @@ impl fmt::Debug for Bytes {
     }
 }
 
-/// What an opaque node reports. The methods of [`Io`](crate::library::Io) describe each.
+/// What an opaque node reports. The methods of [`Io`](crate::library::Io) describe each, except the last two, which
+/// are the values and the measurements of guests.
 #[derive(Clone, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[expect(missing_docs, reason = "the fields are the arguments of those methods")]
 #[non_exhaustive]
@@ -103,12 +132,14 @@ pub enum Notice {
     Feeds { reader: u64, position: u64 },
     View(u64),
     Violates { check: Name, why: String },
+    Data(Bytes),
+    Measures { metric: Name, measure: Measure },
 }
 
 impl Notice {
     pub(super) fn claim(&self) -> Option<Claim> {
         Some(match *self {
-            Self::Event { .. } => return None,
+            Self::Event { .. } | Self::Data(_) | Self::Measures { .. } => return None,
             Self::Decided { position, value } => Claim::Entry { position, value },
             Self::Leads { term } => Claim::Leader { term },
             Self::Agrees { topic, key, value } => Claim::Agree { topic: topic.0, key, value },
@@ -130,22 +161,8 @@ impl fmt::Debug for Notice {
             Self::Feeds { reader, position } => write!(f, "position {position} for reader {reader}"),
             Self::View(view) => write!(f, "view {view}"),
             Self::Violates { check, why } => write!(f, "{check:?}: {why}"),
+            Self::Data(value) => value.fmt(f),
+            Self::Measures { metric, measure } => write!(f, "{metric:?} {measure}"),
         }
     }
-}
-
-/// An effect that a step has asked for.
-#[derive(Debug, Hash)]
-pub(crate) enum Request {
-    Send { to: NodeId, bytes: Vec<u8>, waits: bool },
-    Reply { id: CommandId, reply: Reply, waits: bool },
-    Persist(Vec<u8>),
-    Write(Vec<u8>),
-    Sync,
-    Checkpoint(Vec<Vec<u8>>),
-    Set(Timer, Duration),
-    SetAfterSync(Timer),
-    Cancel(Timer),
-    Halt(String),
-    Notify(Notice),
 }

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
-use seedbed_runner::run::Registry;
+use seedbed_runner::run::{Registry, quoted};
 
-use super::node::RunNode;
+use super::node::{Code, RunNode};
 use super::{Done, Verdict, print};
 use crate::deploy::{Address, Joiner, Token};
 
@@ -35,6 +35,8 @@ pub(super) struct Join {
     /// Join the cluster, but do not run the node.
     #[arg(long)]
     only: bool,
+    #[command(flatten)]
+    code: Code,
 }
 
 /// A longer line is no token.
@@ -47,9 +49,14 @@ impl Join {
         let dir = dir.unwrap_or_else(|| folder_of(&token.grant.cluster));
         let joiner = Joiner { dir, listen: self.listen.clone(), api: self.api.clone() };
         let joined = joiner.join(&token)?;
-        let command = format!("seedbed node {}", joined.file.display());
+        let mut command = format!("seedbed node {}", joined.file.display());
+        command.extend(self.code.classes.iter().map(|class| format!(" --code {}", quoted(class))));
         print(&format!("joined `{}` as {}: {command}\n", token.grant.cluster, joined.node))?;
-        if self.only { Ok(Verdict::Holds) } else { RunNode::of(joined.file).execute(registry) }
+        if self.only {
+            Ok(Verdict::Holds)
+        } else {
+            RunNode::of(joined.file, self.code.clone()).execute(registry)
+        }
     }
 
     fn token(&self) -> anyhow::Result<Token> {

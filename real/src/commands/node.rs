@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use clap::Args;
 use seedbed_runner::run::Registry;
+use seedbed_runner::run::guests::GuestName;
 
 use super::{Done, Verdict};
 use crate::deploy::{NodePlan, ServeError};
@@ -36,12 +37,28 @@ pub(super) struct RunNode {
     /// so use it only if they are gone for good. A replicated log still needs a majority of its voters.
     #[arg(long)]
     alone: bool,
+    #[command(flatten)]
+    code: Code,
+}
+
+// The code that the operator of a node allows it to run.
+#[derive(Args, Clone, Debug)]
+pub(super) struct Code {
+    /// The Python class of the cluster's protocol, on this machine. A node never imports a file that only its cluster names.
+    #[arg(long = "code", value_name = "FILE.py:CLASS", value_parser = class)]
+    pub(super) classes: Vec<String>,
+}
+
+fn class(text: &str) -> std::result::Result<String, &'static str> {
+    GuestName::parse(text)
+        .map(|_| text.into())
+        .ok_or("expected a file with a class, such as gossip.py:Gossip")
 }
 
 impl RunNode {
     /// The node that this file describes.
-    pub(super) fn of(file: PathBuf) -> Self {
-        Self { file, record: None, alone: false }
+    pub(super) fn of(file: PathBuf, code: Code) -> Self {
+        Self { file, record: None, alone: false, code }
     }
 
     pub(super) fn execute(&self, registry: &Registry) -> Done {
@@ -56,6 +73,7 @@ impl RunNode {
     /// Runs the node as its file has it now.
     fn serve(&self, registry: &Registry) -> Result<std::result::Result<(), ServeError>> {
         let mut plan = NodePlan::load(&self.file, registry)?;
+        plan.load_code(&self.code.classes, registry)?;
         plan.alone = self.alone;
         if let Some(dir) = &self.record {
             // Paths in the file are named from its folder, and this one from ours.

@@ -1,13 +1,15 @@
 //! `seedbed replay FOLDER`: the recorded lives of a node or of a cluster, lived again.
 
+use std::ffi::OsStr;
 use std::fmt::Write;
 use std::path::Path;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use seedbed_contract::NodeId;
 use seedbed_framework::commands::RecordingTools;
 use seedbed_runner::explain::RecordedRun;
 use seedbed_runner::run::Registry;
+use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::recording::{self, Matched, Messages, Recordings, ReplayReport};
 
 use super::{Done, Verdict, print};
@@ -36,6 +38,19 @@ pub(super) fn protocol<'a>(
     about: &recording::About,
     registry: &'a Registry,
 ) -> anyhow::Result<&'a dyn Entry> {
+    if let Some(guest) =
+        GuestName::parse(&about.protocol).filter(|_| registry.find(&about.protocol).is_none())
+    {
+        // A peer may have chosen the folder in this name. The node's owner has accepted only the file's name and the class.
+        let file = Path::new(guest.file).file_name().and_then(OsStr::to_str).unwrap_or_default();
+        let name = about.protocol.clone().into();
+        registry.load_guest(&name, GuestName { file, ..guest }, Path::new("")).map_err(|problem| {
+            anyhow!(
+                "the recording is of {}, whose file must be in the working folder: {problem}",
+                about.protocol
+            )
+        })?;
+    }
     crate::find(registry, &about.protocol).with_context(|| {
         let known: Vec<&str> = registry.names().collect();
         format!(

@@ -82,8 +82,35 @@ pub struct ClusterPlan {
     /// What it is called.
     pub name: String,
     /// The folder of the file.
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     document: Document,
+}
+
+/// Reads a file, or the built-in cluster of this name.
+fn document(path: &Path, registry: &Registry) -> Result<Document, Report> {
+    let library = registry.library();
+    let document = match path.metadata() {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            library::document(path, "cluster", library.clusters, library.elsewhere())?
+        }
+        _ => Document::load(path)?,
+    };
+    let shapes = registry.entries().map(|(_, entry)| entry.params()).chain([ClusterFile::shape()]);
+    Ok(document.with_aliases(Aliases::of(shapes)))
+}
+
+fn stem(path: &Path) -> String {
+    path.file_stem().map_or_else(String::new, |stem| stem.to_string_lossy().into_owned())
+}
+
+/// A cluster has the name of its file, unless that gives it another one.
+fn name(file: &ClusterFile, stem: &str) -> Result<String, Problem> {
+    let name = file.name.clone().unwrap_or_else(|| stem.to_owned().into());
+    if !is_name(&name) {
+        let problem = Problem::new(name.span, format!("`{}` is not a valid name for a cluster", name.value));
+        return Err(problem.expected("letters, digits, `-`, `_` and `.`, beginning with a letter or digit"));
+    }
+    Ok(name.value)
 }
 
 impl ClusterPlan {
@@ -93,24 +120,20 @@ impl ClusterPlan {
     /// # Errors
     /// All that is wrong with it, each with line and column.
     pub fn load(path: &Path, sets: &[(String, String)], registry: &Registry) -> Result<Self, Report> {
-        let mut document = match path.metadata() {
-            Err(error) if error.kind() == ErrorKind::NotFound => library::document(
-                path,
-                "cluster",
-                registry.library().clusters,
-                registry.library().elsewhere(),
-            )?,
-            _ => Document::load(path)?,
-        }
-        .with_aliases(Aliases::of(
-            registry.entries().map(|(_, entry)| entry.params()).chain([ClusterFile::shape()]),
-        ));
+        let mut document = document(path, registry)?;
         for (key, value) in sets {
             document.set(key, value)?;
         }
-        let stem = path.file_stem().map_or_else(String::new, |stem| stem.to_string_lossy().into_owned());
         let folder = std::path::absolute(path).unwrap_or_default().with_file_name("");
-        Ok(Self { folder, ..Self::read(document, &stem, registry)? })
+        let loaded = super::code::load_for_cluster(&document.read()?, &folder, registry);
+        loaded.map_err(|problem| document.report(problem.into()))?;
+        Ok(Self { folder, ..Self::read(document, &stem(path), registry)? })
+    }
+
+    /// The name of the cluster of a file. A cluster must stop even if somebody has broken the code that its file names.
+    pub(crate) fn name_in(path: &Path, registry: &Registry) -> Result<String, Report> {
+        let document = document(path, registry)?;
+        name(&document.read()?, &stem(path)).map_err(|problem| document.report(problem.into()))
     }
 
     fn read(document: Document, stem: &str, registry: &Registry) -> Result<Self, Report> {
@@ -128,16 +151,9 @@ impl ClusterPlan {
         check_names(&file.api_hosts, &file.api_origins, &mut problems);
         super::api::check_pair(file.api_cert.as_ref(), file.api_key.as_ref(), &mut problems);
         check_ports(&file, &mut problems);
-        let name = file.name.clone().unwrap_or_else(|| stem.to_owned().into());
-        if !is_name(&name) {
-            let problem =
-                Problem::new(name.span, format!("`{}` is not a valid name for a cluster", name.value));
-            problems.push(
-                problem.expected("letters, digits, `-`, `_` and `.`, beginning with a letter or digit"),
-            );
-        }
+        let name = name(&file, stem).map_err(|problem| problems.push(problem)).unwrap_or_default();
         match problems.is_empty() {
-            true => Ok(Self { file, name: name.value, folder: PathBuf::new(), document }),
+            true => Ok(Self { file, name, folder: PathBuf::new(), document }),
             false => Err(document.report(problems)),
         }
     }

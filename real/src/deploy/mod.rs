@@ -8,6 +8,7 @@ mod background;
 mod backup;
 mod change;
 mod cluster;
+mod code;
 mod epoch;
 mod flaws;
 mod format;

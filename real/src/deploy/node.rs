@@ -8,6 +8,7 @@ use seedbed_contract::settings::{Node, Problem, Problems, Spanned};
 use seedbed_contract::{NodeId, Place};
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::Registry;
+use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Validity};
 
@@ -277,6 +278,8 @@ pub(super) fn check_protocol(
     problems: &mut Problems,
 ) {
     match registry.find(name) {
+        // Only the command that runs the node knows the code.
+        None if GuestName::parse(name).is_some() => {}
         None => problems.push(Problem::unknown(name.span, "protocol", name, registry.names())),
         Some(entry) => {
             if let Err(found) = entry.accepts(&registry.params(name, params), nodes) {

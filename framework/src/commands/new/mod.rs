@@ -1,6 +1,7 @@
 //! `seedbed new`: a scenario, a protocol or the glue of a library to start from.
 
 mod own_crate;
+mod python;
 mod textbook;
 
 use std::fs::{self, File};
@@ -17,23 +18,27 @@ use self::own_crate::Example;
 use self::textbook::Chapter;
 use super::{Done, Verdict, print, program};
 
-/// Write a commented scenario, or a crate with a protocol or a library, as a starting point.
+/// Write a commented scenario, a protocol in Python, or a crate with a protocol or a library, as a starting point.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed new first.toml
   seedbed new regions.toml --from quickstart
+  seedbed new --python gossip
   seedbed new --protocol paxos
   seedbed new --protocol my-ring --from chord
   seedbed new --library my-raft")]
 pub(super) struct New {
     /// The file to write. The command never overwrites a file.
-    #[arg(required_unless_present = "crate", conflicts_with = "crate")]
+    #[arg(required_unless_present_any = ["crate", "python"], conflicts_with = "crate")]
     file: Option<PathBuf>,
     /// The built-in scenario or cluster to copy, with the data files that it needs. `seedbed list` shows all.
     /// Default: `template`. With `--protocol`, the protocol of the textbook to start from: `chord`, `plumtree`, `pbft` or
     /// `nakamoto`.
     #[arg(long, value_name = "NAME")]
     from: Option<String>,
+    /// Write a folder with this name instead: a small protocol in Python, a scenario and a test.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["file", "from", "crate"])]
+    python: Option<String>,
     /// Write a crate with this name instead, into a folder of the same name: a small protocol, a scenario and
     /// tests.
     #[arg(long, value_name = "NAME", group = "crate")]
@@ -48,6 +53,9 @@ pub(super) struct New {
 
 impl New {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
+        if let Some(name) = &self.python {
+            return python::write(name, registry);
+        }
         match (&self.protocol, &self.library, &self.file) {
             (Some(name), ..) => {
                 let chapter = self.from.as_deref().map(Chapter::named).transpose()?;

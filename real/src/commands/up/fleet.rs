@@ -3,11 +3,11 @@
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::path::PathBuf;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use seedbed_framework::embedding::this_command;
 
 use crate::deploy::{NodeFolder, Process};
 
@@ -19,7 +19,8 @@ const ALLOCATOR: [(&str, &str); 2] = [("MIMALLOC_ALLOW_THP", "0"), ("MIMALLOC_PU
 /// were let go.
 #[derive(Debug)]
 pub(in crate::commands) struct Fleet {
-    program: PathBuf,
+    /// The values of `--code` for each node.
+    code: Vec<String>,
     pub(super) members: Vec<Member>,
 }
 
@@ -43,12 +44,11 @@ const LOOK: Duration = Duration::from_millis(5);
 
 impl Fleet {
     /// Starts all nodes.
-    pub(super) fn start(folders: Vec<NodeFolder>) -> Result<Self> {
-        let program = std::env::current_exe().context("cannot find the executable file of this program")?;
-        let mut fleet = Self { program, members: Vec::new() };
+    pub(super) fn start(folders: Vec<NodeFolder>, code: Vec<String>) -> Result<Self> {
+        let mut fleet = Self { code, members: Vec::new() };
         for folder in folders {
             let mut member = Member { folder, child: None, ended: None, started: Instant::now() };
-            member.start(&fleet.program)?;
+            member.start(&fleet.code)?;
             fleet.members.push(member);
         }
         Ok(fleet)
@@ -64,7 +64,7 @@ impl Fleet {
         let mut restarted = Vec::new();
         for member in &mut self.members {
             if member.child.is_none() && member.started.elapsed() >= PAUSE {
-                member.start(&self.program)?;
+                member.start(&self.code)?;
                 restarted.push(member.folder.index);
             }
         }
@@ -108,16 +108,17 @@ impl Drop for Fleet {
 }
 
 impl Member {
-    fn start(&mut self, program: &std::path::Path) -> Result<()> {
+    fn start(&mut self, code: &[String]) -> Result<()> {
         let path = self.folder.log_path();
         let log = OpenOptions::new().create(true).append(true).mode(0o600).open(&path);
         let log = log.with_context(|| format!("cannot write {}", path.display()))?;
         // A group of its own: Ctrl-C is for this program, which stops its nodes itself.
-        let mut command = Command::new(program);
+        let mut command = this_command().context("cannot find the executable file of this program")?;
         command.arg("node").arg(self.folder.node_path()).stdin(Stdio::null()).stdout(Stdio::null());
+        command.args(code.iter().flat_map(|class| ["--code", class]));
         command.envs(ALLOCATOR.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
         let child = command.stderr(log).process_group(0).spawn();
-        let child = child.with_context(|| format!("cannot start {}", program.display()))?;
+        let child = child.with_context(|| format!("cannot start {}", command.get_program().display()))?;
         let process = Process::of(child.id());
         (self.child, self.ended, self.started) = (Some(child), None, Instant::now());
         process.map_or(Ok(()), |process| self.folder.note_process(&process)).map_err(Into::into)

@@ -79,7 +79,7 @@ impl Up {
         }
         let poller = StatusPoller::of(&home, nodes.first());
         let start = SystemTime::now();
-        let fleet = Fleet::start(folders)?;
+        let fleet = Fleet::start(folders, plan.code())?;
         let services = plan.file.service.keys().cloned().collect::<Vec<_>>().join(" + ");
         let head = format!(
             "{}: {} nodes of {}, epoch {}, in {}",
@@ -261,7 +261,7 @@ fn last_words(folder: &NodeFolder) -> String {
 pub(super) fn home_of(file: Option<&Path>, dir: Option<&Path>, registry: &Registry) -> Result<Home> {
     match (dir, file) {
         (Some(dir), _) => Ok(Home::at(dir)),
-        (None, Some(file)) => Ok(Home::at(usual_home(&ClusterPlan::load(file, &[], registry)?.name))),
+        (None, Some(file)) => Ok(Home::at(usual_home(&ClusterPlan::name_in(file, registry)?))),
         (None, None) => bail!("name the file of the cluster, or its folder with --dir"),
     }
 }

@@ -9,13 +9,20 @@ use seedbed_contract::settings::read;
 use seedbed_contract::{CommandId, Duration, FaultKind, Time};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::fault::Timed;
+use serde::{Deserialize, Serialize};
 
 use super::line::{self, Line};
+use super::novelty::Coverage;
+use super::remote::{SentCase, faults_as_json};
 use super::variants::Invented;
 use crate::format::Document;
 use crate::run::driver::Encoding;
+use crate::run::transcript::Extent;
 use crate::run::trial::{Branches, Examined, Listener, Trial};
-use crate::run::{ARBITRARY, COPIES_DIFFER, Experiment, Point, Ready, Registry, RunGuarantee, examine};
+use crate::run::workers::{AuditedRun, Workers};
+use crate::run::{
+    ARBITRARY, COPIES_DIFFER, Experiment, Point, Ready, Registry, RunGuarantee, examine, examine_first_part,
+};
 use crate::scenario::{CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
 
 /// One point of a scenario, with all that it takes to vary it.
@@ -23,6 +30,7 @@ use crate::scenario::{CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
 pub struct Target<'a> {
     pub(super) registry: &'a Registry,
     pub(super) files: Loaded,
+    /// The scenario beside which its files are. For the copy in a folder of results, this is the original.
     pub(super) path: PathBuf,
     pub(super) case: Case,
     /// The checks that the file expects to be violated at this point.
@@ -50,6 +58,17 @@ pub struct Case {
     pub(super) heal: Duration,
     /// The settings that the hunt has invented.
     pub(super) invented: Vec<Invented>,
+    /// The processes that do its runs, if its protocol is a guest.
+    pub(super) workers: Option<Arc<Workers>>,
+}
+
+/// How a run of a case differs from the usual one.
+#[derive(Clone, Copy, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) enum Variation {
+    None,
+    /// The digest covers the contents of messages.
+    Audit,
+    WithoutFaultsOfFile,
 }
 
 impl fmt::Debug for Case {
@@ -59,7 +78,7 @@ impl fmt::Debug for Case {
 }
 
 /// A violated check.
-#[derive(Clone, Debug, Eq, PartialEq)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Failure {
     /// Its name.
     pub check: String,
@@ -92,18 +111,22 @@ impl fmt::Display for Failure {
     }
 }
 
+#[derive(Deserialize, Serialize)]
 pub(crate) struct Ran<L> {
     pub(crate) failures: Vec<Failure>,
     /// `None` after a step that hangs.
     pub(crate) listener: Option<L>,
+    #[serde(with = "faults_as_json")]
     pub(super) faults: Vec<Timed>,
     /// The search for a linearization has given up.
     pub(super) is_undecided: bool,
     /// In events.
     pub(super) cost: u64,
-    digest: Option<u64>,
+    pub(super) digest: Option<u64>,
 }
 
+const GUEST_COPIES_DIFFER: &str = "a node behaves differently when it gets the same inputs again, so this command would give wrong \
+    answers. Keep all state in the attributes of `self`, and draw random numbers from `cx` or from the module `random`";
 const EXPLORED_NODES_MAX: u32 = 32;
 /// `explore` first tries the copies of nodes in a simulated run of at most this length.
 const COPIED_RUN_MAX: Duration = Duration::from_secs(10);
@@ -121,6 +144,7 @@ impl<'a> Target<'a> {
         let case = Case {
             lines: line::of(&scenario),
             invented: Vec::new(),
+            workers: experiment.workers_of(point).cloned(),
             duration: scenario.run.duration,
             heal: scenario.run.heal,
             scenario,
@@ -148,7 +172,7 @@ impl<'a> Target<'a> {
         let target = Self {
             registry,
             files: Loaded(experiment.files.clone()),
-            path: experiment.path.clone(),
+            path: experiment.copy_of.as_ref().unwrap_or(&experiment.path).clone(),
             case,
             planted,
         };
@@ -256,6 +280,7 @@ impl Case {
             ready: self.ready.clone(),
             lines,
             invented: self.invented.clone(),
+            workers: self.workers.clone(),
             ..*self
         }
     }
@@ -281,8 +306,34 @@ impl Case {
         self.with([&[Line::draw(Duration::ZERO, seed, self.has_seeded_nodes())], &self.lines[..]].concat())
     }
 
-    pub(crate) fn run(&self) -> Ran<()> {
-        self.listen(None, Encoding::AsConfigured)
+    pub(crate) fn run(&self) -> Ran<impl Sized + use<>> {
+        self.vary(Variation::None, None)
+    }
+
+    /// Runs it, in a worker if it has any. With a seed for that, it also notes the coverage.
+    pub(super) fn vary(&self, variation: Variation, coverage_seed: Option<u64>) -> Ran<Coverage> {
+        self.judge_in_worker(variation, coverage_seed).unwrap_or_else(|| {
+            let trial = Trial {
+                is_audit: variation == Variation::Audit,
+                has_faults_of_file: variation != Variation::WithoutFaultsOfFile,
+                ..self.trial(Encoding::AsConfigured)
+            };
+            self.judge(trial, coverage_seed.map(|seed| Coverage::new(self.scenario.cluster.nodes, seed)))
+        })
+    }
+
+    /// Runs it in this process. Returns its digest with the contents of messages, and the listener.
+    pub(crate) fn audit<L: Listener + Send + 'static>(
+        &self,
+        extent: Extent,
+        listener: Option<L>,
+    ) -> (Option<u64>, Option<L>) {
+        let trial = Trial { is_audit: true, ..self.trial(Encoding::AsConfigured) };
+        let (examined, listener) = match extent {
+            Extent::FirstPart => examine_first_part(&self.ready, trial, listener),
+            Extent::Whole => examine(&self.ready, trial, listener),
+        };
+        (examined.outcome.digest, listener)
     }
 
     fn trial(&self, encoding: Encoding) -> Trial {
@@ -304,6 +355,9 @@ impl Case {
 
     /// For each crash, whether a check may be violated if the run heals `length` after it.
     pub(super) fn branches(&self, crashes: &[CrashSpec], length: Duration) -> Vec<bool> {
+        if let Some(failed) = self.branch_in_worker(crashes, length) {
+            return failed;
+        }
         let branches = Branches::Crashes { crashes: crashes.to_vec(), length };
         let trial = Trial { branches, ..self.trial(Encoding::AsConfigured) };
         let (examined, _) = examine::<()>(&self.ready, trial, None);
@@ -314,18 +368,27 @@ impl Case {
     }
 
     /// Runs it without any fault, also without those of its file.
-    pub(super) fn run_without_faults(&self) -> Ran<()> {
-        let calm = self.calm();
-        calm.judge(Trial { has_faults_of_file: false, ..calm.trial(Encoding::AsConfigured) }, None)
+    pub(super) fn run_without_faults(&self) -> Ran<Coverage> {
+        self.calm().vary(Variation::WithoutFaultsOfFile, None)
     }
 
     /// Runs it twice. Returns its failures if both runs are the same, down to the contents of their messages.
     pub(super) fn repeated(&self) -> Option<Vec<Failure>> {
-        let audit = || self.judge::<()>(Trial { is_audit: true, ..self.trial(Encoding::AsConfigured) }, None);
-        let first = audit();
+        if let Some([first, second]) = self.audit_in_workers() {
+            let repeats = first.failures.iter().any(Failure::hangs) || first.digest == second.digest;
+            return repeats.then_some(first.failures);
+        }
+        let first = self.vary(Variation::Audit, None);
         // A second step that hangs would keep another core busy.
-        let repeats = first.failures.iter().any(Failure::hangs) || first.digest == audit().digest;
+        let repeats = first.failures.iter().any(Failure::hangs)
+            || first.digest == self.vary(Variation::Audit, None).digest;
         repeats.then_some(first.failures)
+    }
+
+    /// What is known of a run that differs when it is repeated.
+    pub(super) fn why_unrepeatable(&self) -> String {
+        let difference = |workers: &Arc<Workers>| workers.difference(&AuditedRun::Case(SentCase::of(self)));
+        self.workers.as_ref().and_then(difference).unwrap_or_else(|| ARBITRARY.into())
     }
 
     /// Lets copies of the run go on to its end, from its start and from later times. Each must end like the run itself.
@@ -342,8 +405,9 @@ impl Case {
         match is_exhausted || copies.iter().all(|digest| Some(*digest) == outcome.digest) {
             true => Ok(()),
             false if self.repeated().is_none() => {
-                Err(format!("this run differs when it is repeated. {ARBITRARY}"))
+                Err(format!("this run differs when it is repeated. {}", self.why_unrepeatable()))
             }
+            false if self.workers.is_some() => Err(GUEST_COPIES_DIFFER.into()),
             false => Err(COPIES_DIFFER.into()),
         }
     }

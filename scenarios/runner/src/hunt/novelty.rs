@@ -1,11 +1,13 @@
 //! The coverage of a run: which notices and roles it shows, in which order and how often, and where a crash could do harm.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_sim::Digest;
 use seedbed_sim::network::names;
+use serde::{Deserialize, Serialize};
 
 use crate::run::trial::{Happening, Listener, Risk, RiskKind};
 
@@ -20,15 +22,15 @@ const NUMBER_MAX: u64 = 16;
 /// Only among so many nodes are those of one role counted.
 const PEERS_MAX: usize = 64;
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default, Deserialize, Serialize)]
 struct Node {
-    role: &'static str,
+    role: Cow<'static, str>,
     last: u64,
     has_restarted: bool,
 }
 
 /// When and where a feature first showed in a run.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(super) struct Sighting {
     /// A hash of a role or a kind of notice, with one part of its context.
     pub(super) feature: u16,
@@ -38,14 +40,15 @@ pub(super) struct Sighting {
 }
 
 /// A place in a step at which a crash may do harm. The fields are those of [`Risk`].
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(super) struct Danger {
     pub(super) kind: RiskKind,
     pub(super) step: u64,
     pub(super) effects: u32,
 }
 
-#[derive(Default)]
+/// A worker sends it to its parent after the run, so the fields that only a run under way needs stay behind.
+#[derive(Default, Deserialize, Serialize)]
 pub(super) struct Coverage {
     /// Each feature once, in the order in which they showed.
     pub(super) features: Vec<Sighting>,
@@ -56,11 +59,14 @@ pub(super) struct Coverage {
     /// Decides which risks are read and kept.
     seed: u64,
     /// A bit for each feature.
+    #[serde(skip)]
     seen: Vec<u64>,
     nodes: Vec<Node>,
+    #[serde(skip)]
     counts: BTreeMap<u64, u32>,
     notices: u32,
     last: u64,
+    #[serde(skip)]
     text: String,
 }
 
@@ -100,7 +106,7 @@ impl Coverage {
         let (own, count) = (&mut self.nodes[node.0 as usize], self.counts.entry(kind).or_default());
         *count += 1;
         let often = if *count < EXACT_COUNTS { *count } else { EXACT_COUNTS + count.ilog2() };
-        let own_past = mix(hash(own.role) ^ u64::from(own.has_restarted), own.last);
+        let own_past = mix(hash(&own.role) ^ u64::from(own.has_restarted), own.last);
         for (context, nth) in [own_past, self.last, often.into(), detail].into_iter().zip(0..) {
             let feature = mix(mix(kind, nth), context) as u16;
             let (word, bit) = (&mut self.seen[usize::from(feature) / 64], 1 << (feature % 64));
@@ -145,7 +151,7 @@ impl Listener for Coverage {
         let Some(own) = self.nodes.get_mut(node.0 as usize) else { return };
         match what {
             Happening::Role(role) => {
-                own.role = role;
+                own.role = role.into();
                 let peers = self.nodes.iter().take(PEERS_MAX).filter(|it| it.role == role).count();
                 self.note(now, node, hash(role), peers as u64);
             }
@@ -159,7 +165,7 @@ impl Listener for Coverage {
                     self.text.split(|c: char| !c.is_ascii_digit()).find_map(|part| part.parse::<u64>().ok());
                 self.note(now, node, hash(kind.unwrap_or_default()), number.unwrap_or(0).min(NUMBER_MAX));
             }
-            Happening::Down => (own.role, own.has_restarted) = ("", true),
+            Happening::Down => (own.role, own.has_restarted) = ("".into(), true),
             _ => {}
         }
     }

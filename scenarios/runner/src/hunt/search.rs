@@ -7,11 +7,11 @@ use rayon::prelude::*;
 use seedbed_contract::{Dice, Duration, Keys, Life, NodeId};
 
 use super::branch::branch;
+use super::case::Variation;
 use super::novelty::{Coverage, Sighting};
 use super::swarm::{self, EVEN, Odds, Role, spread};
 use super::vet::{hangs, note, repeat};
 use super::{Case, Finding, Target};
-use crate::run::driver::Encoding;
 use crate::run::trial::RiskKind;
 
 /// So many runs are drawn together, whatever the number of threads. The first rounds are small, so that their results guide the
@@ -173,8 +173,7 @@ impl Search {
         };
         let cases: Vec<(u64, Case)> = numbers.map(case_of).collect();
         let run = |(number, case): (u64, Case)| {
-            let coverage = self.is_guided.then(|| Coverage::new(case.scenario.cluster.nodes, number));
-            (case.listen(coverage, Encoding::AsConfigured), Arc::new(case))
+            (case.vary(Variation::None, self.is_guided.then_some(number)), Arc::new(case))
         };
         let round: Vec<_> = cases.into_par_iter().with_max_len(1).map(run).collect();
         for (ran, case) in round {

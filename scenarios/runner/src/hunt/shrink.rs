@@ -4,12 +4,11 @@
 //! small worlds without chance, with the kinds of faults that the reduced run needs. A shorter run that fails in another way may
 //! show another bug, so it never takes the place of the first one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use seedbed_contract::ready::LINEARIZABLE;
-use seedbed_contract::settings::Spanned;
 use seedbed_contract::{Dice, Duration, FaultKind, Keys, Life, NodeId};
 
 use super::line::kind_of;
@@ -18,7 +17,7 @@ use super::swarm::{EVEN, Odds};
 use super::variants::{FEW_NODES, resize};
 use super::{Case, Failure, Line, Search, Target};
 use crate::run::RunGuarantee;
-use crate::scenario::{Check, Expect};
+use crate::scenario::Check;
 
 /// Events for reducing one run, and for all searches with their reductions.
 const REDUCING: u64 = 6_000_000;
@@ -195,18 +194,7 @@ fn search<'a>(best: &mut Reducer<'a>, whole: &Case) -> Option<Reducer<'a>> {
 /// The case with no check but the violated one.
 fn alone(target: &Target<'_>, case: &Case, failure: &Failure) -> Option<Case> {
     let written = case.scenario.check.iter().find(|check| check.label() == failure.check).cloned();
-    let check = written.unwrap_or_else(|| Check {
-        name: None,
-        check: Some(Spanned::from(failure.check.clone())),
-        always: None,
-        eventually: None,
-        within: None,
-        from: Duration::ZERO,
-        metric: None,
-        protocol: Vec::new(),
-        only: BTreeMap::new(),
-        expect: Expect::Holds,
-    });
+    let check = written.unwrap_or_else(|| Check::of_promise(&failure.check));
     target.changed(case, |it| it.check = vec![check])
 }
 

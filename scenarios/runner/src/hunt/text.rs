@@ -5,6 +5,7 @@ use std::fmt::Write;
 use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 
 use super::{Case, Failure, Target, line};
+use crate::run::guests::GuestName;
 use crate::scenario::{HuntSpec, Scenario};
 
 impl Target<'_> {
@@ -23,7 +24,7 @@ impl Target<'_> {
         for change in self.changes(case) {
             let _ = writeln!(text, "# The hunt has changed {change}");
         }
-        let _ = writeln!(text, "protocol = {}", Value::Text(scenario.protocol.value.clone()));
+        let _ = writeln!(text, "protocol = {}", Value::Text(self.located(&scenario.protocol)));
         let mut blocks = String::new();
         let Some(Value::Table(root)) = scenario.write() else { return text };
         for (key, value) in root.entries().iter().map(|entry| (&entry.key, &entry.node.value)) {
@@ -55,6 +56,15 @@ impl Target<'_> {
                 Err(_) => text,
             }
         })
+    }
+
+    /// The name of a protocol that holds in any folder.
+    fn located(&self, protocol: &str) -> String {
+        let located = GuestName::parse(protocol).and_then(|GuestName { file, class }| {
+            let path = self.path.with_file_name("").join(file).canonicalize().ok()?;
+            Some(format!("{}:{class}", path.display()))
+        });
+        located.unwrap_or_else(|| protocol.into())
     }
 }
 

@@ -4,7 +4,7 @@ use seedbed_contract::Time;
 use seedbed_contract::ready::LINEARIZABLE;
 
 use super::{Case, Failure};
-use crate::run::{ARBITRARY, RunGuarantee};
+use crate::run::RunGuarantee;
 
 /// A kind of failure.
 #[derive(Clone, Debug)]
@@ -42,7 +42,7 @@ pub(super) fn note(findings: &mut Vec<Finding>, file: &Case, case: &Case, failur
 /// Adds a finding for the check `deterministic` if the run differs when it is repeated.
 pub(super) fn repeat(findings: &mut Vec<Finding>, case: &Case, run: u64) {
     if case.repeated().is_none() {
-        add(findings, Finding { case: case.clone(), failure: unrepeatable("this run"), run, count: 1 });
+        add(findings, Finding { case: case.clone(), failure: unrepeatable("this run", case), run, count: 1 });
     }
 }
 
@@ -58,11 +58,11 @@ fn add(findings: &mut Vec<Finding>, new: Finding) {
     }
 }
 
-fn unrepeatable(what: &str) -> Failure {
+fn unrepeatable(what: &str, case: &Case) -> Failure {
     Failure {
         check: RunGuarantee::Deterministic.name().into(),
         at: Time::ZERO,
-        message: format!("{what} differs when it is repeated. {ARBITRARY}"),
+        message: format!("{what} differs when it is repeated. {}", case.why_unrepeatable()),
         is_late: false,
         evidence: Vec::new(),
     }
@@ -75,7 +75,7 @@ fn vetted(file: &Case, case: &Case, failure: Failure) -> Option<(Case, Failure)>
     }
     let like = |failures: Vec<Failure>| failures.into_iter().find(|other| other.is_like(&failure));
     if case.repeated().and_then(like).is_none() {
-        return Some((case.clone(), unrepeatable(&format!("a run that violates {}", failure.check))));
+        return Some((case.clone(), unrepeatable(&format!("a run that violates {}", failure.check), case)));
     }
     // What the protocol cannot do in time even without faults, it has never promised for settings of the hunt's choice.
     let is_unfair = |case: &Case| {

@@ -23,8 +23,11 @@ enum Item<'a> {
 pub(super) struct Agenda<'a>(Vec<(Time, Item<'a>)>);
 
 pub(crate) fn command<P: Subject>(spec: &CommandSpec) -> Result<P::Command, Problem> {
-    serde_json::from_value((*spec.what.0).clone())
-        .map_err(|error| Problem::new(spec.what.span, format!("the protocol has no such command: {error}")))
+    serde_json::from_value((*spec.what.0).clone()).map_err(|error| unknown_command(spec, &error.to_string()))
+}
+
+pub(super) fn unknown_command(spec: &CommandSpec, why: &str) -> Problem {
+    Problem::new(spec.what.span, format!("the protocol has no such command: {why}"))
 }
 
 impl Plan {

@@ -2,8 +2,8 @@
 
 use seedbed_contract::{Duration, Findings, Subject, Time};
 
-use super::execute::Run;
 use super::panics::caught;
+use super::play::Run;
 use super::prepare::Plan;
 use crate::scenario::{CrashSpec, Rule};
 

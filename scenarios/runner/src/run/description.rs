@@ -53,6 +53,28 @@ pub trait Description<P: Subject>: Send + Sync {
     fn bears(&self, config: &P::Config) -> Vec<FaultKind> {
         P::bears(config)
     }
+    /// See [`Protocol::LIES`](seedbed_contract::Protocol::LIES).
+    fn lies(&self) -> &'static [&'static str] {
+        P::LIES
+    }
+    /// The [`conditions`](Self::conditions) that the protocol promises to keep after every event.
+    fn invariants(&self) -> Vec<Check> {
+        Vec::new()
+    }
+    /// Whether a `[[command]]` that has the right type is one of this protocol's.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    fn accepts(&self, command: &P::Command) -> Result<(), String> {
+        let _ = command;
+        Ok(())
+    }
+    /// Must call `run` once, on this thread. That is one simulated run, from the making of its world to its end. `seed` returns
+    /// the seed of its nodes.
+    fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
+        let _ = seed;
+        run();
+    }
 }
 
 /// The description of a protocol that has a type of its own.

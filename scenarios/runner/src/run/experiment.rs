@@ -10,12 +10,14 @@ use seedbed_reports as reports;
 use super::bounds::{self, Kept};
 use super::execute::{RuleViolation, RunOutcome};
 use super::failure::{RunFailure, RunGuarantee};
+use super::guests::DebuggerStop;
 use super::metrics::Column;
 use super::monitor::FirstPart;
 use super::no_effect::{Part, Reason, Unused};
 use super::plan::{Engine, Experiment, Point};
 use super::runs::{FinishedRun, Runs, Shard};
 use super::timeline::Timeline;
+use super::workers::{AuditedRun, Order, Workers};
 use super::{supervise, tables};
 use crate::scenario::{ChartSpec, Expect, Kind, Rule};
 
@@ -70,7 +72,49 @@ pub fn run_some(
     progress: &(dyn Fn(usize) + Sync),
     keep: &(dyn Fn(&FinishedRun) + Sync),
 ) -> Vec<FinishedRun> {
-    run_each(experiment, jobs, (progress, keep), &|point, seed| simulate(experiment, point, seed))
+    run_each(jobs, (progress, keep), &|job| {
+        let point = &experiment.points[job.point];
+        match experiment.workers_of(point) {
+            Some(workers) => run_in_worker(experiment, workers, job),
+            None => finish(experiment, job, simulate(experiment, job)),
+        }
+    })
+}
+
+/// Whether this is the first run of its protocol, which is repeated to see whether it comes out the same.
+fn is_repeated(experiment: &Experiment, job: Job) -> bool {
+    let protocol = &experiment.points[job.point].scenario.protocol;
+    let first = || experiment.points.iter().position(|first| first.scenario.protocol == *protocol);
+    job.seed == experiment.seeds.start && first() == Some(job.point)
+}
+
+/// Does the run of a guest. Its repeat is in another process, where objects have other addresses.
+fn run_in_worker(experiment: &Experiment, workers: &Workers, job: Job) -> FinishedRun {
+    let Job { point, seed } = job;
+    let run = |difference| {
+        let order = Order::Run { point, seed, seeds: experiment.seeds.clone(), difference };
+        workers.ask::<FinishedRun>(&order).unwrap_or_else(|message| {
+            let failure = Some(RunFailure { owed: RunGuarantee::NoPanic, at: None, message });
+            finish(experiment, job, RunOutcome { failure, ..RunOutcome::default() })
+        })
+    };
+    let finished = run(None);
+    if finished.failed.is_some() || !is_repeated(experiment, job) {
+        return finished;
+    }
+    workers
+        .difference(&AuditedRun::Point { point, seed })
+        .map_or(finished, |difference| run(Some(difference)))
+}
+
+/// The worker's part of [`run_in_worker`].
+pub(super) fn run_for_parent(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
+    let (mut outcome, _) = supervise::run(&experiment.points[job.point].ready, job.seed, FirstPart::Ignored);
+    if let Some(difference) = difference {
+        let message = format!("this run differs when another process repeats it. {difference}");
+        outcome.failure = Some(RunFailure { owed: RunGuarantee::Deterministic, at: None, message });
+    }
+    finish(experiment, job, outcome)
 }
 
 fn results(experiment: &Experiment, runs: Vec<FinishedRun>) -> Results {
@@ -80,15 +124,11 @@ fn results(experiment: &Experiment, runs: Vec<FinishedRun>) -> Results {
     all.results(experiment)
 }
 
-/// Runs one point with one seed. The first run of each protocol is begun a second time, to see whether it
-/// comes out the same.
-fn simulate(experiment: &Experiment, point: &Point, seed: u64) -> RunOutcome {
+/// Runs one point with one seed, in this process.
+fn simulate(experiment: &Experiment, job: Job) -> RunOutcome {
+    let (point, seed) = (&experiment.points[job.point], job.seed);
     let protocol = &point.scenario.protocol.value;
-    let is_first = || {
-        let first = experiment.points.iter().find(|first| first.scenario.protocol.value == *protocol);
-        first.is_some_and(|first| std::ptr::eq(first, point))
-    };
-    if seed != experiment.seeds.start || !is_first() {
+    if !is_repeated(experiment, job) {
         return supervise::run(&point.ready, seed, FirstPart::Ignored).0;
     }
     let (mut outcome, digest) = supervise::run(&point.ready, seed, FirstPart::Told);
@@ -128,7 +168,9 @@ pub fn run_some_real(
     progress: &(dyn Fn(usize) + Sync),
     keep: &(dyn Fn(&FinishedRun) + Sync),
 ) -> Vec<FinishedRun> {
-    run_each(experiment, jobs, (progress, keep), &|point, seed| point.ready.run_real(seed, scratch))
+    run_each(jobs, (progress, keep), &|job| {
+        finish(experiment, job, experiment.points[job.point].ready.run_real(job.seed, scratch))
+    })
 }
 
 /// Is told how many runs are done.
@@ -137,16 +179,15 @@ type Progress<'a> = &'a (dyn Fn(usize) + Sync);
 type Keep<'a> = &'a (dyn Fn(&FinishedRun) + Sync);
 
 fn run_each(
-    experiment: &Experiment,
     jobs: &[Job],
     (progress, keep): (Progress<'_>, Keep<'_>),
-    run: &(dyn Fn(&Point, u64) -> RunOutcome + Sync),
+    run: &(dyn Fn(Job) -> FinishedRun + Sync),
 ) -> Vec<FinishedRun> {
     let done = AtomicUsize::new(0);
     jobs.par_iter()
         .with_max_len(1)
         .map(|&job| {
-            let run = run_one(experiment, job, run);
+            let run = run(job);
             keep(&run);
             progress(done.fetch_add(1, Ordering::Relaxed) + 1);
             run
@@ -154,9 +195,9 @@ fn run_each(
         .collect()
 }
 
-fn run_one(experiment: &Experiment, job: Job, run: &dyn Fn(&Point, u64) -> RunOutcome) -> FinishedRun {
+/// Judges a run, and makes its rows.
+fn finish(experiment: &Experiment, job: Job, mut outcome: RunOutcome) -> FinishedRun {
     let point = &experiment.points[job.point];
-    let mut outcome = run(point, job.seed);
     note_undefined_bounds(experiment, point, &mut outcome);
     let (broken, held) = judge(experiment, point, &outcome);
     row(experiment, job, outcome, broken, held)
@@ -218,6 +259,20 @@ impl Experiment {
         reports::draw(&tables, &tables::gantt(self)).map(Some)
     }
 
+    /// The first violation of a run, as a debugger needs it.
+    #[must_use]
+    pub fn first_violation(&self, point: &Point, outcome: &RunOutcome) -> Option<DebuggerStop> {
+        let rules = point.ready.rules();
+        let of_rule = |RuleViolation { rule, at, message }| match &rules[rule] {
+            Rule::Promise(name) | Rule::Always(name, _) => DebuggerStop { check: name.clone(), at, message },
+            late => DebuggerStop { check: late.to_string(), at: None, message },
+        };
+        let of_failure =
+            |RunFailure { owed, at, message }| DebuggerStop { check: owed.name().into(), at, message };
+        let broken = judge(self, point, outcome).0.into_iter().map(of_rule);
+        broken.chain(outcome.failure.clone().map(of_failure)).min_by_key(|stop| stop.at.unwrap_or(Time::MAX))
+    }
+
     /// Judges one run of one of its points.
     #[must_use]
     pub fn judge(&self, point: &Point, outcome: &RunOutcome) -> Judgement {
@@ -269,7 +324,7 @@ impl fmt::Display for Judgement {
             }
             for broken in seen {
                 let at = broken.at.map_or_else(String::new, |at| format!("{at}: "));
-                writeln!(f, "    {at}{}", broken.message)?;
+                writeln!(f, "    {at}{}", broken.message.replace('\n', "\n    "))?;
             }
         }
         Ok(())

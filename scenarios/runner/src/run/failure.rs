@@ -14,6 +14,16 @@ pub struct RunFailure {
     pub message: String,
 }
 
+impl RunFailure {
+    /// The failure for the words of a panic.
+    pub(super) fn of_panic(at: Option<Time>, words: String) -> Self {
+        match words.strip_prefix(super::panics::INTERRUPTED) {
+            Some(message) => Self { owed: RunGuarantee::NoHang, at, message: message.into() },
+            None => Self { owed: RunGuarantee::NoPanic, at, message: words },
+        }
+    }
+}
+
 /// What every run owes, whatever its scenario asks.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub enum RunGuarantee {

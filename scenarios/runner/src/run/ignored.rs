@@ -130,10 +130,10 @@ impl Keys<'_> {
 
     fn parameters(&mut self, registry: &Registry) {
         let Some(params) = self.scenario.params.as_ref().and_then(Node::table) else { return };
-        let protocol = self.scenario.protocol.as_str();
+        let protocol = super::guests::table_name(&self.scenario.protocol);
         for entry in params.entries() {
             let key = format!("params.{}", entry.key);
-            let Some(table) = entry.node.table().filter(|_| registry.find(&entry.key).is_some()) else {
+            let Some(table) = entry.node.table().filter(|_| registry.is_table_name(&entry.key)) else {
                 let own = format!("params.{protocol}.{}", entry.key);
                 // `--set` of a shared parameter sets the protocol's own one, too.
                 let is_hidden =

@@ -4,12 +4,14 @@
 //! seconds.nanoseconds  node  event     peer  detail
 //! ```
 
+use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::io::Write;
 
-use seedbed_contract::{CommandId, Life, NodeId, Subject, Time};
+use seedbed_contract::{CommandId, EffectOf, InputOf, Life, NodeId, Subject, Time};
 use seedbed_sim::fault::Action;
-use seedbed_sim::{Down, Drop, Watch, World};
+use seedbed_sim::{Down, Watch, World};
 
 /// Where lines go. The first error is kept, and nothing is written after it.
 pub struct EventLog {
@@ -53,16 +55,45 @@ impl EventLog {
     }
 }
 
+thread_local! {
+    /// What guests have printed and the log does not have yet. `None` unless this thread writes a log.
+    static PRINTED: RefCell<Option<String>> = const { RefCell::new(None) };
+}
+
+/// Adds what a guest prints to the log of the run on this thread. Returns false if there is none.
+pub fn print_to_log(text: &str) -> bool {
+    PRINTED.with_borrow_mut(|printed| printed.as_mut().map(|printed| printed.push_str(text)).is_some())
+}
+
 /// Writes the events of a run to a log.
 pub(super) struct Logger<'a> {
     log: &'a mut EventLog,
     text: String,
+    /// The time and the node of the last step.
+    last_step: (Time, Option<NodeId>),
+}
+
+/// A step that panics has printed what matters most.
+impl Drop for Logger<'_> {
+    fn drop(&mut self) {
+        self.write_printed();
+        PRINTED.set(None);
+    }
 }
 
 impl<'a> Logger<'a> {
     pub(super) fn new(log: &'a mut EventLog) -> Self {
         log.line(&format!("{:>20} {:>8} {:<9} {:>8} detail\n", "time", "node", "event", "peer"));
-        Self { log, text: String::new() }
+        PRINTED.set(Some(String::new()));
+        Self { log, text: String::new(), last_step: (Time::ZERO, None) }
+    }
+
+    fn write_printed(&mut self) {
+        let printed = PRINTED.with_borrow_mut(|printed| printed.as_mut().map(std::mem::take));
+        let (now, node) = self.last_step;
+        for line in printed.unwrap_or_default().lines() {
+            self.write(now, node, "print", None, format_args!("{}", line.replace(char::is_control, " ")));
+        }
     }
 
     fn write(
@@ -90,6 +121,15 @@ impl<'a> Logger<'a> {
 }
 
 impl<P: Subject> Watch<P> for Logger<'_> {
+    fn step(&mut self, world: &World<P>, node: NodeId, _: &InputOf<P>) {
+        // Between steps, only a probe can print.
+        self.last_step.1 = None;
+        self.write_printed();
+        self.last_step = (world.now(), Some(node));
+    }
+    fn stepped(&mut self, _: &World<P>, _: NodeId, _: &VecDeque<EffectOf<P>>) {
+        self.write_printed();
+    }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
         let (step, nth) = (ordinal >> 24, ordinal & 0xff_ffff);
         self.write(world.now(), Some(from), "send", Some(to), format_args!("{message:?} #{step}.{nth}"));
@@ -97,7 +137,7 @@ impl<P: Subject> Watch<P> for Logger<'_> {
     fn delivered(&mut self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {
         self.write(world.now(), Some(to), "receive", Some(from), format_args!("{message:?}"));
     }
-    fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: Drop) {
+    fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: seedbed_sim::Drop) {
         self.write(world.now(), Some(to), "drop", Some(from), format_args!("{why:?}"));
     }
     fn timer(&mut self, world: &World<P>, node: NodeId, timer: &P::Timer) {

@@ -84,6 +84,11 @@ impl Monitor {
         self.first_part == FirstPart::Alone
     }
 
+    /// Whether the run was to end after its first part, and has come so far.
+    pub(super) fn has_ended_after_first_part(&self) -> bool {
+        self.first_part == FirstPart::Alone && self.digest().is_some()
+    }
+
     /// The digest after the first part, if the run went so far.
     pub(super) fn digest(&self) -> Option<u64> {
         self.digest.get().copied()

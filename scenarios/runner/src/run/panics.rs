@@ -8,6 +8,8 @@ use std::sync::{Mutex, Once, PoisonError};
 
 /// What a panic says to end a run on purpose.
 pub(super) const ON_PURPOSE: &str = "the run is to end here";
+/// Begins the words for [`resume`] if somebody has ended a step that would not return. The run then violates `no-hang`.
+pub const INTERRUPTED: &str = "\0interrupted";
 /// The functions of these crates are not the user's code. The built-in protocols are, for those who work on them.
 const FRAMEWORK: [&str; 9] = [
     "seedbed_contract::",

@@ -1,6 +1,6 @@
 //! From a file to an experiment: its points, each checked and ready, and its seeds.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -12,12 +12,14 @@ use seedbed_sim::distribution::Files;
 
 use super::copy::{self, Asked, Remembered};
 use super::execute::Ready;
+use super::guests::GuestName;
 use super::ignored::Ignored;
 use super::metrics::{self, Column, Measured};
 use super::references::{self, Labels};
 use super::registry::{Entry, Registry};
 use super::sets::{Assigned, Set};
 use super::source::{STANDARD_INPUT, Source};
+use super::workers::{SentExperiment, Workers};
 use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
 use crate::scenario::{Expect, RunSpec, SEEDS_MAX, Scenario};
 
@@ -104,6 +106,8 @@ pub struct Experiment {
     /// The file of which the scenario is a copy, as the command named it then.
     pub copy_of: Option<PathBuf>,
     warnings: Vec<String>,
+    /// The processes for the runs of its guests, if it has any.
+    pub(super) workers: Option<Arc<Workers>>,
 }
 
 /// One point of the sweep.
@@ -166,7 +170,7 @@ impl Experiment {
     /// All that is wrong, with the places.
     pub fn read(source: &Source, registry: &Registry, request: Request) -> Result<Self, Report> {
         let document = source.document(registry.library())?;
-        let text = copy::original(&document.text()).into();
+        let text: Arc<str> = copy::original(&document.text()).into();
         let mut document = document.with_aliases(aliases(registry));
         let asked = part::<Asked>(&document, copy::KEY)?;
         document.remove(copy::KEY);
@@ -180,6 +184,19 @@ impl Experiment {
         let (mut labels, mut measured) = (Labels::new(), Vec::new());
         let written = part::<Vec<Axis>>(&document, "sweep")?.unwrap_or_default();
         note_labels(&mut labels, &written);
+        let mut guests = BTreeSet::new();
+        let mut load_guest = |name: &Spanned<String>| match GuestName::parse(name) {
+            Some(guest) if !guests.contains(name.as_str()) => {
+                registry.load_guest_from(name, guest, &source.files.folder, &files)?;
+                guests.insert(name.value.clone());
+                Ok::<(), Problem>(())
+            }
+            _ => Ok(()),
+        };
+        for node in written.iter().flat_map(|axis| axis.values_of("protocol")) {
+            // Charts may name the metrics of a guest that `--set` leaves out. If it does run, its point tells what is wrong.
+            let _ = node.text().map(|name| load_guest(&name.to_owned().into()));
+        }
         note_columns(&mut measured, &document, &written, registry);
         let assigned = Assigned::new(&mut document, &request.sets, request.is_quick)?;
         let mut ignored = Ignored::new(&assigned, request.sets.len(), request.is_quick);
@@ -193,6 +210,7 @@ impl Experiment {
         let mut at = |point: &format::Point| {
             let document = assigned.at(&document, point)?;
             let scenario = document.read::<Scenario>()?;
+            load_guest(&scenario.protocol).map_err(|problem| document.report(problem.into()))?;
             if request.engine == Engine::Real {
                 super::refuse::refuse(&scenario, document.root(), registry)
                     .map_err(|problems| document.report(problems))?;
@@ -222,7 +240,37 @@ impl Experiment {
         let path = request.file.clone().unwrap_or_else(|| source.path.clone());
         let files = files.into_read();
         let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
-        Ok(Self { path, text, request, plain_sets, axes, points, seeds, columns, files, copy_of, warnings })
+        let workers = registry.loader().filter(|_| !guests.is_empty()).map(|loader| {
+            let sent = SentExperiment {
+                text: text.to_string(),
+                path: path.clone().into(),
+                folder: source.files.folder.clone().into(),
+                files: files.clone(),
+                sets: request.sets.clone(),
+                is_quick: request.is_quick,
+                program: request.program.clone(),
+            };
+            Arc::new(Workers::new(loader.clone(), sent))
+        });
+        Ok(Self {
+            path,
+            text,
+            request,
+            plain_sets,
+            axes,
+            points,
+            seeds,
+            columns,
+            files,
+            copy_of,
+            warnings,
+            workers,
+        })
+    }
+
+    /// The processes that do the simulated runs of a point. `None` if this process does them.
+    pub(crate) fn workers_of(&self, point: &Point) -> Option<&Arc<Workers>> {
+        self.workers.as_ref().filter(|_| GuestName::parse(&point.scenario.protocol).is_some())
     }
 
     /// One sentence for each key that every point ignores. The tables of its runs have these warnings, and further ones.
@@ -378,12 +426,18 @@ fn make(
     let protocol = &scenario.protocol;
     let Some(entry) = registry.find(protocol) else {
         let unknown = Problem::unknown(protocol.span, "protocol", protocol, registry.names());
+        if protocol.ends_with(".py") {
+            return Err(unknown
+                .expected(format!("a file with a class, such as `{}:Gossip`", protocol.value))
+                .into());
+        }
         return Err(crate::library::with_advice(unknown, registry.library().elsewhere()).into());
     };
     let params = registry.params(protocol, scenario.params.as_ref());
     for own in scenario.class.iter_mut().filter_map(|class| class.params.as_mut()) {
         *own = registry.params(protocol, Some(own));
     }
+    super::invariants::add_to(&mut scenario, entry);
     let ready = entry.prepare(&scenario, &params, files)?.into();
     add_columns(columns, metrics::columns(entry, Measured::of(&scenario)));
     let (labels, arguments) = (point.labels.clone(), point.arguments.clone());

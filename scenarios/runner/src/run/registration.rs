@@ -12,6 +12,7 @@ use seedbed_sim::{Classes, CpuModel};
 use super::description::Description;
 use super::driver::Driver;
 use super::execute::{NO_REAL_ENGINE, PreparedRun, Ready};
+use super::guests::GuestName;
 use super::prepare::prepare;
 use super::recorder;
 use super::registry::Entry;
@@ -41,7 +42,10 @@ impl<P: Subject> Registration<P> {
             .map_err(|message| Problem::new(params.span, message))?;
         loads.iter_mut().for_each(|load| P::fit(load, &config));
         let mut plan = prepare(scenario, self, files)?;
-        scenario.script.command.iter().try_for_each(|spec| super::agenda::command::<P>(spec).map(drop))?;
+        for spec in &scenario.script.command {
+            let accepted = self.description.accepts(&super::agenda::command::<P>(spec)?);
+            accepted.map_err(|why| super::agenda::unknown_command(spec, &why))?;
+        }
         let has_commands = !scenario.script.command.is_empty() || scenario.past.is_some();
         // Without `[[check]]`, a scenario gets all checks of its protocol, also if it has no clients.
         let is_asked = plan.is_recorded(&self.checks()) && !scenario.check.is_empty();
@@ -121,7 +125,10 @@ impl<P: Subject> Entry for Registration<P> {
         self.description.roles()
     }
     fn lies(&self) -> &'static [&'static str] {
-        P::LIES
+        self.description.lies()
+    }
+    fn invariants(&self) -> Vec<Check> {
+        self.description.invariants()
     }
     fn message_kinds(&self) -> &'static [&'static str] {
         seedbed_sim::network::kinds::<P::Message>()
@@ -174,7 +181,10 @@ fn unnamed(scenario: &Scenario) -> Problem {
     }
     let message =
         format!("`{}` does not name the operations that these commands are", scenario.protocol.value);
-    Problem::new(span, message).help("the protocol names them in `Subject::operation`")
+    Problem::new(span, message).help(match GuestName::parse(&scenario.protocol) {
+        Some(_) => "a command is an operation if its `type` is `read`, `write`, `cas` or `append`",
+        None => "the protocol names them in `Subject::operation`",
+    })
 }
 
 /// The commands of a workload, with the files that they name.

@@ -2,16 +2,19 @@
 
 use std::any::Any;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use seedbed_contract::settings::{Node, Problems, Shape, Table, Value};
+use seedbed_contract::settings::{Node, Problem, Problems, Shape, Spanned, Table, Value};
 use seedbed_contract::{Check, Metric, Subject};
 use seedbed_sim::distribution::Files;
 
 use super::description::{Description, OfType};
 use super::driver::Driver;
 use super::execute::Ready;
+use super::guests::{GuestName, Loader, NEEDS_WHEEL, table_name};
 use super::registration::Registration;
+use super::source::Beside;
 use crate::library::Library;
 use crate::scenario::Scenario;
 
@@ -20,6 +23,9 @@ use crate::scenario::Scenario;
 pub struct Registry {
     entries: BTreeMap<&'static str, Box<dyn Entry>>,
     library: Library,
+    loader: Option<Arc<dyn Loader>>,
+    /// The guests that files have named so far. They stay in memory for as long as the program runs.
+    guests: Mutex<BTreeMap<&'static str, &'static dyn Entry>>,
 }
 
 impl std::fmt::Debug for Registry {
@@ -59,26 +65,82 @@ impl Registry {
         Self { library, ..self }
     }
 
+    /// Lets files name the code of [guests](super::guests).
+    #[must_use]
+    pub fn with_loader(self, loader: Arc<dyn Loader>) -> Self {
+        Self { loader: Some(loader), ..self }
+    }
+
+    /// What loads guests, if the program can.
+    #[must_use]
+    pub const fn loader(&self) -> Option<&Arc<dyn Loader>> {
+        self.loader.as_ref()
+    }
+
+    /// Loads a guest whose file is in `folder`, or has an absolute path. From now on, `name` means it.
+    ///
+    /// # Errors
+    /// What is wrong with its code, at the place of the name.
+    pub fn load_guest(
+        &self,
+        name: &Spanned<String>,
+        guest: GuestName<'_>,
+        folder: &Path,
+    ) -> Result<(), Problem> {
+        self.load_guest_from(name, guest, folder, &Beside::new(folder, false))
+    }
+
+    pub(super) fn load_guest_from(
+        &self,
+        name: &Spanned<String>,
+        guest: GuestName<'_>,
+        folder: &Path,
+        files: &dyn Files,
+    ) -> Result<(), Problem> {
+        let Some(loader) = &self.loader else {
+            return Err(Problem::new(name.span, "this program has no Python interpreter").help(NEEDS_WHEEL));
+        };
+        let key: &'static str = name.value.clone().leak();
+        let mut loaded =
+            loader.load(key, guest, folder, files).map_err(|text| match text.split_once('\n') {
+                Some((message, details)) => Problem::new(name.span, message).help(details),
+                None => Problem::new(name.span, text),
+            })?;
+        let entry = loaded.entries.remove(key).expect("a loader registers the guest under its name");
+        self.guests().insert(key, Box::leak(entry));
+        Ok(())
+    }
+
+    fn guests(&self) -> MutexGuard<'_, BTreeMap<&'static str, &'static dyn Entry>> {
+        self.guests.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The scenarios and clusters that commands know by name.
     #[must_use]
     pub const fn library(&self) -> &Library {
         &self.library
     }
 
-    /// All names, in alphabetical order.
+    /// All names, in alphabetical order. Those of loaded guests come last.
     pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
-        self.entries.keys().copied()
+        let guests: Vec<&'static str> = self.guests().keys().copied().collect();
+        self.entries.keys().copied().chain(guests)
     }
 
     /// All protocols with their names.
     pub fn entries(&self) -> impl Iterator<Item = (&'static str, &dyn Entry)> {
-        self.entries.iter().map(|(name, entry)| (*name, &**entry))
+        self.names().filter_map(|name| Some((name, self.find(name)?)))
     }
 
     /// The protocol of this name.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<&dyn Entry> {
-        self.entries.get(name).map(|entry| &**entry)
+        self.entries.get(name).map(|entry| &**entry).or_else(|| self.guests().get(name).copied())
+    }
+
+    /// Whether a key of `[params]` is the name of some protocol's own table.
+    pub(super) fn is_table_name(&self, key: &str) -> bool {
+        self.names().any(|name| table_name(name) == key)
     }
 
     /// The part of `[params]` that is for this protocol: its own table, laid over what is for all.
@@ -87,10 +149,10 @@ impl Registry {
         let Some(Node { span, value: Value::Table(table) }) = params else {
             return params.cloned().unwrap_or_else(|| Node::unwritten(Value::Table(Table::default())));
         };
-        let own = table.find(name).and_then(Node::table);
+        let own = table.find(table_name(name)).and_then(Node::table);
         // A key of a protocol's name that holds no table is wrong, and is found to be so when it is read.
         let all = table.entries().iter();
-        let shared = all.filter(|entry| self.find(&entry.key).is_none() || entry.node.table().is_none());
+        let shared = all.filter(|entry| !self.is_table_name(&entry.key) || entry.node.table().is_none());
         let mut merged = Table::default();
         for entry in shared.chain(own.into_iter().flat_map(Table::entries)) {
             merged.remove(&entry.key);
@@ -116,6 +178,10 @@ pub trait Entry: Any + Send + Sync {
     fn checks(&self) -> Vec<Check>;
     /// What can be asked to hold.
     fn conditions(&self) -> Vec<Check>;
+    /// Those conditions that it promises to keep after every event.
+    fn invariants(&self) -> Vec<Check> {
+        Vec::new()
+    }
     /// What it cannot keep.
     fn caveats(&self) -> &'static [&'static str];
     /// What its nodes can be.

@@ -99,7 +99,8 @@ impl Assigned {
 
     /// `params.raft.heartbeat` for `params.heartbeat`, if Raft runs and its table has that key from the file.
     fn hiding_key(&self, document: &Document, key: &str) -> Option<String> {
-        let (protocol, parameter) = (document.find("protocol")?.text()?, key.strip_prefix("params.")?);
+        let protocol = super::guests::table_name(document.find("protocol")?.text()?);
+        let parameter = key.strip_prefix("params.")?;
         let name = parameter.split('.').next()?;
         let hiding = document.find(&format!("params.{protocol}.{name}"))?;
         let is_argument = self.arguments.iter().any(|(_, node)| node.span.source == hiding.span.source);

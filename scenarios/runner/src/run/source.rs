@@ -53,6 +53,18 @@ impl Source {
         }
     }
 
+    /// A document whose files have been read, too.
+    pub(super) fn with_files(
+        document: Document,
+        path: &Path,
+        folder: &Path,
+        files: BTreeMap<String, String>,
+    ) -> Self {
+        let read = files.into_iter().map(|(name, text)| (name, Ok(text))).collect();
+        let files = Beside { read: RefCell::new(read), ..Beside::new(folder, false) };
+        Self { path: path.into(), document: Some(document), files }
+    }
+
     /// Lets the simulator run the copy of a scenario that the real engine has run.
     pub fn simulate(&mut self) {
         self.forget_asked("engine");
@@ -89,14 +101,14 @@ const FILE_MAX: u64 = 64 << 20;
 /// The files that a scenario names, each read once. Built-in files, such as `data/aws-one-way-ms.csv`, need not exist.
 #[derive(Debug)]
 pub(super) struct Beside {
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     /// Whether the scenario is built in: then no file of the user takes the place of a built-in one.
     is_built_in: bool,
     read: RefCell<BTreeMap<String, Result<String, String>>>,
 }
 
 impl Beside {
-    fn new(folder: &Path, is_built_in: bool) -> Self {
+    pub(super) fn new(folder: &Path, is_built_in: bool) -> Self {
         Self { folder: folder.into(), is_built_in, read: RefCell::default() }
     }
 

@@ -3,8 +3,9 @@
 
 use std::cell::Cell;
 use std::io::{self, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use seedbed_sim::fault::Timed;
@@ -30,6 +31,33 @@ type Job = Box<dyn FnOnce() + Send>;
 thread_local! {
     /// Carries out the runs of this thread, one after the other.
     static RUNNER: Cell<Option<Sender<Job>>> = const { Cell::new(None) };
+}
+
+static WAITS_FOR_DEBUGGER: AtomicBool = AtomicBool::new(false);
+static HAS_GIVEN_UP: AtomicBool = AtomicBool::new(false);
+static DESCRIBE_HANG: OnceLock<fn() -> Option<String>> = OnceLock::new();
+
+/// From now on, a step may take any time, because somebody looks at it in a debugger.
+pub fn wait_for_debugger() {
+    WAITS_FOR_DEBUGGER.store(true, Ordering::Relaxed);
+}
+
+/// `describe` says where a guest hangs, or returns `None` if none does. No repeat of the run could tell that, because the step
+/// that hangs keeps the interpreter.
+pub fn describe_hangs_with(describe: fn() -> Option<String>) {
+    let _ = DESCRIBE_HANG.set(describe);
+}
+
+/// Whether a thread of this process was left alone in its step.
+pub(super) fn has_given_up() -> bool {
+    HAS_GIVEN_UP.load(Ordering::Relaxed)
+}
+
+/// The end of a run that a guest does not let go on.
+fn hang_of_guest() -> Option<RunOutcome> {
+    let message = DESCRIBE_HANG.get()?()?;
+    let failure = Some(RunFailure { owed: RunGuarantee::NoHang, at: None, message });
+    Some(RunOutcome { failure, ..RunOutcome::default() })
 }
 
 fn runner() -> Sender<Job> {
@@ -58,10 +86,11 @@ fn apart<T: Send + 'static>(
             }
             Err(RecvTimeoutError::Disconnected) => panic!("the thread of a run has ended"),
             Err(RecvTimeoutError::Timeout) => {
-                let step = monitor.under_way();
+                let step = monitor.under_way().filter(|_| !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed));
                 still = if step.is_some() && step == last { still + 1 } else { 0 };
                 (looks, last) = (looks + 1, step);
                 if still >= LOOKS_MAX || looks >= looks_max {
+                    HAS_GIVEN_UP.store(true, Ordering::Relaxed);
                     return None;
                 }
             }
@@ -94,11 +123,31 @@ pub(super) fn audit(ready: &Arc<dyn Ready>, seed: u64) -> Option<u64> {
 pub(crate) fn examine<L: Listener + Send + 'static>(
     ready: &Arc<dyn Ready>,
     trial: Trial,
-    mut listener: Option<L>,
+    listener: Option<L>,
 ) -> (Examined, Option<L>) {
-    let monitor = Arc::new(Monitor::default());
-    let (ready, seen) = (Arc::clone(ready), Arc::clone(&monitor));
-    let ran = apart(&monitor, u32::MAX, move || {
+    examine_with(ready, trial, listener, &Arc::default())
+}
+
+/// The same for the first part of a trial.
+pub(crate) fn examine_first_part<L: Listener + Send + 'static>(
+    ready: &Arc<dyn Ready>,
+    trial: Trial,
+    listener: Option<L>,
+) -> (Examined, Option<L>) {
+    let monitor = Arc::new(Monitor::new(FirstPart::Alone, u64::MAX));
+    let (mut examined, listener) = examine_with(ready, trial, listener, &monitor);
+    examined.outcome.digest = monitor.digest().or(examined.outcome.digest);
+    (examined, listener)
+}
+
+fn examine_with<L: Listener + Send + 'static>(
+    ready: &Arc<dyn Ready>,
+    trial: Trial,
+    mut listener: Option<L>,
+    monitor: &Arc<Monitor>,
+) -> (Examined, Option<L>) {
+    let (ready, seen) = (Arc::clone(ready), Arc::clone(monitor));
+    let ran = apart(monitor, u32::MAX, move || {
         (ready.examine(&trial, listener.as_mut().map(|it| it as _), &seen), listener)
     });
     ran.unwrap_or_else(|| {
@@ -107,7 +156,7 @@ pub(crate) fn examine<L: Listener + Send + 'static>(
             at: None,
             message: "a step does not return".into(),
         });
-        (RunOutcome { failure, ..RunOutcome::default() }.into(), None)
+        (hang_of_guest().unwrap_or(RunOutcome { failure, ..RunOutcome::default() }).into(), None)
     })
 }
 
@@ -170,6 +219,9 @@ impl Write for Shared {
 /// What a run came to whose step does not return. The same run comes to the same step: it is repeated up to
 /// there, to tell the input.
 fn stuck(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, seen: &Monitor) -> RunOutcome {
+    if let Some(outcome) = hang_of_guest() {
+        return outcome;
+    }
     let step = seen.under_way().unwrap_or(u64::MAX);
     let monitor = Arc::new(Monitor::new(FirstPart::Ignored, step));
     let (there, told) = (Arc::clone(ready), Arc::clone(&monitor));

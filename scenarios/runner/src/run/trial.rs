@@ -9,6 +9,7 @@ use seedbed_contract::{
 };
 use seedbed_sim::fault::{Action, Generator, Selector};
 use seedbed_sim::{CrashPoint, Digest, Down, Drop, Watch, World};
+use serde::{Deserialize, Serialize};
 
 use super::RunOutcome;
 use super::execute::Encoding;
@@ -205,7 +206,7 @@ pub struct Risk<'a> {
 }
 
 /// What the next effect does.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) enum RiskKind {
     /// It is the first write of the step.
     FirstWrite,

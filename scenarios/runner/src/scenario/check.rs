@@ -62,6 +62,22 @@ pub enum Rule {
 }
 
 impl Check {
+    /// The check that `check = "NAME"` alone stands for.
+    pub(crate) fn of_promise(name: &str) -> Self {
+        Self {
+            name: None,
+            check: Some(name.to_owned().into()),
+            always: None,
+            eventually: None,
+            within: None,
+            from: Duration::ZERO,
+            metric: None,
+            protocol: Vec::new(),
+            only: BTreeMap::new(),
+            expect: Expect::Holds,
+        }
+    }
+
     fn consistent(&self) -> Result<(), (&'static str, String)> {
         let given: Vec<&'static str> = [
             ("check", self.check.is_some()),

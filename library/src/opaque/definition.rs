@@ -1,0 +1,115 @@
+//! What a kind of opaque node says of itself, before and after a scenario has set its parameters.
+
+use std::sync::Arc;
+
+use seedbed_contract::distribution::Files;
+use seedbed_contract::settings::{Node, Problems, Shape, Value};
+use seedbed_contract::{Check, Dice, Metric, Turn};
+
+use super::{Instance, Onlooker};
+use crate::library::{Command, Description};
+
+/// A kind of opaque node. The methods with a default are for guests.
+pub trait Definition: Send + Sync + 'static {
+    /// Its roles, its checks, and the faults that it claims to bear.
+    fn description(&self) -> Description;
+
+    /// What `[params]` may hold.
+    fn params(&self) -> Shape;
+
+    /// Reads `[params]`.
+    ///
+    /// # Errors
+    /// All that is wrong with them.
+    fn configure(&self, params: &Node) -> Result<Arc<dyn Configured>, Problems>;
+
+    /// A message in words. The first word is its kind. Guests also describe their notices and jobs with it.
+    fn describe_message(&self, bytes: &[u8]) -> String;
+
+    /// The same for a record.
+    fn describe_record(&self, bytes: &[u8]) -> String;
+
+    /// The language of a guest. All its programs encode their values in the same way.
+    fn language(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// What its nodes and its [`Onlooker`] measure.
+    fn metrics(&self) -> Vec<Metric> {
+        Vec::new()
+    }
+
+    /// The conditions that its [`Onlooker`] judges.
+    fn conditions(&self) -> Vec<Check> {
+        Vec::new()
+    }
+
+    /// Those of them that it promises to keep after every event.
+    fn invariants(&self) -> Vec<Check> {
+        Vec::new()
+    }
+
+    /// The lies that [`Instance::lie`] tells.
+    fn lies(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// What `[workload.command]` may hold, if it has commands of its own.
+    fn load(&self) -> Option<Shape> {
+        None
+    }
+
+    /// Reads `[workload.command]`. `None` stands for the reads and writes that libraries get.
+    fn read_load(&self, command: Option<&Node>) -> Option<Result<Arc<dyn Commands>, Problems>> {
+        let _ = command;
+        None
+    }
+
+    /// See [`around_run`](seedbed_runner::run::Description::around_run).
+    fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
+        let _ = seed;
+        run();
+    }
+}
+
+/// A [`Definition`] with its parameters.
+pub trait Configured: Send + Sync {
+    /// Makes the instance of a life.
+    fn instance(&self) -> Box<dyn Instance + Send>;
+
+    /// The parameters with their defaults.
+    fn written(&self) -> Option<Value>;
+
+    /// The same with the content of the files that the parameters name. `None` if nothing changes.
+    fn with_files(&self, files: &dyn Files, problems: &mut Problems) -> Option<Arc<dyn Configured>> {
+        let _ = (files, problems);
+        None
+    }
+
+    /// Makes the probe of a run.
+    fn onlooker(&self, nodes: u32) -> Option<Box<dyn Onlooker>> {
+        let _ = nodes;
+        None
+    }
+
+    /// Does a job, and returns its outcome. `None` means that it has failed.
+    fn perform(&self, job: &[u8]) -> Option<Vec<u8>> {
+        let _ = job;
+        None
+    }
+}
+
+/// Makes the commands of one workload.
+pub trait Commands: Send + Sync {
+    /// The next command of a client. `None` means that it sends no more.
+    fn command(&self, turn: Turn, nodes: u32, dice: &mut Dice<'_>) -> Option<Command>;
+
+    /// See [`Configured::with_files`].
+    fn with_files(&self, files: &dyn Files, problems: &mut Problems) -> Arc<dyn Commands>;
+}
+
+impl std::fmt::Debug for dyn Commands {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Commands(..)")
+    }
+}

@@ -1,0 +1,225 @@
+//! The runs of a hunt in [worker processes](crate::run::workers). A case travels in the form that a scenario file has.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use seedbed_contract::settings::StoredValue;
+use seedbed_contract::{Duration, Time};
+use seedbed_sim::fault::Timed;
+use serde::{Deserialize, Serialize};
+
+use super::case::{Loaded, Ran, Variation};
+use super::novelty::Coverage;
+use super::{Case, Failure, Line};
+use crate::run::workers::Order;
+use crate::run::{Ready, Registry, RunGuarantee};
+use crate::scenario::{CrashSpec, Scenario};
+
+/// A worker keeps so many scenarios ready to run.
+const PREPARED_MAX: usize = 256;
+
+/// A [`Case`] on its way to a worker.
+#[derive(Clone, Deserialize, Serialize)]
+pub(crate) struct SentCase {
+    scenario: StoredValue,
+    lines: Vec<SentLine>,
+    duration: Duration,
+    heal: Duration,
+}
+
+#[derive(Clone, Deserialize, Serialize)]
+enum SentLine {
+    Fault { what: StoredValue, at: Duration, lasts: Option<Duration> },
+    Message(StoredValue),
+    Command(StoredValue),
+    Crash(StoredValue),
+    Draw { at: Duration, seed: u64, nodes: bool },
+    LeaveDown(StoredValue),
+}
+
+/// What a worker is to do with a case.
+#[derive(Deserialize, Serialize)]
+pub(crate) enum CaseOrder {
+    /// One run. With a seed for it, the worker also notes the coverage.
+    Judge { variation: Variation, coverage_seed: Option<u64> },
+    /// See [`Case::branches`].
+    Branch { crashes: Vec<StoredValue>, length: Duration },
+}
+
+#[derive(Deserialize, Serialize)]
+pub(crate) struct CaseAnswer(Outcome);
+
+#[derive(Deserialize, Serialize)]
+enum Outcome {
+    Judged(Box<Ran<Coverage>>),
+    Branched(Vec<bool>),
+    /// No scenario file could hold the case, so the parent must run it.
+    Unreadable,
+}
+
+impl SentCase {
+    pub(super) fn of(case: &Case) -> Self {
+        let line = |line: &Line| match line {
+            Line::Fault(what, at, lasts) => {
+                SentLine::Fault { what: StoredValue::of(&**what), at: *at, lasts: *lasts }
+            }
+            Line::Message(message) => SentLine::Message(StoredValue::of(message)),
+            Line::Command(command) => SentLine::Command(StoredValue::of(command)),
+            Line::Crash(crash) => SentLine::Crash(StoredValue::of(crash)),
+            Line::Draw(draw) => SentLine::Draw { at: draw.at, seed: draw.seed, nodes: draw.nodes },
+            Line::LeaveDown(nodes) => SentLine::LeaveDown(StoredValue::of(nodes)),
+        };
+        Self {
+            scenario: StoredValue::of(&*case.scenario),
+            lines: case.lines.iter().map(line).collect(),
+            duration: case.duration,
+            heal: case.heal,
+        }
+    }
+}
+
+impl SentLine {
+    fn read(&self) -> Option<Line> {
+        Some(match self {
+            Self::Fault { what, at, lasts } => Line::Fault(Box::new(what.read()?), *at, *lasts),
+            Self::Message(message) => Line::Message(message.read()?),
+            Self::Command(command) => Line::Command(command.read()?),
+            Self::Crash(crash) => Line::Crash(crash.read()?),
+            Self::Draw { at, seed, nodes } => Line::draw(*at, *seed, *nodes),
+            Self::LeaveDown(nodes) => Line::LeaveDown(nodes.read()?),
+        })
+    }
+}
+
+/// The parent's side. Each method returns `None` if this process must do the run itself.
+impl Case {
+    pub(super) fn judge_in_worker(
+        &self,
+        variation: Variation,
+        coverage_seed: Option<u64>,
+    ) -> Option<Ran<Coverage>> {
+        let workers = self.workers.as_ref()?;
+        let order = Order::Case(SentCase::of(self), CaseOrder::Judge { variation, coverage_seed });
+        match workers.ask(&order) {
+            Ok(CaseAnswer(outcome)) => outcome.judged(),
+            Err(message) => Some(lost(message)),
+        }
+    }
+
+    /// Does the run in two processes.
+    pub(super) fn audit_in_workers(&self) -> Option<[Ran<Coverage>; 2]> {
+        let workers = self.workers.as_ref()?;
+        let audit = CaseOrder::Judge { variation: Variation::Audit, coverage_seed: None };
+        match workers.ask_two(&Order::Case(SentCase::of(self), audit)) {
+            Ok([CaseAnswer(first), CaseAnswer(second)]) => Some([first.judged()?, second.judged()?]),
+            Err(message) => Some([lost(message.clone()), lost(message)]),
+        }
+    }
+
+    pub(super) fn branch_in_worker(&self, crashes: &[CrashSpec], length: Duration) -> Option<Vec<bool>> {
+        let workers = self.workers.as_ref()?;
+        let branch = CaseOrder::Branch { crashes: crashes.iter().map(StoredValue::of).collect(), length };
+        match workers.ask(&Order::Case(SentCase::of(self), branch)) {
+            Ok(CaseAnswer(Outcome::Branched(failed))) => Some(failed),
+            Ok(_) => None,
+            // Any of the branches may have ended the process.
+            Err(_) => Some(vec![true; crashes.len()]),
+        }
+    }
+}
+
+impl Outcome {
+    fn judged(self) -> Option<Ran<Coverage>> {
+        if let Self::Judged(ran) = self { Some(*ran) } else { None }
+    }
+}
+
+/// A run that has ended its process.
+fn lost(message: String) -> Ran<Coverage> {
+    let check = RunGuarantee::NoPanic.name().into();
+    let failure = Failure { check, at: Time::ZERO, message, is_late: true, evidence: Vec::new() };
+    Ran {
+        failures: vec![failure],
+        listener: None,
+        faults: Vec::new(),
+        is_undecided: false,
+        // Each such run needs a new process, so a search with a budget must not try many.
+        cost: 100_000,
+        digest: None,
+    }
+}
+
+/// The worker's side.
+pub(crate) struct CaseReceiver<'a> {
+    registry: &'a Registry,
+    files: Loaded,
+    prepared: HashMap<StoredValue, Prepared>,
+}
+
+#[derive(Clone)]
+struct Prepared {
+    scenario: Arc<Scenario>,
+    ready: Arc<dyn Ready>,
+}
+
+impl<'a> CaseReceiver<'a> {
+    pub(crate) fn new(registry: &'a Registry, files: BTreeMap<String, String>) -> Self {
+        Self { registry, files: Loaded(files), prepared: HashMap::new() }
+    }
+
+    pub(crate) fn carry_out(&mut self, case: &SentCase, order: &CaseOrder) -> CaseAnswer {
+        let outcome = self.case(case).and_then(|case| match order {
+            CaseOrder::Judge { variation, coverage_seed } => {
+                Some(Outcome::Judged(case.vary(*variation, *coverage_seed).into()))
+            }
+            CaseOrder::Branch { crashes, length } => {
+                let crashes: Vec<CrashSpec> = crashes.iter().map(StoredValue::read).collect::<Option<_>>()?;
+                Some(Outcome::Branched(case.branches(&crashes, *length)))
+            }
+        });
+        CaseAnswer(outcome.unwrap_or(Outcome::Unreadable))
+    }
+
+    pub(crate) fn case(&mut self, sent: &SentCase) -> Option<Case> {
+        let Prepared { scenario, ready } = self.prepare(&sent.scenario)?;
+        Some(Case {
+            scenario,
+            ready,
+            lines: sent.lines.iter().map(SentLine::read).collect::<Option<_>>()?,
+            duration: sent.duration,
+            heal: sent.heal,
+            invented: Vec::new(),
+            workers: None,
+        })
+    }
+
+    fn prepare(&mut self, written: &StoredValue) -> Option<Prepared> {
+        if let Some(prepared) = self.prepared.get(written) {
+            return Some(prepared.clone());
+        }
+        let scenario: Scenario = written.read()?;
+        let params = self.registry.params(&scenario.protocol, scenario.params.as_ref());
+        let ready = self.registry.find(&scenario.protocol)?.prepare(&scenario, &params, &self.files).ok()?;
+        let prepared = Prepared { scenario: scenario.into(), ready: ready.into() };
+        if self.prepared.len() >= PREPARED_MAX {
+            self.prepared.clear();
+        }
+        self.prepared.insert(written.clone(), prepared.clone());
+        Some(prepared)
+    }
+}
+
+/// Faults travel as JSON, because their form needs a format that describes itself.
+pub(super) mod faults_as_json {
+    use serde::{Deserialize, Deserializer, Serializer, de, ser};
+
+    use super::Timed;
+
+    pub(in crate::hunt) fn serialize<S: Serializer>(faults: &[Timed], to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(&serde_json::to_string(faults).map_err(ser::Error::custom)?)
+    }
+
+    pub(in crate::hunt) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Timed>, D::Error> {
+        serde_json::from_str(&String::deserialize(from)?).map_err(de::Error::custom)
+    }
+}

@@ -1,0 +1,44 @@
+//! Values on a pipe between two processes of the same program: each is its length, and then its encoding.
+
+use std::io::{self, Read, Write};
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+/// Begins each value. Whatever else a process has written to its standard output does not pass for one.
+const MARK: [u8; 4] = *b"\0sb\n";
+
+pub(super) fn send(to: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
+    let encoded = postcard::to_allocvec(value).map_err(io::Error::other)?;
+    let length = u32::try_from(encoded.len()).map_err(io::Error::other)?;
+    to.write_all(&[&MARK[..], &length.to_le_bytes(), &encoded].concat())
+}
+
+pub(super) fn receive<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<T> {
+    // An interpreter may print something while it starts.
+    let mut last = [u8::MAX; MARK.len()];
+    while last != MARK {
+        last.rotate_left(1);
+        from.read_exact(&mut last[MARK.len() - 1..])?;
+    }
+    let mut length = [0; 4];
+    from.read_exact(&mut length)?;
+    let mut encoded = vec![0; u32::from_le_bytes(length) as usize];
+    from.read_exact(&mut encoded)?;
+    postcard::from_bytes(&encoded).map_err(io::Error::other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_arrive_after_other_output_and_a_cut_one_is_an_error() {
+        let mut pipe = b"a greeting\n".to_vec();
+        send(&mut pipe, &"first").unwrap();
+        send(&mut pipe, &"second").unwrap();
+        let mut rest = &pipe[..pipe.len() - 1];
+        assert_eq!(receive::<String>(&mut rest).unwrap(), "first");
+        assert_eq!(receive::<String>(&mut rest).unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
+    }
+}

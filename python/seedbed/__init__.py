@@ -1,0 +1,79 @@
+"""Seedbed tests distributed protocols in a deterministic simulation, and runs the same code on real sockets.
+
+Write a protocol as a subclass of `Node`, and name it in a scenario as `protocol = "gossip.py:Gossip"`. `run` does an experiment
+and returns its `Results`. `check` and `hunt` serve pytest. The manual is `docs/simulate/python.md` in Seedbed's repository.
+"""
+
+from typing import TYPE_CHECKING
+
+from . import _native
+from ._context import Context, View
+from ._dice import Dice
+from ._metrics import Check, Condition, Counter, Invariant, Number, Samples, Series, Word
+from ._native import Distribution
+from ._node import Node, Probe, Turn
+from ._params import Duration, Probability, RandomDuration, RandomNumber, Size
+from ._tasks import NO_ANSWER, Cancelled, Future, Task, TooFewAnswers
+
+if TYPE_CHECKING:
+    from ._experiments import check, hunt, run
+    from ._results import Results, load
+    from ._subprocess import SeedbedError
+
+__version__: str = _native.VERSION
+
+__all__ = [
+    "NO_ANSWER",
+    "Cancelled",
+    "Check",
+    "Condition",
+    "Context",
+    "Counter",
+    "Dice",
+    "Distribution",
+    "Duration",
+    "Future",
+    "Invariant",
+    "Node",
+    "Number",
+    "Probability",
+    "Probe",
+    "RandomDuration",
+    "RandomNumber",
+    "Results",
+    "Samples",
+    "SeedbedError",
+    "Series",
+    "Size",
+    "Task",
+    "TooFewAnswers",
+    "Turn",
+    "View",
+    "Word",
+    "check",
+    "hunt",
+    "load",
+    "run",
+]
+
+# A protocol needs none of these, and each worker process would pay for their imports.
+_IMPORTED_ON_USE = {
+    "check": "_experiments",
+    "hunt": "_experiments",
+    "run": "_experiments",
+    "Results": "_results",
+    "load": "_results",
+    "SeedbedError": "_subprocess",
+}
+
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> object:
+        if name not in _IMPORTED_ON_USE:
+            raise AttributeError(f"module 'seedbed' has no attribute {name!r}")
+        from importlib import import_module
+
+        return getattr(import_module(f"seedbed.{_IMPORTED_ON_USE[name]}"), name)
+
+    def __dir__() -> list[str]:
+        return [*__all__, "__version__"]

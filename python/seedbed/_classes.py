@@ -1,0 +1,107 @@
+"""Gives a class a name that a scenario can hold, such as `/thesis/gossip.py:Gossip`.
+
+A class from a notebook has no file. It is saved with all that it refers to, in a file of Python under `.seedbed/`.
+"""
+
+import base64
+import hashlib
+import io
+import linecache
+import operator
+import os
+import random
+import sys
+import textwrap
+from pathlib import Path
+from types import BuiltinMethodType, CodeType, MethodType
+from typing import Any
+
+from ._constants import warn_of_changed_constants
+from ._node import Node
+
+_SAVED = '''"""The class {name}, as `seedbed.run` has saved it for the processes of an experiment."""
+
+import base64
+import linecache
+import pickle
+import sys
+
+if sys.version_info[:2] != {version}:
+    raise ImportError("only Python {version[0]}.{version[1]} can read this class")
+sys.path += [path for path in {paths!r} if path not in sys.path]
+# The lines of its cells, for tracebacks.
+linecache.cache.update({{file: (0, None, lines, file) for file, lines in {lines!r}.items()}})
+
+{name} = pickle.loads(base64.b64decode("""
+{pickled}
+"""))
+'''
+
+
+def generated_file(name: str, text: str) -> Path:
+    """Writes a file that commands can name later. Files with different texts are in different folders."""
+    path = Path(".seedbed", "python", hashlib.sha256(text.encode()).hexdigest()[:16], name).resolve()
+    if not path.is_file() or path.read_text(encoding="utf-8") != text:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        # Tests that run in parallel may write the same file.
+        unfinished = path.with_name(f"{name}.{os.getpid()}")
+        unfinished.write_text(text, encoding="utf-8")
+        unfinished.replace(path)
+    return path
+
+
+def name_of(cls: type) -> str:
+    """The value of `protocol` for this class."""
+    if not issubclass(cls, Node):
+        raise TypeError(f"`{cls.__name__}` is no subclass of `seedbed.Node`")
+    module = sys.modules.get(cls.__module__)
+    file = getattr(module, "__file__", None) or ""
+    # Importing a script again would start its experiment again.
+    if cls.__module__ != "__main__" and file.endswith(".py") and getattr(module, cls.__qualname__, None) is cls:
+        warn_of_changed_constants(module, file)
+        return f"{Path(file).resolve()}:{cls.__qualname__}"
+    return f"{generated_file(f'saved_{cls.__name__}.py', _saved(cls))}:{cls.__name__}"
+
+
+class _Reduced:
+    """Is pickled as the result of a call."""
+
+    def __init__(self, call: tuple[Any, ...]) -> None:
+        self._call = call
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return self._call
+
+
+def _file_in_tracebacks(file: str) -> str:
+    """The file of a cell has a new name in each kernel, but the same class must give the same text."""
+    if os.path.isfile(file) and "ipykernel" not in file:
+        return file
+    return f"<cell {hashlib.sha256(''.join(linecache.getlines(file)).encode()).hexdigest()[:6]}>"
+
+
+def _saved(cls: type) -> str:
+    import cloudpickle
+
+    lines: dict[str, list[str]] = {}
+
+    class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+        def reducer_override(self, value: object) -> Any:
+            # Some versions of cloudpickle drop the name of the file, which tracebacks need.
+            if isinstance(value, CodeType):
+                file = _file_in_tracebacks(value.co_filename)
+                lines[file] = linecache.getlines(value.co_filename)
+                return operator.methodcaller("replace", co_filename=file), (_Reduced(self.dispatch_table[CodeType](value)),)
+            # After `from random import choice`, the pickle would hold the caller's generator, which no seed controls.
+            if isinstance(value, MethodType | BuiltinMethodType) and value.__self__ is random.random.__self__:  # type: ignore[attr-defined]
+                return getattr, (random, value.__name__)
+            return super().reducer_override(value)
+
+    pickled = io.BytesIO()
+    try:
+        Pickler(pickled).dump(cls)
+    except Exception as error:
+        raise TypeError(f"`{cls.__name__}` refers to something that no other process can get: {error}") from error
+    own_paths = [os.path.abspath(path) for path in sys.path if not path.startswith((sys.prefix, sys.base_prefix))]
+    encoded = textwrap.fill(base64.b64encode(pickled.getvalue()).decode(), 120)
+    return _SAVED.format(name=cls.__name__, version=tuple(sys.version_info[:2]), paths=own_paths, lines=lines, pickled=encoded)

@@ -1,0 +1,168 @@
+"""The files of a protocol: the one that the scenario names, and those beside it that it imports.
+
+The runner reads them, so results know them and keep a copy. All processes of an experiment import these texts and never the
+files, so it does no harm to edit a file while an experiment runs.
+"""
+
+import ast
+import linecache
+import posixpath
+import sys
+from collections.abc import Iterator, Sequence
+from importlib.machinery import ModuleSpec
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import NamedTuple
+
+from . import _native
+from ._errors import LoadError
+from ._paths import is_users, shown_path
+
+
+class File(NamedTuple):
+    """The source of one module."""
+
+    path: str
+    text: str
+    is_package: bool
+
+
+class Code:
+    """The modules of one protocol. Nothing here runs them but `execute`."""
+
+    def __init__(self, file: str, folder: Path) -> None:
+        self._folder = folder
+        self.files: dict[str, File] = {}
+        self.trees: dict[str, ast.Module] = {}
+        self._compiled: dict[str, CodeType] = {}
+        name = Path(file).as_posix()
+        try:
+            text = _native.read_file(name)
+        except OSError as error:
+            raise LoadError(str(error)) from None
+        self.main, root = self._module_name(name)
+        # Imports may begin at the top of the file's package, or in its own folder.
+        self._roots = list(dict.fromkeys([root, posixpath.dirname(name)]))
+        self._add(self.main, File(self._path(name), text, is_package=Path(name).stem == "__init__"))
+        self._find(self.main.rpartition(".")[0])
+
+    def _path(self, name: str) -> str:
+        return str((self._folder / name).resolve())
+
+    def _read(self, name: str) -> str | None:
+        try:
+            return _native.read_file(posixpath.normpath(name))
+        except OSError:
+            return None
+
+    def _module_name(self, name: str) -> tuple[str, str]:
+        """The name of the module in a file, and the folder above its outermost package."""
+        parts, root = [Path(name).stem], posixpath.dirname(name)
+        while (package := Path(self._path(root)).name).isidentifier() and self._read(
+            posixpath.join(root, "__init__.py")
+        ) is not None:
+            parts.insert(0, package)
+            root = posixpath.normpath(posixpath.join(root, ".."))
+        if parts[-1] == "__init__" and len(parts) > 1:
+            parts.pop()
+        if len(parts) == 1 and (_is_taken(parts[0]) or "." in parts[0]):
+            return f"{parts[0].replace('.', '_')}_protocol", root
+        return ".".join(parts), root
+
+    def _add(self, module: str, file: File) -> None:
+        self.files[module] = file
+        try:
+            self.trees[module] = ast.parse(file.text, file.path)
+        except (SyntaxError, ValueError) as error:
+            raise LoadError(f"{shown_path(file.path)} is no valid Python: {error}") from None
+        for imported in self._imports(module):
+            self._find(imported)
+
+    def _imports(self, module: str) -> Iterator[str]:
+        """All that may be modules which this one imports, anywhere in its text."""
+        for node in ast.walk(self.trees[module]):
+            if isinstance(node, ast.Import):
+                yield from (alias.name for alias in node.names)
+            elif isinstance(node, ast.ImportFrom):
+                base = self.imported_from(module, node)
+                yield from (base, *(f"{base}.{alias.name}" for alias in node.names))
+
+    def imported_from(self, module: str, statement: ast.ImportFrom) -> str:
+        """The full name of the module after `from`."""
+        parts = module.split(".") + (["__init__"] if self.files[module].is_package else [])
+        package = parts[: -statement.level] if statement.level else []
+        return ".".join(package + ([statement.module] if statement.module else []))
+
+    def _find(self, module: str) -> None:
+        """Adds a module and the packages above it, if they are files of the user."""
+        if not module or module in self.files or _is_taken(module.partition(".")[0]):
+            return
+        package = module.rpartition(".")[0]
+        self._find(package)
+        for root in self._roots:
+            base = posixpath.join(root, *module.split("."))
+            for name, is_package in ((f"{base}/__init__.py", True), (f"{base}.py", False)):
+                text = self._read(name)
+                if text is not None and module not in self.files:
+                    self._add(module, File(self._path(name), text, is_package))
+        # A folder without `__init__.py` is a package, too.
+        while module in self.files and package and package not in self.files:
+            path = Path(self.files[module].path).parents[self.files[module].is_package] / "__init__.py"
+            self._add(package, File(str(path), "", is_package=True))
+            module, package = package, package.rpartition(".")[0]
+
+    def read_outside(self, imported: Sequence[ModuleType]) -> list[str]:
+        """Lets the runner read those modules that are neither its own files nor installed, and returns their paths.
+
+        An experiment is then another one if any of them changes.
+        """
+        own = {file.path for file in self.files.values()}
+        paths = (getattr(module, "__dict__", {}).get("__file__") or "" for module in imported)
+        outside = [path for path in paths if path.endswith(".py") and path not in own and is_users(path)]
+        return [path for path in outside if self._read(path) is not None]
+
+    def execute(self) -> dict[str, ModuleType]:
+        """Imports the modules anew, whatever an earlier import has made of them."""
+        self.activate({})
+        __import__(self.main)
+        return self.imported()
+
+    def imported(self) -> dict[str, ModuleType]:
+        """Those of its modules that have been imported so far."""
+        return {name: sys.modules[name] for name in self.files if name in sys.modules}
+
+    def activate(self, modules: dict[str, ModuleType]) -> None:
+        """Lets imports find this code. Another protocol of the same sweep may have modules of the same names."""
+        sys.meta_path[:] = [self, *(finder for finder in sys.meta_path if not isinstance(finder, Code))]
+        for name, file in self.files.items():
+            sys.modules.pop(name, None)
+            # Without a time, tracebacks never look at the file again.
+            linecache.cache[file.path] = (len(file.text), None, file.text.splitlines(keepends=True), file.path)
+        sys.modules.update(modules)
+        # For imports whose names the code computes.
+        sys.path.extend(path for path in map(self._path, self._roots) if path not in sys.path)
+
+    # The methods by which Python's import system uses a finder and a loader.
+
+    def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
+        file = self.files.get(name)
+        if file is None:
+            return None
+        spec = ModuleSpec(name, self, origin=file.path)  # type: ignore[arg-type]
+        spec.has_location = True
+        spec.submodule_search_locations = [str(Path(file.path).parent)] if file.is_package else None
+        return spec
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        name = module.__name__
+        if name not in self._compiled:
+            self._compiled[name] = compile(self.trees[name], self.files[name].path, "exec", dont_inherit=True)
+        exec(self._compiled[name], vars(module))
+
+
+def _is_taken(module: str) -> bool:
+    """Seedbed itself needs the standard library, so no file of the user takes the place of one of its modules."""
+    return module in sys.stdlib_module_names or module in ("seedbed", "__main__")

@@ -1,0 +1,102 @@
+"""`cx`, through which a node acts, and `view`, through which a probe looks."""
+
+import copy
+from collections.abc import Callable, Coroutine, Iterable, Iterator
+from random import Random
+from typing import Any, ClassVar, Self, TypeVar
+
+from . import _native, _tasks
+from ._dice import DICE, RANDOM, Dice
+from ._params import Delay
+from ._tasks import Future, Task
+
+T = TypeVar("T")
+
+
+class Context(_native.Context):
+    """All that a handler may use besides its node and its input: clocks, random draws and effects.
+
+    Effects are carried out after the step, in their order. A duration is a number of seconds, a text such as "100ms", or a
+    `timedelta`. A task may keep its `cx` for the whole life of its node.
+    """
+
+    __slots__ = ()
+
+    dice: ClassVar[Dice] = DICE
+    """The random draws that a protocol in Rust has."""
+    random: ClassVar[Random] = RANDOM
+    """The same draws with the methods of the module `random`."""
+
+    def spawn(self, coroutine: Coroutine[Any, Any, T]) -> Task[T]:
+        """Starts a task in this step. An exception that nobody awaits fails the run, and a crash drops the task."""
+        return _tasks.of_node().spawn(coroutine)
+
+    def sleep(self, duration: Delay) -> Future[None]:
+        """Awaiting this takes so long by the node's clock."""
+        return _tasks.of_node().sleep(duration)
+
+    def call(self, to: int, message: object, timeout: Delay | None) -> Future[Any]:
+        """Sends a message at once. Awaiting this gives the result of the receiver's `on_message`, or raises `TimeoutError`."""
+        return _tasks.of_node().call(to, message, timeout)
+
+    def quorum(
+        self,
+        nodes: Iterable[int],
+        message: object,
+        need: int,
+        timeout: Delay | None,
+        accept: Callable[[Any], object] | None = None,
+    ) -> Future[dict[int, Any]]:
+        """Calls all these nodes. Awaiting this gives the first `need` answers that `accept` likes, by node.
+
+        It raises `TooFewAnswers`, which is a `TimeoutError`, after `timeout`, or as soon as too many answers are not accepted.
+        """
+        tasks = _tasks.of_node()
+        calls = {node: tasks.call(node, message, None) for node in dict.fromkeys(nodes)}
+        return tasks.collect(calls, need, timeout, accept, owns_futures=True)
+
+    def wait(self, futures: Iterable[Future[T]], need: int | None = None, timeout: Delay | None = None) -> Future[dict[int, T]]:
+        """Awaiting this gives the first `need` results of any calls, tasks or futures, by their positions. Default: all.
+
+        A call that times out does not count. It raises `TooFewAnswers` after `timeout`, or as soon as too few are left.
+        """
+        tasks = _tasks.of_node()
+        awaited = dict(enumerate(tasks.spawn(it) if isinstance(it, Coroutine) else it for it in futures))
+        return tasks.collect(awaited, len(awaited) if need is None else need, timeout, None, owns_futures=False)
+
+    def __deepcopy__(self, memo: dict[int, object]) -> Self:
+        return self
+
+
+# It holds nothing, so all nodes have the same one.
+CX = Context()
+
+
+class View(_native.View):
+    """All nodes at the present moment. `view[3]` is the object of node 3, or None if that is down.
+
+    Iterating over the view gives the objects of the nodes that are up.
+    """
+
+    __slots__ = ("params", "probe")
+
+    params: Any
+    """The values of `[params]`."""
+    probe: Any
+    """The probe of this run."""
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(self.up.values())
+
+    def __len__(self) -> int:
+        """The number of nodes that are up."""
+        return len(self.up)
+
+    def __deepcopy__(self, memo: dict[int, object]) -> Self:
+        return self
+
+    def _copy(self) -> "View":
+        """The view for a copy of the world."""
+        view = View()
+        view.params, view.probe = self.params, copy.deepcopy(self.probe)
+        return view

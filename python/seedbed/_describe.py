@@ -1,0 +1,126 @@
+"""What a class declares: its parameters, metrics, checks and roles."""
+
+import enum
+import json
+from typing import TypeVar
+
+from . import _native
+from ._errors import LoadError
+from ._fields import Annotations, Fields
+from ._metrics import Check, Condition, Declaration, Invariant, Metric, Number
+from ._node import Node, Probe, RegisterLoad
+
+D = TypeVar("D", bound=Declaration)
+
+# The results of a run have these columns already, or may have them.
+_COLUMNS = """
+    point seed digest verdict violated no_effect sent delivered dropped crashes halts records_lost
+    commands answered failed latency_ms bytes
+""".split()  # noqa: SIM905
+# A method of a node with so similar a name is probably a misspelt handler.
+_SIMILARITY_MIN = 0.85
+
+
+def role_name(role: object) -> object:
+    """A member of an enum stands for its text, or else for its name in lower case."""
+    if isinstance(role, enum.Enum):
+        return role.value if isinstance(role.value, str) else role.name.lower()
+    return role
+
+
+class Description:
+    """The declarations of a subclass of `Node`."""
+
+    def __init__(self, node: type[Node], annotations_of: Annotations) -> None:
+        self.node = node
+        self.probe: type[Probe] = getattr(node, "Probe", None) or Probe
+        if not (isinstance(self.probe, type) and issubclass(self.probe, Probe)):
+            raise LoadError(f"`{node.__name__}.Probe` must be a subclass of `seedbed.Probe`")
+        self.declarations = {**_declarations(node), **_declarations(self.probe)}
+        self.conditions = {condition.name: condition for condition in self.all_of(Condition)}
+        self.roles = self._names("roles")
+        self.ready_checks = self._names("ready_checks")
+        loads = _nested(node, "Load") + ([] if _overrides(node, Node, "command") else [RegisterLoad])
+        self.fields = {
+            "Params": Fields("Params", _nested(node, "Params"), annotations_of),
+            "Load": Fields("Load", loads, annotations_of),
+        }
+        for metric in self.all_of(Metric):
+            if metric.name in _COLUMNS:
+                raise LoadError(f"Seedbed itself measures `{metric.name}`: give the metric another name")
+        for declaration in self.declarations.values():
+            if not isinstance(declaration.about, str):
+                raise LoadError(f"the first argument of `{declaration.name}` must be a text that describes it")
+
+    def all_of(self, kind: type[D]) -> list[D]:
+        """The declarations of one kind, in their order."""
+        return [declaration for declaration in self.declarations.values() if isinstance(declaration, kind)]
+
+    def _names(self, attribute: str) -> list[str]:
+        written = getattr(self.node, attribute)
+        is_list = hasattr(written, "__iter__") and not isinstance(written, str)
+        names = [role_name(name) for name in written] if is_list else [None]
+        if not all(isinstance(name, str) for name in names):
+            raise LoadError(f"`{self.node.__name__}.{attribute}` must be a list of texts")
+        return [str(name) for name in names]
+
+    def to_json(self) -> str:
+        """As `Declared` in `class.rs` reads it."""
+
+        def named(declaration: Declaration) -> dict[str, str]:
+            return {"name": declaration.name, "about": declaration.about}
+
+        has_probe = self.probe is not Probe
+        declared = {
+            "about": (self.node.__doc__ or "a protocol in Python").strip().split("\n")[0],
+            "roles": self.roles,
+            "lies": self._names("lies"),
+            "bears": None if self.node.bears is None else self._names("bears"),
+            "ready_checks": self.ready_checks,
+            "checks": [named(check) for check in self.all_of(Check)],
+            "conditions": [named(it) for it in self.conditions.values() if not isinstance(it, Invariant)],
+            "invariants": [named(invariant) for invariant in self.all_of(Invariant)],
+            "metrics": [{**named(metric), "unit": metric.unit, "kind": metric.kind} for metric in self.all_of(Metric)],
+            "params": self.fields["Params"].declared(),
+            "load": self.fields["Load"].declared(),
+            "probe_methods": {name: _overrides(self.probe, Probe, name) for name in _handlers(Probe)},
+            "has_probe": has_probe,
+            "is_looked_at": has_probe or bool(self.conditions) or any(number.at_end for number in self.all_of(Number)),
+            "validates": self.fields["Params"].validates,
+            "takes_commands": _overrides(self.node, Node, "on_command"),
+        }
+        try:
+            return json.dumps(declared, allow_nan=False)
+        except (TypeError, ValueError) as error:
+            raise LoadError(f"a scenario cannot write the default of one of the parameters: {error}") from None
+
+    def warn_of_misspelt_handlers(self) -> None:
+        """Seedbed would never call such a method."""
+        for own, base in ((self.node, Node), (self.probe, Probe)):
+            missing = [name for name in _handlers(base) if not _overrides(own, base, name)]
+            for name in (name for name in _handlers(own) if not hasattr(base, name)):
+                import difflib
+
+                for meant in difflib.get_close_matches(name, missing, 1, _SIMILARITY_MIN):
+                    _native.warn(f"Seedbed never calls `{own.__name__}.{name}`: did you mean `{meant}`?")
+
+
+def _handlers(cls: type) -> list[str]:
+    return [name for name in dir(cls) if name.startswith("on_")]
+
+
+def _overrides(cls: type, base: type, name: str) -> bool:
+    return getattr(cls, name) is not getattr(base, name)
+
+
+def _nested(node: type, name: str) -> list[type]:
+    """The nested classes of this name in a node and its bases, the most derived first."""
+    nested = [vars(base)[name] for base in node.__mro__ if name in vars(base)]
+    if not all(isinstance(cls, type) for cls in nested):
+        raise LoadError(f"`{node.__name__}.{name}` must be a class")
+    return list(dict.fromkeys(nested))
+
+
+def _declarations(cls: type) -> dict[str, Declaration]:
+    attributes = {name: value for base in reversed(cls.__mro__) for name, value in vars(base).items()}
+    return {value.name: value for value in attributes.values() if isinstance(value, Declaration)}

@@ -1,0 +1,65 @@
+"""Puts the exception of a node or a probe into words, with the user's frames and without Seedbed's."""
+
+import re
+import traceback
+from types import FrameType
+
+from . import _debugging
+from ._errors import Stuck
+from ._paths import STANDARD_LIBRARY, is_seedbed, is_users, shown_path
+from ._tasks import USE_CX
+
+_HEADLINE_LENGTH_MAX = 500
+# Of a longer traceback, the innermost frames are shown.
+_FRAMES_MAX = 20
+# The default text of an object has its address, which differs from process to process.
+_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+>")
+
+STEP_SECONDS_MAX = 8
+"""The watchdog ends a step after this time. The runner itself would give up after 10 s."""
+
+
+def headline(error: BaseException) -> str:
+    """The type and the message of an exception, on one line."""
+    message = _ADDRESS.sub(">", " ".join(str(error).split()))[:_HEADLINE_LENGTH_MAX]
+    return f"{type(error).__name__}: {message}" if message else type(error).__name__
+
+
+def _listed(stack: traceback.StackSummary) -> str:
+    shown = [frame for frame in stack if not is_seedbed(frame.filename)][-_FRAMES_MAX:]
+    return "".join(f'  File "{shown_path(it.filename)}", line {it.lineno}, in {it.name}\n    {it.line}\n' for it in shown)
+
+
+def frames(error: BaseException) -> str:
+    """The traceback of an exception, after that of its cause."""
+    cause = error.__cause__
+    before = "" if cause is None else f"{_listed(traceback.extract_tb(cause.__traceback__))}{headline(cause)}\nwhich causes:\n"
+    return f"{before}{_listed(traceback.extract_tb(error.__traceback__))}{headline(error)}"
+
+
+def _place(stack: traceback.StackSummary) -> str | None:
+    """The innermost line of the user's own files."""
+    own = [frame for frame in stack if is_users(frame.filename)]
+    return f"{shown_path(own[-1].filename)}:{own[-1].lineno}" if own else None
+
+
+def describe(error: BaseException, occasion: str) -> tuple[bool, str]:
+    """Returns whether the step was stuck, and the words for the run's failure.
+
+    Their first line must do by itself. A hunt takes two failures for the same if their words end in the same place.
+    """
+    _debugging.stop_after(error)
+    stack = traceback.extract_tb(error.__traceback__)
+    place = _place(stack)
+    where = "" if place is None else f" in {place}"
+    if isinstance(error, Stuck):
+        return True, f"a step does not return within {STEP_SECONDS_MAX} s{where}, when {occasion}\n{_listed(stack).rstrip()}"
+    hint = f" ({USE_CX})" if any(it.filename.startswith(f"{STANDARD_LIBRARY}asyncio") for it in stack) else ""
+    first = f"{headline(error)}{hint if USE_CX not in str(error) else ''}{where}, when {occasion}"
+    return False, f"{first}\n{frames(error)}, at {place or 'the call of a handler'}"
+
+
+def describe_waiting(frame: FrameType) -> str:
+    """The words for a step that waits in this frame, where no exception can reach it."""
+    stack = traceback.extract_stack(frame)
+    return f"a step does not return from a call that waits in {_place(stack)}\n{_listed(stack).rstrip()}"

@@ -1,0 +1,129 @@
+"""The process in which the command `seedbed` runs, as the native module sees it."""
+
+import io
+import os
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, TextIO
+
+from . import _native
+
+if TYPE_CHECKING:
+    from ._code import File
+    from ._source import Source
+
+# Only these commands run the code of a scenario or a cluster. All others read its declarations from its text.
+EXECUTING_COMMANDS = frozenset(
+    [
+        "run",
+        "replay",
+        "hunt",
+        "shrink",
+        "crashpoints",
+        "explore",
+        "explain",
+        "diverge",
+        "why",
+        "score",
+        "whatif",
+        "up",
+        "node",
+        "join",
+    ]
+)
+WORKER = "(worker)"
+"""Stands for the command of a worker process."""
+
+PROGRESS_VARIABLE = "SEEDBED_PROGRESS_SECONDS"
+"""`seedbed.run` sets it to the time between the lines of progress that it reads."""
+
+
+class Host:
+    """`Host` in `command.rs` reads its attributes."""
+
+    def __init__(self, command: str) -> None:
+        self._command = command
+        self._sources: dict[tuple[str, tuple[File, ...]], Source] = {}
+        self._named: set[str] = set()
+        self.name = "seedbed" if command == WORKER else command_name()
+        self.python = sys.executable
+        self.library = _native.__file__
+        self.interpreter = f"{sys.implementation.name} {sys.version_info.major}.{sys.version_info.minor}"
+        self.progress_seconds = float(os.environ[PROGRESS_VARIABLE]) if PROGRESS_VARIABLE in os.environ else None
+        self.is_deployed = command in ("node", "join")
+
+    def load(self, file: str, class_name: str, folder: Path) -> object:
+        """Raises an exception with the words for the user."""
+        from ._code import Code
+
+        code = Code(file, folder)
+        if self._command not in EXECUTING_COMMANDS and self._command != WORKER:
+            from ._static import StaticSource
+
+            # A merge with missing metrics would lose their columns.
+            return StaticSource(code, class_name, must_be_whole=self._command == "merge")
+        from ._source import Source
+
+        if not self._named:
+            self._prepare()
+        self._name([file.path for file in code.files.values() if file.text or file is code.files[code.main]])
+        key = (class_name, tuple(code.files.values()))
+        if key not in self._sources:
+            self._sources[key] = Source(code, class_name)
+        source = self._sources[key]
+        self._name(code.read_outside(source.imported))
+        return source
+
+    def _name(self, paths: list[str]) -> None:
+        """Tells the user of each file once."""
+        from ._paths import shown_path
+
+        new = [path for path in paths if path not in self._named]
+        self._named.update(new)
+        if new and self._command != WORKER:
+            print(f"importing {', '.join(map(shown_path, new))}", file=sys.stderr, flush=True)
+
+    def _prepare(self) -> None:
+        """Before the first import of the user's code."""
+        from . import _ambient, _debugging, _watchdog
+
+        _ambient.install()
+        _watchdog.start()
+        is_replay = self._command == "replay"
+        sys.stdout = _Printed(sys.stdout if is_replay else sys.stderr if self.is_deployed else None)
+        sys.breakpointhook = _debugging.on_breakpoint if is_replay else lambda *arguments, **options: None
+
+
+class _Printed(io.TextIOBase):
+    """What nodes print goes to the event log. Without one, it goes to `otherwise`, or nowhere."""
+
+    encoding = "utf-8"
+
+    def __init__(self, otherwise: TextIO | None) -> None:
+        self._otherwise = otherwise
+
+    def writable(self) -> bool:
+        return True
+
+    def write(self, text: str) -> int:
+        if not _native.print_to_log(text.encode(errors="replace").decode()) and self._otherwise is not None:
+            try:
+                self._otherwise.write(text)
+                self._otherwise.flush()
+            except (OSError, UnicodeError):
+                # No run may depend on its reader.
+                pass
+        return len(text)
+
+
+def command_name() -> str:
+    """The words with which a user runs this installation's command. Another `seedbed` may come first in the path."""
+    import shlex
+    import shutil
+    import sysconfig
+
+    script = shutil.which("seedbed", path=sysconfig.get_path("scripts"))
+    if script is None:
+        return f"{shlex.quote(sys.executable)} -m seedbed"
+    found = shutil.which("seedbed")
+    return "seedbed" if found is not None and os.path.samefile(found, script) else shlex.quote(script)

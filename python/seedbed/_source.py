@@ -1,0 +1,182 @@
+"""A class with its code, as the native module uses it."""
+
+import copy
+import sys
+from collections.abc import Mapping
+from types import ModuleType
+from typing import Any, get_type_hints
+
+from . import _failures, _native
+from ._code import Code
+from ._context import View
+from ._describe import Description, role_name
+from ._dice import WITHOUT_DICE
+from ._errors import LoadError
+from ._metrics import Counter, Number
+from ._node import Node, Turn
+from ._paths import shown_path
+from ._shared import Namespaces, SharedState
+from ._values import Classes, attributes
+
+# The status of a real node shows so many attributes, with so many characters each.
+_FACTS_MAX = 8
+_FACT_LENGTH_MAX = 40
+
+
+def find_class(module: Mapping[str, object], name: str, file: str) -> type[Node]:
+    """The subclass of `Node` with this name among the globals of a module."""
+    first, *inner = name.split(".")
+    found = module.get(first)
+    for part in inner:
+        found = getattr(found, part, None)
+    if isinstance(found, type) and issubclass(found, Node):
+        return found
+    if found is not None:
+        raise LoadError(f"`{name}` is no subclass of `seedbed.Node`")
+    others = [key for key, value in module.items() if isinstance(value, type) and issubclass(value, Node) and value is not Node]
+    raise LoadError(f"{file} has no class `{name}`" + (f"\nit has {', '.join(others)}" if others else ""))
+
+
+def _annotations(cls: type) -> Mapping[str, object]:
+    try:
+        hints = get_type_hints(cls, include_extras=True)
+    except Exception as error:
+        raise LoadError(f"cannot read the types of `{cls.__qualname__}`: {error}") from None
+    return {name: hints[name] for name in cls.__annotations__}
+
+
+class Source:
+    """A class that has been imported."""
+
+    def __init__(self, code: Code, class_name: str) -> None:
+        self._code, self._class_name = code, class_name
+        before = set(sys.modules)
+        self._import()
+        self.imported = [module for name, module in sys.modules.items() if name not in before]
+        """All modules that its first import has brought into this process."""
+        self.description.warn_of_misspelt_handlers()
+        self.declared = self.description.to_json()
+        self.ready_checks = self.description.ready_checks
+
+    def _import(self) -> None:
+        file = shown_path(self._code.files[self._code.main].path)
+        WITHOUT_DICE.seed(0)
+        try:
+            self._modules: dict[str, ModuleType] = self._code.execute()
+        except BaseException as error:
+            raise LoadError(f"cannot import {file}: {_failures.headline(error)}\n{_failures.frames(error)}") from None
+        node = find_class(vars(self._modules[self._code.main]), self._class_name, file)
+        self.description = Description(node, _annotations)
+        namespaces = Namespaces(self._modules)
+        self.classes = Classes(namespaces.classes)
+        self._shared = SharedState(self, namespaces)
+        # The parameters that the present run has used.
+        self.values: dict[Setup, Any] = {}
+
+    def setup(self, fields: str, read: Mapping[str, object]) -> "Setup":
+        """`fields` is "Params" or "Load"."""
+        return Setup(self, fields, read)
+
+    def make_values(self, setup: "Setup") -> Any:
+        """Each run gets lists and dicts of its own."""
+        values = self.values[setup] = self.description.fields[setup.fields].values(copy.deepcopy(setup.read))
+        self._shared.watch_parameters(setup.fields, values)
+        return values
+
+    def begin_run(self, seed: int) -> None:
+        self._code.activate(self._modules)
+        self._shared.begin()
+        WITHOUT_DICE.seed(seed)
+        if "numpy" in sys.modules:
+            sys.modules["numpy"].random.seed(divmod(seed, 1 << 32))
+
+    def end_run(self) -> None:
+        """Warns of what the run has changed outside its nodes, and takes that back."""
+        self.values.clear()
+        self._modules = self._code.imported()
+        changed = self._shared.changed()
+        for name in changed:
+            _native.warn(
+                f"a run has changed {name}, which all nodes share and which survives their crashes: "
+                "keep state in attributes of `self` that `on_start` sets"
+            )
+        if changed:
+            self._import()
+
+    def end_of_run(self, view: View) -> None:
+        """Shows the probe the end of a run, and gives the metrics their last values."""
+        view.probe.on_end(view)
+        for counter in self.description.all_of(Counter):
+            counter.add(0)
+        for number in self.description.all_of(Number):
+            value = None if number.at_end is None else number.at_end(view)
+            if value is not None:
+                number.set(value)
+
+    def holds(self, condition: str, view: View) -> object:
+        holds = self.description.conditions[condition].holds(view)
+        if holds is None:
+            raise TypeError(f"the function of `{condition}` has returned None: it must return True or False")
+        return holds
+
+    def name_of_role(self, role: object) -> object:
+        name = role_name(role)
+        if name not in (None, "", *self.description.roles):
+            raise ValueError(f"the role {name!r} is not among the `roles` of the class: {', '.join(self.description.roles)}")
+        return name
+
+    def perform(self, job: object) -> object:
+        return self.description.node.perform(job)
+
+    def facts(self, node: Node) -> list[tuple[str, str]]:
+        """The first attributes that are single values."""
+        single = ((name, value) for name, value in attributes(node).items() if isinstance(value, int | float | str | None))
+        shown = [(name, str(value)[:_FACT_LENGTH_MAX]) for name, value in single if name != "role" and not name.startswith("_")]
+        return shown[:_FACTS_MAX]
+
+    def snapshot(self, node: Node) -> Node:
+        """A copy to look at. What cannot be copied, such as a generator, is shared."""
+        copied = object.__new__(type(node))
+        copied.params = node.params
+        memo: dict[int, Any] = {id(node): copied}
+        for name, value in attributes(node).items():
+            try:
+                object.__setattr__(copied, name, copy.deepcopy(value, memo))
+            except (TypeError, RecursionError):
+                object.__setattr__(copied, name, value)
+        return copied
+
+
+class Setup:
+    """The values of `[params]` or of `[workload.command]` at one point of a sweep."""
+
+    def __init__(self, source: Source, fields: str, read: Mapping[str, object]) -> None:
+        self.source, self.fields, self.read = source, fields, read
+
+    def _values(self) -> Any:
+        values = self.source.values.get(self)
+        return self.source.make_values(self) if values is None else values
+
+    def why_invalid(self) -> str | None:
+        """What the method `validate` of the parameters has against them."""
+        try:
+            self.source.description.fields[self.fields].values(self.read).validate()
+        except (ValueError, AssertionError) as error:
+            return str(error) or _failures.frames(error)
+        return None
+
+    def node(self) -> Node:
+        """The object of a new life. Its `__init__` can read the parameters."""
+        node = object.__new__(self.source.description.node)
+        node.params = self._values()
+        node.__init__()  # type: ignore[misc]
+        return node
+
+    def view(self) -> View:
+        view = View()
+        view.params = self._values()
+        view.probe = self.source.description.probe()
+        return view
+
+    def command(self, number: int, client: int, nth: int, nodes: int) -> object:
+        return self.source.description.node.command(Turn(number, client, nth, nodes, self._values()))

@@ -1,0 +1,332 @@
+//! A Python class as a kind of opaque node: what it declares, and what a scenario makes of it.
+
+use std::sync::{Arc, Weak};
+
+use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
+use seedbed_contract::distribution::Files;
+use seedbed_contract::ready::{AGREEMENT, LINEARIZABLE, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES};
+use seedbed_contract::settings::{self, Node, Problem, Problems, Shape, Span, Table, Value};
+use seedbed_contract::{Check, Dice, FaultKind, Metric, Turn};
+use seedbed_library::library::{Command, Description};
+use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
+use seedbed_runner::run::guests::warn;
+use serde::Deserialize;
+
+use crate::interpreter::{call, call_unwatched, exclusively};
+use crate::names::interned;
+use crate::node::PythonNode;
+use crate::params::{self, Field, Params};
+use crate::probe::{ProbeMethods, PythonProbe};
+use crate::scope::{LentOracle, ORACLE};
+use crate::values::{decode, describe, encode, encode_data, forget_texts};
+
+const READY_CHECKS: [Check; 5] = [ONE_LEADER_PER_TERM, SAME_ENTRIES, AGREEMENT, NO_GAPS, LINEARIZABLE];
+
+/// What `seedbed/_describe.py` says of a class.
+#[derive(Deserialize)]
+struct Declared {
+    about: String,
+    roles: Vec<String>,
+    lies: Vec<String>,
+    bears: Option<Vec<String>>,
+    ready_checks: Vec<String>,
+    checks: Vec<Named>,
+    conditions: Vec<Named>,
+    invariants: Vec<Named>,
+    metrics: Vec<DeclaredMetric>,
+    params: Vec<Field>,
+    load: Vec<Field>,
+    probe_methods: ProbeMethods,
+    has_probe: bool,
+    is_looked_at: bool,
+    validates: bool,
+    takes_commands: bool,
+}
+
+#[derive(Deserialize)]
+struct Named {
+    name: String,
+    about: String,
+}
+
+#[derive(Deserialize)]
+struct DeclaredMetric {
+    name: String,
+    about: String,
+    unit: String,
+    kind: MetricKind,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum MetricKind {
+    Counter,
+    Number,
+    Samples,
+    Series,
+    Word,
+}
+
+impl Named {
+    fn check(&self) -> Check {
+        Check { name: interned(&self.name), about: interned(&self.about) }
+    }
+}
+
+impl DeclaredMetric {
+    fn metric(&self) -> Metric {
+        let (name, unit, about) = (interned(&self.name), interned(&self.unit), interned(&self.about));
+        match self.kind {
+            MetricKind::Counter => Metric::total(name, unit, about),
+            MetricKind::Number => Metric::number(name, unit, about),
+            MetricKind::Samples => Metric::samples(name, unit, about),
+            MetricKind::Series => Metric::series(name, unit, about),
+            MetricKind::Word => Metric::word(name, about),
+        }
+    }
+}
+
+pub(crate) struct Class {
+    this: Weak<Self>,
+    /// The `seedbed._source.Source` with its code.
+    pub(crate) source: Py<PyAny>,
+    /// The one `seedbed.Context`, and the module `seedbed._tasks`.
+    pub(crate) cx: Py<PyAny>,
+    pub(crate) tasks: Py<PyAny>,
+    pub(crate) roles: &'static [&'static str],
+    pub(crate) probe_methods: ProbeMethods,
+    pub(crate) has_probe: bool,
+    /// Whether any code of it may look at the objects of nodes.
+    pub(crate) is_looked_at: bool,
+    description: Description,
+    lies: &'static [&'static str],
+    declared: Declared,
+}
+
+impl Class {
+    /// # Errors
+    /// What is wrong with its declarations.
+    pub(crate) fn of(source: &Bound<'_, PyAny>) -> Result<Arc<Self>, String> {
+        let parts = || -> PyResult<_> {
+            let tasks = source.py().import("seedbed._tasks")?;
+            let cx = source.py().import("seedbed._context")?.getattr("CX")?;
+            Ok((source.getattr("declared")?.extract::<String>()?, cx.unbind(), tasks))
+        };
+        let (declared, cx, tasks) = parts().map_err(|error| error.to_string())?;
+        let declared: Declared = serde_json::from_str(&declared).map_err(|error| error.to_string())?;
+        declared.params.iter().chain(&declared.load).try_for_each(Field::check_default)?;
+        let names = |all: &[String]| &*all.iter().map(|name| interned(name)).collect::<Vec<_>>().leak();
+        let (roles, lies) = (names(&declared.roles), names(&declared.lies));
+        let description =
+            Description::new(interned(&declared.about)).roles(roles).checks(declared.checks()?.leak());
+        let description = declared.bears()?.map_or(description, |faults| description.bears(faults.leak()));
+        Ok(Arc::new_cyclic(|this| Self {
+            this: this.clone(),
+            source: source.clone().unbind(),
+            cx,
+            tasks: tasks.into_any().unbind(),
+            roles,
+            probe_methods: declared.probe_methods,
+            has_probe: declared.has_probe,
+            is_looked_at: declared.is_looked_at,
+            description,
+            lies,
+            declared,
+        }))
+    }
+
+    fn this(&self) -> Arc<Self> {
+        self.this.upgrade().expect("only its `Arc` can call it")
+    }
+}
+
+impl Declared {
+    fn checks(&self) -> Result<Vec<Check>, String> {
+        let ready = self.ready_checks.iter().map(|name| {
+            READY_CHECKS.into_iter().find(|check| check.name == name).ok_or_else(|| {
+                Problem::unknown(Span::default(), "ready check", name, READY_CHECKS.map(|it| it.name))
+                    .to_string()
+            })
+        });
+        self.checks.iter().map(|check| Ok(check.check())).chain(ready).collect()
+    }
+
+    fn bears(&self) -> Result<Option<Vec<FaultKind>>, String> {
+        let kind = |name: &String| {
+            settings::read(&Node::unwritten(Value::Text(name.clone())))
+                .map_err(|problems| format!("`bears` is wrong: {problems}"))
+        };
+        self.bears.as_ref().map(|names| names.iter().map(kind).collect()).transpose()
+    }
+}
+
+impl Definition for Class {
+    fn description(&self) -> Description {
+        self.description
+    }
+
+    fn params(&self) -> Shape {
+        params::shape(&self.declared.params)
+    }
+
+    fn configure(&self, params: &Node) -> Result<Arc<dyn Configured>, Problems> {
+        let setup = Setup::new(self.this(), Params::read(&self.declared.params, params)?);
+        if self.declared.validates {
+            let why = Python::attach(|py| {
+                setup.in_python(py)?.call_method0("why_invalid")?.extract::<Option<String>>()
+            });
+            if let Some(why) = why.unwrap_or_else(|error| Some(error.to_string())) {
+                return Err(Problem::new(params.span, why).into());
+            }
+        }
+        Ok(setup)
+    }
+
+    fn describe_message(&self, bytes: &[u8]) -> String {
+        describe(bytes)
+    }
+
+    fn describe_record(&self, bytes: &[u8]) -> String {
+        describe(bytes)
+    }
+
+    fn language(&self) -> Option<&'static str> {
+        Some("Python")
+    }
+
+    fn metrics(&self) -> Vec<Metric> {
+        self.declared.metrics.iter().map(DeclaredMetric::metric).collect()
+    }
+
+    fn conditions(&self) -> Vec<Check> {
+        self.declared.conditions.iter().chain(&self.declared.invariants).map(Named::check).collect()
+    }
+
+    fn invariants(&self) -> Vec<Check> {
+        self.declared.invariants.iter().map(Named::check).collect()
+    }
+
+    fn lies(&self) -> &'static [&'static str] {
+        self.lies
+    }
+
+    fn load(&self) -> Option<Shape> {
+        Some(params::shape(&self.declared.load))
+    }
+
+    fn read_load(&self, command: Option<&Node>) -> Option<Result<Arc<dyn Commands>, Problems>> {
+        let empty = Node::unwritten(Value::Table(Table::default()));
+        let command = command.unwrap_or(&empty);
+        if !self.declared.takes_commands {
+            let problem = Problem::new(
+                command.span,
+                "the scenario has a `[workload]`, but the class has no `on_command`",
+            );
+            return Some(Err(problem.into()));
+        }
+        Some(Params::read(&self.declared.load, command).map(|load| Clients::new(self.this(), load) as _))
+    }
+
+    fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
+        exclusively(|py| {
+            forget_texts();
+            let began = self.source.call_method1(py, "begin_run", (seed(),));
+            run();
+            if let Err(error) = began.and(self.source.call_method0(py, "end_run")) {
+                warn(format!("runs may not be independent of each other: {error}"));
+            }
+        });
+    }
+}
+
+/// A class with the parameters of a scenario.
+pub(crate) struct Setup {
+    this: Weak<Self>,
+    pub(crate) class: Arc<Class>,
+    params: Params,
+    in_python: PyOnceLock<Py<PyAny>>,
+}
+
+impl Setup {
+    fn new(class: Arc<Class>, params: Params) -> Arc<Self> {
+        Arc::new_cyclic(|this| Self { this: this.clone(), class, params, in_python: PyOnceLock::new() })
+    }
+
+    /// Its `seedbed._source.Setup`.
+    pub(crate) fn in_python<'py>(&self, py: Python<'py>) -> PyResult<&Bound<'py, PyAny>> {
+        let make = || self.class.source.call_method1(py, "setup", ("Params", self.params.in_python(py)?));
+        self.in_python.get_or_try_init(py, make).map(|setup| setup.bind(py))
+    }
+
+    fn this(&self) -> Arc<Self> {
+        self.this.upgrade().expect("only its `Arc` can call it")
+    }
+}
+
+impl Configured for Setup {
+    fn instance(&self) -> Box<dyn Instance + Send> {
+        Box::new(PythonNode::new(self.this()))
+    }
+
+    fn written(&self) -> Option<Value> {
+        Some(Value::Table(self.params.written.clone()))
+    }
+
+    fn with_files(&self, files: &dyn Files, problems: &mut Problems) -> Option<Arc<dyn Configured>> {
+        Some(Self::new(self.class.clone(), self.params.with_files(files, problems)))
+    }
+
+    fn onlooker(&self, _: u32) -> Option<Box<dyn Onlooker>> {
+        Some(Box::new(PythonProbe::new(self.this())))
+    }
+
+    /// On a real node, a job may take any time.
+    fn perform(&self, job: &[u8]) -> Option<Vec<u8>> {
+        let source = &self.class.source;
+        Some(call_unwatched(
+            source,
+            || format!("a node performs the job {}", describe(job)),
+            |py| encode(&source.bind(py).call_method1("perform", (decode(py, job)?,))?, "outcome"),
+        ))
+    }
+}
+
+/// The clients of one workload.
+struct Clients {
+    class: Arc<Class>,
+    load: Params,
+    in_python: PyOnceLock<Py<PyAny>>,
+}
+
+impl Clients {
+    fn new(class: Arc<Class>, load: Params) -> Arc<Self> {
+        Arc::new(Self { class, load, in_python: PyOnceLock::new() })
+    }
+}
+
+impl Commands for Clients {
+    fn command(
+        &self,
+        Turn { number, client, nth }: Turn,
+        nodes: u32,
+        dice: &mut Dice<'_>,
+    ) -> Option<Command> {
+        let source = &self.class.source;
+        call(
+            source,
+            || format!("client {client} makes command {number}"),
+            |py| {
+                let make = || source.call_method1(py, "setup", ("Load", self.load.in_python(py)?));
+                let setup = self.in_python.get_or_try_init(py, make)?.bind(py);
+                let command = ORACLE
+                    .set(LentOracle(dice), || setup.call_method1("command", (number, client, nth, nodes)))?;
+                (!command.is_none()).then(|| encode_data(&command, "command").map(Command::Data)).transpose()
+            },
+        )
+    }
+
+    fn with_files(&self, files: &dyn Files, problems: &mut Problems) -> Arc<dyn Commands> {
+        Self::new(self.class.clone(), self.load.with_files(files, problems))
+    }
+}

@@ -1,0 +1,169 @@
+//! The command `seedbed` and its workers, as `seedbed/__main__.py` starts them.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use pyo3::exceptions::{PyOSError, PyRuntimeError};
+use pyo3::prelude::*;
+use seedbed_contract::distribution::Files;
+use seedbed_framework::embedding::Embedding;
+use seedbed_library::opaque::Program;
+use seedbed_runner::library;
+use seedbed_runner::run::Registry;
+use seedbed_runner::run::guests::{self, DebuggerStop, GuestName, Loader, Parent};
+
+use crate::class::Class;
+use crate::interpreter::describe_hang;
+use crate::probe::DEBUGGER_STOP;
+use crate::scope::FILES;
+
+/// After its command, the process ends within this time, even if a step that hangs keeps the interpreter.
+const EXIT_WITHIN: Duration = Duration::from_secs(3);
+
+static IS_DEPLOYED: AtomicBool = AtomicBool::new(false);
+
+/// Whether this process is a node of a real cluster, or replays one.
+pub(crate) fn is_deployed() -> bool {
+    IS_DEPLOYED.load(Ordering::Relaxed)
+}
+
+/// Only the nodes of a real cluster hear of members. Their replay must forgive what they have forgiven.
+pub(crate) fn note_members() {
+    IS_DEPLOYED.store(true, Ordering::Relaxed);
+}
+
+/// The attributes of a `seedbed._host.Host`.
+#[derive(FromPyObject)]
+struct Host {
+    /// The words with which a user runs the command.
+    name: String,
+    python: OsString,
+    library: PathBuf,
+    interpreter: String,
+    progress_seconds: Option<f64>,
+    is_deployed: bool,
+}
+
+/// `-P` keeps the files of the working folder from hiding modules.
+const AS_MODULE: [&str; 2] = ["-P", "-m"];
+
+struct PythonLoader {
+    host: Py<PyAny>,
+    python: OsString,
+}
+
+impl PythonLoader {
+    fn install(host: &Bound<'_, PyAny>) -> PyResult<Arc<Self>> {
+        let Host { name, python, library, interpreter, progress_seconds, is_deployed } = host.extract()?;
+        IS_DEPLOYED.store(is_deployed, Ordering::Relaxed);
+        guests::describe_hangs_with(describe_hang);
+        let arguments = AS_MODULE.into_iter().chain(["seedbed"]).map(OsString::from).collect();
+        let progress_interval = progress_seconds.map(Duration::from_secs_f64);
+        Embedding { name, program: python.clone(), arguments, library, interpreter, progress_interval }
+            .install();
+        Ok(Arc::new(Self { host: host.clone().unbind(), python }))
+    }
+}
+
+impl Loader for PythonLoader {
+    fn load(
+        &self,
+        name: &'static str,
+        GuestName { file, class }: GuestName<'_>,
+        folder: &Path,
+        files: &dyn Files,
+    ) -> Result<Registry, String> {
+        let class = Python::attach(|py| {
+            let source = FILES.set(files, || self.host.call_method1(py, "load", (file, class, folder)));
+            Class::of(source.map_err(|error| error.value(py).to_string())?.bind(py))
+        })?;
+        #[cfg(unix)]
+        let driver = Some(seedbed_real::opaque_driver());
+        #[cfg(not(unix))]
+        let driver = None;
+        Ok(Program::new(class).add_to(Registry::default(), name, driver))
+    }
+
+    fn worker(&self) -> Command {
+        let mut command = Command::new(&self.python);
+        command.args(AS_MODULE).arg("seedbed._worker");
+        command
+    }
+
+    fn debug(&self, stop: DebuggerStop) {
+        let armed = Python::attach(|py| {
+            py.import("seedbed._debugging")?.call_method1("arm", (&stop.check, &stop.message)).map(drop)
+        });
+        match armed {
+            Ok(()) => drop(DEBUGGER_STOP.set(stop)),
+            Err(error) => guests::warn(format!("cannot start the debugger: {error}")),
+        }
+    }
+}
+
+/// Runs the command with these arguments, and returns its exit code.
+#[pyfunction]
+pub(crate) fn main(host: &Bound<'_, PyAny>, arguments: Vec<OsString>) -> PyResult<u8> {
+    let loader = PythonLoader::install(host)?;
+    let arguments = std::iter::once("seedbed".into()).chain(arguments).collect();
+    Ok(host.py().detach(|| {
+        let code = seedbed::cli().loader(loader).run_with(arguments);
+        // Only the `main` of a Rust program flushes by itself. Nobody may be listening.
+        let _ = std::io::Write::flush(&mut std::io::stdout());
+        std::thread::spawn(move || {
+            std::thread::sleep(EXIT_WITHIN);
+            std::process::exit(code.into())
+        });
+        code
+    }))
+}
+
+/// Works for the parent process. `redirect` must take standard input and output away from the user's code.
+#[pyfunction]
+pub(crate) fn serve(host: &Bound<'_, PyAny>, redirect: &Bound<'_, PyAny>) -> PyResult<()> {
+    let (loader, parent) = (PythonLoader::install(host)?, Parent::of_standard_streams()?);
+    redirect.call0()?;
+    let registry = Registry::from(seedbed::scenarios::run::Registry::ours()).with_loader(loader);
+    host.py().detach(|| {
+        // A pipe fails only if the parent has ended, which then needs no message.
+        std::process::exit(guests::serve(&registry, parent).is_err().into())
+    })
+}
+
+/// The text of a file of the code that is being loaded.
+#[pyfunction]
+pub(crate) fn read_file(name: &str) -> PyResult<String> {
+    if !FILES.is_set() {
+        return Err(PyRuntimeError::new_err("no code is being loaded"));
+    }
+    FILES.with(|files| files.read(name)).map_err(PyOSError::new_err)
+}
+
+/// The text of the built-in scenario of this name, or None.
+#[pyfunction]
+pub(crate) fn built_in_scenario(name: &str) -> Option<&'static str> {
+    let registry = seedbed::scenarios::run::Registry::default();
+    library::find(registry.library().scenarios, name).map(|scenario| scenario.text)
+}
+
+/// Prints a warning once, however many runs have cause for it.
+#[pyfunction]
+pub(crate) fn warn(warning: String) {
+    guests::warn(warning);
+}
+
+/// Adds text to the event log. Returns false if this thread writes none.
+#[pyfunction]
+pub(crate) fn print_to_log(text: &str) -> bool {
+    guests::print_to_log(text)
+}
+
+/// From now on, a step may take any time.
+#[pyfunction]
+pub(crate) fn wait_for_debugger() {
+    guests::wait_for_debugger();
+}

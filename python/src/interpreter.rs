@@ -1,0 +1,143 @@
+//! Calls into the user's code: their exceptions become panics, and a watchdog ends those that do not return.
+
+use std::cell::OnceCell;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError, Weak};
+
+use pyo3::prelude::*;
+use seedbed_runner::run::panics::{self, INTERRUPTED};
+
+use crate::scope::SOURCE;
+
+/// Tells the watchdog whether a thread gets on. Only that thread writes it.
+struct Pulse {
+    /// The thread, as Python names it.
+    ident: u64,
+    /// The calls that have begun.
+    calls: AtomicU64,
+    /// Those that have not returned. A probe that looks at a copy of a node causes calls within its own.
+    depth: AtomicU64,
+}
+
+/// What the watchdog has seen of a thread.
+struct Watched {
+    pulse: Weak<Pulse>,
+    calls: u64,
+    looks: u32,
+}
+
+static WATCHED: Mutex<Vec<Watched>> = Mutex::new(Vec::new());
+/// Where a step waits that the watchdog could not end.
+static HANG: Mutex<Option<String>> = Mutex::new(None);
+/// Runs take turns, because each of them may change the globals of its module.
+static RUN: Mutex<()> = Mutex::new(());
+
+thread_local! {
+    static PULSE: OnceCell<Arc<Pulse>> = const { OnceCell::new() };
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Pulse {
+    #[cold]
+    fn register(py: Python<'_>) -> Arc<Self> {
+        let ident = py.import("threading").and_then(|it| it.call_method0("get_ident")?.extract());
+        let pulse = Arc::new(Self { ident: ident.unwrap_or_default(), calls: 0.into(), depth: 0.into() });
+        lock(&WATCHED).push(Watched { pulse: Arc::downgrade(&pulse), calls: 0, looks: 0 });
+        pulse
+    }
+
+    #[inline]
+    fn during<T>(&self, act: impl FnOnce() -> T) -> T {
+        /// Also ends a call that unwinds.
+        struct Return<'a>(&'a AtomicU64, u64);
+        impl Drop for Return<'_> {
+            fn drop(&mut self) {
+                self.0.store(self.1, Ordering::Relaxed);
+            }
+        }
+        let depth = self.depth.load(Ordering::Relaxed);
+        self.calls.store(self.calls.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
+        self.depth.store(depth + 1, Ordering::Relaxed);
+        let _return = Return(&self.depth, depth);
+        act()
+    }
+}
+
+/// Runs code of `source` under the eyes of the watchdog.
+///
+/// # Panics
+/// If the code raises an exception. `occasion` completes the words "when ...".
+#[inline]
+pub(crate) fn call<T>(
+    source: &Py<PyAny>,
+    occasion: impl FnOnce() -> String,
+    act: impl FnOnce(Python<'_>) -> PyResult<T>,
+) -> T {
+    call_unwatched(source, occasion, |py| {
+        PULSE.with(|pulse| pulse.get_or_init(|| Pulse::register(py)).during(|| act(py)))
+    })
+}
+
+/// The same for code that may take any time.
+#[inline]
+pub(crate) fn call_unwatched<T>(
+    source: &Py<PyAny>,
+    occasion: impl FnOnce() -> String,
+    act: impl FnOnce(Python<'_>) -> PyResult<T>,
+) -> T {
+    Python::attach(|py| SOURCE.set(source, || act(py)).unwrap_or_else(|error| fail(py, error, &occasion())))
+}
+
+/// Runs code of the package that looks at the user's values. Whoever wants to show or hash them has no use for an exception.
+pub(crate) fn inspect<T>(source: &Py<PyAny>, act: impl FnOnce(Python<'_>) -> PyResult<T>) -> Option<T> {
+    Python::attach(|py| SOURCE.set(source, || act(py)).ok())
+}
+
+#[cold]
+fn fail(py: Python<'_>, error: PyErr, occasion: &str) -> ! {
+    let exception = error.into_value(py);
+    let described = py
+        .import("seedbed._failures")
+        .and_then(|failures| failures.call_method1("describe", (&exception, occasion))?.extract());
+    let (is_hang, words) = described.unwrap_or_else(|_| (false, format!("{exception}, when {occasion}")));
+    panics::resume(if is_hang { format!("{INTERRUPTED}{words}") } else { words })
+}
+
+/// Does one simulated run, with the interpreter attached all the time. To attach it for each step would take longer than the step.
+pub(crate) fn exclusively(run: impl FnOnce(Python<'_>)) {
+    let _turn = lock(&RUN);
+    lock(&HANG).take();
+    Python::attach(run);
+}
+
+/// See [`describe_hangs_with`](seedbed_runner::run::guests::describe_hangs_with).
+pub(crate) fn describe_hang() -> Option<String> {
+    matches!(RUN.try_lock(), Err(TryLockError::WouldBlock)).then(|| {
+        let unknown = "a step does not return from native code, such as a huge power or a regular expression";
+        lock(&HANG).clone().unwrap_or_else(|| unknown.into())
+    })
+}
+
+/// Takes one look. Returns the threads that have been in one and the same call for so many looks.
+#[pyfunction]
+pub(crate) fn stuck_threads(looks_max: u32) -> Vec<u64> {
+    let mut stuck = Vec::new();
+    lock(&WATCHED).retain_mut(|watched| {
+        let Some(pulse) = watched.pulse.upgrade() else { return false };
+        let calls = pulse.calls.load(Ordering::Relaxed);
+        let is_still = calls == watched.calls && pulse.depth.load(Ordering::Relaxed) > 0;
+        (watched.calls, watched.looks) = (calls, if is_still { watched.looks + 1 } else { 0 });
+        stuck.extend((watched.looks >= looks_max).then_some(pulse.ident));
+        true
+    });
+    stuck
+}
+
+/// Says where a step is stuck, in case no exception can end it.
+#[pyfunction]
+pub(crate) fn note_hang(words: String) {
+    *lock(&HANG) = Some(words);
+}

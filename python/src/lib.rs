@@ -1,0 +1,46 @@
+//! The native module of the Python package, `seedbed._native`. The manual is `docs/simulate/python.md`.
+//!
+//! A Python class is a [guest](seedbed_runner::run::guests) of the runner, and its nodes are [opaque](seedbed_library::opaque).
+//! This crate holds what each step needs, because that must be fast. The package in `seedbed/` does the rest: it imports
+//! classes, runs their tasks, and puts their exceptions into words.
+#![cfg(feature = "extension")]
+
+mod class;
+mod command;
+mod context;
+mod dice;
+mod interpreter;
+mod names;
+mod node;
+mod params;
+mod probe;
+mod scope;
+mod timers;
+mod values;
+mod view;
+
+/// A run allocates for each message, and a deployed node frees on one thread what it has allocated on another.
+#[cfg(unix)]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+#[pyo3::pymodule(gil_used = true)]
+mod _native {
+    #[pymodule_export]
+    use crate::command::{built_in_scenario, main, print_to_log, read_file, serve, wait_for_debugger, warn};
+    #[pymodule_export]
+    use crate::context::{Context, clock};
+    #[pymodule_export]
+    use crate::dice::{Dice, Distribution, has_dice, randrange};
+    #[pymodule_export]
+    use crate::interpreter::{note_hang, stuck_threads};
+    #[pymodule_export]
+    use crate::probe::{measure, violate};
+    #[pymodule_export]
+    use crate::values::state_hash;
+    #[pymodule_export]
+    use crate::view::View;
+
+    #[pymodule_export]
+    const VERSION: &str = env!("CARGO_PKG_VERSION");
+}

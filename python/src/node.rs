@@ -1,0 +1,310 @@
+//! One life of a node in Python: it turns each input into the call of a handler.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use pyo3::exceptions::PyValueError;
+use pyo3::intern;
+use pyo3::prelude::*;
+use pyo3::types::PyString;
+use seedbed_contract::ready::fingerprint;
+use seedbed_contract::{BlobId, BlobInput, CommandId, Dice, NodeId};
+use seedbed_library::library::{Command, Data, Event, Io, Reply};
+use seedbed_library::opaque::{Call, Instance, LEAVE_TIMER, Occurrence, Oracle, StateHash, Tree};
+use seedbed_runner::run::guests::warn;
+
+use crate::class::Setup;
+use crate::command::{is_deployed, note_members};
+use crate::interpreter::{call, inspect};
+use crate::names::interned;
+use crate::scope::{LentOracle, ORACLE, Rare, STEP, Step, with_step};
+use crate::timers::name_in_python;
+use crate::values::{Envelope, decode, decode_data, describe, encode_data, encode_state, tree};
+
+/// The names of the timers that `seedbed/_tasks.py` sets.
+const TIMERS_OF_TASKS: [&str; 2] = ["await-sleep", "await-timeout"];
+/// The most characters of an input in the words about an exception.
+const INPUT_SHOWN_MAX: usize = 300;
+
+pub(crate) struct PythonNode {
+    setup: Arc<Setup>,
+    /// The user's object. `None` before the start.
+    pub(crate) object: Option<Py<PyAny>>,
+    rare: Option<Box<Rare>>,
+}
+
+/// The handlers of one node.
+struct Handlers<'a, 'py> {
+    node: &'a Bound<'py, PyAny>,
+    cx: &'a Bound<'py, PyAny>,
+    /// The module `seedbed._tasks`.
+    tasks: &'a Bound<'py, PyAny>,
+}
+
+/// Calls a handler. A result may be a coroutine, which becomes a task.
+macro_rules! handle {
+    ($handlers:expr, $name:literal $(, $argument:expr)*) => {{
+        let (Handlers { node, cx, tasks }, py) = ($handlers, $handlers.node.py());
+        let result = node.call_method1(intern!(py, $name), (*cx, $($argument,)*))?;
+        if !result.is_none() {
+            tasks.call_method1(intern!(py, "adopt"), ($name, result))?;
+        }
+        Ok(())
+    }};
+}
+
+impl Handlers<'_, '_> {
+    fn take(&self, input: &Call) -> PyResult<()> {
+        let py = self.node.py();
+        match input {
+            Call::Step(Event::Message { from, bytes }) => self.message(*from, bytes),
+            Call::Step(Event::Timer { name: LEAVE_TIMER, .. }) => handle!(self, "on_leave"),
+            Call::Step(Event::Timer { name, number }) if *number > 0 && TIMERS_OF_TASKS.contains(name) => {
+                self.tasks.call_method1(intern!(py, "wake"), (number,)).map(drop)
+            }
+            Call::Step(Event::Timer { name, number }) => {
+                // Decoding may call Python, which must find the step.
+                let mut rare = with_step(|step| step.rare.take())?;
+                let name = name_in_python(py, name, *number, rare.as_mut().map(|rare| &mut rare.timer_keys));
+                with_step(|step| step.rare = rare)?;
+                handle!(self, "on_timer", name?)
+            }
+            Call::Step(Event::Command { id, command }) => self.command(*id, command),
+            Call::Step(Event::Link { peer, up }) => handle!(self, "on_link", peer.0, up),
+            Call::Start(log) => {
+                let log: Vec<_> = log.iter().map(|record| decode(py, record)).collect::<PyResult<_>>()?;
+                handle!(self, "on_start", log)
+            }
+            Call::Other(occurrence) => self.other(occurrence),
+        }
+    }
+
+    #[inline]
+    fn message(&self, sender: NodeId, bytes: &[u8]) -> PyResult<()> {
+        let (py, (envelope, content)) = (self.node.py(), Envelope::open(bytes));
+        let message = match decode(py, content) {
+            Ok(message) => message,
+            // Nothing from the network may end a real node.
+            Err(error) if is_deployed() => {
+                warn(format!(
+                    "a message from {sender} is dropped, because this node cannot read it ({})",
+                    error.get_type(py)
+                ));
+                return Ok(());
+            }
+            Err(error) => return Err(error),
+        };
+        match envelope {
+            Envelope::Plain => handle!(self, "on_message", sender.0, message),
+            Envelope::Call(call) => self
+                .tasks
+                .call_method1(intern!(py, "serve"), (self.node, self.cx, sender.0, call, message))
+                .map(drop),
+            Envelope::Answer(call) => {
+                self.tasks.call_method1(intern!(py, "take_answer"), (sender.0, call, message)).map(drop)
+            }
+        }
+    }
+
+    fn command(&self, id: CommandId, command: &Command) -> PyResult<()> {
+        match command_in_python(self.node.py(), command) {
+            Ok(command) => handle!(self, "on_command", id.0, command),
+            Err(error) if is_deployed() => {
+                let reason = Data::of(&format!("cannot read the command: {error}").into());
+                with_step(|step| step.io.reply_now(id, Reply::Error(reason)))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn other(&self, occurrence: &Occurrence) -> PyResult<()> {
+        let py = self.node.py();
+        let numbers = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect::<Vec<u32>>();
+        match occurrence {
+            Occurrence::MessageWithBlob { from, bytes, blob } => {
+                with_step(|step| step.rare.get_or_insert_default().blob = Some(blob.clone()))?;
+                self.message(*from, bytes)
+            }
+            Occurrence::Members(members) => {
+                note_members();
+                handle!(self, "on_members", numbers(&members.voters), numbers(&members.others))
+            }
+            Occurrence::Full { record } => handle!(self, "on_full", decode(py, record)?),
+            Occurrence::Ran { job, outcome } => {
+                handle!(self, "on_ran", decode(py, job)?, decode(py, outcome)?)
+            }
+            Occurrence::Blob(input) => {
+                let (event, BlobId(id), bytes) = match input {
+                    BlobInput::Stored { id, .. } => ("stored", *id, None),
+                    BlobInput::Refused { id, .. } => ("refused", *id, None),
+                    BlobInput::Loaded { blob, .. } => ("loaded", blob.id(), blob.bytes()),
+                    BlobInput::Missing { id, .. } => ("missing", *id, None),
+                    BlobInput::Damaged { id, .. } => ("damaged", *id, None),
+                };
+                handle!(self, "on_blob", event, id, bytes)
+            }
+        }
+    }
+}
+
+pub(crate) fn command_in_python<'py>(py: Python<'py>, command: &Command) -> PyResult<Bound<'py, PyAny>> {
+    decode_data(py, &serde_json::to_value(command).map_err(|error| PyValueError::new_err(error.to_string()))?)
+}
+
+/// Completes the words "when ...".
+fn occasion(node: NodeId, input: &Call) -> String {
+    let shortened = |text: String| match text.char_indices().nth(INPUT_SHOWN_MAX) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text,
+    };
+    let message = |from, bytes: &[u8]| format!("gets the message {} from {from}", shortened(describe(bytes)));
+    let what = match input {
+        Call::Start(log) => format!("starts with {} records", log.len()),
+        Call::Step(Event::Message { from, bytes }) => message(from, bytes),
+        Call::Step(Event::Timer { name: LEAVE_TIMER, .. }) => "must leave".into(),
+        Call::Step(Event::Timer { name, number: 0 }) => format!("gets the timer {name}"),
+        Call::Step(Event::Timer { name, number }) => format!("gets the timer {name}({number})"),
+        Call::Step(Event::Command { command, .. }) => {
+            format!("gets the command {}", shortened(format!("{command:?}")))
+        }
+        Call::Step(Event::Link { peer, up }) => {
+            format!("hears that its link to {peer} is {}", if *up { "up" } else { "down" })
+        }
+        Call::Other(occurrence) => match &**occurrence {
+            Occurrence::MessageWithBlob { from, bytes, .. } => message(from, bytes),
+            Occurrence::Members(_) => "gets its members".into(),
+            Occurrence::Blob(_) => "hears of a blob".into(),
+            Occurrence::Full { .. } => "hears that its disk is full".into(),
+            Occurrence::Ran { job, .. } => {
+                format!("gets the outcome of the job {}", shortened(describe(job)))
+            }
+        },
+    };
+    format!("{node} {what}")
+}
+
+impl PythonNode {
+    pub(crate) const fn new(setup: Arc<Setup>) -> Self {
+        Self { setup, object: None, rare: None }
+    }
+
+    fn step(setup: &Setup, object: &mut Option<Py<PyAny>>, input: &Call, py: Python<'_>) -> PyResult<()> {
+        let class = &*setup.class;
+        let node = match object {
+            Some(node) => node.bind(py),
+            None => object.insert(setup.in_python(py)?.call_method0(intern!(py, "node"))?.unbind()).bind(py),
+        };
+        Handlers { node, cx: class.cx.bind(py), tasks: class.tasks.bind(py) }.take(input)?;
+        if let Some(tasks) = with_step(|step| Some(step.rare.as_ref()?.tasks.as_ref()?.clone_ref(py)))? {
+            tasks.call_method0(py, intern!(py, "run_ready"))?;
+        }
+        if !class.roles.is_empty() {
+            let role = node.getattr(intern!(py, "role"))?;
+            let known = |role: &Bound<'_, PyAny>| {
+                let role = role.cast_exact::<PyString>().ok()?.to_str().ok()?;
+                class.roles.iter().copied().find(|known| *known == role)
+            };
+            let role = match known(&role) {
+                Some(role) => role,
+                None => {
+                    known(&class.source.bind(py).call_method1("name_of_role", (role,))?).unwrap_or_default()
+                }
+            };
+            with_step(|step| step.io.role(role))?;
+        }
+        Ok(())
+    }
+
+    fn inspect<T>(&self, act: impl FnOnce(&Bound<'_, PyAny>, &Bound<'_, PyAny>) -> PyResult<T>) -> Option<T> {
+        let (object, source) = (self.object.as_ref()?, &self.setup.class.source);
+        inspect(source, |py| act(source.bind(py), object.bind(py)))
+    }
+
+    /// Runs code of the node that has dice, and no `cx`.
+    fn lying<T>(
+        &self,
+        lie: &str,
+        dice: &mut Dice<'_>,
+        act: impl FnOnce(&Bound<'_, PyAny>) -> PyResult<T>,
+    ) -> T {
+        let object = self.object.as_ref().expect("a node lies only after a step");
+        let occasion = || format!("a node tells the lie `{lie}`");
+        call(&self.setup.class.source, occasion, |py| ORACLE.set(LentOracle(dice), || act(object.bind(py))))
+    }
+}
+
+impl Instance for PythonNode {
+    fn call(&mut self, input: Call, io: Box<Io>, oracle: &mut dyn Oracle) -> Box<Io> {
+        let Self { setup, object, rare } = self;
+        let me = io.me;
+        call(
+            &setup.class.source,
+            || occasion(me, &input),
+            |py| {
+                let mut step = Step { io, rare: rare.take() };
+                let done = STEP.set(&mut step, || {
+                    ORACLE.set(LentOracle(oracle), || Self::step(setup, object, &input, py))
+                });
+                *rare = step.rare;
+                rare.iter_mut().for_each(|rare| rare.blob = None);
+                done.map(|()| step.io)
+            },
+        )
+    }
+
+    fn as_any(&self) -> Option<&dyn Any> {
+        Some(self)
+    }
+
+    fn state_hash(&self) -> Option<StateHash> {
+        // Nobody can look into a coroutine.
+        let has_tasks = self.rare.as_ref().is_some_and(|rare| rare.tasks.is_some());
+        let state = self.inspect(|_, object| encode_state(object))?;
+        Some(StateHash { hash: fingerprint(&state.bytes), is_whole: state.is_whole && !has_tasks })
+    }
+
+    fn state(&self) -> Option<Tree> {
+        tree(&self.inspect(|_, object| encode_state(object))?.bytes)
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let facts = self.inspect(|source, object| source.call_method1("facts", (object,))?.extract());
+        let facts: Vec<(String, String)> = facts.unwrap_or_default();
+        facts.into_iter().map(|(name, value)| (interned(&name), value)).collect()
+    }
+
+    fn snapshot(&self) -> Option<Box<dyn Instance + Send>> {
+        let class = &self.setup.class;
+        let object = self.object.as_ref().filter(|_| class.is_looked_at)?;
+        let occasion = || "a node is copied for the probe".into();
+        let copy = call(&class.source, occasion, |py| class.source.call_method1(py, "snapshot", (object,)));
+        Some(Box::new(Self { setup: self.setup.clone(), object: Some(copy), rare: None }))
+    }
+
+    fn lie(&self, lie: &str, to: NodeId, message: Vec<u8>, dice: &mut Dice<'_>) -> Vec<Vec<u8>> {
+        let (envelope, content) = Envelope::open(&message);
+        self.lying(lie, dice, |node| {
+            let told = node.call_method1("lie", (lie, to.0, decode(node.py(), content)?))?;
+            let told = told.cast_into::<pyo3::types::PyList>();
+            let told = told.map_err(|_| PyValueError::new_err("`lie` must return a list of messages"))?;
+            told.iter().map(|message| envelope.seal(&message)).collect()
+        })
+    }
+
+    fn lie_to_client(&self, lie: &str, reply: Reply, dice: &mut Dice<'_>) -> Option<Reply> {
+        let Reply::Data(data) = &reply else { return Some(reply) };
+        self.lying(lie, dice, |node| {
+            let told = node.call_method1("lie_to_client", (lie, decode_data(node.py(), &data.value())?))?;
+            Ok(Some(Reply::Data(encode_data(&told, "reply")?)))
+        })
+    }
+}
+
+/// Left to the garbage collector, the `finally` blocks of a crashed node's tasks would run in the step of some other node.
+impl Drop for PythonNode {
+    fn drop(&mut self) {
+        if let Some(tasks) = self.rare.take().and_then(|rare| rare.tasks) {
+            inspect(&self.setup.class.source, move |py| tasks.call_method0(py, "close").map(drop));
+        }
+    }
+}

@@ -1,0 +1,246 @@
+//! The probe of a Python class, and the metrics and checks that nodes and probes feed.
+
+use std::hash::Hasher;
+use std::sync::{Arc, OnceLock};
+
+use pyo3::exceptions::{PyRuntimeError, PyValueError};
+use pyo3::intern;
+use pyo3::prelude::*;
+use seedbed_contract::{Findings, NodeId, Observation, Time, View};
+use seedbed_library::library::Reply;
+use seedbed_library::opaque::{Measure, Notice, Onlooker, Opaque, Request};
+use seedbed_runner::run::guests::{DebuggerStop, warn};
+use serde::Deserialize;
+
+use crate::class::Setup;
+use crate::interpreter::call;
+use crate::names::interned;
+use crate::node::command_in_python;
+use crate::scope::{NOTES, STEP, VIEW};
+use crate::values::{Envelope, decode, decode_data, encode_state};
+
+/// Where `replay --pdb` stops.
+pub(crate) static DEBUGGER_STOP: OnceLock<DebuggerStop> = OnceLock::new();
+
+const MEMORY_IS_NO_DATA: &str = "the probe's memory has parts that are no data, such as a closure, so the search may take \
+                                 different states for the same and miss a violation: let its method `memory` return plain values";
+
+/// The methods that a probe has. Other events cost nothing.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ProbeMethods {
+    on_sent: bool,
+    on_notice: bool,
+    on_command: bool,
+    on_reply: bool,
+    on_refusal: bool,
+    on_up: bool,
+    on_down: bool,
+    on_links: bool,
+    on_healed: bool,
+}
+
+impl ProbeMethods {
+    #[inline]
+    const fn want(self, what: &Observation<'_, Opaque>) -> bool {
+        match what {
+            Observation::Sent { .. } => self.on_sent,
+            Observation::Notice { notice, .. } => self.on_notice && matches!(notice, Notice::Data(_)),
+            Observation::Command { .. } => self.on_command,
+            Observation::Reply { reply: Reply::Data(_), .. } => self.on_reply,
+            Observation::Reply { .. } => self.on_refusal,
+            Observation::Up { .. } => self.on_up,
+            Observation::Down { .. } => self.on_down,
+            Observation::Links => self.on_links,
+            Observation::Healed => self.on_healed,
+            Observation::End => true,
+        }
+    }
+}
+
+/// What a probe has found during a call. The findings get it afterwards, because they may panic.
+pub(crate) enum Note {
+    Measure { metric: &'static str, measure: Measure },
+    Violation { check: &'static str, why: String },
+    Span { node: NodeId, state: &'static str, from: Time, to: Time },
+}
+
+pub(crate) fn note(note: Note) -> PyResult<()> {
+    if !NOTES.is_set() {
+        return Err(PyRuntimeError::new_err(
+            "only a handler, a task or a method of the probe can feed metrics and checks",
+        ));
+    }
+    NOTES.with(|notes| notes.push(note));
+    Ok(())
+}
+
+/// Gives a metric a value. `how` is the name of a variant of [`Measure`], in lower case.
+#[pyfunction]
+pub(crate) fn measure(metric: &str, how: &str, value: &Bound<'_, PyAny>) -> PyResult<()> {
+    let bits = || match value.extract::<f64>()? {
+        number if number.is_finite() => Ok(number.to_bits()),
+        number => Err(PyValueError::new_err(format!("the metric `{metric}` cannot take {number}"))),
+    };
+    let measure = match how {
+        "number" => Measure::Number(bits()?),
+        "add" => Measure::Add(bits()?),
+        "sample" => Measure::Sample(bits()?),
+        "unfinished" => Measure::Unfinished(bits()?),
+        "series" => Measure::Series(bits()?),
+        _ => Measure::Word(value.extract()?),
+    };
+    let metric = interned(metric);
+    if !STEP.is_set() {
+        return note(Note::Measure { metric, measure });
+    }
+    STEP.with(|step| step.io.request(Request::Notify(Notice::Measures { metric: metric.into(), measure })));
+    Ok(())
+}
+
+/// Reports a violation of a check.
+#[pyfunction]
+pub(crate) fn violate(check: &str, why: String) -> PyResult<()> {
+    let check = interned(check);
+    if !STEP.is_set() {
+        return note(Note::Violation { check, why });
+    }
+    STEP.with(|step| step.io.request(Request::Notify(Notice::Violates { check: check.into(), why })));
+    Ok(())
+}
+
+pub(crate) struct PythonProbe {
+    setup: Arc<Setup>,
+    /// A `seedbed.View`, whose attribute `probe` is the user's object.
+    view: Arc<Py<PyAny>>,
+}
+
+impl PythonProbe {
+    pub(crate) fn new(setup: Arc<Setup>) -> Self {
+        let view = call(
+            &setup.class.source,
+            || "the probe is made".into(),
+            |py| Ok(setup.in_python(py)?.call_method0("view")?.unbind()),
+        );
+        Self { setup, view: Arc::new(view) }
+    }
+
+    fn show(&self, what: &Observation<'_, Opaque>, py: Python<'_>) -> PyResult<()> {
+        let view = self.view.bind(py);
+        let probe = view.getattr(intern!(py, "probe"))?;
+        match *what {
+            Observation::Sent { from, to, message } => {
+                let message = decode(py, Envelope::open(message.as_ref()).1)?;
+                probe.call_method1(intern!(py, "on_sent"), (view, from.0, to.0, message))
+            }
+            Observation::Notice { node, notice: Notice::Data(notice) } => {
+                probe.call_method1(intern!(py, "on_notice"), (view, node.0, decode(py, notice.as_ref())?))
+            }
+            Observation::Notice { .. } => return Ok(()),
+            Observation::Command { node, id, command } => probe.call_method1(
+                intern!(py, "on_command"),
+                (view, node.0, id.0, command_in_python(py, command)?),
+            ),
+            Observation::Reply { node, id, reply: Reply::Data(reply) } => probe.call_method1(
+                intern!(py, "on_reply"),
+                (view, node.0, id.0, decode_data(py, &reply.value())?),
+            ),
+            Observation::Reply { node, id, .. } => probe.call_method1("on_refusal", (view, node.0, id.0)),
+            Observation::Up { node, life } => probe.call_method1("on_up", (view, node.0, life.0)),
+            Observation::Down { node } => probe.call_method1("on_down", (view, node.0)),
+            Observation::Links => probe.call_method1("on_links", (view,)),
+            Observation::Healed => probe.call_method1("on_healed", (view,)),
+            Observation::End => self.setup.class.source.bind(py).call_method1("end_of_run", (view,)),
+        }
+        .map(drop)
+    }
+
+    fn call<T>(&self, seen: &dyn View<Opaque>, what: &str, act: impl FnOnce(Python<'_>) -> PyResult<T>) -> T {
+        call(&self.setup.class.source, || format!("the probe {what}"), |py| VIEW.set(seen, || act(py)))
+    }
+
+    /// Opens the debugger, unless it has been open already.
+    #[cold]
+    fn debug(&self, seen: &dyn View<Opaque>) {
+        self.call(seen, "is in the debugger", |py| {
+            py.import("seedbed._debugging")?.call_method1("stop_with_view", (self.view.bind(py),)).map(drop)
+        });
+    }
+}
+
+/// Completes the words "when the probe ...".
+const fn occasion(what: &Observation<'_, Opaque>) -> &'static str {
+    match what {
+        Observation::Sent { .. } => "sees a message",
+        Observation::Notice { .. } => "sees a notice",
+        Observation::Command { .. } => "sees a command",
+        Observation::Reply { .. } => "sees a reply",
+        Observation::Up { .. } => "sees a node start",
+        Observation::Down { .. } => "sees a node stop",
+        Observation::Links => "sees links change",
+        Observation::Healed => "sees the run heal",
+        Observation::End => "sees the run end",
+    }
+}
+
+impl Onlooker for PythonProbe {
+    fn observe(&mut self, what: &Observation<'_, Opaque>, seen: &dyn View<Opaque>, findings: &mut Findings) {
+        if self.setup.class.probe_methods.want(what) {
+            let mut notes = Vec::new();
+            self.call(seen, occasion(what), |py| NOTES.set(&mut notes, || self.show(what, py)));
+            for note in notes {
+                match note {
+                    Note::Measure { metric, measure } => measure.note(metric, seen.now(), findings),
+                    Note::Violation { check, why } => findings.violation(check, seen.now(), || why),
+                    Note::Span { node, state, from, to } => findings.span(node, state, from, to),
+                }
+            }
+        }
+        if let Some(stop) = DEBUGGER_STOP.get() {
+            // The end of a warm-up looks like that of the run.
+            let is_end = matches!(what, Observation::End) && stop.at.is_none_or(|at| at <= seen.now());
+            if is_end || findings.violated.contains_key(stop.check.as_str()) {
+                self.debug(seen);
+            }
+        }
+    }
+
+    fn holds(&self, condition: &str, seen: &dyn View<Opaque>) -> bool {
+        let holds = self.call(seen, "judges a condition", |py| {
+            let source = self.setup.class.source.bind(py);
+            source.call_method1(intern!(py, "holds"), (condition, self.view.bind(py)))?.is_truthy()
+        });
+        let is_due =
+            |stop: &DebuggerStop| stop.check == condition && stop.at.is_some_and(|at| at <= seen.now());
+        if !holds && DEBUGGER_STOP.get().is_some_and(is_due) {
+            self.debug(seen);
+        }
+        holds
+    }
+
+    fn memory(&self, hasher: &mut dyn Hasher) {
+        if self.setup.class.has_probe {
+            let memory = call(
+                &self.setup.class.source,
+                || "the probe tells its memory".into(),
+                |py| encode_state(&self.view.bind(py).getattr("probe")?.call_method0("memory")?),
+            );
+            if !memory.is_whole {
+                warn(MEMORY_IS_NO_DATA.into());
+            }
+            hasher.write(&memory.bytes);
+        }
+    }
+
+    fn copy(&self) -> Box<dyn Onlooker> {
+        let view = match self.setup.class.has_probe {
+            false => self.view.clone(),
+            true => Arc::new(call(
+                &self.setup.class.source,
+                || "the probe is copied".into(),
+                |py| self.view.call_method0(py, "_copy"),
+            )),
+        };
+        Box::new(Self { setup: self.setup.clone(), view })
+    }
+}

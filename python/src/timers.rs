@@ -1,0 +1,75 @@
+//! The names of timers. In Python, a name is any value that a message can hold. For the engines, it is a text and a number.
+
+use std::collections::HashMap;
+
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use pyo3::types::{PyInt, PyString, PyTuple};
+use seedbed_contract::ready::fingerprint;
+use seedbed_library::library::Timer;
+
+use crate::names::interned;
+use crate::values::{decode, encode};
+
+/// Each text that stands for itself stays in memory for ever. A long one, or one with many digits, probably holds an id.
+const TEXT_BYTES_MAX: usize = 48;
+const DIGITS_MAX: usize = 4;
+/// A timer whose number has this bit is known only by the hash of its name.
+const HASHED: u64 = 1 << 63;
+/// Ends the text of `("retry", 0)`, because the number 0 means that there is none.
+const ZERO: &str = "(0)";
+
+/// The encoded names of those timers of a node that are set and have only a hash.
+pub(crate) type TimerKeys = HashMap<u64, Vec<u8>>;
+
+/// The name of a timer, for the engines.
+pub(crate) struct TimerName {
+    pub(crate) timer: Timer,
+    /// What [`TimerKeys`] must remember while the timer is set.
+    pub(crate) hashed: Option<(u64, Vec<u8>)>,
+}
+
+fn short_text<'a>(name: &'a Bound<'_, PyAny>) -> Option<&'a str> {
+    let text = name.cast_exact::<PyString>().ok()?.to_str().ok()?;
+    let is_short =
+        text.len() <= TEXT_BYTES_MAX && text.bytes().filter(u8::is_ascii_digit).count() <= DIGITS_MAX;
+    (is_short && !text.contains('(') && !text.contains(char::is_control)).then_some(text)
+}
+
+impl TimerName {
+    pub(crate) fn of(name: &Bound<'_, PyAny>) -> PyResult<Self> {
+        let plain =
+            |text: &str, number: u64| Ok(Self { timer: (interned(text), number).into(), hashed: None });
+        if let Some(text) = short_text(name) {
+            return plain(text, 0);
+        }
+        let parts: Vec<_> =
+            name.cast_exact::<PyTuple>().map(|tuple| tuple.iter().collect()).unwrap_or_default();
+        let text = parts.first().and_then(short_text);
+        if let (Some(text), [_, number]) = (text, &parts[..]) {
+            match number.cast_exact::<PyInt>().ok().and_then(|number| number.extract::<u64>().ok()) {
+                Some(0) => return plain(&format!("{text}{ZERO}"), 0),
+                Some(number @ ..HASHED) => return plain(text, number),
+                _ => {}
+            }
+        }
+        let encoded = encode(name, "timer")?;
+        let hash = fingerprint(&encoded) | HASHED;
+        Ok(Self { timer: (interned(text.unwrap_or("timer")), hash).into(), hashed: Some((hash, encoded)) })
+    }
+}
+
+/// The name under which Python has set a timer that runs out now.
+pub(crate) fn name_in_python<'py>(
+    py: Python<'py>,
+    text: &str,
+    number: u64,
+    keys: Option<&mut TimerKeys>,
+) -> PyResult<Bound<'py, PyAny>> {
+    match (number, text.strip_suffix(ZERO)) {
+        (0, None) => text.into_bound_py_any(py),
+        (0, Some(text)) => (text, 0).into_bound_py_any(py),
+        (HASHED.., _) => decode(py, &keys.and_then(|keys| keys.remove(&number)).unwrap_or_default()),
+        _ => (text, number).into_bound_py_any(py),
+    }
+}

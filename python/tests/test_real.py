@@ -1,0 +1,80 @@
+"""The same classes on real sockets."""
+
+import json
+import re
+import time
+
+from conftest import EXAMPLES, processes_in
+
+REGISTER = """
+class Mine(seedbed.Node):
+    ready_checks = ["linearizable"]
+    is_known = seedbed.Invariant("all nodes have a value", lambda view: all(hasattr(node, "value") for node in view))
+    def on_start(self, cx, log):
+        self.value = log[-1] if log else None
+    async def on_command(self, cx, id, command):
+        try:
+            cx.reply(id, await cx.call(0, command, "2s"))
+        except TimeoutError:
+            cx.give_up(id)
+    def on_message(self, cx, sender, command):
+        if command["type"] == "write":
+            self.value = command["value"]
+            cx.persist(self.value)
+        return self.value
+"""
+
+
+def test_the_real_engine_runs_a_class_with_its_probe(folder):
+    folder.protocol(REGISTER, 'workload = { kind = "poisson", every = "20ms" }')
+    said = folder.seedbed("run", "mine.toml", "--engine", "real", "--seeds", 1, "--out", "out")
+    assert "linearizable" in said and "always is-known" in said
+    assert int(folder.rows("out/runs.csv")[0]["answered"]) > 0
+    sets = ["--set=gossip=push-pull", "--set=nodes=4", "--set=run.duration=3s", "--set=workload.every=300ms", "--set=fault=[]"]
+    folder.seedbed("run", EXAMPLES / "gossip.toml", "--engine", "real", "--seeds", 1, *sets, "--out", "gossip")
+    assert float(folder.rows("gossip/runs.csv")[0]["spread_ms.max"]) > 0
+
+
+def ask(folder, node, command):
+    api = re.search(r'\[api\]\nlisten = "(.*)"', (folder.path / f".seedbed/trio/n{node}/NODE.toml").read_text())[1]
+    for _ in range(10):
+        reply = json.loads(
+            folder.seedbed("ask", "--api", f"http://{api}", "--token-file", ".seedbed/trio/token", json.dumps(command))
+        )
+        # The nodes may not have connected yet.
+        if reply != "Unknown":
+            return reply
+        time.sleep(0.1)
+    raise TimeoutError
+
+
+def test_a_cluster_keeps_its_data_and_no_peer_selects_code(folder):
+    folder.protocol(f'import pathlib\npathlib.Path("executed").touch()\n{REGISTER}')
+    folder.write("trio.toml", 'protocol = "mine.py:Mine"\nnodes = 3\nrecord = true')
+    try:
+        folder.seedbed("up", "trio.toml", "--detach")
+        assert ask(folder, 1, {"type": "write", "value": {"$tuple": [1, "a"]}}) == {"$tuple": [1, "a"]}
+        assert "no dataclass" in ask(folder, 1, {"$class": "os.system"})["Error"]
+        (folder.path / "executed").unlink()
+        token = folder.seedbed("token", "new", ".seedbed/trio/n0/NODE.toml").split()
+        token = next(word for word in token if word.startswith("seedbed1-"))
+        assert "add `--code mine.py:Mine`" in folder.seedbed("join", token, "--dir", ".", code=2)
+        folder.seedbed("down", "trio.toml")
+        assert not (folder.path / "executed").exists()
+        assert "effects identical" in folder.seedbed("replay", ".seedbed/trio")
+        folder.seedbed("up", "trio.toml", "--detach")
+        assert ask(folder, 2, {"type": "read"}) == {"$tuple": [1, "a"]}
+        # The cluster must stop all the same.
+        folder.write("mine.py", "not Python at all")
+    finally:
+        folder.seedbed("down", "trio.toml")
+    assert not processes_in(folder.path)
+
+
+def test_a_recording_selects_no_file_outside_the_working_folder(folder):
+    folder.write("other/mine.py", 'import pathlib, seedbed\npathlib.Path("executed").touch()\nclass Mine(seedbed.Node): pass')
+    folder.write("far.toml", 'protocol = "other/mine.py:Mine"\nrun.duration = "1s"')
+    folder.seedbed("replay", "far.toml", "--seed", 0, "--record", "recorded")
+    (folder.path / "executed").unlink()
+    assert "must be in the working folder" in folder.seedbed("replay", "recorded", code=2)
+    assert not (folder.path / "executed").exists()

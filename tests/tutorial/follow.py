@@ -1,4 +1,4 @@
-"""Follows the tutorial as a reader would, in a temporary folder. Takes the path of the program `seedbed`.
+"""Follows the tutorial as a reader would, in a temporary folder. Takes the path of the program `seedbed`, and any pages.
 
 A block of `sh` is typed, and each line of a block of `text` must be in what it has printed; `...` leaves out the rest of a line.
 A comment before a block says what else to do with it: `save as FILE`, `append to FILE`, `change FILE`, or `exits with CODE`.
@@ -73,13 +73,14 @@ def main():
     with tempfile.TemporaryDirectory() as home:
         reader = Reader(pathlib.Path(home), pathlib.Path(sys.argv[1]).resolve())
         try:
-            for chapter in CHAPTERS:
+            for chapter in sys.argv[2:] or CHAPTERS:
                 reader.follow((ROOT / "docs/tutorial" / chapter).read_text())
                 print(f"{chapter}: holds", flush=True)
         finally:
             # A failure must not leave the nodes of the last chapter behind.
             if (reader.folder / ".seedbed/trio").exists():
-                subprocess.run(["target/debug/register", "down", "trio.toml"], cwd=reader.folder, check=False)
+                program = "seedbed" if sys.argv[2:] else "target/debug/register"
+                subprocess.run([program, "down", "trio.toml"], cwd=reader.folder, env=reader.environment, check=False)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,79 @@
+# Builds the wheels, the source distribution and the binaries of a release, and keeps them as artifacts. It publishes nothing.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  build:
+    name: ${{ matrix.target }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { target: x86_64-unknown-linux-gnu, runner: ubuntu-22.04 }
+          - { target: aarch64-unknown-linux-gnu, runner: ubuntu-22.04-arm }
+          - { target: aarch64-apple-darwin, runner: macos-15 }
+          # The real engine needs Unix, so Windows gets the simulator alone.
+          - { target: x86_64-pc-windows-msvc, runner: windows-2022, features: --no-default-features, suffix: .exe }
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - name: Install Rust
+        run: rustup toolchain install stable --profile minimal && rustup default stable
+      - name: Build the wheel
+        uses: PyO3/maturin-action@v1
+        with:
+          target: ${{ matrix.target }}
+          manylinux: "2_28"
+          args: --release --locked --manifest-path python/Cargo.toml --target-dir target-wheel --out dist
+      - name: Run a protocol with the wheel
+        run: |
+          python -m pip install dist/*.whl
+          cd "$RUNNER_TEMP"
+          seedbed new --python gossip
+          seedbed run gossip/gossip.toml
+      - name: Build the binary
+        run: cargo build --locked --profile dist -p seedbed ${{ matrix.features }}
+      - name: Run the quick start with the binary, and pack it
+        env:
+          PROGRAM: target/dist/seedbed${{ matrix.suffix }}
+          NAME: seedbed-${{ matrix.target }}
+        run: |
+          "$PROGRAM" run quickstart --quick
+          mkdir "$NAME" packed
+          cp "$PROGRAM" README.md LICENSE-* "$NAME"
+          tar czf "packed/$NAME.tar.gz" "$NAME"
+          cp dist/*.whl packed
+      - uses: actions/upload-artifact@v5
+        with:
+          name: ${{ matrix.target }}
+          path: packed
+          if-no-files-found: error
+
+  sdist:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - uses: PyO3/maturin-action@v1
+        with:
+          command: sdist
+          args: --manifest-path python/Cargo.toml --out dist
+      - uses: actions/upload-artifact@v5
+        with:
+          name: sdist
+          path: dist
+          if-no-files-found: error

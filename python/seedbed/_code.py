@@ -39,7 +39,8 @@ class Code:
         try:
             text = _native.read_file(name)
         except OSError as error:
-            raise LoadError(str(error)) from None
+            # The advice for tables does not fit.
+            raise LoadError(str(error).partition(", in Excel")[0]) from None
         self.main, root = self._module_name(name)
         # Imports may begin at the top of the file's package, or in its own folder.
         self._roots = list(dict.fromkeys([root, posixpath.dirname(name)]))

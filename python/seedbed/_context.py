@@ -88,6 +88,10 @@ class View(_native.View):
     def __iter__(self) -> Iterator[Any]:
         return iter(self.up.values())
 
+    def __contains__(self, node: object) -> bool:
+        """Whether the node with this number, or with this object, is up."""
+        return node in (self.up if isinstance(node, int) else self.up.values())
+
     def __len__(self) -> int:
         """The number of nodes that are up."""
         return len(self.up)

@@ -19,6 +19,16 @@ _COLUMNS = """
 """.split()  # noqa: SIM905
 # A method of a node with so similar a name is probably a misspelt handler.
 _SIMILARITY_MIN = 0.85
+# Other frameworks have these names for handlers.
+_OTHER_NAMES = {
+    "on_start": ("on_init", "on_boot", "on_startup", "on_restart", "on_recover"),
+    "on_message": ("on_receive", "on_recv", "on_msg", "on_deliver"),
+    "on_timer": ("on_timeout", "on_tick"),
+    "on_command": ("on_request", "on_local_message"),
+    "on_end": ("on_finish", "on_stop", "on_done"),
+}
+# The flags of the code of a generator, a coroutine and an asynchronous generator. The module `inspect` takes long to import.
+_SUSPENDS = 0x20 | 0x80 | 0x200
 
 
 def role_name(role: object) -> object:
@@ -36,6 +46,9 @@ class Description:
         self.probe: type[Probe] = getattr(node, "Probe", None) or Probe
         if not (isinstance(self.probe, type) and issubclass(self.probe, Probe)):
             raise LoadError(f"`{node.__name__}.Probe` must be a subclass of `seedbed.Probe`")
+        for name in _handlers(Probe):
+            if getattr(getattr(getattr(self.probe, name), "__code__", None), "co_flags", 0) & _SUSPENDS:
+                raise LoadError(f"a probe cannot wait: write `Probe.{name}` without `async` and without `yield`")
         self.declarations = {**_declarations(node), **_declarations(self.probe)}
         self.conditions = {condition.name: condition for condition in self.all_of(Condition)}
         self.roles = self._names("roles")
@@ -101,7 +114,8 @@ class Description:
             for name in (name for name in _handlers(own) if not hasattr(base, name)):
                 import difflib
 
-                for meant in difflib.get_close_matches(name, missing, 1, _SIMILARITY_MIN):
+                known = [meant for meant in missing if name in _OTHER_NAMES.get(meant, ())]
+                for meant in known or difflib.get_close_matches(name, missing, 1, _SIMILARITY_MIN):
                     _native.warn(f"Seedbed never calls `{own.__name__}.{name}`: did you mean `{meant}`?")
 
 

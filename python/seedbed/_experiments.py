@@ -27,6 +27,8 @@ def _options(**options: object) -> list[str]:
 
 
 def _seeds(seeds: int | range | None) -> object:
+    if isinstance(seeds, list | tuple):
+        raise TypeError("`seeds` takes a number or a `range`")
     if not isinstance(seeds, range):
         return seeds
     if seeds.step != 1:

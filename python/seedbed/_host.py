@@ -89,6 +89,9 @@ class Host:
 
         _ambient.install()
         _watchdog.start()
+        if self._command == "explore":
+            # It reports no metrics, and would refuse a step whose only use of the clock is to measure a latency.
+            vars(_native)["measure"] = lambda metric, how, value: None
         is_replay = self._command == "replay"
         sys.stdout = _Printed(sys.stdout if is_replay else sys.stderr if self.is_deployed else None)
         sys.breakpointhook = _debugging.on_breakpoint if is_replay else lambda *arguments, **options: None

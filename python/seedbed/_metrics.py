@@ -1,7 +1,7 @@
 """Metrics and checks. Each is one line in the class of a node or of its probe, and has the name of its attribute."""
 
 import sys
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Iterator
 from typing import ClassVar, NoReturn, Self
 
 from . import _debugging, _native
@@ -9,6 +9,17 @@ from ._context import View
 
 # A metric has a unit if its name ends so.
 _UNITS = {"_ms": "ms", "_us": "us", "_s": "s", "_bytes": "B"}
+
+
+def verdict(value: object, source: str) -> bool:
+    """A list or a generator would count as true, whatever its items are. `source` names what has given the value."""
+    if isinstance(value, Iterator | Awaitable) or (
+        isinstance(value, list | tuple) and value and all(type(it) is bool for it in value)
+    ):
+        raise TypeError(
+            f"{source} has given a {type(value).__name__} in the place of True or False: is `all(...)` or `any(...)` missing?"
+        )
+    return bool(value)
 
 
 class Declaration:
@@ -62,6 +73,9 @@ class Counter(Metric):
     def add(self, amount: float = 1) -> None:
         """Adds to it."""
         _native.measure(self.name, "add", amount)
+
+    def __iadd__(self, amount: object) -> NoReturn:
+        raise TypeError(f"`{self.name}` is a Counter: write `.add()` in the place of `+=`")
 
 
 class Number(Metric):
@@ -124,7 +138,7 @@ class Check(Rule):
 
     def require(self, holds: object, why: str | None = None) -> None:
         """Reports a violation unless `holds` is true."""
-        if not holds:
+        if holds is not True and not verdict(holds, f"the condition of `{self.name}`"):
             self._violate(why)
 
     def fail(self, why: str | None = None) -> None:

@@ -28,6 +28,10 @@ _WORDS = ("title", "question", "answer", "notes", "name", "label", "caption", "o
 
 def arguments(scenario: Scenario, protocol: Protocol | Sequence[Protocol] | None, sets: Mapping[str, object] | None) -> list[str]:
     """The scenario comes last, after `--`."""
+    if not isinstance(scenario, str | os.PathLike | Mapping) or str(scenario).endswith(".py"):
+        raise TypeError("the first argument is a scenario: its path, its name or a dict. Pass a class as `protocol=`")
+    if isinstance(protocol, Node):
+        raise TypeError(f"`protocol` takes the class `{type(protocol).__name__}` itself, without `()`")
     sets = dict(sets or {})
     protocols = [] if protocol is None else [protocol] if isinstance(protocol, str | type) else list(protocol)
     if protocol is not None and not protocols:

@@ -12,7 +12,7 @@ from ._context import View
 from ._describe import Description, role_name
 from ._dice import WITHOUT_DICE
 from ._errors import LoadError
-from ._metrics import Counter, Number
+from ._metrics import Counter, Number, verdict
 from ._node import Node, Turn
 from ._paths import shown_path
 from ._shared import Namespaces, SharedState
@@ -117,7 +117,7 @@ class Source:
         holds = self.description.conditions[condition].holds(view)
         if holds is None:
             raise TypeError(f"the function of `{condition}` has returned None: it must return True or False")
-        return holds
+        return holds is True or verdict(holds, f"the function of `{condition}`")
 
     def name_of_role(self, role: object) -> object:
         name = role_name(role)

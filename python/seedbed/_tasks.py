@@ -165,6 +165,32 @@ class Task(Future[T]):
             self.cancel()
 
 
+class _Sleep(Future[None]):
+    """Warns if it ends and nobody has ever looked at it."""
+
+    __slots__ = ("_is_used",)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._is_used = False
+
+    def done(self) -> bool:
+        self._is_used = True
+        return self._is_done
+
+    def result(self) -> None:
+        self._is_used = True
+        return super().result()
+
+    def __await__(self) -> Generator[Self, None, None]:
+        self._is_used = True
+        return super().__await__()
+
+    def __del__(self) -> None:
+        if self._is_done and self._error is None and not self._is_used:
+            _native.warn("`cx.sleep` has no effect without `await`")
+
+
 class _Collection(Generic[T]):
     """Waits for some of several futures."""
 
@@ -240,7 +266,7 @@ class Tasks:
         return task
 
     def sleep(self, duration: Delay) -> Future[None]:
-        future: Future[None] = Future()
+        future = _Sleep()
         future._release = self._set_timer(_SLEEP, duration, lambda: future.set_result(None))
         return future
 

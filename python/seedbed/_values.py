@@ -4,8 +4,8 @@ import enum
 import random
 import sys
 import types
-from collections import deque
-from collections.abc import Iterable, Mapping
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Literal, NamedTuple
 
 from . import _native
@@ -16,8 +16,21 @@ from ._metrics import Declaration
 from ._node import Node
 from ._tasks import Future
 
-_ALLOWED = "None, bool, int, float, str, bytes, list, tuple, dict, set, dataclasses, named tuples and enums"
-# A subclass of one of these is copied as the plain type.
+_ALLOWED = (
+    "None, bool, int, float, str, bytes, list, tuple, dict, set, those of `collections`, dataclasses, named tuples and enums"
+)
+# A field with this name holds those attributes of a dataclass that are no fields.
+_MORE = "(more)"
+# The functions with which a `defaultdict` can be sent.
+_FACTORIES: dict[str, Any] = {cls.__name__: cls for cls in (bool, int, float, str, bytes, list, tuple, dict, set, Counter, deque)}
+# Builds each class of `collections` from its fields.
+_COLLECTIONS: dict[str, Callable[..., object]] = {
+    "collections.Counter": lambda items: Counter(dict(items)),
+    "collections.OrderedDict": lambda items: OrderedDict(items),
+    "collections.defaultdict": lambda items, default: defaultdict(_FACTORIES[default], items),
+    "collections.deque": lambda items, maxlen: deque(items, maxlen),
+}
+# In a state, a subclass of one of these stands for its content and its attributes.
 _PLAIN_TYPES: tuple[type, ...] = (str, int, float, bytes, list, tuple, dict, set, frozenset)
 # The text of such a value is all of it, and has no address.
 _MODULES_OF_PRINTABLE = {"datetime", "decimal", "fractions", "ipaddress", "pathlib", "uuid"}
@@ -84,31 +97,40 @@ class Classes:
             )
         if cls in self._fields and not (is_state and isinstance(value, Node)):
             fields = {name: getattr(value, name) for name in self._fields[cls]}
-            return Parts("record", self._names[cls], {**fields, **getattr(value, "__dict__", {})} if is_state else fields)
+            more = {
+                name: item for name, item in getattr(value, "__dict__", {}).items() if name not in fields and name[:2] != "__"
+            }
+            return Parts("record", self._names[cls], {**fields, **more} if is_state or not more else {**fields, _MORE: more})
         if isinstance(value, enum.Enum):
             return Parts("member", self._names[cls], value.name or "")
-        for plain in _PLAIN_TYPES:
-            if isinstance(value, plain):
-                return _as_plain(value, plain, is_state)
         numpy = sys.modules.get("numpy")
         if numpy is not None and isinstance(value, numpy.number | numpy.bool_) and type(value.item()) in (bool, int, float):
             return Parts("plain", content=value.item())
+        if numpy is not None and isinstance(value, numpy.str_):
+            return Parts("plain", content=value.item())
         if is_state:
             return _part_of_state(value)
+        if (name := f"{cls.__module__}.{cls.__name__}") in _COLLECTIONS:
+            return Parts("record", name, _fields_of_collection(value))
         raise TypeError(f"has the type `{cls.__qualname__}`, which cannot be sent or stored: use {_ALLOWED}")
 
-    def build(self, name: str, fields: Mapping[str, object]) -> object:
+    def build(self, name: str, fields: Mapping[str, Any]) -> object:
         """Makes an object without calling any of its methods."""
+        if name in _COLLECTIONS:
+            return _COLLECTIONS[name](**fields)
         cls = self._class(name)
         names = self._fields.get(cls)
-        if names is None or fields.keys() - names:
+        if names is None or fields.keys() - {*names, _MORE}:
             raise ValueError(f"`{name}` has other fields than {', '.join(fields)}")
         values = [fields[field] if field in fields else _default(cls, field) for field in names]
         if issubclass(cls, tuple):
-            return tuple.__new__(cls, values)
-        built: object = object.__new__(cls)
-        for field, value in zip(names, values, strict=True):
-            object.__setattr__(built, field, value)
+            built: object = tuple.__new__(cls, values)
+        else:
+            built = object.__new__(cls)
+            for field, value in zip(names, values, strict=True):
+                object.__setattr__(built, field, value)
+        if _MORE in fields:
+            vars(built).update(fields[_MORE])
         return built
 
     def member(self, name: str, member: str) -> object:
@@ -129,10 +151,21 @@ class Classes:
         return self._by_name[name]
 
 
-def _as_plain(value: Any, plain: type, is_state: bool) -> Parts:
-    """The attributes that a subclass adds are part of a state."""
+def _fields_of_collection(value: Any) -> dict[str, object]:
+    if isinstance(value, deque):
+        return {"items": list(value), "maxlen": value.maxlen}
+    if not isinstance(value, defaultdict):
+        return {"items": dict(value)}
+    if value.default_factory not in _FACTORIES.values():
+        raise TypeError(
+            "is a `defaultdict` whose function cannot be sent: use a type such as `int` or `list`, or send `dict(...)`"
+        )
+    return {"items": dict(value), "default": getattr(value.default_factory, "__name__", "")}
+
+
+def _as_plain(value: Any, plain: type) -> Parts:
     content = str.__str__(value) if plain is str else plain(value)
-    own = attributes(value) if is_state and type(value).__module__ not in ("builtins", "collections") else {}
+    own = attributes(value) if type(value).__module__ not in ("builtins", "collections") else {}
     return Parts("object", type(value).__name__, {"(content)": content, **own}) if own else Parts("plain", content=content)
 
 
@@ -152,6 +185,9 @@ def _default(cls: type, name: str) -> object:
 def _part_of_state(value: Any) -> Parts:
     cls = type(value)
     name, package = cls.__name__, cls.__module__.split(".")[0]
+    for plain in _PLAIN_TYPES:
+        if isinstance(value, plain):
+            return _as_plain(value, plain)
     if isinstance(value, _WITHOUT_STATE) or package == "logging":
         return Parts("label", f"({getattr(value, '__name__', name)})")
     if isinstance(value, types.FunctionType):
@@ -169,7 +205,7 @@ def _part_of_state(value: Any) -> Parts:
     if package == "numpy" and name in ("Generator", "RandomState"):
         return Parts("plain", content=value.bit_generator.state if name == "Generator" else value.get_state(legacy=False))
     if isinstance(value, deque):
-        return _as_plain(value, list, is_state=True)
+        return _as_plain(value, list)
     if isinstance(value, bytearray):
         return Parts("plain", content=bytes(value))
     if package in ("array", "numpy") and hasattr(value, "tolist") and type(value.tolist()) is not cls:

@@ -13,6 +13,7 @@ use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlook
 use seedbed_runner::run::guests::warn;
 use serde::Deserialize;
 
+use crate::claims::forget_claimed;
 use crate::interpreter::{call, call_unwatched, exclusively};
 use crate::names::interned;
 use crate::node::PythonNode;
@@ -231,6 +232,7 @@ impl Definition for Class {
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         exclusively(|py| {
             forget_texts();
+            forget_claimed();
             let began = self.source.call_method1(py, "begin_run", (seed(),));
             run();
             if let Err(error) = began.and(self.source.call_method0(py, "end_run")) {

@@ -2,18 +2,19 @@
 
 use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyInt};
-use seedbed_contract::ready::{AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES, fingerprint};
+use pyo3::types::PyBytes;
+use seedbed_contract::ready::{AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES};
 use seedbed_contract::{Blob, BlobId, Check, CommandId, Duration, NodeId, Tag};
 use seedbed_library::library::{Io, Reply};
 use seedbed_library::opaque::{Parcel, Question, Request};
 
+use crate::claims::claimed;
 use crate::command::is_deployed;
 use crate::dice::{duration, seconds, within};
 use crate::names::interned;
 use crate::scope::{SOURCE, STEP, VIEW, ask, with_step};
 use crate::timers::TimerName;
-use crate::values::{Envelope, encode, encode_data, encode_for_comparison};
+use crate::values::{Envelope, encode, encode_data};
 
 /// The step that is under way on this thread.
 #[pyclass(frozen, subclass, module = "seedbed._native")]
@@ -71,16 +72,6 @@ fn set(name: &Bound<'_, PyAny>, after: Option<Duration>) -> PyResult<()> {
 
 fn records(all: &Bound<'_, PyAny>) -> PyResult<Vec<Vec<u8>>> {
     all.try_iter()?.map(|record| encode(&record?, "record")).collect()
-}
-
-/// A value as the number that the ready checks compare. A small whole number stands for itself, so that messages can show it.
-fn claimed(value: &Bound<'_, PyAny>) -> PyResult<u64> {
-    const HASHED: u64 = 1 << 63;
-    let small = value.cast_exact::<PyInt>().ok().and_then(|number| number.extract::<u64>().ok());
-    match small.filter(|number| *number < HASHED) {
-        Some(number) => Ok(number),
-        None => Ok(fingerprint(&encode_for_comparison(value)?) | HASHED),
-    }
 }
 
 /// Makes a statement for a ready check. No report would list a check that the class does not name.

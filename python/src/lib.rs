@@ -5,6 +5,7 @@
 //! classes, runs their tasks, and puts their exceptions into words.
 #![cfg(feature = "extension")]
 
+mod claims;
 mod class;
 mod command;
 mod context;

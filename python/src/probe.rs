@@ -12,6 +12,7 @@ use seedbed_library::opaque::{Measure, Notice, Onlooker, Opaque, Request};
 use seedbed_runner::run::guests::{DebuggerStop, warn};
 use serde::Deserialize;
 
+use crate::claims::with_values;
 use crate::class::Setup;
 use crate::interpreter::call;
 use crate::names::interned;
@@ -195,6 +196,12 @@ impl Onlooker for PythonProbe {
                     Note::Span { node, state, from, to } => findings.span(node, state, from, to),
                 }
             }
+        }
+        // The ready checks have just judged such a notice.
+        if let Observation::Notice { notice: Notice::Decided { .. } | Notice::Agrees { .. }, .. } = what
+            && let Some(violation) = findings.violations.last_mut()
+        {
+            violation.message = with_values(&violation.message);
         }
         if let Some(stop) = DEBUGGER_STOP.get() {
             // The end of a warm-up looks like that of the run.

@@ -92,13 +92,15 @@ def test_a_message_is_a_copy_and_its_kind_can_be_scripted(folder):
         ("cx.persist(Holder(lambda: 1))", "`record.value` has the type `function`"),
         ("loop = []; loop.append(loop); cx.send(1, loop)", "contains itself"),
         ("cx.send(1, dataclasses.make_dataclass('Late', [])())", "`Late`, which other nodes do not know"),
+        ("cx.send(1, type('Clock', (dict,), {})())", "`message` has the type `Clock`"),
+        ("import collections; cx.send(1, collections.defaultdict(lambda: 1))", "whose function cannot be sent"),
         ("cx.send(3, 1)", "there is no node 3"),
         ('cx.set("tick", "soon")', "'soon' is no duration"),
         ('cx.set("tick", float("nan"))', "no duration"),
         ("cx.neighbours", "only in a scenario with an `[overlay]`"),
         ("cx.lead(1)", 'ready_checks = ["one-leader-per-term"]'),
         ("self.params.fanout = 1", "all nodes share their parameters"),
-        ("self.rounds += 1", "unsupported operand"),
+        ("self.rounds += 1", "write `.add()` in the place of `+=`"),
         ('self.role = "king"', "the role 'king' is not among"),
         ("import time; time.sleep(1)", "`time.sleep` would stop all nodes"),
         ("cx.send(0, 1)", "Mine has no `on_message"),
@@ -289,7 +291,7 @@ def test_nodes_agree_on_dicts_whatever_the_order_of_their_keys(folder):
     folder.protocol(source.replace("VALUE", "1"))
     folder.seedbed("run", "mine.toml")
     folder.protocol(source.replace("VALUE", "cx.me"))
-    folder.seedbed("run", "mine.toml", code=1)
+    assert "is {0: 1, 1: 1, 2: 1} at n1" in " ".join(folder.seedbed("run", "mine.toml", code=1).split())
 
 
 def test_randrange_has_the_draws_and_the_errors_of_the_standard_library(folder):
@@ -310,3 +312,57 @@ def test_randrange_has_the_draws_and_the_errors_of_the_standard_library(folder):
         folder.protocol(source.replace("RANDRANGE", function))
         logs.append(printed(folder.log()))
     assert logs[0] == logs[1] and len(set(logs[0])) == 3 and logs[0][0].count("Error") == 3
+
+
+def test_collections_and_further_attributes_arrive_as_they_were_sent(folder):
+    source = """
+    import dataclasses
+    from collections import Counter, OrderedDict, defaultdict, deque
+    @dataclasses.dataclass
+    class Packet:
+        hops = 0
+    class Mine(seedbed.Node):
+        def on_start(self, cx, log):
+            packet = Packet()
+            packet.hops = 5
+            cx.send(0, [packet, Counter(a=1), OrderedDict(b=1), defaultdict(int, c=1), deque([1], 2)])
+        def on_message(self, cx, sender, message):
+            print(message[0].hops, message[1:] == [{"a": 1}, {"b": 1}, {"c": 1}, deque([1])])
+            print(*(type(it).__name__ for it in message), message[3]["new"], message[4].maxlen)
+    """
+    folder.protocol(source, nodes=1)
+    assert printed(folder.log()) == ["5 True", "Packet Counter OrderedDict defaultdict deque 0 2"]
+
+
+@pytest.mark.parametrize(
+    ("declaration", "code", "words"),
+    [
+        ("ok = seedbed.Invariant('ok', lambda view: (False for node in view))", 1, "has given a generator"),
+        ("ok = seedbed.Invariant('ok', lambda view: [False for node in view])", 1, "has given a list"),
+        (
+            "ok = seedbed.Check()\n    def on_start(self, cx, log): self.ok.require(x for x in [False])",
+            1,
+            "has given a generator",
+        ),
+        ("class Probe(seedbed.Probe):\n        async def on_end(self, view): pass", 2, "a probe cannot wait"),
+        ("class Probe(seedbed.Probe):\n        def on_finish(self, view): pass", 0, "did you mean `on_end`?"),
+        ("def on_start(self, cx, log): cx.sleep(0.1)", 0, "no effect without `await`"),
+    ],
+)
+def test_a_check_or_a_wait_that_would_do_nothing_is_named(folder, declaration, code, words):
+    folder.protocol(f"class Mine(seedbed.Node):\n    {declaration}")
+    assert words in " ".join(folder.seedbed("run", "mine.toml", code=code).split())
+
+
+def test_explore_leaves_out_latencies_and_says_that_it_reorders(folder):
+    source = """
+    class Mine(seedbed.Node):
+        start_s = seedbed.Samples()
+        def on_start(self, cx, log):
+            cx.send(0, "go")
+        def on_message(self, cx, sender, message):
+            self.start_s.add(cx.now)
+    """
+    folder.protocol(source, "network.ordered = true")
+    said = folder.seedbed("explore", "mine.toml")
+    assert "no state is left" in said and "`network.ordered` does not apply" in said

@@ -170,4 +170,5 @@ def test_a_run_shrinks_from_the_copy_of_its_scenario(folder):
     folder.protocol("class Mine(seedbed.Node):\n    def on_start(self, cx, log):\n        assert cx.me < 2")
     folder.seedbed("run", "mine.toml", "--out", "out", code=1)
     folder.seedbed("shrink", "out/scenario.toml", "--seed", 0, "--out", "found.toml")
+    assert 'protocol = "mine.py:Mine"' in (folder.path / "found.toml").read_text()
     assert "AssertionError" in folder.seedbed("replay", "found.toml", "--seed", 0, code=1)

@@ -201,7 +201,7 @@ impl<'py> Encoder<'py> {
         Ok(())
     }
 
-    /// The items are sorted by their bytes.
+    /// The items are sorted by their bytes. Those of a dict are its keys with their values.
     fn set(&mut self, tag: Tag, items: Vec<Bound<'py, PyAny>>) -> Encoded {
         write_number(&mut self.bytes, tag, items.len() as u64);
         let (start, mut encoded) = (self.bytes.len(), Vec::with_capacity(items.len()));
@@ -210,7 +210,11 @@ impl<'py> Encoder<'py> {
             state.numbered.len()
         });
         for item in items {
-            self.value(&item).map_err(|refusal| refusal.within(" (an item)".into()))?;
+            let done = match item.cast_exact::<PyTuple>() {
+                Ok(entry) if tag == Tag::Dict => entry.iter().try_for_each(|part| self.value(&part)),
+                _ => self.value(&item),
+            };
+            done.map_err(|refusal| refusal.within(" (an item)".into()))?;
             encoded.push(self.bytes.split_off(start));
             // The order of objects in a set follows their addresses, so no item may depend on those before it.
             self.state.iter_mut().for_each(|state| state.keep_objects(objects_before));

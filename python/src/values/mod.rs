@@ -16,7 +16,7 @@ mod texts;
 pub(crate) use decode::decode;
 pub(crate) use encode::{encode, encode_for_comparison, encode_into, encode_state};
 pub(crate) use json::{decode_data, encode_data};
-pub(crate) use plain::{describe, tree};
+pub(crate) use plain::{describe, in_words, tree};
 use pyo3::prelude::*;
 use reader::Reader;
 use seedbed_contract::ready::fingerprint;

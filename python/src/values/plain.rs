@@ -197,6 +197,11 @@ pub(crate) fn describe(bytes: &[u8]) -> String {
     }
 }
 
+/// An encoded value, nearly as Python prints it.
+pub(crate) fn in_words(bytes: &[u8]) -> Option<String> {
+    Plain::parse(bytes).map(|value| value.to_string())
+}
+
 /// An encoded state as a tree.
 pub(crate) fn tree(bytes: &[u8]) -> Option<Tree> {
     Plain::parse(bytes).map(Plain::into_tree)

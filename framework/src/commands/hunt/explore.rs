@@ -35,6 +35,11 @@ impl Explore {
         if !scenario.workload.is_empty() || !scenario.fault.is_empty() {
             eprintln!("note: `[workload]` and `[[fault]]` do not apply: write `[[command]]` and `[explore]`");
         }
+        if scenario.network.ordered {
+            eprintln!(
+                "note: `network.ordered` does not apply: the search also lets messages overtake each other"
+            );
+        }
         let began = Instant::now();
         let found = self.jobs.pool()?.install(|| target.explore()).map_err(Error::msg)?;
         let rate = |count: u64| count as f64 / began.elapsed().as_secs_f64();

@@ -9,6 +9,7 @@ use anyhow::Context;
 use seedbed_runner::hunt::{Finding, Shrunk, Target, shrink_until};
 use seedbed_runner::signals::Signals;
 
+use super::relative::for_file;
 use super::save;
 use crate::commands::{marked, print};
 
@@ -76,7 +77,7 @@ pub(super) fn save_other_way(shrunk: &Shrunk, path: &Path) -> anyhow::Result<Str
         }
         return Ok(String::new());
     };
-    save(&path, &other.text)?;
+    save(&path, for_file(&other.text, &path))?;
     Ok(format!(
         "  a shorter run fails in another way, and may show another bug: {} ({other})\n{}",
         path.display(),
@@ -108,7 +109,7 @@ impl<'a> Folder<'a> {
             let (Saved { path, changes: saved }, changes) =
                 (&mut self.saved[place], self.target.changes(case));
             if saved.as_ref() != Some(&changes) {
-                save(path, self.target.text(case, failure))?;
+                save(path, for_file(&self.target.text(case, failure), path))?;
                 let details = details(&failure.message, &changes);
                 let which = if saved.replace(changes).is_some() {
                     "a later run".into()
@@ -151,7 +152,7 @@ impl<'a> Folder<'a> {
             );
             let text = if shrinks && !interrupt.has_come() {
                 let shrunk = shrink_until(self.target, case, failure, interrupt.flag());
-                save(path, &shrunk.text)?;
+                save(path, for_file(&shrunk.text, path))?;
                 format!(
                     "{found} ({shrunk})\n{}{}",
                     details(&shrunk.failure.message, &shrunk.changes),

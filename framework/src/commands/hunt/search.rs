@@ -10,6 +10,7 @@ use seedbed_runner::hunt::{Search, Target, crashpoints, shrink_until};
 use seedbed_runner::run::Registry;
 
 use super::findings::{Folder, Interrupt, save_other_way};
+use super::relative::for_file;
 use super::{Chosen, Jobs, duration};
 use crate::commands::progress::Progress;
 use crate::commands::{Done, Verdict, print, program};
@@ -148,7 +149,10 @@ impl Shrink {
             )
         })?;
         let shrunk = shrink_until(&target, &case, &failure, Interrupt::listen()?.flag());
-        self.out.as_ref().map_or_else(|| print(&shrunk.text), |path| self.chosen.save(path, &shrunk.text))?;
+        self.out.as_ref().map_or_else(
+            || print(&shrunk.text),
+            |path| self.chosen.save(path, for_file(&shrunk.text, path)),
+        )?;
         eprintln!("{}: {shrunk}", failure.check);
         if let Some(path) = &self.out {
             eprint!("{}", save_other_way(&shrunk, path)?);

@@ -1,0 +1,83 @@
+//! The virtual clocks of a program.
+//!
+//! Most system calls of a runtime would read a clock. So each process has a copy of the clocks in its own memory, which the code of
+//! [`vdso`](crate::vdso) reads and advances without a stop.
+
+use std::io;
+
+use crate::Clocks;
+use crate::system::Memory;
+
+pub(crate) const NANOS_PER_SECOND: u64 = 1_000_000_000;
+/// Each reading adds so many nanoseconds, because some programs need two readings to differ.
+pub(crate) const READING_NANOS: u8 = 100;
+/// A thread that reads the clock so often without waiting probably waits for it.
+pub(crate) const READINGS_MAX: u64 = 2000;
+/// The clocks with these bits in their numbers show the time since 1970: `REALTIME`, its coarse and its alarm form, and `TAI`.
+pub(crate) const WALL_CLOCKS: u32 = 1 << libc::CLOCK_REALTIME
+    | 1 << libc::CLOCK_REALTIME_COARSE
+    | 1 << libc::CLOCK_REALTIME_ALARM
+    | 1 << libc::CLOCK_TAI;
+
+/// A process has these three words in this order.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Clock {
+    pub(crate) steady: u64,
+    /// The wall clock minus the steady one. It wraps.
+    wall_offset: u64,
+    /// The code in the process counts it down, and then makes real system calls. It may be negative.
+    readings_left: i64,
+}
+
+impl Clock {
+    /// Its size in a process, which keeps the stack aligned.
+    pub(crate) const BYTES: u64 = 32;
+
+    pub(crate) fn set(&mut self, Clocks { steady, wall }: Clocks) {
+        self.steady = self.steady.max(steady);
+        self.wall_offset = wall.wrapping_sub(steady);
+    }
+
+    /// Before a thread runs that has waited.
+    pub(crate) fn refill(&mut self) {
+        self.readings_left = READINGS_MAX as i64;
+    }
+
+    pub(crate) const fn is_used_up(&self) -> bool {
+        self.readings_left <= 0
+    }
+
+    /// Reads the clock with this number of `clock_gettime`. Clocks of CPU time show the steady one.
+    pub(crate) fn read(&mut self, id: i32) -> u64 {
+        self.readings_left -= 1;
+        self.steady += u64::from(READING_NANOS);
+        self.steady.wrapping_add(self.offset(id))
+    }
+
+    /// When the steady clock shows what this time is on another clock. A later jump of the wall clock does not move it.
+    pub(crate) fn deadline_at(&self, id: i32, time: u64) -> u64 {
+        self.deadline_after(time.saturating_sub(self.steady.wrapping_add(self.offset(id))))
+    }
+
+    pub(crate) const fn deadline_after(&self, nanos: u64) -> u64 {
+        self.steady.saturating_add(nanos)
+    }
+
+    fn offset(&self, id: i32) -> u64 {
+        let is_wall = u32::try_from(id)
+            .ok()
+            .and_then(|id| WALL_CLOCKS.checked_shr(id))
+            .is_some_and(|bits| bits & 1 == 1);
+        if is_wall { self.wall_offset } else { 0 }
+    }
+
+    pub(crate) fn copy_to(&self, memory: Memory, address: u64) -> io::Result<()> {
+        memory.write_words(address, [self.steady, self.wall_offset, self.readings_left as u64])
+    }
+
+    pub(crate) fn copy_from(&mut self, memory: Memory, address: u64) -> io::Result<()> {
+        let [steady, _, readings_left] = memory.words(address)?;
+        (self.steady, self.readings_left) = (self.steady.max(steady), readings_left as i64);
+        Ok(())
+    }
+}

@@ -1,0 +1,117 @@
+//! Runs an unmodified program in virtual time, on x86-64 Linux. The same inputs, clocks and seed give the same output.
+//!
+//! ```
+//! use seedbed_tracer::{Clocks, Limits, Traced};
+//!
+//! let mut command = std::process::Command::new("sh");
+//! command.args(["-c", "sleep 3600; echo awake; read line"]);
+//! let mut program = Traced::start(command, 7, Limits::default())?;
+//! program.run(Clocks { steady: 1, wall: 1 })?;
+//! let later = program.deadline().expect("it sleeps");
+//! program.run(Clocks { steady: later, wall: later })?;
+//! assert_eq!(program.take_output().standard, b"awake\n");
+//! # Ok::<(), seedbed_tracer::Failure>(())
+//! ```
+//!
+//! A seccomp filter stops the program at each system call that waits, or that depends on time or chance, and ptrace lets the
+//! tracer answer it. One thread runs at a time, until it waits. Computing takes no time, and nothing preempts a thread, so data
+//! races stay hidden. **The tracer is no sandbox**: the program can use all files of its user.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+mod calls;
+mod clock;
+mod failure;
+mod filter;
+mod image;
+mod scheduler;
+#[expect(unsafe_code, reason = "ptrace, and the code between fork and exec, have no safe interface")]
+mod system;
+mod threads;
+mod vdso;
+mod watchdog;
+
+use std::process::Command;
+use std::time::Duration;
+
+pub use failure::Failure;
+use scheduler::Tracer;
+
+/// The clocks of a program, in nanoseconds.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Clocks {
+    /// It must never go back. The runtime of Go refuses 0.
+    pub steady: u64,
+    /// The time since 1970. It may jump.
+    pub wall: u64,
+}
+
+/// Beyond these, a program fails.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The threads of all its processes at one time.
+    pub threads_max: usize,
+    /// The bytes that nobody has taken yet, for standard output and for standard error.
+    pub output_bytes_max: usize,
+    /// The real time of one [`Traced::run`].
+    pub run_time_max: Duration,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self { threads_max: 1024, output_bytes_max: 16 << 20, run_time_max: Duration::from_secs(8) }
+    }
+}
+
+/// What a program has written.
+#[derive(Debug, Default)]
+pub struct Output {
+    /// To its standard output.
+    pub standard: Vec<u8>,
+    /// To its standard error.
+    pub errors: Vec<u8>,
+}
+
+/// A program with all processes that it starts. They are killed when this is dropped, or when the thread that has started them
+/// ends in any way. Only that thread can let them run.
+pub struct Traced(Tracer);
+
+impl Traced {
+    /// Starts a program, and stops it before its first instruction. The tracer replaces its standard streams by pipes. Its runs
+    /// repeat only with the same arguments and the same environment.
+    ///
+    /// # Errors
+    /// If the program cannot be started, or the system forbids tracing.
+    pub fn start(command: Command, seed: u64, limits: Limits) -> Result<Self, Failure> {
+        Tracer::start(command, seed, limits).map(Self)
+    }
+
+    /// Adds bytes to its standard input.
+    pub fn give(&mut self, input: &[u8]) {
+        self.0.input.extend(input);
+    }
+
+    /// Lets it run until all its threads wait. Each reading of a clock adds 100 ns, so its clocks may be a little ahead of these.
+    ///
+    /// # Errors
+    /// Why it cannot go on. Its output so far is still there.
+    pub fn run(&mut self, clocks: Clocks) -> Result<(), Failure> {
+        self.0.run(clocks)
+    }
+
+    /// Returns what it has written since the last call.
+    pub fn take_output(&mut self) -> Output {
+        std::mem::take(&mut self.0.output)
+    }
+
+    /// The time of its steady clock at which it must run again, even without input.
+    #[must_use]
+    pub fn deadline(&self) -> Option<u64> {
+        self.0.deadline()
+    }
+}
+
+impl std::fmt::Debug for Traced {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Traced").field("process", &self.0.root).finish_non_exhaustive()
+    }
+}

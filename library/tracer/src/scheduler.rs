@@ -1,0 +1,348 @@
+//! Lets the threads of a program run in turn, each until it waits.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, ExitStatus};
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng, SeedableRng};
+use syscalls::Sysno;
+
+use crate::calls::{Answer, FileId};
+use crate::clock::Clock;
+use crate::filter::FILTER;
+use crate::system::{self, Change, Id, Memory};
+use crate::threads::{Call, Process, Resume, State, Thread, Wait};
+use crate::watchdog::Watch;
+use crate::{Clocks, Failure, Limits, Output, image};
+
+/// Linux gives no process a number from here on.
+const VIRTUAL_IDS_FROM: Id = 1 << 22;
+const VIRTUAL_IDS: u32 = 1 << 24;
+
+/// The pipes of the standard streams.
+pub(crate) struct Streams {
+    input: PipeWriter,
+    pub(crate) standard: FileId,
+    pub(crate) errors: FileId,
+    /// The tracer takes what a program writes at its system call, so these stay empty. They keep the pipes open.
+    _readers: [PipeReader; 2],
+}
+
+pub(crate) struct Tracer {
+    /// The first process. All processes are in its group.
+    pub(crate) root: Id,
+    pub(crate) limits: Limits,
+    /// In the order of their starts, in which they take turns.
+    pub(crate) threads: Vec<Thread>,
+    /// The order of their real numbers must decide nothing.
+    pub(crate) processes: BTreeMap<Id, Process>,
+    pub(crate) clock: Clock,
+    pub(crate) random: ChaCha8Rng,
+    pub(crate) streams: Streams,
+    /// What has not fitted into the pipe yet.
+    pub(crate) input: VecDeque<u8>,
+    pub(crate) output: Output,
+    /// That of the last thread that has begun to wait at a futex.
+    pub(crate) last_ticket: u64,
+    /// New threads that have stopped before their parents have reported them.
+    newborn: Vec<Id>,
+    last_virtual_id: Id,
+    has_failed: bool,
+    watch: Watch,
+}
+
+impl Tracer {
+    pub(crate) fn start(mut command: Command, seed: u64, limits: Limits) -> Result<Self, Failure> {
+        let ((input_reader, input), (standard, standard_writer)) = (io::pipe()?, io::pipe()?);
+        let (errors, errors_writer) = io::pipe()?;
+        system::set_nonblocking(&input)?;
+        let streams = Streams {
+            input,
+            standard: FileId::of_pipe(&standard)?,
+            errors: FileId::of_pipe(&errors)?,
+            _readers: [standard, errors],
+        };
+        // In a group of its own, it gets no Ctrl-C from the terminal.
+        command.stdin(input_reader).stdout(standard_writer).stderr(errors_writer).process_group(0);
+        system::trace_child(&mut command, &FILTER);
+        let root = command.spawn().map_err(Failure::NotStarted)?.id() as Id;
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        let virtual_id = VIRTUAL_IDS_FROM + (random.next_u32() % VIRTUAL_IDS) as Id;
+        let mut tracer = Self {
+            root,
+            limits,
+            threads: vec![Thread::new(root, root)],
+            processes: BTreeMap::new(),
+            clock: Clock::default(),
+            random,
+            streams,
+            input: VecDeque::new(),
+            output: Output::default(),
+            last_ticket: 0,
+            newborn: Vec::new(),
+            last_virtual_id: virtual_id,
+            has_failed: false,
+            watch: Watch::new(root, limits.run_time_max),
+        };
+        // It stops by itself when it has loaded its program.
+        if let Some((_, Change::Ended(status))) = system::next_change(root)? {
+            return Err(Failure::Exited(status));
+        }
+        system::follow(root)?;
+        tracer.processes.insert(root, Process::new(root, virtual_id, None, 0).map_err(Failure::NotStarted)?);
+        tracer.loaded(root).map_err(Failure::NotStarted)?;
+        Ok(tracer)
+    }
+
+    pub(crate) fn run(&mut self, clocks: Clocks) -> Result<(), Failure> {
+        if self.has_failed {
+            return Err(io::Error::other("it has failed before").into());
+        }
+        self.clock.set(clocks);
+        self.watch.beat();
+        let done = self.run_all();
+        self.watch.beat();
+        let done = if self.watch.has_killed() { Err(Failure::Hangs(self.limits.run_time_max)) } else { done };
+        self.has_failed = done.is_err();
+        done
+    }
+
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        let of_threads = self.threads.iter().filter_map(|thread| match &thread.state {
+            State::Waiting(wait) => wait.deadline,
+            _ => None,
+        });
+        of_threads
+            .chain(self.processes.values().flat_map(|process| &process.timers).map(|timer| timer.deadline))
+            .min()
+    }
+
+    /// Gives the threads their turns, until none of them can run.
+    fn run_all(&mut self) -> Result<(), Failure> {
+        let (mut next, mut passed_over) = (0, 0);
+        while passed_over < self.threads.len() {
+            if passed_over == 0 {
+                self.feed()?;
+                self.fire_timers()?;
+            }
+            let index = next % self.threads.len();
+            passed_over = if self.take_turn(index)? { 0 } else { passed_over + 1 };
+            next = index + 1;
+        }
+        Ok(())
+    }
+
+    fn feed(&mut self) -> io::Result<()> {
+        while !self.input.is_empty() {
+            match self.streams.input.write(self.input.as_slices().0) {
+                Ok(written) => drop(self.input.drain(..written)),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
+                Err(error) if error.kind() == ErrorKind::BrokenPipe => self.input.clear(),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether anything has happened.
+    fn take_turn(&mut self, index: usize) -> Result<bool, Failure> {
+        let Thread { id, process, .. } = self.threads[index];
+        match std::mem::replace(&mut self.threads[index].state, State::Ready) {
+            State::Ready => {}
+            lending @ State::Lending(_) => {
+                self.threads[index].state = lending;
+                return Ok(false);
+            }
+            State::Waiting(mut wait) => {
+                let progress = wait.awaited.progress();
+                let Some(resume) = self.end_of(&mut wait, index)? else {
+                    let has_progress = wait.awaited.progress() != progress;
+                    self.threads[index].state = State::Waiting(wait);
+                    return Ok(has_progress);
+                };
+                answer(wait.call, resume)?;
+            }
+        }
+        self.clock.refill();
+        self.run_thread(id, process).map(|()| true)
+    }
+
+    /// Lets a stopped thread run until it waits or ends.
+    fn run_thread(&mut self, mut thread: Id, process: Id) -> Result<(), Failure> {
+        let mut signal = 0;
+        loop {
+            let clock = self.processes[&process].clock;
+            self.clock.copy_to(Memory(thread), clock)?;
+            system::resume(thread, std::mem::take(&mut signal))?;
+            match self.next_stop(thread, process)? {
+                Change::Ended(_) => return Ok(()),
+                Change::Event(libc::PTRACE_EVENT_EXEC) => {
+                    thread = process;
+                    self.loaded(process)?;
+                }
+                Change::Event(event) => {
+                    self.clock.copy_from(Memory(thread), clock)?;
+                    let goes_on = match event {
+                        libc::PTRACE_EVENT_SECCOMP => self.take_call(thread, process)?,
+                        _ => self.adopt(thread, process, event)?,
+                    };
+                    if !goes_on {
+                        return Ok(());
+                    }
+                }
+                Change::Signal(number) => {
+                    self.clock.copy_from(Memory(thread), clock)?;
+                    signal = self.signal_to_deliver(thread, number)?;
+                }
+            }
+        }
+    }
+
+    /// Waits until the thread that runs has stopped or ended. If its whole process has ended, it waits for all of that.
+    fn next_stop(&mut self, thread: Id, process: Id) -> Result<Change, Failure> {
+        loop {
+            let (id, change) = self.next_change()?;
+            match change {
+                // The thread that loads a program gets the number of its process.
+                Change::Event(libc::PTRACE_EVENT_EXEC) if id == process => return Ok(change),
+                Change::Ended(_) if id == thread => {
+                    if self.is_ending(process) {
+                        self.await_end(process)?;
+                    }
+                    return Ok(change);
+                }
+                _ if id == thread => return Ok(change),
+                _ => {}
+            }
+        }
+    }
+
+    /// Whether a process that has lost a thread is losing all of them. Those that stay are stopped, and ptrace can reach them.
+    fn is_ending(&self, process: Id) -> bool {
+        self.processes.contains_key(&process) && system::registers(process).is_err()
+    }
+
+    /// Waits for a process that is dying. Nobody else may run in the meantime, or they might see only a part of that.
+    pub(crate) fn await_end(&mut self, process: Id) -> Result<(), Failure> {
+        while self.processes.contains_key(&process) {
+            self.next_change()?;
+        }
+        Ok(())
+    }
+
+    /// The next change of any thread. It takes note of those that have ended, and of those that are new.
+    fn next_change(&mut self) -> Result<(Id, Change), Failure> {
+        let (id, change) =
+            system::next_change(self.root)?.ok_or_else(|| io::Error::other("its processes are gone"))?;
+        match change {
+            Change::Ended(status) => self.ended(id, status)?,
+            _ if self.thread(id).is_none() => self.newborn.push(id),
+            _ => {}
+        }
+        Ok((id, change))
+    }
+
+    fn ended(&mut self, id: Id, status: ExitStatus) -> Result<(), Failure> {
+        self.threads.retain(|thread| thread.id != id);
+        self.let_joiners_look();
+        // The kernel reports the first thread of a process after all others.
+        let Some(process) = self.processes.remove(&id) else { return Ok(()) };
+        if id == self.root {
+            return Err(Failure::Exited(status));
+        }
+        self.end_loan(id);
+        if let Some(parent) = process.parent {
+            self.processes.get_mut(&parent).into_iter().for_each(|parent| parent.ended_children.push(id));
+            self.note_signal(parent);
+        }
+        Ok(())
+    }
+
+    /// A process has loaded a program, and lost all its other threads.
+    fn loaded(&mut self, id: Id) -> io::Result<()> {
+        self.threads.retain(|thread| thread.process != id);
+        self.threads.push(Thread::new(id, id));
+        self.end_loan(id);
+        let mut random = [0; 16];
+        self.random.fill_bytes(&mut random);
+        self.process_mut(id).clock = image::prepare(id, random)?;
+        Ok(())
+    }
+
+    fn end_loan(&mut self, borrower: Id) {
+        let lenders = self
+            .threads
+            .iter_mut()
+            .filter(|thread| matches!(thread.state, State::Lending(id) if id == borrower));
+        lenders.for_each(|lender| lender.state = State::Ready);
+    }
+
+    /// Takes in the thread or the process that a thread has made. Returns whether that thread goes on.
+    fn adopt(&mut self, parent: Id, process: Id, event: i32) -> Result<bool, Failure> {
+        let child = system::new_child(parent)?;
+        while !self.newborn.contains(&child) {
+            self.next_change()?;
+        }
+        self.newborn.retain(|id| *id != child);
+        let is_thread = system::signal_thread(process, child, 0).is_ok();
+        if !is_thread {
+            self.last_virtual_id += 1;
+            let clock = self.processes[&process].clock;
+            self.processes.insert(child, Process::new(child, self.last_virtual_id, Some(process), clock)?);
+        }
+        self.threads.push(Thread::new(child, if is_thread { process } else { child }));
+        if self.threads.len() > self.limits.threads_max {
+            return Err(Failure::TooManyThreads(self.limits.threads_max));
+        }
+        if event == libc::PTRACE_EVENT_VFORK {
+            self.thread_mut(parent).state = State::Lending(child);
+        }
+        Ok(event != libc::PTRACE_EVENT_VFORK)
+    }
+
+    /// Handles the system call at which a thread has stopped. Returns whether the thread goes on.
+    fn take_call(&mut self, thread: Id, process: Id) -> Result<bool, Failure> {
+        let registers = system::registers(thread)?;
+        // Runtimes try calls that are newer than this list, and do without them on an older kernel.
+        let name = Sysno::new(registers.orig_rax as usize).unwrap_or(Sysno::io_uring_setup);
+        let call = Call { thread, process, name, registers };
+        match self.answer_to(&call)? {
+            Answer::Now(resume) => answer(call, resume).map(|()| true).map_err(Failure::from),
+            Answer::Later { awaited, deadline } => {
+                self.thread_mut(thread).state = State::Waiting(Box::new(Wait { call, awaited, deadline }));
+                Ok(false)
+            }
+            Answer::Never => Ok(false),
+        }
+    }
+
+    pub(crate) fn thread(&self, id: Id) -> Option<&Thread> {
+        self.threads.iter().find(|thread| thread.id == id)
+    }
+
+    pub(crate) fn thread_mut(&mut self, id: Id) -> &mut Thread {
+        self.threads.iter_mut().find(|thread| thread.id == id).expect("a thread that has stopped is known")
+    }
+
+    pub(crate) fn process_mut(&mut self, id: Id) -> &mut Process {
+        self.processes.get_mut(&id).expect("the process of a thread is known")
+    }
+}
+
+fn answer(Call { thread, mut registers, .. }: Call, resume: Resume) -> io::Result<()> {
+    let Resume::Return(result) = resume else { return Ok(()) };
+    // The kernel skips a call without a valid number.
+    (registers.orig_rax, registers.rax) = (u64::MAX, result as u64);
+    system::set_registers(thread, &registers)
+}
+
+impl Drop for Tracer {
+    fn drop(&mut self) {
+        // Once all its processes are gone, the number of the group may be somebody else's.
+        if !self.threads.is_empty() && system::signal(-self.root, libc::SIGKILL).is_ok() {
+            while let Ok(Some(_)) = system::next_change(self.root) {}
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! Safe forms of the system calls that the tracer makes itself.
+
+use std::fs::File;
+use std::io;
+use std::mem::MaybeUninit;
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::process::{Command, ExitStatus};
+use std::ptr::null_mut;
+
+use libc::{c_int, c_long, c_uint, c_ulong, c_void};
+
+/// The number of a process, or of a thread.
+pub(crate) type Id = libc::pid_t;
+pub(crate) type Registers = libc::user_regs_struct;
+
+fn checked<T: Copy + Into<i64>>(result: T) -> io::Result<T> {
+    if result.into() == -1 { Err(io::Error::last_os_error()) } else { Ok(result) }
+}
+
+/// Lets a command's process ask to be traced by the thread that starts it, with this filter and with fixed addresses.
+pub(crate) fn trace_child(command: &mut Command, filter: &'static [libc::sock_filter]) {
+    const UNUSED: c_ulong = 0;
+    let prepare = move || {
+        let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut() };
+        // SAFETY: these calls take numbers, and a pointer to a program that the kernel only reads during the call.
+        unsafe {
+            // It covers the moment before the tracer has set its own option to that effect.
+            checked(libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as c_ulong))?;
+            checked(libc::personality(libc::ADDR_NO_RANDOMIZE as c_ulong))?;
+            checked(libc::ptrace(libc::PTRACE_TRACEME, 0, null_mut::<c_void>(), null_mut::<c_void>()))?;
+            checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as c_ulong))?;
+            checked(libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1 as c_ulong, UNUSED, UNUSED, UNUSED))?;
+            // The mitigation of speculative stores, which a filter turns on, protects nothing here and costs time.
+            let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+            checked(libc::syscall(
+                libc::SYS_seccomp,
+                libc::SECCOMP_SET_MODE_FILTER,
+                flags,
+                &raw const program,
+            ))?;
+        }
+        Ok(())
+    };
+    // SAFETY: `prepare` makes system calls alone. It takes no lock, and allocates nothing.
+    unsafe { command.pre_exec(prepare) };
+}
+
+/// A request whose data is a number.
+fn request(what: c_uint, thread: Id, data: c_int) -> io::Result<()> {
+    // SAFETY: the callers' requests read and write no memory of this process.
+    checked(unsafe { libc::ptrace(what, thread, null_mut::<c_void>(), c_long::from(data)) }).map(drop)
+}
+
+/// # Safety
+/// The request must write a whole `T` to its data.
+unsafe fn fetch<T>(what: c_uint, thread: Id) -> io::Result<T> {
+    let mut value = MaybeUninit::<T>::uninit();
+    // SAFETY: the caller promises that the kernel fills the value.
+    unsafe {
+        checked(libc::ptrace(what, thread, null_mut::<c_void>(), value.as_mut_ptr()))?;
+        Ok(value.assume_init())
+    }
+}
+
+/// Makes a stopped process stop at its filter, and at each new thread, process and program. Its children inherit that.
+pub(crate) fn follow(process: Id) -> io::Result<()> {
+    let children = libc::PTRACE_O_TRACECLONE | libc::PTRACE_O_TRACEFORK | libc::PTRACE_O_TRACEVFORK;
+    let options = children | libc::PTRACE_O_TRACEEXEC | libc::PTRACE_O_TRACESECCOMP | libc::PTRACE_O_EXITKILL;
+    request(libc::PTRACE_SETOPTIONS, process, options)
+}
+
+/// Lets a stopped thread run. It gets the signal, unless that is 0.
+pub(crate) fn resume(thread: Id, signal: c_int) -> io::Result<()> {
+    request(libc::PTRACE_CONT, thread, signal)
+}
+
+pub(crate) fn registers(thread: Id) -> io::Result<Registers> {
+    // SAFETY: this request writes all registers.
+    unsafe { fetch(libc::PTRACE_GETREGS, thread) }
+}
+
+pub(crate) fn set_registers(thread: Id, registers: &Registers) -> io::Result<()> {
+    // SAFETY: the kernel only reads the registers.
+    checked(unsafe { libc::ptrace(libc::PTRACE_SETREGS, thread, null_mut::<c_void>(), registers) }).map(drop)
+}
+
+/// The thread or process that a stopped thread has just made.
+pub(crate) fn new_child(thread: Id) -> io::Result<Id> {
+    // SAFETY: this request writes one `unsigned long`.
+    unsafe { fetch::<c_ulong>(libc::PTRACE_GETEVENTMSG, thread) }.map(|child| child as Id)
+}
+
+/// What has become of a thread.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Change {
+    Ended(ExitStatus),
+    /// It has stopped at one of the `PTRACE_EVENT_` constants.
+    Event(c_int),
+    /// It has stopped before it gets this signal.
+    Signal(c_int),
+}
+
+/// Waits for the next change of any thread in a group of processes. `None` if the group has no thread left.
+pub(crate) fn next_change(group: Id) -> io::Result<Option<(Id, Change)>> {
+    let mut status = 0;
+    let thread = loop {
+        // SAFETY: the kernel writes one integer.
+        match checked(unsafe { libc::waitpid(-group, &raw mut status, libc::__WALL) }) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) if error.raw_os_error() == Some(libc::ECHILD) => return Ok(None),
+            thread => break thread?,
+        }
+    };
+    let change = match status >> u16::BITS {
+        _ if !libc::WIFSTOPPED(status) => Change::Ended(ExitStatus::from_raw(status)),
+        0 => Change::Signal(libc::WSTOPSIG(status)),
+        event => Change::Event(event),
+    };
+    Ok(Some((thread, change)))
+}
+
+/// Sends a signal to a process, or to a group if the number is negative. The signal 0 asks whether it exists.
+pub(crate) fn signal(process: Id, signal: c_int) -> io::Result<()> {
+    // SAFETY: it takes numbers alone.
+    checked(unsafe { libc::kill(process, signal) }).map(drop)
+}
+
+pub(crate) fn signal_thread(process: Id, thread: Id, signal: c_int) -> io::Result<()> {
+    // SAFETY: it takes numbers alone.
+    checked(unsafe { libc::syscall(libc::SYS_tgkill, process, thread, signal) }).map(drop)
+}
+
+/// The memory of a traced process.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Memory(pub(crate) Id);
+
+impl Memory {
+    /// The error for an address that the process does not have is `EFAULT`.
+    pub(crate) fn read(self, address: u64, bytes: &mut [u8]) -> io::Result<()> {
+        let local = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+        let remote = libc::iovec { iov_base: address as *mut c_void, iov_len: bytes.len() };
+        // SAFETY: the kernel writes at most the bytes of the slice. It checks the other address itself.
+        whole(unsafe { libc::process_vm_readv(self.0, &raw const local, 1, &raw const remote, 1, 0) }, bytes)
+    }
+
+    pub(crate) fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
+        let local = libc::iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
+        let remote = libc::iovec { iov_base: address as *mut c_void, iov_len: bytes.len() };
+        // SAFETY: the kernel only reads the slice. It checks the other address itself.
+        whole(unsafe { libc::process_vm_writev(self.0, &raw const local, 1, &raw const remote, 1, 0) }, bytes)
+    }
+
+    pub(crate) fn bytes<const N: usize>(self, address: u64) -> io::Result<[u8; N]> {
+        let mut bytes = [0; N];
+        self.read(address, &mut bytes).map(|()| bytes)
+    }
+
+    pub(crate) fn words<const N: usize>(self, address: u64) -> io::Result<[u64; N]> {
+        let mut words = [[0; size_of::<u64>()]; N];
+        self.read(address, words.as_flattened_mut()).map(|()| words.map(u64::from_le_bytes))
+    }
+
+    pub(crate) fn write_words<const N: usize>(self, address: u64, words: [u64; N]) -> io::Result<()> {
+        self.write(address, words.map(u64::to_le_bytes).as_flattened())
+    }
+
+    /// Also writes where the process itself may not. It must be stopped, and the length must be a multiple of eight.
+    pub(crate) fn overwrite_code(self, address: u64, code: &[u8]) -> io::Result<()> {
+        for (at, word) in (address..).step_by(size_of::<u64>()).zip(code.as_chunks().0) {
+            // SAFETY: the address is one of the other process, and the data is a number.
+            checked(unsafe { libc::ptrace(libc::PTRACE_POKETEXT, self.0, at, u64::from_le_bytes(*word)) })?;
+        }
+        Ok(())
+    }
+}
+
+fn whole(copied: isize, bytes: &[u8]) -> io::Result<()> {
+    let is_whole = checked(copied as i64)? as usize == bytes.len();
+    is_whole.then_some(()).ok_or_else(|| io::Error::from_raw_os_error(libc::EFAULT))
+}
+
+/// The open files of a traced process.
+#[derive(Debug)]
+pub(crate) struct Descriptors(OwnedFd);
+
+impl Descriptors {
+    pub(crate) fn of(process: Id) -> io::Result<Self> {
+        // SAFETY: it takes numbers, and returns a new descriptor that nobody else owns.
+        unsafe {
+            Ok(Self(OwnedFd::from_raw_fd(checked(libc::syscall(libc::SYS_pidfd_open, process, 0))? as c_int)))
+        }
+    }
+
+    /// The same open file as that of the process, with the same flags and the same offset.
+    pub(crate) fn copy(&self, descriptor: c_int) -> io::Result<File> {
+        // SAFETY: it takes numbers, and returns a new descriptor that nobody else owns.
+        unsafe {
+            let copy = checked(libc::syscall(libc::SYS_pidfd_getfd, self.0.as_raw_fd(), descriptor, 0))?;
+            Ok(File::from_raw_fd(copy as c_int))
+        }
+    }
+}
+
+/// Those of the `POLL` events that a file has. It waits so many milliseconds for one.
+pub(crate) fn poll(file: &File, events: i16, wait_ms: c_int) -> i16 {
+    let mut asked = libc::pollfd { fd: file.as_raw_fd(), events, revents: 0 };
+    // SAFETY: the kernel uses this one entry.
+    while checked(unsafe { libc::poll(&raw mut asked, 1, wait_ms) })
+        .is_err_and(|it| it.kind() == io::ErrorKind::Interrupted)
+    {}
+    asked.revents
+}
+
+pub(crate) fn is_blocking(file: &File) -> bool {
+    // SAFETY: it takes numbers alone.
+    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) & libc::O_NONBLOCK == 0 }
+}
+
+pub(crate) fn set_nonblocking(file: &impl AsRawFd) -> io::Result<()> {
+    // SAFETY: it takes numbers alone.
+    checked(unsafe { libc::fcntl(file.as_raw_fd(), libc::F_SETFL, libc::O_NONBLOCK) }).map(drop)
+}
+
+/// Lets the timer of `timerfd_create` run out at once, or stops it.
+pub(crate) fn set_timer_file(timer: &File, runs_out: bool) -> io::Result<()> {
+    let time = |tv_nsec| libc::timespec { tv_sec: 0, tv_nsec };
+    let setting = libc::itimerspec { it_interval: time(0), it_value: time(runs_out.into()) };
+    // SAFETY: the kernel only reads the setting.
+    checked(unsafe {
+        libc::timerfd_settime(timer.as_raw_fd(), libc::TFD_TIMER_ABSTIME, &raw const setting, null_mut())
+    })
+    .map(drop)
+}

@@ -101,6 +101,17 @@ pub(super) enum Fate {
     Done,
 }
 
+impl Fate {
+    /// What stands behind a transaction or an operation on an object that is shown.
+    pub(super) const fn ending(self) -> &'static str {
+        match self {
+            Self::Open => " \u{2192} unknown",
+            Self::Failed | Self::Refused => " \u{2192} failed",
+            Self::Done => "",
+        }
+    }
+}
+
 /// What a client asks.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Question {
@@ -120,6 +131,12 @@ pub(super) struct Told {
 }
 
 impl History {
+    /// A history whose keys are absent until they are written. By default, they may also begin as 0 or as an empty text.
+    #[must_use]
+    pub fn of_absent_keys() -> Self {
+        Self { initial: Some(Id::ABSENT), ..Self::default() }
+    }
+
     /// A client sends a request. Returns the number of the operation. The calls of a history are told in their order.
     pub fn call(&mut self, client: impl Into<Value>, at: Time, operation: &Operation) -> u32 {
         let (client, key) = (self.texts.name(&client.into()), self.texts.name(&operation.key));

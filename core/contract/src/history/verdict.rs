@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use crate::Time;
+use crate::{Duration, Time};
 
-/// Whether a history is linearizable; for transactions, strictly serializable.
+/// Whether a history is linearizable. For transactions and other [objects](super::Object), whether it keeps their promise.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Verdict {
     /// There is an order of the operations that explains all answers, and agrees with real time.
@@ -16,6 +16,22 @@ pub enum Verdict {
         /// Why, in a sentence without its full stop.
         why: String,
     },
+}
+
+/// A verdict, and what a check has found out beside it.
+#[derive(Clone, Debug)]
+pub(super) struct Assessment {
+    pub(super) verdict: Verdict,
+    /// See [`Judged::is_proven`](super::Judged::is_proven).
+    pub(super) is_proven: bool,
+    /// See [`Judged::stable_latencies`](super::Judged::stable_latencies).
+    pub(super) stable_latencies: Vec<Duration>,
+}
+
+impl From<Verdict> for Assessment {
+    fn from(verdict: Verdict) -> Self {
+        Self { verdict, is_proven: true, stable_latencies: Vec::new() }
+    }
 }
 
 /// Operations that contradict each other.
@@ -32,6 +48,12 @@ pub struct Violation {
 }
 
 impl Violation {
+    /// The name of the anomaly, such as `G1c`, if [`why`](Self::why) begins with one.
+    #[must_use]
+    pub fn anomaly(&self) -> Option<&str> {
+        self.why.split_once(": ").map(|(name, _)| name).filter(|name| !name.contains(' '))
+    }
+
     /// All of it in one line.
     #[must_use]
     pub fn line(&self) -> String {

@@ -189,7 +189,7 @@ impl Builder {
                 Recorded::Cells(history)
             }
             Operations::Lists(mut lists) => {
-                lists.clock = clock;
+                (lists.clock, lists.isolation) = (clock, hints.isolation);
                 lists.rows.iter_mut().zip(spans).for_each(|(row, span)| [row.call, row.end] = span);
                 Recorded::Lists(lists)
             }
@@ -229,6 +229,7 @@ impl Builder {
         Reading {
             format: if self.times.has_whole_operations() { "whole operations" } else { "events" }.into(),
             model: hints.model.unwrap_or(self.model()),
+            object: None,
             operations: fates.len(),
             unanswered: count(Fate::Open),
             failed: count(Fate::Failed),

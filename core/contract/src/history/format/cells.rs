@@ -256,7 +256,7 @@ fn single<'a>(event: &Event<'a>, keys: Keys) -> Result<Step<'a>, String> {
         [step] => Ok(*step),
         _ => {
             Err("a transaction of several steps cannot be judged as a register: if it appends to lists, the \
-                  model is list-append"
+                  model is list-append, and else rw-register"
                 .into())
         }
     }

@@ -10,6 +10,7 @@
 //! | tell the model, and where the keys stand | `shape` |
 //! | make operations from the events | `build`, with `cells`, `lists`, `fields`, `meaning`, `time` and `complete` |
 //! | compare the verdicts if a file can be read in two ways | `doubt` |
+//! | the same for sets, counters, logs, locks and transactions on registers | `objects` |
 
 mod build;
 mod cells;
@@ -21,6 +22,7 @@ mod fields;
 mod lists;
 mod log;
 mod meaning;
+mod objects;
 mod reading;
 mod scan;
 mod shape;
@@ -34,10 +36,12 @@ use self::build::{Builder, Built};
 use self::data::{Form, Item};
 use self::doubt::Doubt;
 use self::event::Event;
+pub use self::objects::ObjectReader;
 pub use self::reading::{Judged, Reading};
 use self::scan::Scanner;
 use self::shape::{Keys, Shape, Survey};
-use super::{History, Transactions, Verdict};
+use super::verdict::Assessment;
+use super::{History, Isolation, Transactions, Verdict};
 
 /// What the operations of a history are about.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -101,6 +105,8 @@ pub struct Hints {
     pub initial: Option<String>,
     /// The names of fields that do not matter.
     pub ignored: Vec<String>,
+    /// The level at which transactions are judged. By default, the highest.
+    pub isolation: Option<Isolation>,
 }
 
 /// What a list of two is, as the value of an operation without a `key`.
@@ -134,6 +140,7 @@ struct Events {
 /// A verdict, with the initial value for which it holds.
 struct Ruling {
     verdict: Verdict,
+    is_proven: bool,
     initial: String,
 }
 
@@ -191,8 +198,13 @@ impl Reader {
     /// As [`finish`](Self::finish).
     pub fn judge(self) -> Result<Judged, Problem> {
         let (built, doubts) = self.build()?;
-        let Ruling { verdict, initial } = built.recorded.judge_despite(doubts)?;
-        Ok(Judged { verdict, reading: Reading { initial, ..built.reading } })
+        let Ruling { verdict, is_proven, initial } = built.recorded.judge_despite(doubts)?;
+        Ok(Judged {
+            verdict,
+            is_proven,
+            stable_latencies: Vec::new(),
+            reading: Reading { initial, ..built.reading },
+        })
     }
 
     /// The history, and the other ways to read the file.
@@ -267,16 +279,19 @@ impl Recorded {
         match self {
             Self::Cells(history) => {
                 let (verdict, initial) = history.judge_and_tell_initial();
-                Ruling { verdict, initial: history.texts.show(initial) }
+                Ruling { verdict, is_proven: true, initial: history.texts.show(initial) }
             }
-            Self::Lists(lists) => Ruling { verdict: lists.judge(), initial: "[]".into() },
+            Self::Lists(lists) => {
+                let Assessment { verdict, is_proven, .. } = lists.assess();
+                Ruling { verdict, is_proven, initial: "[]".into() }
+            }
         }
     }
 
     /// The verdict, if the other ways to read the file come to it, too.
     fn judge_despite(&self, doubts: Vec<Doubt>) -> Result<Ruling, Problem> {
-        let Ruling { verdict, initial } = self.judge();
+        let Ruling { verdict, is_proven, initial } = self.judge();
         let verdict = doubts.into_iter().try_fold(verdict, |verdict, doubt| doubt.confirm(verdict))?;
-        Ok(Ruling { verdict, initial })
+        Ok(Ruling { verdict, is_proven, initial })
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::Model;
-use crate::history::Verdict;
+use crate::Duration;
+use crate::history::{Object, Verdict};
 
 /// The verdict on a file, and how the file was read.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -11,6 +12,11 @@ use crate::history::Verdict;
 pub struct Judged {
     /// The verdict.
     pub verdict: Verdict,
+    /// If false, a history without a violation may still have an anomaly that its operations do not show.
+    pub is_proven: bool,
+    /// For each element that the last read of a set has: the time from its acknowledgement, or its first sighting, to the call of
+    /// the last read without it. All are zero if the events have no times.
+    pub stable_latencies: Vec<Duration>,
     /// What it is a verdict on.
     pub reading: Reading,
 }
@@ -21,8 +27,10 @@ pub struct Judged {
 pub struct Reading {
     /// The format, such as "events in EDN".
     pub format: String,
-    /// What the operations are about.
+    /// What the operations are about, unless there is an `object`.
     pub model: Model,
+    /// What they are about, if an [`ObjectReader`](super::ObjectReader) has read them.
+    pub object: Option<Object>,
     /// The number of operations or transactions.
     pub operations: usize,
     /// How many of them have no known outcome.

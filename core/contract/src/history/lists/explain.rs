@@ -1,87 +1,72 @@
 //! Judges transactions, and says why each in a cycle comes before the next.
 
 use super::check::{UNREAD, Writers};
-use super::{Transactions, What, cycle};
-use crate::history::record::Fate;
-use crate::history::verdict::Verdict;
+use super::{Step, Transactions, What};
+use crate::history::Isolation;
+use crate::history::dependencies::{Dependency, Named};
+use crate::history::verdict::{Assessment, Verdict};
 
 impl Transactions {
-    /// Whether the transactions are strictly serializable, as far as their reads tell.
+    /// Whether the transactions keep their level of isolation, as far as their reads tell. That is strict serializability, unless
+    /// the [`Hints`](crate::history::Hints) of their reader have named another.
     #[must_use]
     pub fn judge(&self) -> Verdict {
-        let writers = match self.writers() {
+        self.assess().verdict
+    }
+
+    pub(in crate::history) fn assess(&self) -> Assessment {
+        let writers = match self.check_reads() {
             Ok(writers) => writers,
-            Err(verdict) => return verdict,
+            Err(verdict) => return verdict.into(),
         };
-        if let Err(verdict) = self.agree(&writers) {
-            return verdict;
+        let (isolation, mut dependencies) = (self.isolation(), self.dependencies(&writers));
+        if let Some(cycle) = dependencies.cycle(isolation) {
+            let reasons = cycle.reasons(|from, why, to| self.reason(&writers, from, why, to));
+            return Verdict::Violation(self.violation(cycle.why(), &cycle.transactions(), reasons)).into();
         }
-        let mut numbers = cycle::find(&self.graph(&writers));
-        if numbers.is_empty() {
-            return Verdict::Linearizable;
-        }
-        let first = (0..numbers.len()).min_by_key(|at| numbers[*at]).unwrap_or(0);
-        numbers.rotate_left(first);
-        let pairs = (0..numbers.len()).map(|at| (at, (at + 1) % numbers.len()));
-        let reason = |(from, to): (usize, usize)| {
-            let names = (format!("T{}", from + 1), format!("T{}", to + 1));
-            format!(
-                "{} before {}: {}",
-                names.0,
-                names.1,
-                self.reason(&writers, (numbers[from], &names.0), (numbers[to], &names.1))
-            )
-        };
-        let reasons = pairs.map(reason).collect();
-        let why = "each of these must have happened before the next, and the last before the first".into();
-        Verdict::Violation(self.violation(why, &numbers, reasons))
+        // At the other levels, any order that extends the dependencies explains all reads.
+        let is_proven = self.odd.is_empty()
+            && (isolation != Isolation::SnapshotIsolation || {
+                self.guess_order_of_unread(&writers, &mut dependencies);
+                dependencies.cycle(isolation).is_none()
+            });
+        Assessment { is_proven, ..Verdict::Linearizable.into() }
     }
 
     /// Why one transaction came before another.
-    fn reason(
-        &self,
-        writers: &Writers,
-        (from, from_name): (u32, &str),
-        (to, to_name): (u32, &str),
-    ) -> String {
-        let element =
-            |list: u32, place: u32| self.texts.show(self.lists[list as usize].longest[place as usize]);
-        let key = |list: u32| self.texts.show(self.lists[list as usize].key);
-        let wrote = |list: u32, place: Option<u32>, number: u32| {
-            place.filter(|place| writers.of[list as usize].get(*place as usize) == Some(&number))
-        };
-        for (nth, step) in self.steps(to).iter().enumerate() {
-            let list = step.list;
-            match step.what {
-                What::Read(length) => {
-                    if let Some(place) = wrote(list, length.checked_sub(1), from) {
-                        return format!(
-                            "{to_name} read {} in {}, which {from_name} had appended",
-                            element(list, place),
-                            key(list)
-                        );
-                    }
+    fn reason(&self, writers: &Writers, from: &Named, why: Dependency, to: &Named) -> String {
+        let (earlier, later) = (&from.name, &to.name);
+        let of_step = |(nth, step): (usize, &Step)| {
+            let (list, of) = (&self.lists[step.list as usize], &writers.of[step.list as usize]);
+            let key = self.texts.show(list.key);
+            let last_of_earlier = |length: u32| {
+                let place = of[..length as usize].iter().rposition(|writer| *writer == from.number)?;
+                Some(self.texts.show(list.longest[place]))
+            };
+            let place = match writers.place(self, to.number, nth) {
+                UNREAD => of.len() as u32,
+                place => place,
+            };
+            match (why, step.what) {
+                (Dependency::Read, What::Read(length)) => Some(format!(
+                    "{later} read {} in {key}, which {earlier} had appended",
+                    last_of_earlier(length)?
+                )),
+                (Dependency::Write, What::Append(value)) => {
+                    let (value, before) = (self.texts.show(value), last_of_earlier(place)?);
+                    Some(format!("{later} appended {value} to {key} behind {before} of {earlier}"))
                 }
-                What::Append(value) => {
-                    let place = writers.place(self, to, nth);
-                    let length = writers.of[list as usize].len() as u32;
-                    let before = if place == UNREAD { length.checked_sub(1) } else { place.checked_sub(1) };
-                    let (value, key) = (self.texts.show(value), key(list));
-                    if let Some(before) = wrote(list, before, from) {
-                        return format!(
-                            "{to_name} appended {value} to {key} behind {} of {from_name}",
-                            element(list, before)
-                        );
-                    }
-                    let read =
-                        |step: &super::Step| step.list == list && step.what == What::Read(place.min(length));
-                    if self.rows[from as usize].fate == Fate::Done && self.steps(from).iter().any(read) {
-                        return format!("{from_name} read {key} without {value}, which {to_name} appended");
-                    }
+                (Dependency::Anti, What::Append(value)) => {
+                    let misses = |read: &Step| read.list == step.list && read.what == What::Read(place);
+                    let told = format!(
+                        "{earlier} read {key} without {}, which {later} appended",
+                        self.texts.show(value)
+                    );
+                    self.steps(from.number).iter().any(misses).then_some(told)
                 }
-                What::Lost => {}
+                _ => None,
             }
-        }
-        format!("{from_name} had ended before {to_name} began")
+        };
+        self.steps(to.number).iter().enumerate().find_map(of_step).unwrap_or_default()
     }
 }

@@ -2,107 +2,78 @@
 
 use super::check::Writers;
 use super::{Transactions, What};
-use crate::history::record::{Fate, NONE};
-
-/// A graph: the edges of each node side by side. The first nodes are the transactions. The others only pass edges on, so
-/// that their number stays in proportion to that of the transactions.
-#[derive(Debug)]
-pub(super) struct Graph {
-    starts: Vec<u32>,
-    ends: Vec<u32>,
-    /// The number of transactions.
-    pub(super) count: u32,
-}
-
-impl Graph {
-    pub(super) fn next(&self, node: u32) -> &[u32] {
-        &self.ends[self.starts[node as usize] as usize..self.starts[node as usize + 1] as usize]
-    }
-
-    pub(super) fn nodes(&self) -> u32 {
-        (self.starts.len() - 1) as u32
-    }
-
-    fn new(count: u32, nodes: u32, edges: &[(u32, u32)]) -> Self {
-        let mut starts = vec![0; nodes as usize + 1];
-        edges.iter().for_each(|(from, _)| starts[*from as usize + 1] += 1);
-        for node in 0..nodes as usize {
-            starts[node + 1] += starts[node];
-        }
-        let (mut ends, mut free) = (vec![0; edges.len()], starts.clone());
-        for (from, to) in edges {
-            let place = &mut free[*from as usize];
-            ends[*place as usize] = *to;
-            *place += 1;
-        }
-        Self { starts, ends, count }
-    }
-}
+use crate::history::Isolation;
+use crate::history::dependencies::{Dependencies, Dependency, Span};
+use crate::history::record::Fate;
 
 impl Transactions {
-    pub(super) fn graph(&self, writers: &Writers) -> Graph {
-        let count = self.rows.len() as u32;
-        let mut edges = Vec::with_capacity(self.steps.len() * 5);
-        for of in &writers.of {
-            edges.extend(of.windows(2).map(|pair| (pair[0], pair[1])));
-        }
-        // A node for each list: behind it comes what nobody has read.
-        let tail = |list: u32| count + list;
-        for &(list, writer) in &writers.unread {
-            edges.push((tail(list), writer));
-        }
+    pub(super) fn dependencies(&self, writers: &Writers) -> Dependencies {
+        let mut all = Dependencies::among(self.rows.len() as u32);
+        let is_done = |number: &u32| self.rows[*number as usize].fate == Fate::Done;
+        // Where reads may see failed transactions, an element that was read does not prove that its transaction has succeeded.
+        let counts = |number: &u32| self.isolation() > Isolation::ReadUncommitted || is_done(number);
+        let mut tails = Vec::with_capacity(self.lists.len());
         for (list, of) in (0..).zip(&writers.of) {
-            of.last()
-                .into_iter()
-                .for_each(|writer| before_unread(writers, list, *writer, tail(list), &mut edges));
+            let tail = Tail { list, junction: all.junction(writers.unread_of(list)) };
+            let order = of.iter().copied().filter(counts);
+            for (earlier, later) in order.clone().zip(order.clone().skip(1)) {
+                all.add(earlier, Dependency::Write, later);
+            }
+            if let Some(last) = order.clone().next_back() {
+                tail.add(&mut all, writers, last, Dependency::Write);
+            }
+            tails.push(tail);
         }
-        for number in (0..count).filter(|number| self.rows[*number as usize].fate == Fate::Done) {
+        for number in (0..self.rows.len() as u32).filter(is_done) {
             for step in self.steps(number) {
                 let What::Read(length) = step.what else { continue };
                 let of = &writers.of[step.list as usize];
-                edges.extend(length.checked_sub(1).map(|last| (of[last as usize], number)));
+                if let Some(last) = length.checked_sub(1) {
+                    all.add(of[last as usize], Dependency::Read, number);
+                }
                 match of.get(length as usize) {
-                    Some(writer) => edges.push((number, *writer)),
-                    None => before_unread(writers, step.list, number, tail(step.list), &mut edges),
+                    // No cycle with an anti-dependency is forbidden, and lost updates could need one for each pair.
+                    _ if self.isolation() < Isolation::SnapshotIsolation => {}
+                    Some(writer) => all.add(number, Dependency::Anti, *writer),
+                    None => tails[step.list as usize].add(&mut all, writers, number, Dependency::Anti),
                 }
             }
         }
-        edges.retain(|(from, to)| from != to);
-        let first = count + self.lists.len() as u32;
-        let nodes = first + self.real_time(first, &mut edges);
-        Graph::new(count, nodes, &edges)
+        if self.isolation() == Isolation::StrictSerializable {
+            all.add_real_time(self.rows.iter().map(|row| Span {
+                call: row.call,
+                end: row.end,
+                fate: row.fate,
+            }));
+        }
+        all
     }
 
-    /// What ended before something began came before it. The ends are a chain of nodes, to which the transactions are
-    /// tied. Returns their number.
-    fn real_time(&self, first: u32, edges: &mut Vec<(u32, u32)>) -> u32 {
-        let known = (0..).zip(&self.rows).filter(|(_, row)| row.fate == Fate::Done && row.end != NONE);
-        let mut ends: Vec<(u64, u32)> = known.map(|(number, row)| (row.end, number)).collect();
-        ends.sort_unstable();
-        for (node, (_, number)) in (first..).zip(&ends) {
-            edges.push((*number, node));
-            if node > first {
-                edges.push((node - 1, node));
-            }
+    /// Puts the appends that nobody has read in the order of their answers. The history allows this order, and does not prove it.
+    pub(super) fn guess_order_of_unread(&self, writers: &Writers, all: &mut Dependencies) {
+        for list in 0..self.lists.len() as u32 {
+            let mut unread: Vec<u32> = writers.unread_of(list).collect();
+            // Those whose earlier appends were read come first.
+            let last_read = writers.of[list as usize].last();
+            unread.sort_by_key(|number| (Some(number) != last_read, self.rows[*number as usize].end));
+            unread.windows(2).for_each(|pair| all.add(pair[0], Dependency::Write, pair[1]));
         }
-        for (number, row) in (0..).zip(&self.rows).filter(|(_, row)| row.fate != Fate::Failed) {
-            let before = ends.partition_point(|(end, _)| *end < row.call) as u32;
-            if before > 0 {
-                edges.push((first + before - 1, number));
-            }
-        }
-        ends.len() as u32
     }
 }
 
-/// A transaction comes before all appends to a list that nobody has read, except its own.
-fn before_unread(writers: &Writers, list: u32, number: u32, tail: u32, edges: &mut Vec<(u32, u32)>) {
-    let first = writers.unread.partition_point(|(other, _)| *other < list);
-    let unread =
-        writers.unread[first..].iter().take_while(|(other, _)| *other == list).map(|(_, writer)| *writer);
-    if writers.unread.binary_search(&(list, number)).is_ok() {
-        edges.extend(unread.filter(|writer| *writer != number).map(|writer| (number, writer)));
-    } else {
-        edges.push((number, tail));
+/// The end of a list. Behind it come the appends that nobody has read.
+struct Tail {
+    list: u32,
+    junction: u32,
+}
+
+impl Tail {
+    /// A transaction comes before all those appends, except its own.
+    fn add(&self, all: &mut Dependencies, writers: &Writers, number: u32, why: Dependency) {
+        if writers.unread.binary_search(&(self.list, number)).is_ok() {
+            writers.unread_of(self.list).for_each(|writer| all.add(number, why, writer));
+        } else {
+            all.add(number, why, self.junction);
+        }
     }
 }

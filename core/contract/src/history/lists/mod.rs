@@ -5,18 +5,19 @@
 //! other is a beginning of it, or a contradiction itself.
 
 mod check;
-mod cycle;
 mod explain;
 mod graph;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use hashbrown::HashTable;
 
-use super::hash;
 use super::record::{Clock, Fate, NONE};
 use super::value::{Id, Texts};
 use super::verdict::Shown;
+use super::{Isolation, hash};
 
 /// Transactions of reads and appends on lists. Make it with a [`Reader`](super::Reader).
 #[derive(Clone, Debug, Default)]
@@ -27,8 +28,16 @@ pub struct Transactions {
     places: HashTable<u32>,
     pub(super) texts: Texts,
     pub(super) clock: Clock,
-    /// The first read that contradicts an earlier one: its transaction, its list, and what it read.
-    odd: Option<(u32, u32, Vec<Id>)>,
+    /// The level at which they are judged, if it is not the highest.
+    pub(super) isolation: Option<Isolation>,
+    /// For each list, the first read that contradicts an earlier one.
+    odd: BTreeMap<u32, OddRead>,
+}
+
+#[derive(Clone, Debug)]
+struct OddRead {
+    reader: u32,
+    values: Vec<Id>,
 }
 
 /// One transaction.
@@ -112,7 +121,7 @@ impl Transactions {
         let list = &mut self.lists[index as usize];
         let common = list.longest.len().min(values.len());
         if list.longest[..common] != values[..common] {
-            self.odd.get_or_insert_with(|| (number, index, values.to_vec()));
+            self.odd.entry(index).or_insert_with(|| OddRead { reader: number, values: values.to_vec() });
             return What::Lost;
         }
         if common < values.len() {
@@ -151,6 +160,10 @@ impl Transactions {
         self.lists.len()
     }
 
+    fn isolation(&self) -> Isolation {
+        self.isolation.unwrap_or(Isolation::StrictSerializable)
+    }
+
     fn steps(&self, number: u32) -> &[Step] {
         let row = &self.rows[number as usize];
         &self.steps[row.first as usize..][..row.count as usize]
@@ -166,19 +179,15 @@ impl Transactions {
                 What::Read(count) => {
                     format!("read {key} \u{2192} {}", self.elements(&list.longest[..count as usize]))
                 }
-                What::Lost => match &self.odd {
-                    Some((odd, of, values)) if (*odd, *of) == (number, step.list) => {
+                What::Lost => match self.odd.get(&step.list) {
+                    Some(OddRead { reader, values }) if *reader == number => {
                         format!("read {key} \u{2192} {}", self.elements(values))
                     }
                     _ => format!("read {key}"),
                 },
             }
         };
-        let fate = match row.fate {
-            Fate::Open => " \u{2192} unknown",
-            Fate::Failed | Fate::Refused => " \u{2192} failed",
-            Fate::Done => "",
-        };
+        let fate = row.fate.ending();
         Shown {
             client: self.texts.content(row.client).into_owned(),
             call: self.clock.show(row.call),

@@ -98,7 +98,7 @@ fn the_reading_names_all_that_is_left_aside() {
          :nemesis info start \"cut\"; :clock info bump 3; 1 invoke write [:y 2]; 1 info write nil :error :timeout;
          2 invoke cas [:y [2 3]]; 2 fail cas nil; 3 invoke read [:x nil]; 3 ok read [:x 1]; 4 fail read nil",
     );
-    let Judged { verdict, reading } = judge_with(&text, Hints::default()).unwrap();
+    let Judged { verdict, reading, .. } = judge_with(&text, Hints::default()).unwrap();
     assert_eq!(verdict, Verdict::Linearizable);
     assert_eq!((reading.format.as_str(), reading.model), ("events in EDN", Model::Register));
     assert_eq!((reading.operations, reading.failed, reading.unanswered), (4, 1, 1));

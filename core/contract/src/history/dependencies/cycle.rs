@@ -10,7 +10,7 @@ const NOBODY: u32 = u32::MAX;
 const STEPS_MAX: usize = 30_000_000;
 const STARTS_MAX: usize = 200;
 
-/// The transactions of a short cycle, in its order; none if there is no cycle.
+/// The nodes of a cycle with few transactions, in its order; none if there is no cycle.
 pub(super) fn find(graph: &Graph) -> Vec<u32> {
     let component = components(graph);
     let mut size = vec![0_u32; graph.nodes() as usize];
@@ -20,13 +20,13 @@ pub(super) fn find(graph: &Graph) -> Vec<u32> {
     // Small components first: what contradicts each other there is easier to see.
     starts.sort_by_key(|node| size[component[*node as usize] as usize]);
     let mut shortest: Vec<u32> = Vec::new();
-    let mut steps = STEPS_MAX;
+    let (mut steps, mut limit) = (STEPS_MAX, u32::MAX);
     for start in starts.into_iter().take(STARTS_MAX) {
-        let limit = if shortest.is_empty() { u32::MAX } else { shortest.len() as u32 };
         if let Some(cycle) = through(graph, &component, start, limit, &mut steps) {
+            limit = cycle.iter().filter(|node| **node < graph.count).count() as u32;
             shortest = cycle;
         }
-        if shortest.len() == 2 || (steps == 0 && !shortest.is_empty()) {
+        if limit == 2 || (steps == 0 && !shortest.is_empty()) {
             break;
         }
     }
@@ -45,7 +45,7 @@ fn through(graph: &Graph, component: &[u32], start: u32, limit: u32, steps: &mut
                 let back = |node: &u32| Some(came_from[*node as usize]).filter(|node| *node != NOBODY);
                 let path =
                     std::iter::successors(Some(node), |node| if *node == start { None } else { back(node) });
-                let mut path: Vec<u32> = path.filter(|node| *node < graph.count).collect();
+                let mut path: Vec<u32> = path.collect();
                 path.reverse();
                 return Some(path);
             }

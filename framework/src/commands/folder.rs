@@ -158,8 +158,11 @@ pub fn free(home: &Path, began: SystemTime) -> PathBuf {
 }
 
 /// Lets `latest` lead to `path`, whatever it led to before. Not every system has links, and nothing depends
-/// on it.
-fn link(path: &Path, latest: &Path) -> std::io::Result<()> {
+/// on it. Both must be in one folder.
+///
+/// # Errors
+/// If the system cannot make the link.
+pub fn link(path: &Path, latest: &Path) -> std::io::Result<()> {
     let name = path.file_name().map(PathBuf::from).unwrap_or_default();
     if latest.is_symlink() {
         std::fs::remove_file(latest)?;

@@ -230,7 +230,8 @@ pub fn program() -> String {
 }
 
 /// Results for standard output: on a terminal the tick of a check is green and its cross red.
-fn marked(text: &str) -> String {
+#[must_use]
+pub fn marked(text: &str) -> String {
     let mark = |line: &str| match line.chars().next() {
         Some(tick @ '\u{2713}') => line.replacen(tick, &console::style(tick).green().to_string(), 1),
         Some(cross @ '\u{2717}') => line.replacen(cross, &console::style(cross).red().to_string(), 1),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{Node, Problems, Shape, Value};
 use seedbed_contract::{Check, Dice, Metric, Turn};
+use seedbed_runner::run::Nature;
 
 use super::{Instance, Onlooker};
 use crate::library::{Command, Description};
@@ -84,6 +85,11 @@ pub trait Configured: Send + Sync {
     fn with_files(&self, files: &dyn Files, problems: &mut Problems) -> Option<Arc<dyn Configured>> {
         let _ = (files, problems);
         None
+    }
+
+    /// What its nodes are.
+    fn nature(&self) -> Nature {
+        Nature::default()
     }
 
     /// Makes the probe of a run.

@@ -158,6 +158,9 @@ impl run::Description<Opaque> for Registered {
     fn accepts(&self, command: &Command) -> Result<(), String> {
         self.definition.language().map_or_else(|| command.check_for_library(), |_| Ok(()))
     }
+    fn nature(&self, config: &Config) -> run::Nature {
+        config.program.configured.nature()
+    }
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         self.definition.around_run(seed, run);
     }

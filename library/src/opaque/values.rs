@@ -119,8 +119,8 @@ impl fmt::Debug for Bytes {
     }
 }
 
-/// What an opaque node reports. The methods of [`Io`](crate::library::Io) describe each, except the last two, which
-/// are the values and the measurements of guests.
+/// What an opaque node reports. The methods of [`Io`](crate::library::Io) describe each, except the last three: the values
+/// and the measurements of guests, and their requests to services.
 #[derive(Clone, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[expect(missing_docs, reason = "the fields are the arguments of those methods")]
 #[non_exhaustive]
@@ -134,6 +134,8 @@ pub enum Notice {
     Violates { check: Name, why: String },
     Data(Bytes),
     Measures { metric: Name, measure: Measure },
+    AsksService(String),
+    Initialised,
 }
 
 impl Notice {
@@ -146,6 +148,8 @@ impl Notice {
             Self::Feeds { reader, position } => Claim::Feed { reader, position },
             Self::View(view) => Claim::View(view),
             Self::Violates { check, ref why } => Claim::Violated { check: check.0, why: why.clone() },
+            Self::AsksService(ref request) => Claim::AsksService(request.clone()),
+            Self::Initialised => Claim::Initialised,
         })
     }
 }
@@ -163,6 +167,8 @@ impl fmt::Debug for Notice {
             Self::Violates { check, why } => write!(f, "{check:?}: {why}"),
             Self::Data(value) => value.fmt(f),
             Self::Measures { metric, measure } => write!(f, "{metric:?} {measure}"),
+            Self::AsksService(request) => write!(f, "request {request}"),
+            Self::Initialised => f.write_str("init_ok"),
         }
     }
 }

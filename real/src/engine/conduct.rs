@@ -182,7 +182,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             cluster: Cluster::new(lives, names, (0..nodes).map(skew).collect()),
             observer: Observer::of_run(prepared, &prepared.config_of(seed), &keys),
             conditions: Conditions::new(plan),
-            faults: Schedule::new(plan.generators.clone(), &keys),
+            faults: Schedule::new(plan.generators_of(&keys, plan.duration), &keys),
             news,
             streams: Streams::default(),
             events: 0,

@@ -103,6 +103,7 @@ impl Judge {
                 *highest = position.max(*highest);
             }
             Claim::View(view) => self.views.extend(node.map(|node| (node, view))),
+            Claim::AsksService(_) | Claim::Initialised => {}
             Claim::Violated { check, why } => findings.violation(check, now, || format!("{by}: {why}")),
         }
     }

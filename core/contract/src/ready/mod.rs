@@ -83,6 +83,11 @@ pub enum Claim {
         /// What is wrong.
         why: String,
     },
+    /// The node sends this request in JSON to a service of `[maelstrom]`, which its field `service` names. The answer comes as a
+    /// command with the same field.
+    AsksService(String),
+    /// A program has answered `init`. The clients of `[maelstrom]` wait for that.
+    Initialised,
 }
 
 /// A number that stands for a value in a [`Claim`]. Equal values have equal numbers in every run.

@@ -5,20 +5,38 @@ use std::path::Path;
 use seedbed_contract::settings::Value;
 use seedbed_runner::run::guests::GuestName;
 
-const KEY: &str = "protocol = ";
+const PROTOCOL: &str = "protocol = ";
+/// The line with the parameters of a program, whose command is among them.
+const PARAMS_OF_PROGRAM: &str = "protocol = \"program\"\nparams = ";
 
-/// The text of a shrunk scenario for a file at this path. If both that file and the file of its guest are below the working folder,
-/// it names the guest by a relative path.
+/// The text of a shrunk scenario for a file at this path. If both that file and the file of its guest or its program are below the
+/// working folder, it names that code by a relative path.
 pub(super) fn for_file(text: &str, path: &Path) -> String {
-    let renamed = || {
-        let line = text.lines().find(|line| line.starts_with(KEY))?;
-        let name: String = serde_json::from_str(&line[KEY.len()..]).ok()?;
-        let GuestName { file, class } = GuestName::parse(&name)?;
+    let from_file = |code: &str| {
         let folder = std::path::absolute(path).ok()?.parent()?.canonicalize().ok()?;
-        let file = relative(Path::new(file), &folder, &Path::new(".").canonicalize().ok()?)?;
-        Some(text.replacen(line, &format!("{KEY}{}", Value::Text(format!("{file}:{class}"))), 1))
+        relative(Path::new(code), &folder, &Path::new(".").canonicalize().ok()?)
     };
-    renamed().unwrap_or_else(|| text.into())
+    let with_guest = || {
+        let line = text.lines().find(|line| line.starts_with(PROTOCOL))?;
+        let name: String = serde_json::from_str(&line[PROTOCOL.len()..]).ok()?;
+        let GuestName { file, class } = GuestName::parse(&name)?;
+        Some(text.replacen(
+            line,
+            &format!("{PROTOCOL}{}", Value::Text(format!("{}:{class}", from_file(file)?))),
+            1,
+        ))
+    };
+    let with_program = || {
+        let params = text.split_once(PARAMS_OF_PROGRAM)?.1.lines().next()?;
+        let shorter = |piece: &str| match from_file(piece).filter(|_| Path::new(piece).is_file()) {
+            Some(way) if way.contains('/') => way,
+            // A bare name would also be looked for in `PATH`.
+            Some(name) => format!("./{name}"),
+            None => piece.into(),
+        };
+        Some(text.replacen(params, &params.split('"').map(shorter).collect::<Vec<_>>().join("\""), 1))
+    };
+    with_guest().or_else(with_program).unwrap_or_else(|| text.into())
 }
 
 /// The way from a folder to a file, with `/` on every system. `None` unless both are in the project.

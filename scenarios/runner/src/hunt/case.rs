@@ -21,7 +21,8 @@ use crate::run::transcript::Extent;
 use crate::run::trial::{Branches, Examined, Listener, Trial};
 use crate::run::workers::{AuditedRun, Workers};
 use crate::run::{
-    ARBITRARY, COPIES_DIFFER, Experiment, Point, Ready, Registry, RunGuarantee, examine, examine_first_part,
+    ARBITRARY, COPIES_DIFFER, Experiment, Nature, Point, Ready, Registry, RunGuarantee, examine,
+    examine_first_part,
 };
 use crate::scenario::{CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
 
@@ -133,14 +134,22 @@ const COPIED_RUN_MAX: Duration = Duration::from_secs(10);
 /// Setting up a run takes about as long as so many events, and each line adds so many.
 const COST_OF_SETUP: u64 = 300;
 const COST_OF_LINE: u64 = 5;
+/// A run of processes counts so many times. It takes far longer still, but a shrinking needs some hundred runs.
+const COST_OF_PROCESSES: u64 = 10;
+const NO_REPEATS: &str =
+    "a run in real time does not repeat, so this command cannot use it: remove `pace = \"real\"`";
+const NO_COPIES: &str = "this command copies nodes, and nobody can copy the process of a program: use `hunt`";
 
 impl<'a> Target<'a> {
     /// Takes the checks that apply to the point, except bounds on metrics: those hold only for the faults of the file.
     ///
     /// # Errors
-    /// The scenario is not valid without the other checks.
+    /// The scenario is not valid without the other checks, or its runs do not repeat.
     pub fn new(experiment: &Experiment, point: &Point, registry: &'a Registry) -> Result<Self, String> {
         let (scenario, ready) = (Arc::new(point.scenario.clone()), Arc::clone(&point.ready));
+        if !ready.nature().repeats() {
+            return Err(NO_REPEATS.into());
+        }
         let case = Case {
             lines: line::of(&scenario),
             invented: Vec::new(),
@@ -206,6 +215,9 @@ impl<'a> Target<'a> {
         let Case { scenario, ready, .. } = &self.case;
         if scenario.cluster.nodes > EXPLORED_NODES_MAX {
             return Err(format!("`explore` takes at most {EXPLORED_NODES_MAX} nodes: lower `cluster.nodes`"));
+        }
+        if scenario.maelstrom.is_some() {
+            return Err("`explore` knows no `[maelstrom]`: use `hunt`".into());
         }
         if !scenario.class.is_empty() || scenario.has_turnover() || scenario.has_liars() {
             return Err("`explore` knows no classes, newcomers, leavers or liars: use `hunt`".into());
@@ -296,6 +308,12 @@ impl Case {
 
     pub(super) fn has_clients_with_memory(&self) -> bool {
         self.ready.has_clients_with_memory()
+    }
+
+    /// Whether its scenario is invalid without a healing.
+    pub(super) fn must_heal(&self) -> bool {
+        self.scenario.check.iter().any(|check| check.eventually.is_some())
+            || self.scenario.maelstrom.as_ref().is_some_and(|spec| spec.workload.has_final_reads())
     }
 
     pub(crate) fn has_seeded_nodes(&self) -> bool {
@@ -393,6 +411,9 @@ impl Case {
 
     /// Lets copies of the run go on to its end, from its start and from later times. Each must end like the run itself.
     pub(super) fn refuse_faked_copies(&self) -> Result<(), String> {
+        if self.ready.nature() != Nature::Values {
+            return Err(NO_COPIES.into());
+        }
         let times = [0, 1, 4].map(|eighths| Duration::from_nanos(self.duration.as_nanos() / 8 * eighths));
         let trial = Trial {
             is_audit: true,
@@ -453,7 +474,8 @@ impl Case {
             faults: outcome.faults,
             is_undecided,
             digest: outcome.digest,
-            cost: examined.events + COST_OF_SETUP + COST_OF_LINE * self.lines.len() as u64,
+            cost: (examined.events + COST_OF_SETUP + COST_OF_LINE * self.lines.len() as u64)
+                * if self.ready.nature() == Nature::Values { 1 } else { COST_OF_PROCESSES },
         }
     }
 }

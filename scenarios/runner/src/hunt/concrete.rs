@@ -8,6 +8,7 @@ use seedbed_sim::fault::{Action, Selector, Timed, end_of};
 use seedbed_sim::network::{Disturbance, names};
 
 use super::{Case, Line};
+use crate::run::maelstrom::RequestId;
 use crate::run::trial::{Happening, Listener};
 use crate::scenario::{
     Behaviour, CommandSpec, ConductSpec, DiskLoss, Json, MessageFate, MessageSpec, Scenario, What,
@@ -126,6 +127,7 @@ fn what(action: &Action, both: bool, instances: Instances, has_partitions: bool)
 pub(super) struct Traffic {
     /// A higher number is that of a second twin.
     nodes: u32,
+    has_maelstrom: bool,
     pub(super) commands: Vec<Line>,
     pub(super) lost: Vec<Line>,
     queued: BTreeMap<CommandId, Time>,
@@ -141,6 +143,7 @@ impl Traffic {
     pub(super) fn new(scenario: &Scenario) -> Self {
         Self {
             nodes: scenario.cluster.nodes,
+            has_maelstrom: scenario.maelstrom.is_some(),
             under_way: scenario.limits_bandwidth().then(BTreeMap::new),
             ..Self::default()
         }
@@ -151,6 +154,7 @@ impl Listener for Traffic {
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         match what {
             Happening::Queued(id) => drop(self.queued.entry(id).or_insert(now)),
+            Happening::Command(id, _) if self.has_maelstrom && RequestId::is_automatic(id) => {}
             Happening::Command(id, json) => {
                 let at = self.queued.remove(&id).unwrap_or(now).since(Time::ZERO);
                 self.commands.push(Line::Command(CommandSpec {

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rayon::prelude::*;
 use seedbed_contract::settings::Probability;
 use seedbed_contract::{Dice, Duration, Keys, Life, NodeId, Time};
+use seedbed_sim::fault::Selector;
 
 use super::concrete::{self, Traffic};
 use super::line::{Part, kind_of};
@@ -73,6 +74,7 @@ impl<'a> Reducer<'a> {
             self.revert_settings();
             self.simplify_world();
             self.simplify_faults();
+            self.merge_cuts();
             self.close_gaps();
             self.shorten(SECOND);
             self.round();
@@ -184,6 +186,7 @@ impl<'a> Reducer<'a> {
                     |fault: &&Fault| matches!(fault.what, What::Join { .. }) || it.defines_liars(fault);
                 it.fault = it.fault.iter().filter(is_kept).cloned().collect();
                 it.class.iter_mut().for_each(|class| class.churn = None);
+                it.maelstrom.iter_mut().for_each(|spec| spec.nemesis.clear());
             },
         );
         self.remove_faults_of_file();
@@ -211,12 +214,17 @@ impl<'a> Reducer<'a> {
             (it.network.loss, it.network.burst) = (Probability::NEVER, None)
         });
         // Written commands have no client that joins its attempts into one operation.
-        if !self.case.scenario.workload.is_empty() && !self.case.has_clients_with_memory() {
+        let has_clients =
+            !self.case.scenario.workload.is_empty() || self.case.scenario.has_maelstrom_clients();
+        if has_clients && !self.case.has_clients_with_memory() {
             self.replace(
                 |line| matches!(line, Line::Command(_)),
                 commands,
                 COMMANDS_MAX,
-                |it| it.workload.0.clear(),
+                |it| {
+                    it.workload.0.clear();
+                    it.maelstrom.iter_mut().for_each(|spec| spec.rate = 0.0);
+                },
             );
         }
     }
@@ -300,6 +308,28 @@ impl<'a> Reducer<'a> {
         }
     }
 
+    /// Several cuts may together keep one node from the others, and none can go alone. With `[maelstrom]`, a node that is cut off
+    /// is the usual cause of a loss, so this tries that in their place.
+    fn merge_cuts(&mut self) {
+        let loses_messages = |line: &Line| match line {
+            Line::Fault(what, ..) => {
+                matches!(**what, What::Partition { .. } | What::Cut { .. } | What::Lossy { .. })
+            }
+            other => matches!(other, Line::Message(message) if message.rule().delay.is_none()),
+        };
+        if self.case.scenario.maelstrom.is_none()
+            || self.case.lines.iter().filter(|line| loses_messages(line)).count() < 2
+        {
+            return;
+        }
+        let rest = self.case.only(|line| !loses_messages(line));
+        let isolated = |node| {
+            let partition = What::Partition { sides: vec![Selector::Index(node).into()] };
+            rest.with([&rest.lines[..], &[Line::Fault(partition.into(), Duration::ZERO, None)]].concat())
+        };
+        self.attempt_any((0..rest.scenario.cluster.nodes).map(isolated));
+    }
+
     /// Ends the run soon after its failure, or heals it soon after its last line.
     fn shorten(&mut self, slack: Duration) {
         let last = self.case.lines.iter().map(Line::at).max().unwrap_or_default();
@@ -309,7 +339,7 @@ impl<'a> Reducer<'a> {
             let mut case = self.case.only(|line| line.at() < duration);
             (case.duration, case.heal) =
                 (duration, if self.failure.is_late { case.heal } else { Duration::ZERO });
-            if case.scenario.check.iter().any(|check| check.eventually.is_some()) {
+            if case.must_heal() {
                 case.heal = self.case.heal;
             }
             if case.duration + case.heal < self.case.duration + self.case.heal && self.attempt_world(case) {

@@ -72,9 +72,11 @@ struct Size {
 
 fn size(case: &Case) -> Size {
     let lines = case.lines.iter().filter(|line| !line.is_draw()).count();
+    let of_maelstrom =
+        case.scenario.maelstrom.as_ref().map_or(0, |spec| spec.nemesis.len() + usize::from(spec.rate > 0.0));
     Size {
         has_seed: lines < case.lines.len(),
-        lines: lines + case.scenario.fault.len() + case.scenario.workload.len(),
+        lines: lines + case.scenario.fault.len() + case.scenario.workload.len() + of_maelstrom,
     }
 }
 
@@ -231,7 +233,7 @@ fn small_worlds(reduced: &Reducer<'_>, whole: &Case) -> Vec<Case> {
                 resize(it, it.cluster.nodes.min(FEW_NODES));
             }
         })?;
-        if !needs_time && case.scenario.check.iter().all(|check| check.eventually.is_none()) {
+        if !needs_time && !case.must_heal() {
             case.duration =
                 Duration::from_millis((case.duration.as_millis() >> dice.below(HALVINGS_OF_LENGTH)).max(1));
             case.heal = Duration::ZERO;

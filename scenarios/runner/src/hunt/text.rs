@@ -6,6 +6,7 @@ use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 
 use super::{Case, Failure, Target, line};
 use crate::run::guests::GuestName;
+use crate::run::programs;
 use crate::scenario::{HuntSpec, Scenario};
 
 impl Target<'_> {
@@ -47,13 +48,19 @@ impl Target<'_> {
             }
         }
         // The new file may lie in another folder than the files that it names.
-        self.files.0.keys().fold(text + &blocks, |text, name| {
-            match self.path.with_file_name(name).canonicalize() {
-                Ok(path) => text.replace(
-                    &Value::Text(name.clone()).to_string(),
-                    &Value::Text(path.display().to_string()).to_string(),
-                ),
-                Err(_) => text,
+        self.files.0.iter().fold(text + &blocks, |text, (name, content)| {
+            let quoted = |text: &str| Value::Text(text.into()).to_string();
+            match (programs::located(name, content), self.path.with_file_name(name).canonicalize()) {
+                // A program may well have the name of its workload.
+                (Some((program, path)), _) => {
+                    let located = |line: &str| match line.starts_with("params = ") {
+                        true => line.replace(&quoted(program), &quoted(path)),
+                        false => line.into(),
+                    };
+                    text.split_inclusive('\n').map(located).collect()
+                }
+                (None, Ok(path)) => text.replace(&quoted(name), &quoted(&path.display().to_string())),
+                (None, Err(_)) => text,
             }
         })
     }

@@ -9,6 +9,7 @@ use super::line::kind_of;
 use super::{Case, Failure, Line};
 use crate::run::driver::Encoding;
 use crate::run::trial::{Happening, Listener};
+use crate::scenario::Nemesis;
 
 /// So many of the first words of a message say what is wrong. Later ones often tell of the data.
 const WORDS_MAX: usize = 8;
@@ -74,7 +75,13 @@ impl Case {
     /// The kinds of the faults among its lines and in its file.
     pub(super) fn kinds(&self) -> BTreeSet<FaultKind> {
         let of_file = self.scenario.fault.iter().filter_map(|fault| kind_of(&fault.what));
-        self.lines.iter().flat_map(Line::kinds).chain(of_file).collect()
+        let of_nemesis =
+            self.scenario.maelstrom.iter().flat_map(|spec| &spec.nemesis).map(|nemesis| match nemesis {
+                Nemesis::Partition => FaultKind::Partition,
+                Nemesis::Kill => FaultKind::ProcessCrash,
+                Nemesis::Pause => FaultKind::Pause,
+            });
+        self.lines.iter().flat_map(Line::kinds).chain(of_file).chain(of_nemesis).collect()
     }
 }
 

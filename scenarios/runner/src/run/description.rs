@@ -69,11 +69,37 @@ pub trait Description<P: Subject>: Send + Sync {
         let _ = command;
         Ok(())
     }
+    /// What its runs can and cannot do.
+    fn nature(&self, config: &P::Config) -> Nature {
+        let _ = config;
+        Nature::default()
+    }
     /// Must call `run` once, on this thread. That is one simulated run, from the making of its world to its end. `seed` returns
     /// the seed of its nodes.
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         let _ = seed;
         run();
+    }
+}
+
+/// What the nodes of a protocol are. Only programs differ from the default.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+#[non_exhaustive]
+pub enum Nature {
+    /// They are values in the simulator's own process.
+    #[default]
+    Values,
+    /// They are processes in virtual time. Their steps are slow, nobody can copy them, and they need `[maelstrom]`.
+    Processes,
+    /// The same in real time, so no run repeats.
+    RealTimeProcesses,
+}
+
+impl Nature {
+    /// Whether the same scenario and seed give the same run.
+    #[must_use]
+    pub const fn repeats(self) -> bool {
+        !matches!(self, Self::RealTimeProcesses)
     }
 }
 

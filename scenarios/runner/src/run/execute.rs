@@ -10,7 +10,7 @@ use seedbed_sim::{JobRunner, Setup, Watch, World};
 use super::agenda::Agenda;
 use super::coarse::CoarseRelay;
 use super::conditions::Conditions;
-use super::description::Description;
+use super::description::{Description, Nature};
 use super::driver::Driver;
 use super::failure::{RunFailure, RunGuarantee};
 use super::log::{EventLog, Logger};
@@ -123,6 +123,11 @@ pub trait Ready: Send + Sync {
         FaultKind::USUAL.into()
     }
 
+    /// What its nodes are.
+    fn nature(&self) -> Nature {
+        Nature::default()
+    }
+
     /// Whether some of its clients may send several commands for one operation.
     fn has_clients_with_memory(&self) -> bool {
         false
@@ -217,14 +222,18 @@ impl<P: Subject> PreparedRun<P> {
         world
             .configure_classes(self.class_configs.iter().map(|config| config.as_ref().map(of_run)).collect());
         world.expect_newcomers(&plan.newcomers);
+        let duration = trial.map_or(plan.duration, |trial| trial.duration);
         let mut faults = match options.faults.take() {
             Some(list) => Schedule::concrete(list),
             None => Schedule::new(
-                [&plan.generators[..], trial.map_or(&[], |trial| &trial.faults)].concat(),
+                [&plan.generators_of(&keys, duration)[..], trial.map_or(&[], |trial| &trial.faults)].concat(),
                 &keys,
             ),
         };
         let (mut observer, mut agenda) = (Observer::of_run(self, world.config(), &keys), Agenda::new(script));
+        if let Some(test) = observer.maelstrom.as_mut().filter(|_| trial.is_some_and(Trial::adds_faults)) {
+            test.excuse_failures();
+        }
         world.set_keys(keys);
         if let Some(past) = &self.past {
             past.enter(own_keys, &mut world, &mut observer, &mut agenda, &mut faults);
@@ -237,7 +246,7 @@ impl<P: Subject> PreparedRun<P> {
         Run {
             prepared: self,
             trial,
-            duration: trial.map_or(plan.duration, |trial| trial.duration),
+            duration,
             world,
             graph,
             observer,
@@ -264,7 +273,9 @@ impl<P: Subject> PreparedRun<P> {
         let mut examined = None;
         let seed_of_nodes = || self.plan.first_keys(trial.map_or(&self.plan.script, |it| &it.script), seed).0;
         self.description.around_run(&seed_of_nodes, &mut || examined = run.take().map(|run| run()));
-        examined.expect("`around_run` does the run once")
+        let mut examined = examined.expect("`around_run` does the run once");
+        examined.outcome.digest.take_if(|_| !self.nature().repeats());
+        examined
     }
 
     fn simulate(
@@ -355,6 +366,9 @@ impl<P: Subject> Ready for PreparedRun<P> {
                 "a run with an `[overlay]` cannot be recorded, because a recording has no neighbours".into(),
             );
         }
+        if self.plan.maelstrom.is_some() {
+            return Err("a run with `[maelstrom]` cannot be recorded".into());
+        }
         let is_unusual =
             |it: &Generator| matches!(it.kind, Kind::Join { .. } | Kind::Leave(..) | Kind::Byzantine(..));
         if !self.class_configs.is_empty() || self.plan.generators.iter().any(is_unusual) {
@@ -365,6 +379,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn bears(&self) -> Vec<FaultKind> {
         self.description.bears(&self.config)
+    }
+
+    fn nature(&self) -> Nature {
+        self.description.nature(&self.config)
     }
 
     fn has_clients_with_memory(&self) -> bool {

@@ -128,7 +128,7 @@ fn results(experiment: &Experiment, runs: Vec<FinishedRun>) -> Results {
 fn simulate(experiment: &Experiment, job: Job) -> RunOutcome {
     let (point, seed) = (&experiment.points[job.point], job.seed);
     let protocol = &point.scenario.protocol.value;
-    if !is_repeated(experiment, job) {
+    if !is_repeated(experiment, job) || !point.ready.nature().repeats() {
         return supervise::run(&point.ready, seed, FirstPart::Ignored).0;
     }
     let (mut outcome, digest) = supervise::run(&point.ready, seed, FirstPart::Told);
@@ -147,7 +147,7 @@ fn simulate(experiment: &Experiment, job: Job) -> RunOutcome {
 /// What to look for in a protocol whose runs cannot be repeated.
 pub const ARBITRARY: &str = "This protocol is not deterministic: check whether it iterates over a HashMap, reads a \
                              clock, or has a random generator of its own. For a library, \
-                             `seedbed-isolate` simulates these.";
+                             `seedbed-isolate` simulates these. A program must not depend on files outside its folder.";
 
 /// Runs everything for real, as many runs at once as the current thread pool has threads.
 #[must_use]
@@ -303,6 +303,12 @@ impl Judgement {
     #[must_use]
     pub fn holds(&self) -> bool {
         self.checks.iter().all(|(.., holds)| *holds)
+    }
+
+    /// The same without its digest and its figures, so that it shows only the checks.
+    #[must_use]
+    pub fn only_checks(self) -> Self {
+        Self { digest: None, figures: Vec::new(), ..self }
     }
 }
 

@@ -3,6 +3,7 @@
 
 use seedbed_contract::ready::LINEARIZABLE;
 
+use super::maelstrom::checks_with;
 use super::registry::Entry;
 use crate::scenario::{Check, Scenario};
 
@@ -16,6 +17,7 @@ pub(super) fn add_to(scenario: &mut Scenario, entry: &dyn Entry) {
         // A scenario that asks for `linearizable` must have clients.
         let has_clients = !scenario.workload.is_empty() || !scenario.script.command.is_empty();
         let promises = entry.checks().into_iter().filter(|check| has_clients || *check != LINEARIZABLE);
+        let promises = checks_with(scenario.maelstrom.as_ref(), promises.collect()).into_iter();
         scenario.check =
             promises.chain(invariants.iter().copied()).map(|check| Check::of_promise(check.name)).collect();
     }

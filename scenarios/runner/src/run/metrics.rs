@@ -6,8 +6,8 @@ use seedbed_contract::{Metric, MetricKind};
 use seedbed_reports as reports;
 
 use super::execute::RunOutcome;
-use super::network_metrics;
 use super::registry::Entry;
+use super::{maelstrom, network_metrics};
 use crate::scenario::Scenario;
 
 /// A column, by what a run yields for it.
@@ -66,7 +66,9 @@ pub(super) fn columns(entry: &dyn Entry, measured: Measured) -> Vec<Column> {
     let clients: &[Metric] = if measured.has_clients { &with_clients(&own) } else { &[] };
     let traffic = if measured.has_traffic { network_metrics::of_traffic(entry) } else { Vec::new() };
     let overlay: &[Metric] = if measured.has_overlay { &network_metrics::OF_OVERLAY } else { &[] };
+    let maelstrom: &[Metric] = if measured.has_maelstrom { &maelstrom::METRICS } else { &[] };
     own.iter()
+        .chain(maelstrom)
         .chain(clients)
         .chain(&EVERY_RUN)
         .chain(&traffic)
@@ -86,6 +88,7 @@ pub(super) fn columns(entry: &dyn Entry, measured: Measured) -> Vec<Column> {
 #[derive(Clone, Copy)]
 pub(super) struct Measured {
     pub(super) has_clients: bool,
+    pub(super) has_maelstrom: bool,
     pub(super) has_traffic: bool,
     pub(super) has_overlay: bool,
     pub(super) has_turnover: bool,
@@ -94,7 +97,8 @@ pub(super) struct Measured {
 impl Measured {
     pub(super) fn of(scenario: &Scenario) -> Self {
         Self {
-            has_clients: !scenario.workload.is_empty(),
+            has_clients: !scenario.workload.is_empty() || scenario.maelstrom.is_some(),
+            has_maelstrom: scenario.maelstrom.is_some(),
             has_traffic: scenario.counts_traffic(),
             has_turnover: scenario.has_turnover(),
             has_overlay: scenario.overlay.is_some(),

@@ -15,6 +15,7 @@ use super::agenda::FIRST_ID;
 use super::clients::Clients;
 use super::execute::PreparedRun;
 use super::failure::RunFailure;
+use super::maelstrom::{MaelstromPlan, Test, checks_with};
 use super::metrics::{EVERY_RUN, open_commands};
 use super::monitor::Monitor;
 use super::probes::Probes;
@@ -34,6 +35,8 @@ pub struct Observer<P: Subject> {
     pub clients: Option<Clients>,
     /// The operations of those clients that have memory.
     sessions: Sessions<P>,
+    /// The clients and services of `[maelstrom]`.
+    pub(super) maelstrom: Option<Box<Test>>,
     /// What clients saw, if the scenario asks whether it is linearizable.
     pub recorder: Option<Recorder<P>>,
     /// What was measured in the warm-up, which is left out.
@@ -70,13 +73,15 @@ impl<P: Subject> Observer<P> {
     /// Before the first moment of a run with this configuration.
     pub fn of_run(prepared: &PreparedRun<P>, config: &P::Config, keys: &Keys) -> Self {
         let description = &*prepared.description;
-        let checks = description.checks();
+        let maelstrom = prepared.plan.maelstrom.as_ref();
+        let checks = checks_with(maelstrom.map(MaelstromPlan::spec), description.checks());
         Self {
             probe: Probes::new(config, prepared.plan.setup.nodes, &description.conditions()),
             roles: description.roles(),
             recorder: prepared.plan.is_recorded(&checks).then(Recorder::new),
             findings: Findings::of(Declared { metrics: description.metrics(), checks }),
             sessions: Sessions::new(),
+            maelstrom: maelstrom.map(|plan| Test::new(plan, keys, description.nature(config)).into()),
             clients: Some(&prepared.plan.clients)
                 .filter(|plans| !plans.is_empty())
                 .map(|plans| Clients::new(plans, keys)),
@@ -103,11 +108,14 @@ impl<P: Subject> Observer<P> {
         if let Some(clients) = &mut self.clients {
             clients.warm_up();
         }
+        if let Some(test) = &mut self.maelstrom {
+            test.warm_up(view.now());
+        }
     }
 
     /// What was found, with what every run counts; and what could not be found out.
     pub fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
-        let Self { mut findings, clients, recorder, warm_up, .. } = self;
+        let Self { mut findings, clients, maelstrom, recorder, warm_up, .. } = self;
         // What every run counts is declared by no protocol.
         let declared = findings.declared.take();
         let metrics = declared.as_ref().map_or(&[][..], |declared| &declared.metrics);
@@ -120,17 +128,25 @@ impl<P: Subject> Observer<P> {
             clients.finish(end, open_commands(metrics), &mut findings);
         }
         let failure = recorder.and_then(|recorder| recorder.finish(&mut findings));
-        (findings, failure)
+        let undecided = maelstrom.and_then(|test| test.finish(end, open_commands(metrics), &mut findings));
+        (findings, failure.or(undecided))
     }
 
     /// When a client does something next.
     #[inline]
     pub fn next_of_clients(&self) -> Time {
-        self.clients.as_ref().map_or(Time::MAX, |clients| clients.next().min(self.sessions.next()))
+        match (&self.clients, &self.maelstrom) {
+            (Some(clients), _) => clients.next().min(self.sessions.next()),
+            (None, Some(test)) => test.next(),
+            (None, None) => Time::MAX,
+        }
     }
 
     /// Lets the clients do what is due by now. Each group has its own kind of commands among the `loads`.
     pub fn let_clients_act(&mut self, loads: &[P::Load], system: &mut dyn ClientTarget<P>) {
+        if let Some(test) = &mut self.maelstrom {
+            return test.act_on(system, &mut self.findings);
+        }
         let Some(clients) = &mut self.clients else { return };
         clients.act(loads, system, &mut self.sessions, &mut self.recorder);
         for news in self.sessions.take_news() {
@@ -148,6 +164,9 @@ impl<P: Subject> Observer<P> {
 
     /// A node answered a command.
     pub fn replied(&mut self, keys: &Keys, id: CommandId, reply: &P::Reply, now: Time) {
+        if let Some(test) = &mut self.maelstrom {
+            return test.hear_reply::<P>(id, reply, now, &mut self.findings);
+        }
         if let Some(clients) = self.clients.as_ref().filter(|_| self.sessions.has_sent(id)) {
             return self.sessions.replied(clients, keys, id, reply, now);
         }
@@ -174,6 +193,9 @@ impl<P: Subject> Observer<P> {
 
     /// A command found no node.
     pub fn refused(&mut self, keys: &Keys, id: CommandId, now: Time) {
+        if let Some(test) = &mut self.maelstrom {
+            return test.refused(id, now, &mut self.findings);
+        }
         if let Some(clients) = self.clients.as_ref().filter(|_| self.sessions.has_sent(id)) {
             return self.sessions.refused(clients, keys, id, now);
         }
@@ -188,6 +210,9 @@ impl<P: Subject> Observer<P> {
         if matches!(what, Observation::Healed | Observation::End) {
             let states = (0..view.nodes()).filter_map(|node| view.state(NodeId(node)));
             states.for_each(|state| expect_role(state.role(), self.roles));
+        }
+        if let Some(test) = &mut self.maelstrom {
+            test.observe(&what, view.now());
         }
         self.probe.observe(what, view, &mut self.findings);
     }
@@ -279,6 +304,11 @@ impl<P: Subject> Watch<P> for Observer<P> {
         match *action {
             Action::Disturb { .. } | Action::Calm { .. } => self.observe(Observation::Links, world),
             Action::Byzantine { node } => self.probe.mark(node, world, &mut self.findings),
+            Action::Pause { node } | Action::Resume { node } => {
+                if let Some(test) = &mut self.maelstrom {
+                    test.set_paused(node, matches!(action, Action::Pause { .. }));
+                }
+            }
             _ => {}
         }
     }

@@ -14,6 +14,7 @@ use super::copy::{self, Asked, Remembered};
 use super::execute::Ready;
 use super::guests::GuestName;
 use super::ignored::Ignored;
+use super::maelstrom::checks_with;
 use super::metrics::{self, Column, Measured};
 use super::references::{self, Labels};
 use super::registry::{Entry, Registry};
@@ -348,7 +349,8 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
     let root = |key| document.root().table().and_then(|root| root.find(key));
     let of_network = |key: &&str| root("network").and_then(|network| network.table()?.find(key)).is_some();
     let measured = Measured {
-        has_clients: root("workload").is_some(),
+        has_clients: root("workload").or(root("maelstrom")).is_some(),
+        has_maelstrom: root("maelstrom").is_some(),
         has_traffic: ["uplink", "downlink", "traffic"].iter().any(of_network),
         has_overlay: root("overlay").is_some(),
         has_turnover: false,
@@ -453,6 +455,7 @@ fn make(
 
 /// The names of a point's rules, in their order.
 fn named(scenario: &Scenario, entry: &dyn Entry, labels: &[(String, String)]) -> Vec<NamedCheck> {
+    let mut known = checks_with(scenario.maelstrom.as_ref(), entry.checks());
     if scenario.check.is_empty() {
         let promise = |(index, check): (usize, &seedbed_contract::Check)| NamedCheck {
             index,
@@ -461,9 +464,8 @@ fn named(scenario: &Scenario, entry: &dyn Entry, labels: &[(String, String)]) ->
             expect: Expect::Holds,
             applies: true,
         };
-        return entry.checks().iter().enumerate().map(promise).collect();
+        return known.iter().enumerate().map(promise).collect();
     }
-    let mut known = entry.checks();
     known.extend(entry.conditions());
     known.push(LINEARIZABLE);
     let about = |name: Option<&Spanned<String>>| {

@@ -16,7 +16,7 @@ use super::no_effect::Evidence;
 use super::observer::Observer;
 use super::prepare::left_down;
 use super::trial::Trial;
-use crate::scenario::Graph;
+use crate::scenario::{Graph, Rule};
 
 /// A run under way.
 #[derive(Clone)]
@@ -138,7 +138,7 @@ impl<P: Subject> Run<'_, P> {
                 return;
             }
             let written = self.agenda.next();
-            if written < limit && written <= self.world.now() {
+            if written < limit && written <= self.world.now() && !self.must_set_up() {
                 self.agenda.act(&mut self.world, &mut self.observer.recorder);
                 continue;
             }
@@ -148,6 +148,9 @@ impl<P: Subject> Run<'_, P> {
                 self.observer.let_clients_act(&self.prepared.loads, &mut self.world);
                 continue;
             }
+            if self.healed.is_some() && self.is_over() {
+                return self.observer.monitor.rest();
+            }
             let stop = next.min(written).min(limit);
             let went_on = self.world.advance(stop, &mut (&mut self.observer, &mut *log));
             if went_on {
@@ -156,6 +159,19 @@ impl<P: Subject> Run<'_, P> {
                 return self.observer.monitor.rest();
             }
         }
+    }
+
+    /// Whether the workload must act before a `[[command]]` of the same moment.
+    fn must_set_up(&self) -> bool {
+        self.observer.maelstrom.as_ref().is_some_and(|test| test.must_set_up(self.world.now()))
+    }
+
+    /// A run with `[maelstrom]` ends with its last reply, unless a condition or a `[[command]]` needs the rest of the time.
+    fn is_over(&self) -> bool {
+        let needs_time = |rule: &Rule| matches!(rule, Rule::Eventually(..));
+        self.observer.maelstrom.as_ref().is_some_and(|test| test.is_over())
+            && self.agenda.next() == Time::MAX
+            && !self.prepared.plan.rules.iter().any(needs_time)
     }
 
     /// What there is too much of, if there is.

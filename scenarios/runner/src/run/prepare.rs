@@ -19,6 +19,7 @@ use seedbed_sim::{Class, Classes, DiskModel, Setup};
 
 use super::layout::Layout;
 use super::liars;
+use super::maelstrom::{MaelstromPlan, checks_with};
 use super::metrics::{self, Column, Measured};
 use super::no_effect::Parts;
 use super::persistent::Persistence;
@@ -59,12 +60,23 @@ pub struct Plan {
     pub rules: Vec<Rule>,
     /// One for each workload.
     pub clients: Vec<ClientPlan>,
+    /// The workload of `[maelstrom]`, which takes their place.
+    pub(super) maelstrom: Option<MaelstromPlan>,
     /// The commands, crashes, messages and draws that the scenario names one by one.
     pub script: Script,
     /// The seed from which nodes draw.
     pub dice: NodeDice,
     /// The parts of the scenario that may turn out to have no effect.
     pub parts: Parts,
+}
+
+impl Plan {
+    /// What the faults of a run with these keys and this length are drawn from: the `generators`, and then the nemesis.
+    #[must_use]
+    pub fn generators_of(&self, keys: &Keys, duration: Duration) -> Vec<Generator> {
+        let nemesis = self.maelstrom.iter().flat_map(|plan| plan.faults(keys, duration));
+        self.generators.iter().cloned().chain(nemesis).collect()
+    }
 }
 
 /// The nodes that `run.leave_down` selects when a run heals, in ascending order.
@@ -131,6 +143,7 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
     let rules = builder.rules(scenario, entry);
     let clients = scenario.workload.iter();
     let clients = clients.filter_map(|workload| builder.clients(workload, scenario, entry, layout)).collect();
+    let maelstrom = MaelstromPlan::of(scenario, files, &mut builder.problems);
     // A scenario with problems may select more links than are allowed.
     let setup = builder.setup(scenario, network).filter(|_| builder.problems.is_empty());
     let plan = setup.map(|setup| Plan {
@@ -149,6 +162,7 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
         events_max: scenario.run.events_max,
         rules,
         clients,
+        maelstrom,
         script: scenario.script.clone(),
         dice: scenario.run.dice,
     });
@@ -414,15 +428,17 @@ impl Builder<'_> {
     }
 
     fn rules(&mut self, scenario: &Scenario, entry: &dyn Entry) -> Vec<Rule> {
-        let mut rules = Vec::new();
+        let (mut rules, checks) = (Vec::new(), checks_with(scenario.maelstrom.as_ref(), entry.checks()));
+        let is_ready =
+            |name: &Spanned<String>| name.value == LINEARIZABLE.name && scenario.maelstrom.is_none();
         for check in scenario.check.iter().filter(|check| check.is_for(&scenario.protocol)) {
             let known = |problems: &mut Problems, name: &Spanned<String>, what, all: Vec<&'static str>| {
                 if !all.contains(&name.as_str()) {
                     problems.push(Problem::unknown(name.span, what, name, all));
                 }
             };
-            if let Some(name) = check.check.as_ref().filter(|name| name.value != LINEARIZABLE.name) {
-                let all = entry.checks().iter().map(|check| check.name).collect();
+            if let Some(name) = check.check.as_ref().filter(|name| !is_ready(name)) {
+                let all = checks.iter().map(|check| check.name).collect();
                 known(&mut self.problems, name, "check of this protocol", all);
             }
             for name in check.always.iter().chain(&check.eventually) {
@@ -457,7 +473,7 @@ impl Builder<'_> {
             rules.extend(check.rule());
         }
         if scenario.check.is_empty() {
-            rules.extend(entry.checks().iter().map(|check| Rule::Promise(check.name.into())));
+            rules.extend(checks.iter().map(|check| Rule::Promise(check.name.into())));
         }
         rules
     }

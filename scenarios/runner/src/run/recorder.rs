@@ -31,7 +31,8 @@ impl Plan {
     /// Whether the scenario asks for the check, and not for one of the protocol's own with the same name.
     pub(super) fn is_recorded(&self, checks: &[Check]) -> bool {
         let is_asked = |rule: &Rule| matches!(rule, Rule::Promise(name) if name == LINEARIZABLE.name);
-        self.rules.iter().any(is_asked)
+        self.maelstrom.is_none()
+            && self.rules.iter().any(is_asked)
             && checks.iter().all(|check| *check == LINEARIZABLE || check.name != LINEARIZABLE.name)
     }
 }

@@ -9,7 +9,7 @@ use seedbed_contract::{Check, Metric, NodeId, Subject};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::{Classes, CpuModel};
 
-use super::description::Description;
+use super::description::{Description, Nature};
 use super::driver::Driver;
 use super::execute::{NO_REAL_ENGINE, PreparedRun, Ready};
 use super::guests::GuestName;
@@ -42,6 +42,17 @@ impl<P: Subject> Registration<P> {
             .map_err(|message| Problem::new(params.span, message))?;
         loads.iter_mut().for_each(|load| P::fit(load, &config));
         let mut plan = prepare(scenario, self, files)?;
+        match &plan.maelstrom {
+            Some(workload) => workload.fits::<P>()?,
+            None if self.description.nature(&config) == Nature::Values => {}
+            None => {
+                let problem = Problem::new(
+                    scenario.protocol.span,
+                    "a program gets its requests and services from `[maelstrom]`",
+                );
+                return Err(problem.help("add that table, with a key such as `workload = \"echo\"`").into());
+            }
+        }
         for spec in &scenario.script.command {
             let accepted = self.description.accepts(&super::agenda::command::<P>(spec)?);
             accepted.map_err(|why| super::agenda::unknown_command(spec, &why))?;

@@ -36,6 +36,7 @@ pub(super) fn setup(experiment: &Experiment) -> Vec<About> {
         ("clocks", told(points, &[], |scenario| Some(&scenario.clocks))),
         ("CPUs", told(points, &[], |scenario| Some(&scenario.cpu))),
         ("workload", told(points, &[], |scenario| scenario.workload.first())),
+        ("maelstrom", told(points, &[], |scenario| scenario.maelstrom.as_ref())),
         ("run", told(points, &["duration", "heal", "seeds"], |scenario| Some(&scenario.run))),
     ];
     for (section, told) in further.iter().filter(|(section, told)| *section == "network" || !told.is_empty())

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use seedbed_sim::distribution::Files;
 
+use super::programs;
 use crate::format::{Document, Report};
 use crate::input;
 use crate::library::{self, Library};
@@ -113,6 +114,9 @@ impl Beside {
     }
 
     fn load(&self, name: &str) -> Result<String, String> {
+        if let Some(program) = name.strip_prefix(programs::PREFIX) {
+            return programs::describe(program, &self.folder);
+        }
         let path = self.folder.join(name);
         match library::data(name) {
             Some(text) if self.is_built_in || !path.exists() => Ok(text.into()),

@@ -33,6 +33,16 @@ pub struct Trial {
     pub(crate) branches: Branches,
 }
 
+impl Trial {
+    /// Whether it may have faults that its scenario has not.
+    pub(super) const fn adds_faults(&self) -> bool {
+        !(self.faults.is_empty()
+            && self.script.crash.is_empty()
+            && self.script.message.is_empty()
+            && self.leave_down.is_none())
+    }
+}
+
 /// Where a trial is copied.
 #[derive(Debug)]
 pub(crate) enum Branches {

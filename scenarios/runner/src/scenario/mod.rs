@@ -9,6 +9,7 @@ mod check;
 mod class;
 mod cpu;
 mod fault;
+mod maelstrom;
 mod network;
 mod overlay;
 mod reference;
@@ -29,6 +30,7 @@ pub(crate) use class::members;
 pub use class::{ChurnSpec, ClassSpec};
 pub use cpu::{CpuOf, CpuSpec, speed_of};
 pub use fault::{DiskLoss, Fault, What};
+pub use maelstrom::{MaelstromSpec, MaelstromWorkload, Nemesis, Topology};
 pub use network::{BurstSpec, Exception, NetworkSpec, ReorderSpec};
 pub use overlay::OverlaySpec;
 pub(crate) use overlay::{Graph, OverlayPlan};
@@ -82,6 +84,8 @@ settings! {
         /// The clients and their commands. `[[workload]]` makes several groups of clients, such as one that writes first
         /// and one that reads later.
         pub workload: Workloads = Workloads::default();
+        /// A workload of Maelstrom with its checks, in the place of `[workload]`.
+        pub maelstrom: Option<MaelstromSpec> = None;
         /// The faults.
         pub fault: Vec<Fault> = Vec::new(), in 0..=1000;
         /// What is written out one by one.
@@ -116,6 +120,11 @@ impl Scenario {
     /// Whether runs count messages and bytes by node and by kind.
     pub(crate) fn counts_traffic(&self) -> bool {
         self.network.traffic || self.limits_bandwidth()
+    }
+
+    /// Whether `[maelstrom]` makes requests, besides its final reads.
+    pub(crate) fn has_maelstrom_clients(&self) -> bool {
+        self.maelstrom.as_ref().is_some_and(|spec| spec.rate > 0.0)
     }
 
     /// Whether nodes join or leave.

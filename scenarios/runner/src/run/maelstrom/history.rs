@@ -1,0 +1,154 @@
+//! The operations of a run, and what their replies mean.
+
+use std::fmt;
+
+use seedbed_contract::{NodeId, Time};
+use serde_json::Value;
+
+use super::id::{Purpose, RequestId};
+use super::json::Body;
+use crate::scenario::MaelstromWorkload as Workload;
+
+pub(super) const NOT_SUPPORTED: i64 = 10;
+pub(super) const TEMPORARILY_UNAVAILABLE: i64 = 11;
+pub(super) const KEY_DOES_NOT_EXIST: i64 = 20;
+pub(super) const PRECONDITION_FAILED: i64 = 22;
+/// The most characters of a request or a result that a message shows.
+const SHOWN_MAX: usize = 200;
+
+/// Whether the code of an error says that its request has had no effect. Any other code leaves that open.
+#[must_use]
+pub const fn is_definite(code: i64) -> bool {
+    matches!(code, 1 | 10..=12 | 14 | 20..=22 | 30)
+}
+
+/// When something has happened.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(super) struct Moment {
+    pub(super) time: Time,
+    /// Orders the events of one time.
+    pub(super) serial: u64,
+}
+
+/// One request of a client.
+#[derive(Clone, Debug)]
+pub(super) struct Operation {
+    pub(super) id: RequestId,
+    pub(super) node: NodeId,
+    pub(super) request: Value,
+    pub(super) call: Moment,
+    /// When its client has stopped waiting.
+    pub(super) end: Option<Moment>,
+    pub(super) outcome: Outcome,
+    /// Whether it belongs to the operation before it, as the commit of a poll does.
+    pub(super) is_follow_up: bool,
+    /// Whether its node was down or paused while it was open.
+    pub(super) is_excused: bool,
+}
+
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) enum Outcome {
+    /// No reply has come.
+    Unanswered,
+    /// The reply does not say whether the request has had its effect.
+    Unknown,
+    /// It has had no effect.
+    Failed { code: i64 },
+    /// The result, as JSON.
+    Ok(String),
+}
+
+impl Operation {
+    pub(super) fn kind(&self) -> &str {
+        self.request["type"].as_str().unwrap_or_default()
+    }
+
+    pub(super) fn is_final(&self) -> bool {
+        self.id.purpose == Purpose::FinalRead
+    }
+
+    /// The name of its client in a history. Each of `[[command]]` has a client of its own.
+    pub(super) fn client(&self) -> String {
+        match self.id.client {
+            RequestId::WRITTEN_CLIENT => format!("{}/command-{}", self.node, self.id.number),
+            _ if self.is_final() => format!("{}/final", self.node),
+            client => format!("{}/c{client}", self.node),
+        }
+    }
+
+    /// Whether the node has done what was asked. A register that is missing or has another value gives an answer, too.
+    pub(super) fn is_served(&self, workload: Workload) -> bool {
+        match self.outcome {
+            Outcome::Ok(_) => true,
+            Outcome::Failed { code } => {
+                workload == Workload::LinKv && matches!(code, KEY_DOES_NOT_EXIST | PRECONDITION_FAILED)
+            }
+            Outcome::Unanswered | Outcome::Unknown => false,
+        }
+    }
+
+    /// What a reply means.
+    ///
+    /// # Errors
+    /// Why it is no reply to this request.
+    pub(super) fn outcome_of(&self, workload: Workload, reply: &Body) -> Result<Outcome, String> {
+        let expected = format!("{}_ok", self.kind());
+        // `Failed`, `Redirect`, `Unknown` and `Done` are the replies of libraries and of Python classes.
+        match reply.get("type").map_or(Some("done"), Value::as_str) {
+            Some("error" | "failed" | "redirect") => {
+                return Ok(match reply.get("code").map_or(Some(TEMPORARILY_UNAVAILABLE), Value::as_i64) {
+                    Some(code) if is_definite(code) => Outcome::Failed { code },
+                    _ => Outcome::Unknown,
+                });
+            }
+            Some("unknown") => return Ok(Outcome::Unknown),
+            Some(kind) if kind == expected || kind == "done" => {}
+            _ => return Err(format!("its type must be `{expected}` or `error`")),
+        }
+        let field = match self.kind() {
+            "echo" => "echo",
+            "generate" => "id",
+            "read" if workload == Workload::Broadcast => "messages",
+            "read" => "value",
+            "send" => "offset",
+            "poll" => "msgs",
+            "list_committed_offsets" => "offsets",
+            "txn" => "txn",
+            _ => return Ok(Outcome::Ok("null".into())),
+        };
+        let result = reply.get(field).ok_or_else(|| format!("it needs the field `{field}`"))?;
+        // The readers of histories refuse any other wrong result. They never see this one. Go prints a map without entries as `null`.
+        let are_offsets = || result.as_object().is_some_and(|all| all.values().all(Value::is_i64));
+        if field == "offsets" && !result.is_null() && !are_offsets() {
+            return Err("`offsets` must be an object with a whole number for each key that it has".into());
+        }
+        Ok(Outcome::Ok(result.to_string()))
+    }
+}
+
+/// The beginning of a long text.
+pub(super) fn shortened(text: &str) -> String {
+    match text.char_indices().nth(SHOWN_MAX) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.into(),
+    }
+}
+
+/// As a violation of a history shows its operations.
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "client {}, {}s: {} \u{2192} ",
+            self.client(),
+            self.call.time,
+            shortened(&self.request.to_string())
+        )?;
+        match &self.outcome {
+            Outcome::Unanswered => f.write_str("no reply"),
+            Outcome::Unknown => f.write_str("unknown"),
+            Outcome::Failed { code } => write!(f, "error {code}"),
+            Outcome::Ok(result) => f.write_str(&shortened(result)),
+        }
+    }
+}

@@ -23,7 +23,7 @@ pub struct Cli {
 /// The `seedbed` command with the built-in protocols.
 #[must_use]
 pub fn cli() -> Cli {
-    Cli { registry: Registry::ours() }
+    Cli { registry: Registry::ours().register(seedbed_maelstrom::register) }
 }
 
 impl Cli {
@@ -99,10 +99,15 @@ impl Cli {
     }
 }
 
+/// The subcommands that need no real engine.
+fn simulator() -> seedbed_framework::Cli {
+    seedbed_framework::cli().commands::<seedbed_maelstrom::Command>()
+}
+
 /// All subcommands, without any protocol.
 #[cfg(feature = "real")]
 pub(crate) fn commands() -> seedbed_framework::Cli {
-    seedbed_real::commands::add_to(seedbed_framework::cli())
+    seedbed_real::commands::add_to(simulator())
         .commands::<seedbed_system_log::Command>()
         .commands::<seedbed_system_kv::Command>()
         .commands::<seedbed_system_documents::Command>()
@@ -115,7 +120,7 @@ pub(crate) fn commands() -> seedbed_framework::Cli {
 
 #[cfg(not(feature = "real"))]
 fn commands() -> seedbed_framework::Cli {
-    seedbed_framework::cli().lacking(REAL_COMMANDS)
+    simulator().lacking(REAL_COMMANDS)
 }
 
 /// The subcommands that need the real engine.
@@ -177,7 +182,7 @@ fn registry_with<P: Subject>(name: &'static str) -> seedbed_framework::scenarios
 mod tests {
     #[test]
     fn a_program_without_the_real_engine_knows_which_commands_it_lacks() {
-        let (all, simulator) = (super::commands().arguments(), seedbed_framework::cli());
+        let (all, simulator) = (super::commands().arguments(), super::simulator());
         let names = all.get_subcommands().map(|command| command.get_name());
         let mut lacking: Vec<_> = names.filter(|name| simulator.heading_of(name).is_none()).collect();
         lacking.sort_unstable();

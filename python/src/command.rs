@@ -127,7 +127,8 @@ pub(crate) fn main(host: &Bound<'_, PyAny>, arguments: Vec<OsString>) -> PyResul
 pub(crate) fn serve(host: &Bound<'_, PyAny>, redirect: &Bound<'_, PyAny>) -> PyResult<()> {
     let (loader, parent) = (PythonLoader::install(host)?, Parent::of_standard_streams()?);
     redirect.call0()?;
-    let registry = Registry::from(seedbed::scenarios::run::Registry::ours()).with_loader(loader);
+    let registry = seedbed_maelstrom::register(Registry::from(seedbed::scenarios::run::Registry::ours()))
+        .with_loader(loader);
     host.py().detach(|| {
         // A pipe fails only if the parent has ended, which then needs no message.
         std::process::exit(guests::serve(&registry, parent).is_err().into())

@@ -66,8 +66,7 @@ impl Tracer {
         };
         // In a group of its own, it gets no Ctrl-C from the terminal.
         command.stdin(input_reader).stdout(standard_writer).stderr(errors_writer).process_group(0);
-        system::trace_child(&mut command, &FILTER);
-        let root = command.spawn().map_err(Failure::NotStarted)?.id() as Id;
+        let root = system::start_traced(command, &FILTER).map_err(Failure::NotStarted)?;
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let virtual_id = VIRTUAL_IDS_FROM + (random.next_u32() % VIRTUAL_IDS) as Id;
         let mut tracer = Self {

@@ -7,6 +7,8 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Command, ExitStatus};
 use std::ptr::null_mut;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use libc::{c_int, c_long, c_uint, c_ulong, c_void};
 
@@ -18,8 +20,21 @@ fn checked<T: Copy + Into<i64>>(result: T) -> io::Result<T> {
     if result.into() == -1 { Err(io::Error::last_os_error()) } else { Ok(result) }
 }
 
-/// Lets a command's process ask to be traced by the thread that starts it, with this filter and with fixed addresses.
-pub(crate) fn trace_child(command: &mut Command, filter: &'static [libc::sock_filter]) {
+/// Starts a command whose process asks to be traced by this thread, with this filter and with fixed addresses.
+///
+/// A child that cannot load its program must write the error to its parent, and the filter would stop that. So a first child
+/// tries it without the filter, and is killed before its first instruction.
+pub(crate) fn start_traced(mut command: Command, filter: &'static [libc::sock_filter]) -> io::Result<Id> {
+    let is_trial = Arc::new(AtomicBool::new(true));
+    prepare_child(&mut command, filter, Arc::clone(&is_trial));
+    let trial = command.spawn()?.id() as Id;
+    signal(trial, libc::SIGKILL)?;
+    while next_change(trial)?.is_some() {}
+    is_trial.store(false, Ordering::Relaxed);
+    Ok(command.spawn()?.id() as Id)
+}
+
+fn prepare_child(command: &mut Command, filter: &'static [libc::sock_filter], is_trial: Arc<AtomicBool>) {
     const UNUSED: c_ulong = 0;
     let prepare = move || {
         let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut() };
@@ -29,6 +44,9 @@ pub(crate) fn trace_child(command: &mut Command, filter: &'static [libc::sock_fi
             checked(libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as c_ulong))?;
             checked(libc::personality(libc::ADDR_NO_RANDOMIZE as c_ulong))?;
             checked(libc::ptrace(libc::PTRACE_TRACEME, 0, null_mut::<c_void>(), null_mut::<c_void>()))?;
+            if is_trial.load(Ordering::Relaxed) {
+                return Ok(());
+            }
             checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as c_ulong))?;
             checked(libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1 as c_ulong, UNUSED, UNUSED, UNUSED))?;
             // The mitigation of speculative stores, which a filter turns on, protects nothing here and costs time.

@@ -1,0 +1,81 @@
+//! `seedbed maelstrom` and the protocol `program`, as a user meets them.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+mod failures;
+mod tools;
+mod workloads;
+
+use std::path::PathBuf;
+use std::process::{Command, Output};
+
+const NODE: &str = env!("CARGO_BIN_EXE_maelstrom-node");
+
+/// A working folder, which has the test nodes as `./node`.
+struct Folder(PathBuf);
+
+/// The exit code of a command, and all that it has printed.
+struct Ran {
+    code: i32,
+    text: String,
+}
+
+impl Folder {
+    fn new(name: &str) -> Self {
+        let path = std::env::temp_dir().join(format!("seedbed-maelstrom-{}-{name}", std::process::id()));
+        std::fs::create_dir_all(path.join("tmp")).unwrap();
+        std::os::unix::fs::symlink(NODE, path.join("node")).unwrap();
+        Self(path)
+    }
+
+    /// The words of the line, and then the last arguments as they are.
+    fn command(&self, line: &str, last: &[&str]) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_maelstrom-seedbed"));
+        command.args(line.split(' ')).args(last).current_dir(&self.0).env("TMPDIR", self.0.join("tmp"));
+        command
+    }
+
+    fn run_with(&self, line: &str, last: &[&str]) -> Ran {
+        let Output { status, stdout, stderr } = self.command(line, last).output().unwrap();
+        Ran { code: status.code().unwrap(), text: String::from_utf8([stderr, stdout].concat()).unwrap() }
+    }
+
+    fn run(&self, line: &str) -> Ran {
+        self.run_with(line, &[])
+    }
+
+    fn test(&self, flags: &str) -> Ran {
+        self.run(&format!("maelstrom test --bin ./node {flags}"))
+    }
+
+    fn read(&self, file: &str) -> String {
+        std::fs::read_to_string(self.0.join(file)).unwrap()
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        std::fs::write(self.0.join(file), text).unwrap();
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}
+
+impl Ran {
+    #[track_caller]
+    fn expect(&self, code: i32, parts: &[&str]) -> &Self {
+        assert!(
+            self.code == code && parts.iter().all(|part| self.text.contains(part)),
+            "{parts:?}, {}:\n{}",
+            self.code,
+            self.text
+        );
+        self
+    }
+
+    /// The word behind these words.
+    fn word_after(&self, words: &str) -> &str {
+        self.text.split_once(words).unwrap().1.split_whitespace().next().unwrap()
+    }
+}

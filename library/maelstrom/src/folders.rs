@@ -1,0 +1,71 @@
+//! The folders in which programs run. Each node of each run has its own, which outlives a crash.
+//!
+//! A program can see the path of its folder. All paths have the same length, so that its memory is laid out alike in each run.
+
+use std::cell::RefCell;
+use std::fs::DirBuilder;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use seedbed_contract::NodeId;
+
+use crate::process::Guardian;
+
+/// How many names are tried for the folder of this process.
+const NAMES_MAX: u32 = 1000;
+
+thread_local! {
+    /// The folder of the run on this thread, once a node has needed it.
+    static OF_RUN: RefCell<Option<PathBuf>> = const { RefCell::new(None) };
+}
+
+/// Does a run, and removes the folders of its nodes.
+pub(crate) fn around_run(run: &mut dyn FnMut()) {
+    run();
+    // What cannot be removed now goes with the folder of the process.
+    let _ = OF_RUN.take().map(std::fs::remove_dir_all);
+}
+
+/// The folder of a node of the run on this thread. Unless it `is_kept` from an earlier life, it is empty.
+pub(crate) fn of_node(node: NodeId, is_kept: bool) -> io::Result<PathBuf> {
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let run = match OF_RUN.take() {
+        Some(run) => run,
+        None => of_process()?.join(format!("{:010}", RUNS.fetch_add(1, Ordering::Relaxed))),
+    };
+    let folder = run.join(node.to_string());
+    OF_RUN.set(Some(run));
+    if !is_kept && folder.exists() {
+        std::fs::remove_dir_all(&folder)?;
+    }
+    std::fs::create_dir_all(&folder).map(|()| folder)
+}
+
+/// A guardian removes this folder when the process ends in any way.
+fn of_process() -> io::Result<PathBuf> {
+    static MADE: Mutex<Option<(PathBuf, Guardian)>> = Mutex::new(None);
+    let mut made = MADE.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((folder, _)) = &*made {
+        return Ok(folder.clone());
+    }
+    for number in 0..NAMES_MAX {
+        let folder = std::path::absolute(std::env::temp_dir())?
+            .join(format!("seedbed-nodes-{:07}-{number:03}", std::process::id()));
+        match create_private(&folder) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
+            created => created?,
+        }
+        *made = Some((folder.clone(), Guardian::of_folder(&folder)?));
+        return Ok(folder);
+    }
+    Err(ErrorKind::AlreadyExists.into())
+}
+
+fn create_private(folder: &Path) -> io::Result<()> {
+    let builder = &mut DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(builder, 0o700);
+    builder.create(folder)
+}

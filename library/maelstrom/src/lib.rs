@@ -1,0 +1,36 @@
+//! Programs in any language as nodes: the protocol `program`, and the command `seedbed maelstrom`.
+//!
+//! A program exchanges lines of JSON over its standard streams, as with Jepsen's Maelstrom. Each step of its node writes one line,
+//! and lets the program run until all its threads wait. The lines that it has printed become effects, and its earliest deadline
+//! becomes a timer. The workloads, services and checks are not here: the runner has them for all protocols.
+
+mod command;
+mod definition;
+mod folders;
+mod launch;
+mod logs;
+mod node;
+mod process;
+mod wire;
+
+use std::sync::Arc;
+
+pub use command::Command;
+use seedbed_library::opaque::Program;
+use seedbed_runner::run::Registry;
+
+use self::definition::Programs;
+use self::logs::Logs;
+
+/// The name of the protocol. A scenario names the program itself in `[params]`.
+pub const PROTOCOL: &str = "program";
+
+/// Adds the protocol `program`. It runs only in the simulator, so no peer and no join token can start a program.
+#[must_use]
+pub fn register(registry: Registry) -> Registry {
+    register_with(registry, None)
+}
+
+fn register_with(registry: Registry, logs: Option<Arc<Logs>>) -> Registry {
+    Program::new(Arc::new(Programs { logs })).add_to(registry, PROTOCOL, None)
+}

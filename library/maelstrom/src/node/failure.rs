@@ -1,0 +1,62 @@
+//! Ends a run with a message that says what a program has got, and what it has said last.
+
+use seedbed_contract::NodeId;
+use seedbed_runner::run::panics::{INTERRUPTED, resume};
+
+use crate::process::{Fault, FaultKind};
+
+/// The most bytes of standard error that are kept, and the most lines of them that are shown.
+const TAIL_MAX: usize = 4096;
+const TAIL_LINES_MAX: usize = 20;
+/// The most bytes of a line that are shown.
+const SHOWN_MAX: usize = 300;
+
+#[derive(Debug)]
+pub(super) struct Witness {
+    pub(super) node: NodeId,
+    /// The last line that the program has got.
+    pub(super) input: String,
+    tail: Vec<u8>,
+}
+
+impl Default for Witness {
+    fn default() -> Self {
+        Self { node: NodeId(0), input: String::new(), tail: Vec::new() }
+    }
+}
+
+impl Witness {
+    /// The program has written to its standard error.
+    pub(super) fn hear(&mut self, errors: &[u8]) {
+        self.tail.extend_from_slice(&errors[errors.len().saturating_sub(TAIL_MAX)..]);
+        self.tail.drain(..self.tail.len().saturating_sub(TAIL_MAX));
+    }
+
+    pub(super) fn fail(&self, fault: &Fault) -> ! {
+        let mut message = format!("{} {}\n", self.node, fault.what);
+        if !self.input.is_empty() {
+            message += &format!("Its last input: {}\n", shown(self.input.trim_end().as_bytes()));
+            let lines: Vec<&[u8]> =
+                self.tail.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).collect();
+            message += if lines.is_empty() {
+                "It has written nothing to standard error.\n"
+            } else {
+                "Its last standard error:\n"
+            };
+            message.extend(
+                lines[lines.len().saturating_sub(TAIL_LINES_MAX)..]
+                    .iter()
+                    .map(|line| format!("  {}\n", shown(line))),
+            );
+        }
+        // A hunt tells failures apart by what stands behind the last ", at ".
+        message += &format!("The run ends here, at {}", fault.kind.place());
+        resume(if fault.kind == FaultKind::Hang { format!("{INTERRUPTED}{message}") } else { message })
+    }
+}
+
+/// The beginning of a line, without anything that would control a terminal.
+pub(super) fn shown(line: &[u8]) -> String {
+    let more = if line.len() > SHOWN_MAX { "..." } else { "" };
+    String::from_utf8_lossy(&line[..line.len().min(SHOWN_MAX)]).replace(char::is_control, " ") + more
+}

@@ -93,6 +93,7 @@ fn a_protocol_in_rust_takes_the_same_workload() {
     folder
         .run("check set.toml --set maelstrom.workload=kafka")
         .expect(2, &["has no command for the request"]);
+    folder.run("run set.toml --engine real").expect(2, &["the real engine has no clients for `[maelstrom]`"]);
     folder.run("check set.toml --set run.heal=1s").expect(2, &["set `run.heal` to at least \"15s\""]);
 }
 

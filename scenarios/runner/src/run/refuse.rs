@@ -48,6 +48,9 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
     if scenario.past.is_some() {
         cannot(&["past"], "cannot go on from recordings", "run the scenario with `--engine sim`");
     }
+    if scenario.maelstrom.is_some() {
+        cannot(&["maelstrom"], "has no clients for `[maelstrom]`", "run the scenario with `--engine sim`");
+    }
     if scenario.clocks.slack.is_some() {
         cannot(&["clocks", "slack"], "cannot set how late timers run out", MEASURED);
     }

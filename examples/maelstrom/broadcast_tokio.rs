@@ -36,8 +36,9 @@ async fn main() -> std::io::Result<()> {
     let (shared, mut lines) = (Arc::<Mutex<State>>::default(), BufReader::new(stdin()).lines());
     while let Some(line) = lines.next_line().await? {
         let request: Value = serde_json::from_str(&line)?;
-        let (me, src, body) =
-            (&request["dest"], request["src"].as_str().unwrap_or_default(), &request["body"]);
+        let me = &request["dest"];
+        let src = request["src"].as_str().unwrap_or_default();
+        let body = &request["body"];
         let (kind, message) =
             (body["type"].as_str().unwrap_or_default(), body["message"].as_u64().unwrap_or_default());
         let mut reply = json!({ "type": format!("{kind}_ok"), "in_reply_to": body["msg_id"] });

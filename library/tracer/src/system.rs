@@ -195,7 +195,8 @@ impl Memory {
 
 fn whole(copied: isize, bytes: &[u8]) -> io::Result<()> {
     let is_whole = checked(copied as i64)? as usize == bytes.len();
-    is_whole.then_some(()).ok_or_else(|| io::Error::from_raw_os_error(libc::EFAULT))
+    // The kernel stops a copy at the first page that the process does not have.
+    if is_whole { Ok(()) } else { Err(io::Error::from_raw_os_error(libc::EFAULT)) }
 }
 
 /// The open files of a traced process.

@@ -74,28 +74,45 @@ fn segment(kind: u32, at: usize, size: usize) -> Vec<u8> {
     [[kind, flags].map(u32::to_le_bytes).concat(), places].concat()
 }
 
+/// The dynamic section: pairs of a tag and a value. The tags have the names and the numbers of `elf.h`.
 fn dynamic() -> Vec<u8> {
-    let (hash, strings, symbols, strings_size, symbol_size, library_name) = (4, 5, 6, 10, 11, 14);
-    let (versions, definitions, definition_count) = (0x6FFF_FFF0, 0x6FFF_FFFC, 0x6FFF_FFFD);
+    const DT_HASH: usize = 4;
+    const DT_STRTAB: usize = 5;
+    const DT_SYMTAB: usize = 6;
+    const DT_STRSZ: usize = 10;
+    const DT_SYMENT: usize = 11;
+    const DT_SONAME: usize = 14;
+    const DT_VERSYM: usize = 0x6FFF_FFF0;
+    const DT_VERDEF: usize = 0x6FFF_FFFC;
+    const DT_VERDEFNUM: usize = 0x6FFF_FFFD;
     let entries = [
-        [hash, HASH_AT],
-        [strings, STRINGS_AT],
-        [symbols, SYMBOLS_AT],
-        [strings_size, STRINGS.len()],
-        [symbol_size, size_of::<libc::Elf64_Sym>()],
-        [library_name, LIBRARY_NAME_AT],
-        [versions, VERSIONS_AT],
-        [definitions, DEFINITION_AT],
-        [definition_count, 1],
+        [DT_HASH, HASH_AT],
+        [DT_STRTAB, STRINGS_AT],
+        [DT_SYMTAB, SYMBOLS_AT],
+        [DT_STRSZ, STRINGS.len()],
+        [DT_SYMENT, size_of::<libc::Elf64_Sym>()],
+        [DT_SONAME, LIBRARY_NAME_AT],
+        [DT_VERSYM, VERSIONS_AT],
+        [DT_VERDEF, DEFINITION_AT],
+        [DT_VERDEFNUM, 1],
     ];
     entries.as_flattened().iter().flat_map(|word| word.to_le_bytes()).collect()
 }
 
 /// The runtime of Go crashes without one. It has one name, which follows it, and no next definition.
 fn version_definition() -> Vec<u8> {
-    let (revision, flags, names, name_after) = (1, 0, 1, 20);
-    let head = [revision, flags, VERSION, names].map(u16::to_le_bytes).concat();
-    [head, [VERSION_HASH, name_after, 0, VERSION_NAME_AT, 0].map(u32::to_le_bytes).concat()].concat()
+    const REVISION: u16 = 1;
+    const FLAGS: u16 = 0;
+    const NAME_COUNT: u16 = 1;
+    /// The entry of the name begins right behind the definition.
+    const DEFINITION_SIZE: u32 = 20;
+    const NO_NEXT: u32 = 0;
+    [
+        [REVISION, FLAGS, VERSION, NAME_COUNT].map(u16::to_le_bytes).concat(),
+        [VERSION_HASH, DEFINITION_SIZE, NO_NEXT].map(u32::to_le_bytes).concat(),
+        [VERSION_NAME_AT, NO_NEXT].map(u32::to_le_bytes).concat(),
+    ]
+    .concat()
 }
 
 fn symbol(size: usize) -> Vec<u8> {

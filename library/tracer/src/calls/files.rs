@@ -131,7 +131,8 @@ impl Tracer {
     }
 
     pub(super) fn write(&mut self, call: &Call) -> Result<Answer, Failure> {
-        let file = self.processes[&call.process].file(call.arguments()[0])?;
+        let [descriptor, ..] = call.arguments();
+        let file = self.processes[&call.process].file(descriptor)?;
         let (metadata, bytes_max) = (file.metadata()?, self.limits.output_bytes_max);
         let stream = match FileId::of(&metadata) {
             id if id == self.streams.standard => Some(&mut self.output.standard),
@@ -157,7 +158,9 @@ impl Tracer {
 
 /// No server outside the program lives in virtual time. The C library asks a local one for names, and does without it.
 pub(super) fn connect(call: &Call) -> Result<Answer, Failure> {
-    let family = u16::from_le_bytes(call.memory().bytes(call.arguments()[1])?);
+    let [_, socket_address, ..] = call.arguments();
+    // Each kind of socket address begins with its family.
+    let family = u16::from_le_bytes(call.memory().bytes(socket_address)?);
     if i32::from(family) == libc::AF_UNIX {
         Ok(Answer::error(libc::ECONNREFUSED))
     } else {

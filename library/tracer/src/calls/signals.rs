@@ -56,7 +56,8 @@ impl Tracer {
     }
 
     pub(super) fn suspend(&mut self, call: &Call) -> io::Result<Answer> {
-        let [blocked] = call.memory().words(call.arguments()[0])?;
+        let [mask_address, ..] = call.arguments();
+        let [blocked] = call.memory().words(mask_address)?;
         // A signal that the thread has blocked so far may be pending.
         self.thread_mut(call.thread).may_have_signal = true;
         Ok(Answer::Later { awaited: Awaited::Signal(Some(blocked)), deadline: None })

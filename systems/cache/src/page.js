@@ -2,16 +2,19 @@
 
 async function cacheView() {
   const { origin, nodes } = await get("cache");
+  const idle = nodes.filter((node) => !node.leased).map((node) => node.node);
+  const level = idle.length < nodes.length ? "warning" : "bad";
   return [
+    idle.length > 0 && finding(level, `Nothing is cached on ${nodeNames(idle)}. A node caches only while it runs and reaches the voters.`),
     heading(`Cache of ${origin}`),
     table(nodes, {
-      node: (node) => `n${node.node}`,
-      state: (node) => node.leased ? marked("good", "caching") : marked("bad", "no lease"),
+      node: (node) => nodeName(node.node),
+      state: (node) => node.leased ? marked("good", "caching") : marked("bad", "not caching"),
       address: (node) => node.address,
       stored: (node) => size(node.bytes),
       requests: (node) => count(node.requests),
-      hits: (node) => count(node.hits),
-      "to the origin": (node) => count(node.fetches),
+      "from the cache": (node) => count(node.hits),
+      "from the origin": (node) => count(node.fetches),
     }),
   ];
 }

@@ -11,7 +11,13 @@ use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_runner::run::Registry;
 
 /// The script that adds this system's views to the page of a cloud.
-pub const VIEWS: &str = concat!(include_str!("page.js"), include_str!("shares.js"));
+pub const VIEWS: &str = concat!(
+    include_str!("page.js"),
+    include_str!("changes.js"),
+    include_str!("copies.js"),
+    include_str!("preview.js"),
+    include_str!("shares.js"),
+);
 
 /// Adds `files` to a registry.
 #[must_use]

@@ -1,101 +1,115 @@
-// The view of files: folders, uploads, downloads, and the health of the copies.
+// The view of files: folders, their order, and the search.
 
-// How the latest transfer fares.
-let transfer = "";
+// The API lists only by name, so the view reads a folder before it sorts. It pauses after so many entries.
+const FOLDER_ENTRIES_MAX = 10000;
+const byName = new Intl.Collator("en", { numeric: true }).compare;
+const FILE_ORDERS = new Map([
+  ["name", (one, other) => byName(one.name, other.name)],
+  ["size", (one, other) => (one.size ?? 0) - (other.size ?? 0)],
+  ["modified", (one, other) => Date.parse(one.modified ?? 0) - Date.parse(other.modified ?? 0)],
+]);
 
-function healthOf(health) {
-  const copies = health.chunks_by_copies.map((chunks, good) => [`chunks with ${good} good ${good === 1 ? "copy" : "copies"}`, count(chunks)]);
-  const left = health.remaining_s == null ? "Repair needs more nodes or room." : `About ${count(health.remaining_s)} s left.`;
-  const bar = { "aria-label": "Repair", value: String(health.copied_bytes), max: health.copied_bytes + health.missing_bytes };
-  return [
-    heading("Copies"),
-    figures({
-      state: marked({ healthy: "good", unavailable: "bad" }[health.state] ?? "wait", health.state),
-      stored: size(health.bytes),
-      ...Object.fromEntries(copies.reverse()),
-    }),
-    health.undecryptable_files ? note(`Files that no cluster key opens: ${count(health.undecryptable_files)}.`)
-      : health.state === "healthy" ? note("No repair is needed.")
-      : element("p", {}, element("progress", bar), ` Copies under way: ${health.copying}. ${left}`),
-    table(health.nodes, {
-      node: (node) => `n${node.node}`,
-      state: (node) => marked(node.state === "up" ? "good" : "bad", node.state),
-      zone: (node) => node.zone,
-      weight: (node) => node.weight,
-      used: (node) => size(node.bytes) + (node.limit_bytes == null ? "" : ` of ${size(node.limit_bytes)}`),
-    }, "No node has registered yet."),
-  ];
-}
+// The whole name is one segment of the path. Otherwise the browser would resolve a name from S3 such as `b/../x`.
+const fileRoute = (route, name) => `${route}/${encodeURIComponent(name)}`;
+const folderOf = (name) => name.slice(0, name.lastIndexOf("/") + 1);
+const baseName = (name) => name.slice(folderOf(name).length);
+// Two slashes in a row enclose a folder without a name.
+const folderLabel = (folder) => baseName(folder.slice(0, -1)) || "(no name)";
 
 async function filesView(place, service) {
   const roots = may(service, "read") ? [""] : grantsFor(service).map((grant) => grant.prefix);
-  const prefix = place.prefix ?? roots[0];
-  const [{ files, folders, next }, health] = await Promise.all([
-    get("files", { prefix, folders: true, limit: PAGE, from: place.from }),
+  const here = { ...place, prefix: place.prefix ?? roots[0] };
+  const [scan, health] = await Promise.all([
+    place.search ? searchFiles(here) : readFolder(here.prefix),
     may(service, "read") && get("storage/health"),
   ]);
-  const parents = [...prefix.matchAll(/\//g)].map((slash) => prefix.slice(0, slash.index + 1));
-  const places = new Set([...roots, ...parents.filter((parent) => roots.some((root) => parent.startsWith(root)))]);
-  const own = (name) => name.slice(prefix.lastIndexOf("/") + 1);
-  const mayWrite = !session.user || grantsFor(service).some((grant) => grant.level !== "read" && prefix.startsWith(grant.prefix));
-  const chooser = element("input", { id: "chooser", type: "file", multiple: true, "data-prefix": prefix });
+  const mayWrite = may(service, "write", here.prefix);
+  const { shown, turner } = pageOf(sortedEntries(scan.items, place.sort), here);
+  const ifEmpty = mayWrite ? "No files here. Upload some, or drop them on this page. A folder lasts only while it holds a file." : "No files here.";
   return [
-    heading("Files"),
-    links(...[...places].map((it) => link(it || "all", { view: place.view, prefix: it }, it === prefix))),
-    mayWrite ? element("label", { class: "drop" }, "Drop files on this page, or choose them: ", chooser) : note("You may only read here."),
-    element("p", { "aria-live": "polite" }, transfer),
-    table([...folders.map((name) => ({ name })), ...files], {
-      name: ({ name, version }) => version ? element("button", { "data-file": name, title: "Download" }, own(name))
-        : link(own(name), { view: place.view, prefix: name }),
-      size: (file) => file.version && size(file.size),
-      modified: (file) => localTime(file.modified),
-    }, "No files here."),
-    pager(place, next),
-    ...(health ? healthOf(health) : []),
+    roots.length > 1 && links(marked("soft", "Your folders"), ...roots.map((root) => link(root, { view: place.view, prefix: root }))),
+    element("div", { class: "toolbar" }, folderPath(here, service), mayWrite ? folderTools(here.prefix) : marked("soft", "You may only read here.")),
+    place.search ? searchReport(scan, "file") : folderReport(scan),
+    filesTable(shown, here, service, place.search ? "" : ifEmpty),
+    turner,
+    ...(health ? copiesSection(health) : []),
   ];
 }
 
-function tellTransfer(text) {
-  transfer = text;
-  refresh();
+function readFolder(prefix) {
+  return scanned(["folder", prefix], {
+    async read(from) {
+      const { files, folders, next } = await get("files", { prefix, folders: true, limit: SCAN_PAGE, from });
+      return { items: [...folders.map((name) => ({ name, isFolder: true })), ...files], next };
+    },
+    identify: (entry) => entry.name,
+    matchesMax: FOLDER_ENTRIES_MAX,
+  });
 }
 
-async function uploadFiles(files) {
-  const prefix = at("chooser").dataset.prefix ?? "";
-  for (const body of files) {
-    const put = (headers) => request(`files/${encodeURIComponent(prefix + body.name)}`, {}, { method: "PUT", body, headers, signal: null });
-    tellTransfer(`Uploading ${body.name} (${size(body.size)}).`);
-    try {
-      await put({ "If-None-Match": "*" }).catch((error) => {
-        if (error.status === 412 && confirm(`Replace ${body.name}?`)) return put({});
-        throw error;
-      });
-    } catch (error) {
-      return tellTransfer(`Cannot upload ${body.name}: ${error.detail ?? error.message}`);
-    }
-    tellTransfer(`Uploaded ${body.name}.`);
-  }
+async function filesBelow(prefix, from) {
+  const { files, next } = await get("files", { prefix, limit: SCAN_PAGE, from });
+  return { items: files, next };
 }
 
-addEventListener("change", ({ target }) => {
-  if (target.id !== "chooser") return;
-  uploadFiles([...target.files]);
-  target.value = "";
-});
-addEventListener("dragover", (event) => at("chooser") && event.preventDefault());
-addEventListener("drop", (event) => {
-  if (!at("chooser")) return;
-  event.preventDefault();
-  uploadFiles([...event.dataTransfer.files]);
-});
-addEventListener("click", async ({ target }) => {
-  if (!target.dataset?.file) return;
-  try {
-    const { path } = await get(`storage/links/${encodeURIComponent(target.dataset.file)}`);
-    element("a", { href: `.${path}`, download: target.textContent }).click();
-  } catch (error) {
-    tellTransfer(error.detail ?? error.message);
-  }
-});
+// Searches the names in a folder and in all folders below it.
+function searchFiles({ prefix, search }) {
+  const contains = containing(search);
+  return scanned(["files", prefix, search], {
+    shortcut: async () => (await filesBelow(prefix + search)).items,
+    read: (from) => filesBelow(prefix, from),
+    identify: (file) => file.name,
+    matches: (file) => contains(file.name.slice(folderOf(prefix).length)),
+  });
+}
 
-addView({ protocol: "files", title: "Files", draw: filesView, rank: 20, forget: () => { transfer = ""; } });
+// Folders come first in every order.
+function sortedEntries(entries, sort = "name") {
+  const compare = FILE_ORDERS.get(sort.replace(/^-/, "")) ?? FILE_ORDERS.get("name");
+  const direction = sort.startsWith("-") ? -1 : 1;
+  return entries.sort((one, other) => Boolean(other.isFolder) - Boolean(one.isFolder) || direction * compare(one, other));
+}
+
+function folderReport(scan) {
+  const entries = counted(scan.looked, "entry", "entries");
+  const text = scan.isRunning ? `Reading the folder: ${entries} so far…` : `The folder has more than these ${entries}. Only they are sorted.`;
+  return links(!scan.isComplete && marked("wait", text), furtherButton(scan));
+}
+
+// The way from the top to the present folder. Each step that the user may read is a link.
+function folderPath({ view, prefix, sort }, service) {
+  const folders = [...prefix.matchAll(/\//g)].map((slash) => prefix.slice(0, slash.index + 1));
+  const steps = [["All files", ""], ...folders.map((folder) => [folderLabel(folder), folder])];
+  // The prefix of a grant need not end with a slash.
+  if (baseName(prefix)) steps.push([`${baseName(prefix)}…`, prefix]);
+  const step = ([text, it]) => may(service, "read", it) ? link(text, { view, prefix: it, sort }, it === prefix) : marked("soft", text);
+  const parts = steps.flatMap((it, nth) => [nth > 0 && marked("soft", " / "), step(it)]);
+  return element("div", { class: "path", role: "group", "aria-label": "Path" }, marked("soft", "Folder: "), ...parts);
+}
+
+function folderTools(prefix) {
+  return actionRow(
+    actionButton("New folder", "newFolder", prefix),
+    actionButton("Upload files", "chooseFiles", null, { class: "primary" }),
+    element("input", { id: "chooser", type: "file", multiple: true, hidden: true, "data-prefix": prefix }));
+}
+
+function filesTable(entries, place, service, ifEmpty) {
+  const label = ({ name }) => name.slice(folderOf(place.prefix).length) || "(marker of this folder)";
+  const subject = ({ name, size: bytes, version }) => ({ name, bytes, version });
+  const actions = (entry) => {
+    const button = (verb, action) => actionButton(verb, action, subject(entry), { "aria-label": `${verb} ${label(entry)}` });
+    const changes = entry.isFolder ? [button("Rename", "renameFolder"), button("Delete", "deleteFolder")]
+      : [button("Share", "shareFile"), button("Rename", "renameFile"), button("Delete", "deleteFile")];
+    return actionRow(!entry.isFolder && button("Download", "downloadFile"), ...(may(service, "write", entry.name) ? changes : []));
+  };
+  return table(entries, {
+    name: (entry) => entry.isFolder ? link(`${folderLabel(entry.name)}/`, { view: place.view, prefix: entry.name, sort: place.sort })
+      : actionButton(label(entry), "previewFile", subject(entry), { title: "Preview" }),
+    size: (entry) => !entry.isFolder && size(entry.size),
+    modified: (entry) => timeCell(entry.modified),
+    "": actions,
+  }, ifEmpty, (name) => name && sortLink(name, name, place, place.sort ?? "name"));
+}
+
+addView({ protocol: "files", title: "Files", draw: filesView, rank: 20, search: "Search names in this folder and below" });

@@ -3,20 +3,20 @@
 async function functionsView(_, service) {
   const [{ services }, calls] = await Promise.all([get("services"), may(service, "read") && get("calls")]);
   const load = calls && table(calls.nodes, {
-    node: (node) => `n${node.node}`,
-    load: (node) => count(node.load),
-    completed: (node) => count(node.completed),
+    node: (node) => nodeName(node.node),
+    running: (node) => count(node.load),
+    done: (node) => count(node.completed),
     failed: (node) => marked(node.failed && "bad", count(node.failed)),
-    "mean latency": (node) => node.mean_ms && `${count(node.mean_ms)} ms`,
+    "mean time": (node) => node.mean_ms && `${count(node.mean_ms)} ms`,
   });
   return [
     heading("Functions"),
     table(services, {
       name: (it) => it.name,
-      module: (it) => it.module?.slice(0, 12) ?? "built in",
+      code: (it) => it.module?.slice(0, 12) ?? "built in",
       "if its node is lost": (it) => it.repeatable ? "runs again" : "fails",
       limits: ({ limits }) => limits && `${count(limits.time_ms / 1000)} s, ${size(limits.memory)}`,
-    }, "No functions here. Add one with: seedbed function add"),
+    }, "No functions here. Add one with `seedbed function add`."),
     ...(load ? [heading("Calls since each node's start"), load] : []),
   ];
 }

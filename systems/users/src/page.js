@@ -1,19 +1,38 @@
 // The view of users and their grants, on the page of a cloud.
 
+const GRANT_VERBS = { read: "read", write: "read and write", admin: "manage" };
+
 async function usersView(place, service) {
-  const { users, next } = may(service, "read") ? await get("users", { from: place.from }) : { users: [session.user] };
-  const grant = ({ service, level, prefix }) => [service, level, prefix].filter(Boolean).join(":");
-  return [
-    heading("Users"),
-    table(users, {
-      user: (user) => user.name,
-      number: (user) => user.number,
-      grants: (user) => user.grants.map(grant).join("\n"),
-      keys: (user) => user.keys.map((key) => key.id + (key.expires ? ` until ${localTime(key.expires)}` : "")).join("\n"),
-      "encryption key": (user) => user.encryption_key && folded(user.encryption_key),
-    }, "No users yet. Add one with: seedbed user add"),
-    pager(place, next),
-  ];
+  const read = async (from) => {
+    const { users, next } = may(service, "read") ? await get("users", { from }) : { users: [session.user] };
+    return { items: users, next };
+  };
+  if (place.search) {
+    const contains = containing(place.search);
+    const matches = (user) => contains(user.name, ...user.grants.map(grantText), ...user.keys.map((key) => key.id));
+    const scan = await scanned(["users", place.search], { read, matches, identify: (user) => user.name });
+    return searchResults(scan, "user", place, usersTable);
+  }
+  const { items, next } = await read(place.from);
+  return [usersTable(items, "No users yet. Add one with `seedbed user add`."), pager(place, next)];
 }
 
-addView({ protocol: "access", title: "Users", draw: usersView, rank: 80, needsNoGrant: true });
+const grantText = ({ service, level, prefix }) => `${GRANT_VERBS[level]} ${service}${prefix ? `: ${prefix}…` : ""}`;
+
+function userKeyText({ id, expires }) {
+  if (!expires) return id;
+  return `${id}, ${new Date(expires) < Date.now() ? "expired" : "until"} ${localTime(expires)}`;
+}
+
+function usersTable(users, ifEmpty) {
+  return table(users, {
+    user: (user) => user.name,
+    may: (user) => user.grants.map(grantText).join("\n") || marked("soft", "only view shares"),
+    "signs in with user key": (user) => user.keys.map(userKeyText).join("\n") || marked("soft", "none yet"),
+    ...(users.some((user) => user.encryption_key) && {
+      "public encryption key": (user) => user.encryption_key && folded(user.encryption_key),
+    }),
+  }, ifEmpty);
+}
+
+addView({ protocol: "access", title: "Users", draw: usersView, rank: 80, needsNoGrant: true, search: "Search users and their grants" });

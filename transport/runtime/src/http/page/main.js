@@ -1,51 +1,53 @@
 // Signs in, chooses the view, and draws it again every second.
+// The sentence at the top does not wait for the view, because a service without a majority takes long to refuse.
 
-const REFRESH_MS = 1000, TIMEOUT_MS = 12000;
-const LEVELS = ["read", "write", "admin"];
+const REFRESH_MS = 1000;
+// A view that has waited so long for its service says that it may be out of date.
+const SLOW_MS = 4000;
+// A search begins when the user has typed nothing for so long.
+const TYPING_MS = 250;
+
 const placeInUrl = () => Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
-const at = (id) => document.getElementById(id);
-let session, timer, shown, round = 0;
+let timer, typingTimer, round = 0;
+// The findings about the cluster and about the chosen view.
+let verdict, viewFinding;
+// The drawing that is under way, and the address of the content that the page shows.
+let drawing, shownHash;
 
-// The key stays in this tab, and travels only in a header.
-async function answerTo(path, values = {}, more = {}) {
-  const headers = sessionStorage.token ? { Authorization: `Bearer ${sessionStorage.token}` } : {};
-  const options = { signal: AbortSignal.timeout(TIMEOUT_MS), ...more, headers: { ...headers, ...more.headers } };
-  const answer = await fetch(`api/v1/${path}?${query(values)}`, options).catch(() => null);
-  if (!answer) throw new Error("The node does not answer.");
-  if (!answer.ok) throw await answer.json().catch(() => ({ status: answer.status, message: `The server answers ${answer.status}.` }));
-  return answer;
-}
-
-const request = async (...words) => (await answerTo(...words)).text();
-
-// Integers of 64 bits keep their digits, in browsers that can do that.
-function parse(text) {
-  const isLong = (value) => Number.isInteger(value) && !Number.isSafeInteger(value);
-  return JSON.parse(text, (_, value, context) => context && isLong(value) ? JSON.rawJSON(context.source) : value);
-}
-
-const get = async (path, values) => parse(await request(path, values));
-const grantsFor = (service) => session.user.grants.filter((grant) => grant.service === service);
-
-// Whether the user may do so much with a whole service.
-function may(service, level) {
-  return !session.user || grantsFor(service).some((it) => !it.prefix && LEVELS.indexOf(it.level) >= LEVELS.indexOf(level));
-}
-
-// Title, function and service of each view that the user can see.
+// The views that the user can see, each with the name of its service.
 function views() {
-  const services = SERVICE_VIEWS.flatMap(({ protocol, title, draw, needsNoGrant }) => {
-    const name = session.services.find((service) => service.protocol === protocol)?.name;
-    return name && (!session.user || needsNoGrant || grantsFor(name).length) ? [[title, draw, name]] : [];
-  });
-  return may("cluster", "read") ? [["Nodes", nodesView], ...services, ["Traffic", trafficView], ["Events", eventsView]] : services;
+  const services = SERVICE_VIEWS.map((view) => ({ ...view, service: serviceOf(view.protocol) }))
+    .filter(({ service, needsNoGrant }) => service && (!session.user || needsNoGrant || grantsFor(service).length));
+  const seesCluster = may("cluster", "read");
+  return [
+    seesCluster && { title: "Nodes", draw: nodesView },
+    ...services,
+    seesCluster && { title: "Traffic", draw: trafficView },
+    seesCluster && { title: "Events", draw: eventsView, search: "Search the events of this node" },
+    isCloud && may(serviceOf("access"), "admin")
+      && { title: "Audit log", draw: auditView, search: "Search users, names and requests" },
+  ].filter(Boolean);
 }
 
-function say(style, state, problem) {
-  at("state").className = style;
-  for (const [id, text] of [["state", state], ["problem", problem ?? ""]]) {
-    if (at(id).textContent !== text) at(id).textContent = text;
-  }
+// Shows the view's own finding only if it is more severe than the verdict, or if all is well.
+function showSentence() {
+  const isSlow = drawing && Date.now() - drawing.began > SLOW_MS;
+  const slow = isSlow && finding("warning", "This view is waiting for an answer, so it may be out of date.");
+  const { level = "", text = "" } = worstOf(verdict?.level === "good" ? [viewFinding, slow, verdict] : [verdict, viewFinding, slow]) ?? {};
+  at("sentence").dataset.level = level;
+  update(at("sentence"), [...element("p", {}, ...withCommands(text)).childNodes]);
+}
+
+function clearView() {
+  drawing = viewFinding = shownHash = null;
+  forgetScan();
+  at("view").replaceChildren();
+}
+
+function clearHead() {
+  for (const id of ["views", "menu", "about"]) at(id).replaceChildren();
+  at("search").hidden = at("logout").hidden = true;
+  verdict = null;
 }
 
 function signOut(problem) {
@@ -53,47 +55,93 @@ function signOut(problem) {
   clearTimeout(timer);
   sessionStorage.clear();
   for (const view of SERVICE_VIEWS) view.forget?.();
-  for (const id of ["views", "view", "about"]) at(id).replaceChildren();
-  [at("login").hidden, at("logout").hidden] = [false, true];
-  say("wait", "not signed in", problem);
+  for (const clear of [clearHead, clearView, clearOutcome, closeDialog, showSentence]) clear();
+  at("login").hidden = false;
+  at("problem").textContent = problem ?? "";
   at("token").focus();
 }
 
-// Draws the head of the page, and returns the content of the chosen view.
-function draw() {
-  const place = placeInUrl();
+// Draws the head of the page, and returns the function that draws the chosen view.
+function drawHead() {
+  const [place, all] = [placeInUrl(), views()];
   const meant = SERVICE_VIEWS.find((view) => view.isMeant?.(place))?.title ?? place.view;
-  const [chosen, view, service] = views().find(([title]) => title === meant) ?? views()[0];
-  document.title = `${chosen} · ${session.cluster}`;
+  const chosen = all.find(({ title }) => title === meant) ?? all[0];
+  document.title = `${chosen.title} · ${session.cluster}`;
   at("name").textContent = session.cluster;
   at("about").textContent = session.user ? `${session.user.name} at ${session.node}` : `at ${session.node}`;
-  at("logout").hidden = !sessionStorage.token;
-  update(at("views"), views().map(([title]) => link(title, { view: title }, title === chosen)));
-  return view({ ...place, view: chosen }, service);
+  // A cluster without users lets anybody on its machine read, but changes need the API token.
+  at("logout").hidden = false;
+  update(at("logout"), [new Text(sessionStorage.token ? "Sign out" : "Sign in")]);
+  update(at("views"), all.map(({ title }) => link(title, { view: title }, title === chosen.title)));
+  update(at("menu"), all.map(({ title }) => element("option", {}, title)));
+  if (at("menu").value !== chosen.title) at("menu").value = chosen.title;
+  at("search").hidden = !chosen.search;
+  at("search").placeholder = chosen.search ?? "";
+  return () => chosen.draw({ ...place, view: chosen.title }, chosen.service);
 }
 
-async function refresh() {
+// Draws the view, unless a later drawing overtakes this one.
+async function drawView(draw) {
+  const mine = { began: Date.now() };
+  drawing = mine;
+  try {
+    const content = (await draw()).filter(Boolean);
+    if (drawing !== mine) return;
+    viewFinding = worstOf(content.filter((part) => !(part instanceof Node)));
+    update(at("view"), content.filter((part) => part instanceof Node));
+    shownHash = location.hash;
+  } catch (error) {
+    if (drawing !== mine) return;
+    viewFinding = finding(error.status < 500 ? "warning" : "bad", explained(error));
+    // The last known state of the same view is better than nothing, if only the connection is lost.
+    if (error.status || shownHash !== location.hash) update(at("view"), [note(`This view cannot be shown. ${explained(error)}`)]);
+  }
+  drawing = null;
+  showSentence();
+}
+
+// Asks for the state of the cluster, and draws the view. With `isRoutine`, it lets a drawing that is under way finish.
+async function refresh({ isRoutine = false } = {}) {
   const mine = ++round;
   clearTimeout(timer);
+  if (!isRoutine) drawing = null;
   try {
     const drawWithoutKey = SERVICE_VIEWS.map((view) => view.withoutKey?.(placeInUrl())).find(Boolean);
     const found = drawWithoutKey ? null : await get("whoami");
     if (mine !== round) return;
     session = found;
-    at("login").hidden = true;
-    const content = await (found ? draw() : drawWithoutKey());
+    // The views may still work, and help to find the cause.
+    const surveyed = found && await surveyCluster().catch((error) => finding("bad", explained(error)));
     if (mine !== round) return;
-    update(at("view"), content);
-    shown = location.hash;
-    say("good", "live");
+    verdict = surveyed;
+    at("login").hidden = true;
+    if (drawWithoutKey) clearHead();
+    const draw = drawWithoutKey ?? drawHead();
+    if (!drawing) drawView(draw);
   } catch (error) {
     if (mine !== round) return;
     if (error.status === 401) return signOut(sessionStorage.token && "The key is wrong, has expired or was removed.");
-    // The last known state of the same view is better than nothing.
-    if (error.detail || shown !== location.hash) at("view").replaceChildren();
-    say("bad", "not live", error.detail ?? error.message);
+    const silent = `${session?.node ?? "The node"} does not answer, so this page is out of date. Start it again, or open the page of another node.`;
+    verdict = finding("bad", error.status ? explained(error) : silent);
   }
-  if (!document.hidden) timer = setTimeout(refresh, REFRESH_MS);
+  showSentence();
+  if (!document.hidden) timer = setTimeout(refresh, REFRESH_MS, { isRoutine: true });
+}
+
+function searchFor(text) {
+  // The old results stay until the new ones come, and typing adds nothing to the browser's history.
+  history.replaceState(null, "", `#${query({ ...placeInUrl(), search: text || null, from: null, skip: null })}`);
+  forgetScan();
+  refresh();
+}
+
+function followAddress({ oldURL } = {}) {
+  const [place, before] = [placeInUrl(), new URLSearchParams(oldURL?.split("#")[1])];
+  clearTimeout(typingTimer);
+  at("search").value = place.search ?? "";
+  if (place.view !== (before.get("view") ?? undefined)) clearView();
+  scrollTo(0, 0);
+  refresh();
 }
 
 at("login").addEventListener("submit", (event) => {
@@ -101,9 +149,16 @@ at("login").addEventListener("submit", (event) => {
   // A header cannot hold other characters, and no key has them.
   sessionStorage.token = at("token").value.trim().replace(/[^!-~]/g, "?");
   at("token").value = "";
+  at("problem").textContent = "";
   refresh();
 });
 at("logout").addEventListener("click", () => signOut());
-addEventListener("hashchange", refresh);
-document.addEventListener("visibilitychange", refresh);
-refresh();
+at("menu").addEventListener("change", () => location.assign(`#${query({ view: at("menu").value })}`));
+at("search").addEventListener("input", () => {
+  clearTimeout(typingTimer);
+  typingTimer = setTimeout(searchFor, TYPING_MS, at("search").value.trim());
+});
+addEventListener("hashchange", followAddress);
+// The form for the key stays while the user fetches the key from another window.
+document.addEventListener("visibilitychange", () => at("login").hidden && refresh());
+followAddress();

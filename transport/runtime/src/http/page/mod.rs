@@ -21,8 +21,21 @@ const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// The page's script, with the scripts of some systems. They are one module, which begins with what all of them use.
 pub(super) fn script(views: &[&str]) -> Bytes {
-    let before = [include_str!("elements.js"), include_str!("nodes.js"), include_str!("views.js")];
-    let after = [include_str!("traffic.js"), include_str!("events.js"), include_str!("main.js")];
+    let before = [
+        include_str!("elements.js"),
+        include_str!("api.js"),
+        include_str!("views.js"),
+        include_str!("actions.js"),
+        include_str!("search.js"),
+        include_str!("verdict.js"),
+    ];
+    let after = [
+        include_str!("nodes.js"),
+        include_str!("traffic.js"),
+        include_str!("events.js"),
+        include_str!("audit.js"),
+        include_str!("main.js"),
+    ];
     [&before[..], views, &after[..]].concat().concat().into()
 }
 

@@ -1,61 +1,111 @@
-// The view of all nodes, and of the one that serves the page.
+// The view of all nodes, of their services, and of the node that serves the page.
+
+// A disk with less than this share of free room is worth a warning.
+const DISK_FREE_MIN = 0.05;
+const LEADING_ROLES = ["leader", "hub"];
+// Facts that only a protocol's developers need. `seedbed status` and the API have them.
+const INNER_FACTS = ["term", "committed", "tombstones", "chunks", "welcome"];
+// Facts that have columns of their own in the table of services.
+const LOG_FACTS = ["leader", "voters"];
+const FACT_WORDS = { "tasks validated": "tasks done", load: "calls running", completed: "calls done", failed: "calls failed" };
+
+const isDiskLow = (node) => node.up && node.disk_available_bytes < node.disk_size_bytes * DISK_FREE_MIN;
+const shownFacts = (facts) => Object.keys(facts ?? {}).filter((name) => !INNER_FACTS.includes(name));
+const factText = (value) => value == null ? "" : withNodeNames(words(value));
+
+async function nodesView() {
+  const [cluster, status, cloud] = await Promise.all([get("cluster"), get("status"), isCloud && get("cloud")]);
+  const members = cloud ? cloud.nodes : cluster.nodes;
+  const nodes = members.map((member) => ({ ...cluster.nodes.find(({ node }) => node === member.node), ...member }));
+  learnNames(nodes);
+  const ready = nodes.filter((node) => node.up && node.unready == null).length;
+  return [
+    ...nodeFindings(nodes),
+    heading(`${ready} of ${counted(nodes.length, "node is", "nodes are")} ready`),
+    nodesTable(nodes, status),
+    ...(status.services?.length ? [heading("Services"), servicesTable(status.services, cloud?.services ?? [], nodes)] : []),
+    ownDetails(status),
+  ];
+}
+
+function nodeFindings(nodes) {
+  const full = nodes.find(isDiskLow);
+  const isUp = (number) => nodes.some((node) => node.node === number && node.up);
+  const cut = nodes.find((node) => node.up && node.unheard?.some(isUp));
+  return [
+    full && finding("warning", `${nodeName(full.node)} has only ${size(full.disk_available_bytes)} of free disk. Make room on it.`),
+    cut && finding("warning", `${nodeName(cut.node)} cannot reach ${nodeNames(cut.unheard)}. Check the network between them.`),
+  ];
+}
 
 function readiness({ unready }) {
-  return unready == null ? marked("good", "ready") : marked("wait", `not ready: ${unready}`);
+  return unready == null ? marked("good", "ready") : marked("wait", `not ready${unready && `: ${withNodeNames(unready)}`}`);
 }
 
-function hearing(node) {
-  if (node.links_up === node.links_all) return "all";
-  return marked("bad", node.unheard ? `not ${nodeNames(node.unheard)}` : `${node.links_up} of ${node.links_all}`);
+function connections(node) {
+  if (node.links_up === node.links_all) return node.links_all ? "reaches all" : "";
+  return marked("bad", node.unheard ? `cannot reach ${nodeNames(node.unheard)}` : `reaches ${node.links_up} of ${node.links_all}`);
 }
 
-function nodesTable(nodes) {
+// What a node of a cloud does. Its facts are its roles in the services.
+function duties(node, nodes) {
+  const voted = new Set(nodes.flatMap((it) => it.votes ?? []));
+  const roles = Object.entries((node.up && node.facts) || {});
+  const led = roles.filter(([, role]) => LEADING_ROLES.includes(role)).map(([service]) => service);
+  return [
+    node.votes?.length && (node.votes.length === voted.size ? "voter" : `voter in ${listed(node.votes)}`),
+    led.length && `leads ${listed(led)}`,
+    roles.some(([, role]) => role === "worker") && "computes tasks",
+  ].filter(Boolean).join("\n");
+}
+
+function nodesTable(nodes, status) {
   // What a node said before it went away is no longer true.
   const ifUp = (cell) => (node) => node.up ? cell(node) : "";
-  const facts = nodes.flatMap((node) => Object.keys(node.facts ?? {}));
-  return table(nodes, {
-    node: (node) => element("b", {}, node.name || `n${node.node}`),
-    state: (node) => node.up ? readiness(node) : marked("bad", "unreachable"),
+  const facts = nodes.flatMap((node) => shownFacts(node.facts));
+  const roles = status.services?.length ? { role: (node) => duties(node, nodes) } : {
     ...(nodes.some((node) => node.role) && { role: ifUp((node) => node.role) }),
-    ...Object.fromEntries(facts.map((name) => [name, ifUp((node) => node.facts?.[name])])),
-    hears: ifUp(hearing),
-    "free disk": ifUp((node) => node.disk_size_bytes && `${size(node.disk_available_bytes)} of ${size(node.disk_size_bytes)}`),
-    "up since": ifUp((node) => localTime(node.since)),
+    ...Object.fromEntries(facts.map((name) => [FACT_WORDS[name] ?? name, ifUp((node) => factText(node.facts?.[name]))])),
+  };
+  const disk = (node) => `${size(node.disk_available_bytes)} of ${size(node.disk_size_bytes)}`;
+  return table(nodes, {
+    node: (node) => element("b", {}, nodeName(node.node)),
+    state: (node) => node.up ? readiness(node) : marked("bad", "does not answer"),
+    ...roles,
+    ...(nodes.some((node) => node.api) && { address: (node) => [node.api, node.s3 && `S3:\u00a0${node.s3}`].filter(Boolean).join("\n") }),
+    network: ifUp(connections),
+    "free disk": ifUp((node) => Boolean(node.disk_size_bytes) && marked(isDiskLow(node) && "bad", disk(node))),
+    "running since": ifUp((node) => timeCell(node.since)),
   });
 }
 
-function laneText(lane) {
-  if (!lane) return "";
-  const trouble = lane.trouble ? `, last error: ${lane.trouble}` : "";
-  return `${lane.up ? "up" : "down"}, connected ${lane.connected === 1 ? "once" : `${lane.connected} times`}${trouble}`;
+// `logs` has the voters of the services, as far as the cloud tells them.
+function servicesTable(services, logs, nodes) {
+  const voters = (service) => {
+    const all = logs.find((log) => log.name === service.name)?.voters ?? votersIn(service.facts);
+    const down = all.filter((voter) => !nodes.some((node) => node.node === voter && node.up));
+    return down.length ? marked("bad", `${nodeNames(all)}; no answer from ${nodeNames(down)}`) : nodeNames(all);
+  };
+  const contents = ({ facts }) => shownFacts(facts).filter((name) => !LOG_FACTS.includes(name))
+    .map((name) => `${FACT_WORDS[name] ?? name}:\u00a0${factText(facts[name])}`).join(", ");
+  return table(services, {
+    service: (service) => element("b", {}, service.name),
+    state: readiness,
+    leader: (service) => factText(service.facts?.leader),
+    voters,
+    figures: contents,
+  });
 }
 
-async function nodesView() {
-  const [{ nodes }, status] = await Promise.all([get("cluster"), get("status")]);
-  const ready = nodes.filter((node) => node.up && node.unready == null).length;
-  return [
-    heading(`${ready} of ${nodes.length} nodes are ready`),
-    nodesTable(nodes),
-    heading(`This node: ${status.name}`),
-    figures({
-      version: status.version,
-      restarts: status.life,
-      steps: count(status.steps),
-      "records recovered": count(status.disk.recovered),
-      "records written": count(status.disk.written),
-      ...(status.members && { "configured voters": nodeNames(status.members.voters) }),
-    }),
-    table(status.services ?? [], {
-      service: (service) => service.name,
-      state: readiness,
-      role: (service) => service.role,
-      details: (service) => words(service.facts),
-    }),
-    heading("Its connections"),
+function ownDetails(status) {
+  const lanes = (peer) => Object.values(peer.lanes);
+  return element("details", {},
+    element("summary", {}, `More about ${status.name}, which serves this page`),
+    figures({ version: status.version, restarts: status.life }),
     table(status.links, {
-      peer: (peer) => marked(peer.up ? "good" : "bad", `n${peer.peer}`),
-      control: (peer) => laneText(peer.lanes.control),
-      bulk: (peer) => laneText(peer.lanes.bulk),
-    }, "The node has no peers."),
-  ];
+      "connection with": (peer) => nodeName(peer.peer),
+      state: (peer) => peer.up ? marked("good", "connected") : marked("bad", "not connected"),
+      "times connected": (peer) => Math.max(0, ...lanes(peer).map((lane) => lane.connected)),
+      "last error": (peer) => lanes(peer).find((lane) => lane.trouble)?.trouble,
+    }, "There are no other nodes."));
 }

@@ -5,8 +5,9 @@ const SERVICE_VIEWS = [];
 // A view has these fields. `place` stands for the values behind the # of the page's address.
 //   protocol, title     The view is shown under this title if a service of the cloud has this protocol.
 //   rank                Views are listed in the order of their ranks.
-//   draw(place, name)   Returns the content for the service of this name.
+//   draw(place, name)   Returns the content for the service of this name: a list of elements. It may include findings.
 // These fields are optional:
+//   search              The view has a search field with this hint. Its text is `place.search`.
 //   needsNoGrant        Also users without a grant for the service see it.
 //   isMeant(place)      Whether the address leads to this view, although it does not name its title.
 //   withoutKey(place)   A function that draws the whole page, if the address itself allows that.
@@ -15,6 +16,10 @@ function addView(view) {
   SERVICE_VIEWS.push(view);
   SERVICE_VIEWS.sort((one, other) => one.rank - other.rank);
 }
+
+// What is wrong and what to do, for the sentence at the top of the page. `level` is "good", "warning" or "bad".
+// Backticks in the text enclose commands.
+const finding = (level, text) => ({ level, text });
 
 const PAGE = 50;
 

@@ -1,0 +1,105 @@
+"""What the tests of the page share: a running cluster, and the page that a browser shows of it."""
+
+import contextlib
+import http.client
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import quote
+
+from playwright.sync_api import expect
+
+MARKUP = "<img src=x onerror=alert(1)>"
+WIDE, NARROW = 1300, 390
+WRITERS = 16
+
+
+class Cluster:
+    """A built-in cluster in a folder of its own. Calling it runs a command against its first node."""
+
+    def __init__(self, program, home):
+        self.program, self.home = program, home
+        self.api = self.token = ""
+
+    def __call__(self, *words):
+        environment = {**os.environ, "SEEDBED_API": self.api, "SEEDBED_TOKEN_FILE": str(self.home / "token")}
+        command = [self.program, *map(str, words)]
+        return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, env=environment).stdout
+
+    def put(self, route, contents, media_type="text/plain"):
+        """Writes many keys or files, which takes too long with a command for each."""
+        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": media_type}
+
+        def write(names):
+            with contextlib.closing(http.client.HTTPConnection(self.api.removeprefix("http://"))) as connection:
+                for name in names:
+                    connection.request("PUT", f"/api/v1/{route}/{quote(name)}", contents[name], headers)
+                    answer = connection.getresponse()
+                    body = answer.read()
+                    assert answer.status < 300, body
+
+        with ThreadPoolExecutor(WRITERS) as pool:
+            list(pool.map(write, [list(contents)[nth::WRITERS] for nth in range(WRITERS)]))
+
+    def kill(self, node):
+        os.kill(int((self.home / node / "pid").read_text().split()[0]), signal.SIGKILL)
+
+
+@contextlib.contextmanager
+def running(program, name, *settings):
+    with tempfile.TemporaryDirectory() as folder:
+        cluster = Cluster(program, pathlib.Path(folder))
+        options = [word for setting in ["api_port=0", *settings] for word in ["--set", setting]]
+        try:
+            cluster.api = re.search(r"http://\S+", cluster("up", name, "--dir", folder, "--detach", *options))[0]
+            cluster.token = (cluster.home / "token").read_text().strip()
+            yield cluster
+        finally:
+            cluster("down", "--dir", folder)
+
+
+class Console:
+    """The page, with the steps that a user takes on it."""
+
+    def __init__(self, page, pictures):
+        self.page, self.pictures = page, pictures
+        self.main, self.dialog = page.locator("main"), page.get_by_role("dialog")
+        self.sentence, self.outcome = page.locator("#sentence"), page.locator("#outcome")
+        self.first_cells = self.main.locator("table").first.locator("td:first-child")
+
+    def sign_in(self, key):
+        expect(self.page.get_by_label("Your key")).to_be_focused()
+        self.page.keyboard.type(key.strip())
+        self.page.keyboard.press("Enter")
+
+    def show(self, view):
+        if self.page.viewport_size["width"] == NARROW:
+            self.page.get_by_label("View", exact=True).select_option(view)
+        else:
+            self.page.locator("nav").get_by_role("link", name=view).press("Enter")
+        expect(self.page).to_have_title(re.compile(f"^{view} · "))
+
+    def search(self, text):
+        self.page.get_by_role("searchbox").fill(text)
+
+    def press(self, name):
+        self.main.get_by_role("button", name=name, exact=True).press("Enter")
+
+    def follow(self, name):
+        self.main.get_by_role("link", name=name).press("Enter")
+
+    def answer(self, verb, fields=None):
+        for label, text in (fields or {}).items():
+            self.dialog.get_by_label(label).fill(text)
+        self.dialog.get_by_role("button", name=verb, exact=True).click()
+
+    def expect_sentence(self, level, text=""):
+        expect(self.page.locator(f"#sentence[data-level={level}]")).to_contain_text(text)
+
+    def photograph(self, name):
+        if self.pictures:
+            self.page.screenshot(path=f"{self.pictures}/{name}.png")

@@ -107,7 +107,9 @@ fn simulator() -> seedbed_framework::Cli {
 /// All subcommands, without any protocol.
 #[cfg(feature = "real")]
 pub(crate) fn commands() -> seedbed_framework::Cli {
+    seedbed_system_cloud::extend_nodes();
     seedbed_real::commands::add_to(simulator())
+        .commands::<seedbed_system_cloud::Command>()
         .commands::<seedbed_system_log::Command>()
         .commands::<seedbed_system_kv::Command>()
         .commands::<seedbed_system_documents::Command>()
@@ -132,6 +134,7 @@ const REAL_COMMANDS: &[&str] = &[
     "calibrate",
     "call",
     "docs",
+    "cloud",
     "down",
     "events",
     "files",

@@ -19,6 +19,8 @@ pub enum Purpose {
     Envelope,
     /// A link for a download.
     Link,
+    /// The checksums of this segment.
+    Segment(u16),
 }
 
 impl Purpose {
@@ -28,6 +30,7 @@ impl Purpose {
             Self::Checksum(index) => (1, index),
             Self::Envelope => (2, 0),
             Self::Link => (3, 0),
+            Self::Segment(number) => (4, number.into()),
         };
         Aad::from((kind << 32 | u64::from(index)).to_le_bytes())
     }

@@ -7,9 +7,13 @@ use seedbed_contract::users::{Grant, Level};
 use seedbed_contract::{Blob, BlobId, CommandId, Dice};
 use serde::Serialize;
 
+use super::assembly::Assembly;
 use super::content::{Content, Keyed, NOTHING, chained};
 use super::node::Waiter;
-use super::{Answer, CHUNK, Command, Condition, Cx, Entry, FileError, Files, NAME, Part, Query, Reply};
+use super::{
+    Answer, CHUNK, Command, Condition, Cx, Entry, FileError, Files, FirstSegment, NAME, ObjectAnswer,
+    ObjectQuery, Part, Query, Reply,
+};
 
 /// The chunks of an upload that are on their way at the same time.
 const WINDOW: u32 = 4;
@@ -26,6 +30,20 @@ pub(super) struct Request {
     /// Of a download: the next parts, and a hash of what it has read.
     parts: VecDeque<Part>,
     digest: Option<BlobId>,
+    /// Of the download of a multipart object: the segment that it reads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    segment: Option<Reading>,
+    /// Of a multipart upload, which has no use for the other fields.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    assembly: Option<Box<Assembly>>,
+}
+
+/// A segment, with the numbers of its first chunk and of the one after its last.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+struct Reading {
+    object: u64,
+    first: u32,
+    end: u32,
 }
 
 impl Request {
@@ -39,7 +57,14 @@ impl Request {
                 (self.object, self.parts, self.digest) = (file.object, parts.into(), Some(NOTHING));
                 if self.file.content.chunks() == 0 {
                     self.read(Blob::from_bytes(file.inline.clone()))?;
+                } else if self.parts.is_empty() {
+                    self.segment = Some(Reading::default());
                 }
+            }
+            Reply::Answer(Answer::Object(ObjectAnswer::Segments(segments))) => {
+                let segment = &segments.first().ok_or(UNREADABLE)?.segment;
+                let end = self.done + segment.size.div_ceil(CHUNK as u64) as u32;
+                self.segment = Some(Reading { object: segment.object, first: self.done, end });
             }
             Reply::Answer(Answer::Parts(parts)) if parts.is_empty() => return Err(UNREADABLE),
             Reply::Answer(Answer::Parts(parts)) => self.parts = parts.into(),
@@ -58,16 +83,26 @@ impl Request {
         Ok(())
     }
 
+    fn next_read(&mut self) -> Command {
+        match (self.parts.pop_front(), self.segment) {
+            (Some(part), _) => Command::Read(part.chunk),
+            (None, None) => Query::Parts(self.object, self.done).into(),
+            (None, Some(segment)) if self.done < segment.end => {
+                Query::Parts(segment.object, self.done - segment.first).into()
+            }
+            (None, Some(_)) => {
+                let first = FirstSegment::Containing(u64::from(self.done) * CHUNK as u64);
+                ObjectQuery::Segments { multipart: self.object, first, limit: 1 }.into()
+            }
+        }
+    }
+
     /// The next commands, or the reply for the client.
     fn advance(&mut self, dice: &mut Dice<'_>) -> Result<Vec<Command>, Reply> {
         let (file, upload) = (self.file, self.object);
         Ok(match (self.digest, self.done == file.content.chunks()) {
             (Some(digest), true) => return Err(Reply::Downloaded(file.content.seed, digest)),
-            (Some(_), false) => vec![
-                self.parts
-                    .pop_front()
-                    .map_or(Query::Parts(self.object, self.done).into(), |part| Command::Read(part.chunk)),
-            ],
+            (Some(_), false) => vec![self.next_read()],
             (None, true) => {
                 let metadata = file.metadata(dice);
                 vec![Entry::Finish { upload, condition: Condition::None, metadata }.into()]
@@ -109,6 +144,16 @@ impl Files {
         self.run(Waiter::Request(id), command, cx);
     }
 
+    pub(super) fn upload_in_parts(&mut self, id: CommandId, name: String, content: Content, cx: &mut Cx<'_>) {
+        if content.chunks() == 0 {
+            return self.upload(id, name, content.seed, content.size, cx);
+        }
+        let (assembly, command) =
+            Assembly::begin(name, Keyed::new(content, self.config.parameters.flaw, &mut cx.dice));
+        self.requests.insert(id, Request { assembly: Some(Box::new(assembly)), ..Request::default() });
+        self.run(Waiter::Request(id), command, cx);
+    }
+
     /// Without a grant, the administrator asks.
     pub(super) fn download(&mut self, id: CommandId, name: String, grant: Option<Grant>, cx: &mut Cx<'_>) {
         if grant.is_some_and(|grant| !grant.allows(NAME, Level::Read, &name)) {
@@ -120,7 +165,11 @@ impl Files {
 
     pub(super) fn continue_request(&mut self, id: CommandId, reply: Reply, cx: &mut Cx<'_>) {
         let Some(request) = self.requests.get_mut(&id) else { return };
-        match request.take(reply).and_then(|()| request.advance(&mut cx.dice)) {
+        let next = match &mut request.assembly {
+            Some(assembly) => assembly.advance(reply, &mut cx.dice).map(|command| vec![command]),
+            None => request.take(reply).and_then(|()| request.advance(&mut cx.dice)),
+        };
+        match next {
             Ok(commands) => {
                 for command in commands {
                     self.run(Waiter::Request(id), command, cx);

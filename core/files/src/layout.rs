@@ -150,6 +150,13 @@ struct Candidate<'a> {
 }
 
 impl Layout {
+    /// The question that counts the good copies on these nodes alone, as they run now.
+    #[must_use]
+    pub fn census_of(&self, is_counted: impl Fn(NodeId) -> bool) -> super::Query {
+        let counted = self.nodes.iter().filter(|(node, _)| is_counted(**node));
+        super::Query::Census(counted.map(|(node, known)| (*node, known.incarnation)).collect())
+    }
+
     /// The nodes that should hold a chunk, among those that are `allowed`, the best first.
     pub(super) fn targets(&self, chunk: &Location, allowed: &dyn Fn(NodeId) -> bool) -> Nodes {
         let mut candidates: SmallVec<[Candidate<'_>; 8]> = SmallVec::new();

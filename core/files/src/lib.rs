@@ -17,6 +17,7 @@
 //!
 //! All else is a hint, which may get lost or come from a deposed leader. No promise depends on a clock.
 
+mod assembly;
 mod catalogue;
 pub mod cipher;
 mod client;
@@ -43,6 +44,10 @@ pub use catalogue::{
     Answer, Catalogue, Census, Condition, Entry, File, FileError, Listing, Location, Metadata, NAME_MAX,
     NewChunk, Output, Part, Person, Query, Quota, Receipt, Report, Rules, Share, Upload, VIEW_SECONDS,
     VIEWS_MAX, Viewer, check_name,
+};
+pub use catalogue::{
+    BUCKET_MAX, Bucket, Chosen, Deletion, FirstSegment, KEY_MAX, ListedMultipart, Multipart, ObjectAnswer,
+    ObjectEntry, ObjectError, ObjectQuery, PlacedSegment, SEGMENTS_MAX, Segment,
 };
 pub use health::{Health, NodeHealth, Progress};
 pub use layout::{Assignment, Holdings, Layout, NodeState, StorageNode, WEIGHT_MAX, ZONE_MAX};

@@ -9,7 +9,8 @@ use seedbed_core_log::{self as replication, GroupStatus, Outcome};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Answer, Entry, FileError, Health, Layout, Location, NodeHealth, NodeState, Progress, Query, Receipt,
+    Answer, Entry, FileError, Health, Layout, Location, NodeHealth, NodeState, ObjectEntry, ObjectQuery,
+    Progress, Query, Receipt,
 };
 
 /// A message between nodes.
@@ -122,11 +123,32 @@ pub enum Command {
     /// - `0`: the name of the file.
     /// - `1`: the grant of the user.
     DownloadAs(String, Box<Grant>),
+    /// For simulations: writes a file as a multipart upload of S3. Its bucket is created if it is missing.
+    UploadInParts {
+        /// The name of the file, which begins with a bucket.
+        name: String,
+        /// The seed from which its content follows.
+        seed: u64,
+        /// Its size in bytes.
+        size: u64,
+    },
 }
 
 impl From<Entry> for Command {
     fn from(entry: Entry) -> Self {
         Self::Log(replication::Command::Change { entry: Arc::new(entry), key: None })
+    }
+}
+
+impl From<ObjectEntry> for Command {
+    fn from(entry: ObjectEntry) -> Self {
+        Entry::Object(entry).into()
+    }
+}
+
+impl From<ObjectQuery> for Command {
+    fn from(query: ObjectQuery) -> Self {
+        Query::Object(query).into()
     }
 }
 

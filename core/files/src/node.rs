@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    Blob, BlobId, CommandId, Context, Duration, Input, InputOf, NodeId, Occasion, Protocol, Tag, Time,
+    Blob, BlobId, CommandId, Context, Duration, Input, InputOf, Machine, NodeId, Occasion, Protocol, Tag,
+    Time,
 };
 use seedbed_core_log::{
     self as replication, Embedded, EmbedsLog, Group, MessageOf, Origin, Refusal, Stepped,
@@ -13,6 +14,7 @@ use serde::Serialize;
 
 use super::client::Request;
 use super::comparison::Comparisons;
+use super::content::Content;
 use super::health::Survey;
 use super::inventory::Inventory;
 use super::reading::Read;
@@ -113,7 +115,8 @@ impl EmbedsLog for Files {
 }
 
 impl Protocol for Files {
-    const VERSION: u16 = 1;
+    const VERSION: u16 = <Catalogue as Machine>::VERSION;
+    const OLDEST: u16 = <Catalogue as Machine>::OLDEST;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;
@@ -263,7 +266,16 @@ impl Files {
             (Command::DownloadAs(name, grant), Waiter::Client(id)) => {
                 self.download(id, name, Some(*grant), cx)
             }
-            (Command::Upload(..) | Command::Download(_) | Command::DownloadAs(..), _) => {}
+            (Command::UploadInParts { name, seed, size }, Waiter::Client(id)) => {
+                self.upload_in_parts(id, name, Content { seed, size }, cx);
+            }
+            (
+                Command::Upload(..)
+                | Command::UploadInParts { .. }
+                | Command::Download(_)
+                | Command::DownloadAs(..),
+                _,
+            ) => {}
         }
     }
 

@@ -23,6 +23,9 @@ settings! {
         pub copies: u8 = 3, in 1..=9;
         /// A write is acknowledged when so many copies are on disk, or all if `copies` is smaller.
         pub write_quorum: u8 = 2, in 1..=9;
+        /// If true, the store may begin with fewer nodes than `copies`, because the others join later. It takes files above 4 KiB
+        /// once it has `write_quorum` nodes.
+        pub growing: bool = false;
         /// Zone, weight and capacity of node 0, node 1 and so on. Further nodes have the defaults.
         pub node: Vec<Assignment> = Vec::new(), in 0..=1024;
         /// Number of nodes that replicate the catalogue in a scenario, from node 0 on. In a cluster, its voters do.
@@ -74,6 +77,8 @@ choice! {
         NoScrub,
         /// A gateway stores simulated files in the clear. That shows for files of 16 B to 16 KiB.
         Unencrypted,
+        /// The parts of a completed multipart upload still expire after `keep_uploads`.
+        PartsExpire,
     }
 }
 
@@ -86,6 +91,8 @@ settings! {
         pub sizes: Vec<Bytes> = vec![Bytes(3_000_000)], in 1..=1000;
         /// Share of uploads, each of which replaces a file.
         pub uploads: Probability = Probability::NEVER;
+        /// Share of the uploads that are multipart uploads of S3. Unless it is 0, all names begin with `bucket/`.
+        pub multipart: Probability = Probability::NEVER;
         /// If set, the downloads come from a user who may read only the names that begin with this. The names are
         /// `file-0`, `file-1` and so on.
         pub grant: Option<String> = None, in 0..=256;
@@ -129,7 +136,7 @@ impl fmt::Debug for Config {
 
 impl Config {
     pub(super) fn new(parameters: &Parameters, nodes: u32) -> Result<Self, String> {
-        if u32::from(parameters.copies) > nodes {
+        if u32::from(parameters.copies) > nodes && !parameters.growing {
             return Err(format!(
                 "`copies` = {} needs as many nodes, and there are {nodes}",
                 parameters.copies

@@ -120,8 +120,8 @@ fn orphans(catalogue: &Catalogue, view: World<'_>) -> usize {
     let needed: OrderedSet<BlobId> = catalogue
         .files
         .iter()
-        .flat_map(|(_, file)| catalogue.parts(file.object, 0))
-        .map(|part| part.chunk.id)
+        .flat_map(|(_, file)| catalogue.chunks_of(file.object))
+        .map(|(_, chunk)| chunk.id)
         .collect();
     live(view).flat_map(|(_, state)| state.inventory.chunks.keys()).filter(|id| !needed.contains(*id)).count()
 }
@@ -149,7 +149,9 @@ impl Probe<Files> for FilesProbe {
         }
         match what {
             Observation::Command { id, command, .. } => {
-                if let Command::Upload(name, seed, size) = command {
+                if let Command::Upload(name, seed, size) | Command::UploadInParts { name, seed, size } =
+                    command
+                {
                     self.sizes.insert((name.clone(), *seed), *size);
                 }
                 if let Some(Entry::Share(id, share)) = entry(command) {
@@ -192,8 +194,8 @@ impl Probe<Files> for FilesProbe {
         let mut chunks = catalogue
             .files
             .iter()
-            .flat_map(|(_, file)| catalogue.parts(file.object, 0))
-            .map(|part| part.chunk);
+            .flat_map(|(_, file)| catalogue.chunks_of(file.object))
+            .map(|(_, chunk)| chunk);
         match condition {
             "all-files-whole" => chunks.all(|chunk| intact(view, chunk.id).any(|node| view.is_up(node))),
             "repaired" => chunks.all(|chunk| {
@@ -233,7 +235,7 @@ impl FilesProbe {
         let Some(catalogue) = self.ledger.catalogue(version) else { return };
         // A late reply may be about a file that is gone again.
         let Some(file) = catalogue.files.get(name).filter(|file| file.version == version) else { return };
-        let chunks: Vec<BlobId> = catalogue.parts(file.object, 0).map(|part| part.chunk.id).collect();
+        let chunks: Vec<BlobId> = catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id).collect();
         let copies = |index| chunks.get(index as usize).map_or(0, |id| self.ledger.made(*id));
         let least = (0..content.chunks()).map(copies).min();
         if let Some(copies) = least.filter(|copies| *copies < self.rules.write_quorum.into()) {
@@ -260,11 +262,14 @@ impl FilesProbe {
         findings: &mut Findings,
     ) {
         match (command, reply) {
-            (Command::Upload(name, seed, size), Reply::Answer(Answer::Written(version, _))) => {
+            (
+                Command::Upload(name, seed, size) | Command::UploadInParts { name, seed, size },
+                Reply::Answer(Answer::Written(version, _)),
+            ) => {
                 findings.add("uploads", 1.0);
                 self.uploaded(&name, Content { seed, size }, *version, view, findings);
             }
-            (Command::Upload(..), _) => findings.add("upload_failed", 1.0),
+            (Command::Upload(..) | Command::UploadInParts { .. }, _) => findings.add("upload_failed", 1.0),
             (Command::DownloadAs(name, grant), _) => {
                 let is_served = matches!(reply, Reply::Downloaded(..));
                 let is_allowed = name.starts_with(&grant.prefix);
@@ -388,9 +393,14 @@ impl FilesProbe {
         let Some(catalogue) = self.ledger.catalogue(1) else { return };
         let mut lost = 0.0;
         for (name, file) in catalogue.files.iter() {
-            let gone =
-                catalogue.parts(file.object, 0).filter(|part| intact(view, part.chunk.id).next().is_none());
-            let Some(destroyed) = gone.map(|part| self.ledger.made(part.chunk.id)).min() else { continue };
+            let chunks = || catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id);
+            if chunks().count() < (Content { seed: 0, size: file.metadata.size }).chunks() as usize {
+                findings.violation("no-file-lost", view.now(), || {
+                    format!("the catalogue has freed chunks of {name}")
+                });
+            }
+            let gone = chunks().filter(|id| intact(view, *id).next().is_none());
+            let Some(destroyed) = gone.map(|id| self.ledger.made(id)).min() else { continue };
             lost += 1.0;
             if destroyed < self.rules.write_quorum.into() {
                 findings.violation("no-file-lost", view.now(), || {

@@ -1,6 +1,7 @@
 //! The store as a subject of experiments and clusters.
 
 use seedbed_contract::history::{Action, Operation, Outcome, Value};
+use seedbed_contract::settings::Probability;
 use seedbed_contract::users::{Grant, Level};
 use seedbed_contract::{self as contract, Check, Dice, Gauge, Metric, NodeId, Store, Subject, Turn};
 use seedbed_core_log as replication;
@@ -150,14 +151,18 @@ impl Subject for Files {
             return Some(sharing(views, number, dice).into());
         }
         let is_first = number < load.files;
-        let name = format!("file-{}", if is_first { number } else { dice.below(load.files) });
+        let bucket = if load.multipart == Probability::NEVER { "" } else { "bucket/" };
+        let name = format!("{bucket}file-{}", if is_first { number } else { dice.below(load.files) });
         let shares = [load.uploads, load.deletes, load.health, load.layouts];
         Some(match shares.iter().position(|share| is_first || share.happens(dice.below(u64::MAX))) {
-            Some(0) => Command::Upload(
-                name,
-                dice.below(1 << 53),
-                load.sizes.get(number as usize % load.sizes.len().max(1))?.0,
-            ),
+            Some(0) => {
+                let seed = dice.below(1 << 53);
+                let size = load.sizes.get(number as usize % load.sizes.len().max(1))?.0;
+                match !bucket.is_empty() && load.multipart.happens(dice.below(u64::MAX)) {
+                    true => Command::UploadInParts { name, seed, size },
+                    false => Command::Upload(name, seed, size),
+                }
+            }
             Some(1) => Entry::Delete(name, Condition::None).into(),
             Some(2) => Command::Health,
             Some(_) => {
@@ -195,7 +200,9 @@ impl Subject for Files {
 
     fn operation(command: &Command, reply: Option<&Reply>) -> Option<Operation> {
         let (name, action) = match command {
-            Command::Upload(name, seed, _) => (name, Action::Write((*seed).into())),
+            Command::Upload(name, seed, _) | Command::UploadInParts { name, seed, .. } => {
+                (name, Action::Write((*seed).into()))
+            }
             Command::Download(name) | Command::DownloadAs(name, _) => (name, Action::Read),
             Command::Log(replication::Command::Change { entry, .. }) => match &**entry {
                 Entry::Delete(name, Condition::None) => (name, Action::Delete),

@@ -60,8 +60,13 @@ impl<M: Machine> Group<M> {
             .map(|node| MemberChange::Add(*node))
             .or_else(|| superfluous.map(|node| MemberChange::Remove(*node)));
         if let Some(change) = change {
-            // Nobody waits for the answer: requests have numbers from 1 on.
-            self.change_members(Asker { node: cx.me, number: 0 }, change, cx);
+            self.begin_member_change(change, cx);
         }
+    }
+
+    /// Begins a change of members, if this node leads and no other change is under way. Nobody gets the answer.
+    pub fn begin_member_change(&mut self, change: MemberChange, cx: &mut Cx<'_, M>) {
+        // Requests have numbers from 1 on.
+        self.change_members(Asker { node: cx.me, number: 0 }, change, cx);
     }
 }

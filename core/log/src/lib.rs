@@ -60,6 +60,7 @@ mod recovery;
 mod requests;
 mod retired;
 mod sessions;
+mod snapshot;
 mod stamp;
 mod standing;
 mod state;
@@ -77,5 +78,6 @@ pub use messages::{Ask, Command, GroupStatus, Message, Notice, Outcome, Record, 
 pub use parameters::{Config, Flaw, Parameters};
 pub use probe::{CONDITIONS, GroupProbe, METRICS, PROMISES};
 pub use seedbed_contract::refusal::{ENTRY_MAX, MemberError, Refusal};
+pub use snapshot::{Snapshot, founding_records};
 pub use stored::StoredLog;
 pub use subject::MachineSubject;

@@ -61,7 +61,7 @@ impl Backup {
         if info.nodes == ["."] && (info.protocol == Cloud::PROTOCOL || has_cluster_key) {
             eprintln!(
                 "warning: backups of single running nodes do not restore a cloud, because the latest catalogue names chunks \
-                 that the earlier backups lack. Stop all nodes before you back them up. This backup can replace one lost node."
+                 that the earlier backups lack. Use `seedbed cloud backup`, or stop all nodes first. This backup can replace one lost node."
             );
         }
         Ok(Verdict::Holds)

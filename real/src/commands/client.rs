@@ -55,6 +55,12 @@ pub struct Endpoint {
 }
 
 impl Credentials {
+    /// Credentials from these files.
+    #[must_use]
+    pub const fn of(token_file: Option<PathBuf>, ca_file: Option<PathBuf>) -> Self {
+        Self { token_file, ca_file }
+    }
+
     /// The same, for requests that must not show the token.
     pub fn without_token(&self) -> Self {
         Self { token_file: None, ca_file: self.ca_file.clone() }

@@ -19,6 +19,7 @@ mod up;
 mod whatif;
 
 use clap::Subcommand;
+pub use node::run_node;
 pub use seedbed_framework::Cli;
 pub use seedbed_framework::commands::{
     Commands, Done, Heading, Verdict, assignment, print, program, progress, tell,

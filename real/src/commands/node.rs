@@ -55,6 +55,14 @@ fn class(text: &str) -> std::result::Result<String, &'static str> {
         .ok_or("expected a file with a class, such as gossip.py:Gossip")
 }
 
+/// Does what `seedbed node FILE` does.
+///
+/// # Errors
+/// Why the node cannot start.
+pub fn run_node(file: PathBuf, registry: &Registry) -> Done {
+    RunNode::of(file, Code { classes: Vec::new() }).execute(registry)
+}
+
 impl RunNode {
     /// The node that this file describes.
     pub(super) fn of(file: PathBuf, code: Code) -> Self {

@@ -202,7 +202,10 @@ pub(super) fn settings_file(
 }
 
 /// The address of this machine from which that one is reached. Nothing is sent.
-fn way_to(address: &str) -> Result<String, AdmissionError> {
+///
+/// # Errors
+/// If there is no route.
+pub fn way_to(address: &str) -> Result<String, AdmissionError> {
     let failed = |error| AdmissionError::Failed { what: format!("cannot find a route to {address}"), error };
     let there = address.to_socket_addrs().map_err(failed)?.next();
     let there = there.ok_or_else(|| failed(io::Error::other("the host name is unknown")))?;

@@ -1,14 +1,16 @@
 //! From the table `[api]` of a node's file to the settings of its HTTP server.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
 use seedbed_contract::settings::{Problem, Problems, Spanned};
-use seedbed_runtime::http::{Certificate, Settings, Token};
+use seedbed_runtime::http::{Certificate, HttpServer, Inside, Settings, Token};
 
 use super::log::Log;
-use super::{Api, NodePlan, ServeError};
+use super::site::extension_of;
+use super::{Address, Api, NodePlan, Operations, ServeError, Site};
 
 /// Between two looks at the files of the certificate.
 const RELOAD: Duration = Duration::from_secs(1);
@@ -43,11 +45,10 @@ pub(super) fn check_pair(
 /// The settings of the HTTP server, if the node has one.
 pub(super) async fn settings(plan: &NodePlan, log: &Log) -> Result<Option<Settings>, ServeError> {
     let Some(address) = &plan.file.api.listen else { return Ok(None) };
-    let unresolved = |error| ServeError::Listen { address: address.clone(), error };
-    let found = tokio::net::lookup_host(address.to_string()).await.map_err(unresolved)?.next();
-    let socket = found.ok_or_else(|| unresolved(io::Error::other("the host name is unknown")))?;
+    let socket = resolved(address).await?;
     let mut settings = Settings::new(socket);
     settings.names.push(address.host().into());
+    settings.names.extend(plan.file.api.s3.iter().map(|s3| s3.host().into()));
     let api = &plan.file.api;
     settings.names.extend(api.hosts.iter().map(|host| host.value.clone()));
     settings.origins = api.origins.iter().map(|origin| origin.value.clone()).collect();
@@ -65,6 +66,75 @@ pub(super) async fn settings(plan: &NodePlan, log: &Log) -> Result<Option<Settin
         log.warn(unencrypted);
     }
     Ok(Some(settings))
+}
+
+async fn resolved(address: &Address) -> Result<SocketAddr, ServeError> {
+    let unresolved = |error| ServeError::Listen { address: address.clone(), error };
+    let found = tokio::net::lookup_host(address.to_string()).await.map_err(unresolved)?.next();
+    found.ok_or_else(|| unresolved(io::Error::other("the host name is unknown")))
+}
+
+/// The HTTP servers of a node.
+#[derive(Default)]
+pub(super) struct Servers {
+    pub(super) api: Option<HttpServer>,
+    s3: Option<HttpServer>,
+}
+
+impl Servers {
+    pub(super) async fn start(
+        settings: Option<Settings>,
+        site: &Site,
+        views: &[&str],
+        operations: &[&'static dyn Operations],
+    ) -> Result<Self, ServeError> {
+        let Some(settings) = settings else {
+            let lacks_api = || ServeError::System("`[api] s3` needs `[api] listen`".into());
+            return if site.plan.file.api.s3.is_some() { Err(lacks_api()) } else { Ok(Self::default()) };
+        };
+        let mut failure = None;
+        let mut extend = |inside: &Inside| {
+            extension_of(&site.plan)?.attach(site, inside).map_err(|reason| failure = Some(reason)).ok()
+        };
+        let api = HttpServer::start_extended(settings, site.node(), views, &mut extend).await?;
+        if let Some(reason) = failure {
+            return Err(ServeError::System(reason));
+        }
+        let s3 = match (&site.plan.file.api.s3, api.inside()) {
+            (Some(address), Some(inside)) => Some(start_s3(address, site, inside, operations).await?),
+            _ => None,
+        };
+        Ok(Self { api: Some(api), s3 })
+    }
+
+    pub(super) async fn close(self) {
+        let close = async |server: Option<HttpServer>| {
+            if let Some(server) = server {
+                server.close().await;
+            }
+        };
+        // The API goes last, because it keeps the audit log of both.
+        close(self.s3).await;
+        close(self.api).await;
+    }
+}
+
+async fn start_s3(
+    address: &Address,
+    site: &Site,
+    inside: &Inside,
+    operations: &[&'static dyn Operations],
+) -> Result<HttpServer, ServeError> {
+    let (api, socket) = (&site.plan.file.api, resolved(address).await?);
+    if api.cert.is_none() && !socket.ip().is_loopback() && !api.plain {
+        return Err(ServeError::Unencrypted(address.clone()));
+    }
+    let router = operations.iter().find_map(|operations| operations.s3(site, inside));
+    let router = router
+        .ok_or_else(|| ServeError::System("S3 needs the protocol `files`: add it, or turn S3 off".into()))?;
+    let server = inside.listen_beside("s3", socket, router).await?;
+    site.log.info(format_args!("S3 is at {}://{}", api.scheme(), server.address()));
+    Ok(server)
 }
 
 fn token(path: &Path) -> Result<Token, ServeError> {

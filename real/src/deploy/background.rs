@@ -2,10 +2,10 @@
 
 use std::iter::{repeat, repeat_n};
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use seedbed_contract::GaugeValue;
+use seedbed_contract::{GaugeValue, Members, NodeId};
 use seedbed_runtime::agreement::agree;
 use seedbed_runtime::host::LifeHandle;
 use seedbed_runtime::http;
@@ -95,16 +95,39 @@ pub(super) fn follow_roster(roster_service: &RosterService, peers: &Peers) {
         peers.remove(gone);
     }
     for member in members {
-        peers.insert(member.node, Some(member.address));
+        // Nobody dials a member that has no key to show.
+        peers.insert(member.node, Some(member.address).filter(|_| !member.keys.is_empty()));
+    }
+}
+
+/// What a protocol hears of other members whose keys are all revoked.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Revoked {
+    Stay,
+    StayIfVoters,
+    Leave,
+}
+
+/// The members, as a protocol gets them.
+pub(super) fn members_of(roster_service: &RosterService, revoked: Revoked) -> Members {
+    let (members, with_keys) = (roster_service.roster().membership(), roster_service.others());
+    let kept = |nodes: &[NodeId], stay: bool| {
+        let is_kept = |node: &NodeId| stay || with_keys.contains(node) || *node == roster_service.node();
+        nodes.iter().copied().filter(is_kept).collect()
+    };
+    Members {
+        epoch: members.epoch,
+        voters: kept(&members.voters, revoked != Revoked::Leave),
+        others: kept(&members.others, revoked == Revoked::Stay),
     }
 }
 
 /// Lets link and node know who belongs, now and whenever that changes.
-pub(super) async fn follow(roster_service: RosterService, peers: Peers, life: LifeHandle) {
+pub(super) async fn follow(roster_service: RosterService, peers: Peers, life: LifeHandle, revoked: Revoked) {
     let mut changes = roster_service.roster().changes();
     loop {
         follow_roster(&roster_service, &peers);
-        life.members(roster_service.roster().membership());
+        life.members(members_of(&roster_service, revoked));
         changes.next().await;
     }
 }
@@ -132,13 +155,20 @@ pub(super) async fn upgrade(
     agree(&peers, &life, others, versions, keep).await;
 }
 
-/// Answers connections about membership.
+/// Answers connections about membership. Once `api` is set, it also answers the HTTP requests of members.
 pub(super) fn membership<IO: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
     roster_service: RosterService,
+    api: Arc<OnceLock<http::Inside>>,
     log: Log,
 ) -> impl Fn(AcceptedConnection<IO>) + Send + Sync {
     move |arrival| {
         let AcceptedConnection::MembershipExchange(exchange) = arrival else { return };
+        if exchange.is_for_api() {
+            if let Some(api) = api.get().cloned() {
+                tokio::spawn(async move { api.serve_member(exchange.into_stream()).await });
+            }
+            return;
+        }
         let (roster_service, log) = (roster_service.clone(), log.clone());
         tokio::spawn(async move {
             let who = exchange.who();

@@ -29,6 +29,8 @@ use super::{Home, HomeError, NodePlan, restored, service};
 
 const ABOUT: &str = "backup.toml";
 const FORMAT: u64 = 1;
+/// The first entry of a backup that a cloud has made through its API.
+pub const CLOUD_BACKUP: &str = "cloud.json";
 /// Files of a node's data beside its store.
 const DATA: [&str; 4] = ["epoch", "format", "roster.json", restored::NAME];
 /// In the folder where a backup is put together: the copied files, and the archive until it is whole.
@@ -367,6 +369,10 @@ pub fn restore_above(
     let mut entries = tar.entries().map_err(failed(archive))?;
     let first = entries.next().ok_or_else(|| invalid("it is empty"))?;
     let mut first = first.map_err(|error| invalid(&error.to_string()))?;
+    if first.path().map_err(failed(archive))? == Path::new(CLOUD_BACKUP) {
+        let advice = io::Error::other("it is the backup of a whole cloud: use `seedbed cloud restore`");
+        return Err(failed(archive)(advice));
+    }
     if first.path().map_err(failed(archive))? != Path::new(ABOUT) {
         return Err(invalid("it does not begin with a description"));
     }
@@ -463,6 +469,15 @@ fn mark_restored(folder: &Path, info: &BackupInfo, version_floor: u64) -> Result
         super::private_files::replace(&data.join(restored::NAME), text.as_bytes())?;
     }
     Ok(())
+}
+
+/// Marks the store in the folder of one service as restored now, so that its versions go on above all earlier ones.
+///
+/// # Errors
+/// If the mark cannot be written.
+pub fn mark_store_restored(folder: &Path, version_floor: u64) -> Result<(), HomeError> {
+    let text = restored::text(restored::now(&[], version_floor));
+    super::private_files::replace(&folder.join(restored::NAME), text.as_bytes())
 }
 
 fn described(text: &str) -> Option<BackupInfo> {

@@ -48,6 +48,10 @@ settings! {
         /// Port of node 0 for its HTTP API. The other nodes use the next ports. With 0, each node uses a free
         /// port.
         pub api_port: Spanned<u16> = 0u16.into();
+        /// If true, the nodes also serve their files through S3.
+        pub s3: bool = false;
+        /// Port of node 0 for S3. The other nodes use the next ports. Default: 70 above `api_port`, or free ports if that is 0.
+        pub s3_port: Option<Spanned<u16>> = None;
         /// Host names by which clients reach the HTTP APIs through a reverse proxy. As soon as one is set, reads need the
         /// token, too.
         pub api_hosts: Vec<Spanned<String>> = Vec::new(), in 0..=NAMES_MAX;
@@ -68,6 +72,19 @@ settings! {
         pub faults: bool = false;
         /// Log level of the nodes.
         pub log: LogLevel = LogLevel::Info;
+    }
+}
+
+/// The distance from the port of a node's API to that for S3. It is more than there are nodes.
+const S3_OFFSET: u16 = 70;
+
+impl ClusterFile {
+    /// The port of node 0 for S3, if the nodes serve it. 0 stands for free ports.
+    pub(super) fn first_s3_port(&self) -> Option<Spanned<u16>> {
+        let offset = if *self.api_port == 0 { 0 } else { S3_OFFSET };
+        let mut usual = self.api_port;
+        usual.value = usual.value.saturating_add(offset);
+        self.s3_port.or(self.s3.then_some(usual))
     }
 }
 
@@ -230,7 +247,10 @@ fn check_voters(file: &ClusterFile, problems: &mut Problems) {
 fn check_ports(file: &ClusterFile, problems: &mut Problems) {
     let nodes = *file.nodes;
     let last = |first: u16| u32::from(first) + nodes - 1;
-    for port in [&file.port, &file.api_port].into_iter().filter(|port| last(port.value) > u16::MAX.into()) {
+    let s3 = file.first_s3_port();
+    for port in
+        [&file.port, &file.api_port].into_iter().chain(&s3).filter(|port| last(port.value) > u16::MAX.into())
+    {
         let problem = Problem::new(
             port.span,
             format!("there are not enough ports for {nodes} nodes from port {} on", port.value),

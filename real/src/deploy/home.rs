@@ -260,7 +260,8 @@ impl Home {
         kept_secret(&self.token_path())?;
         let known = |index: u32| before.iter().find(|node| *node.file.node == index);
         let addresses = |node: &NodePlan| {
-            [Some(node.file.listen.port()), node.file.api.listen.as_ref().map(Address::port)]
+            let Api { listen: api, s3, .. } = &node.file.api;
+            [Some(&node.file.listen), api.as_ref(), s3.as_ref()].map(|address| address.map(Address::port))
         };
         let mut ports = Ports::of(&plan.file.host, before.iter().flat_map(addresses).flatten().collect());
         let (mut node_folders, mut members) = (Vec::new(), Vec::new());
@@ -281,7 +282,13 @@ impl Home {
             node_folders.push(NodeFolder { index, folder, listen, api });
         }
         for node_folder in &node_folders {
-            write_node(plan, node_folder, &members)?;
+            let last = known(node_folder.index).and_then(|node| node.file.api.s3.as_ref());
+            let s3 = plan
+                .file
+                .first_s3_port()
+                .map(|first| ports.settle(*first, node_folder.index, last))
+                .transpose()?;
+            write_node(plan, node_folder, s3, &members)?;
         }
         Ok(node_folders)
     }
@@ -470,7 +477,12 @@ pub(super) fn voters(file: &NodeFile) -> Vec<u32> {
     voters
 }
 
-fn write_node(plan: &ClusterPlan, node_folder: &NodeFolder, members: &[Member]) -> Result<(), HomeError> {
+fn write_node(
+    plan: &ClusterPlan,
+    node_folder: &NodeFolder,
+    s3: Option<Address>,
+    members: &[Member],
+) -> Result<(), HomeError> {
     let file = NodeFile {
         cluster: plan.name.clone().into(),
         epoch: *plan.file.epoch,
@@ -482,7 +494,12 @@ fn write_node(plan: &ClusterPlan, node_folder: &NodeFolder, members: &[Member]) 
         key: "key".into(),
         data: "data".into(),
         listen: node_folder.listen.clone(),
-        api: Api { listen: Some(node_folder.api.clone()), token: Some(format!("../{TOKEN}")), ..plan.api() },
+        api: Api {
+            listen: Some(node_folder.api.clone()),
+            s3,
+            token: Some(format!("../{TOKEN}")),
+            ..plan.api()
+        },
         member: members.to_vec(),
         limits: plan.file.limits.clone(),
         record: plan.file.record.then(|| "recording".into()),

@@ -142,7 +142,7 @@ impl Keyring {
     /// What a request means, and whether this node may do it.
     fn keys_to_revoke(&self, revoke: &RevokeRequest) -> Result<Vec<PublicKey>, NodeError> {
         let (roster_service, roster) = (&self.0.roster_service, self.0.roster_service.roster());
-        if !roster.member(roster_service.node()).is_some_and(|me| me.votes) {
+        if !roster_service.may_revoke(roster_service.node()) {
             let why =
                 "this node does not vote, so other members would ignore the revocation: ask a voting member";
             return Err(NodeError::Refused(why.into()));

@@ -20,19 +20,22 @@ mod memory;
 mod node;
 mod operations;
 mod ports;
-mod private_files;
+pub mod private_files;
 mod process;
 mod reconfigure;
 mod restored;
 mod runner;
 mod serve;
 mod service;
+mod site;
 mod stored;
 mod written;
 
 pub use address::{Address, AddressError};
-pub use admission::{AdmissionError, JoinedNode, Joiner};
-pub use backup::{BackupError, BackupInfo, Restored, backup, restore, restore_above};
+pub use admission::{AdmissionError, JoinedNode, Joiner, way_to};
+pub use backup::{
+    BackupError, BackupInfo, CLOUD_BACKUP, Restored, backup, mark_store_restored, restore, restore_above,
+};
 pub use change::Change;
 pub use cluster::{ClusterFile, ClusterPlan};
 pub use epoch::EpochError;
@@ -46,6 +49,7 @@ pub use seedbed_runtime::Limits;
 pub use seedbed_runtime::identity::{SecretKey, Token};
 pub use serve::{NodeRunner, ServeError};
 pub use service::{Run, Service, ServiceTable};
+pub use site::{CloudExtension, Site, extend_clouds};
 pub use stored::{StoredService, StoredVoters};
 
 /// The older name of [`ServiceTable`].

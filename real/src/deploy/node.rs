@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use seedbed_contract::choice;
 use seedbed_contract::settings;
-use seedbed_contract::settings::{Node, Problem, Problems, Spanned};
+use seedbed_contract::settings::{Node, Problem, Problems, Spanned, Value};
 use seedbed_contract::{NodeId, Place};
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::Registry;
@@ -66,6 +66,8 @@ settings! {
     pub struct Api {
         /// Address of the HTTP API. Port 0 lets the operating system choose a port. Default: no HTTP API.
         pub listen: Option<Address> = None;
+        /// Address at which the node serves its files through S3, with the certificate of the API. Default: no S3.
+        pub s3: Option<Address> = None;
         /// File with the API token, which requests need to change something. Without it, the node refuses
         /// such requests.
         pub token: Option<String> = None, in 1..=4096;
@@ -222,11 +224,21 @@ impl NodePlan {
         let entry = crate::find(registry, protocol).ok_or_else(|| {
             self.report(Problem::unknown(protocol.span, "protocol", protocol, registry.names()).into())
         })?;
-        let params = registry.params(protocol, params);
+        let mut params = registry.params(protocol, params);
+        if self.is_cloud()
+            && let Value::Table(table) = &mut params.value
+        {
+            for flag in entry.operations().flags_in_a_cloud() {
+                if table.find(flag).is_none() {
+                    table.insert(flag, params.span, Node::unwritten(Value::Bool(true)));
+                }
+            }
+        }
         let mut node =
             entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))?;
         for runner in &mut node.services {
             runner.flaws = super::flaws::planted(&params);
+            runner.needs_revoked_voters = entry.operations().needs_revoked_voters();
         }
         Ok(node)
     }
@@ -254,6 +266,12 @@ impl NodePlan {
     /// The place where the node runs, for its protocol.
     pub(crate) fn place(&self) -> Place {
         Place { memory: super::memory::available(), alone: self.alone }
+    }
+
+    /// The folder with the data of one of its services.
+    #[must_use]
+    pub fn service_folder(&self, name: &str) -> PathBuf {
+        service::folder(&self.path(&self.file.data), name)
     }
 
     /// A path of the file, from where the program runs.

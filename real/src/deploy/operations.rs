@@ -6,10 +6,11 @@ use std::net::SocketAddr;
 
 use seedbed_contract::settings::Problems;
 use seedbed_runner::run::Registry;
-use seedbed_runtime::http::{HostedNode, Token};
+use seedbed_runtime::http::axum::Router;
+use seedbed_runtime::http::{HostedNode, Inside, Token};
 use seedbed_runtime::store::StoreError;
 
-use super::{Change, Run, StoredService, StoredVoters};
+use super::{Change, Run, Site, StoredService, StoredVoters};
 
 /// A protocol whose [secret](seedbed_contract::Subject::SECRET) has this name encrypts the data of users with it. `seedbed up`
 /// keeps that secret in a file of its own, and other machines can reach the nodes only with TLS.
@@ -50,6 +51,22 @@ pub trait Operations: Send + Sync {
     /// The reason, for the operator.
     fn check_cluster_key(&self, _change: &Change<'_>, _run: Run<'_>) -> Result<(), String> {
         Ok(())
+    }
+
+    /// The parameters that are true if it is a service of a cloud, unless the file sets them.
+    fn flags_in_a_cloud(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Whether a node of a cloud hears of a voter in its file whose keys are all revoked. A log that has never changed its
+    /// members takes them from there, so it must.
+    fn needs_revoked_voters(&self) -> bool {
+        true
+    }
+
+    /// What answers at the node's port for S3, if it is this protocol.
+    fn s3(&self, _site: &Site, _inside: &Inside) -> Option<Router> {
+        None
     }
 
     /// Starts a proxy with a port of its own, once all `services` of the node run. `token` is that of the node's API.

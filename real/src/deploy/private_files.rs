@@ -16,14 +16,21 @@ pub(super) fn failed(path: &Path, error: io::Error) -> HomeError {
     HomeError::Failed { path: path.into(), error }
 }
 
-pub(super) fn make_folder(path: &Path) -> Result<(), HomeError> {
+/// Makes a folder, and those above it.
+///
+/// # Errors
+/// If the system refuses.
+pub fn make_folder(path: &Path) -> Result<(), HomeError> {
     // Keys and data are nobody else's business.
     let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
     made.map_err(|error| failed(path, error))
 }
 
 /// The node key in a file. The first call draws it.
-pub(super) fn kept_key(path: &Path) -> Result<SecretKey, HomeError> {
+///
+/// # Errors
+/// If the file cannot be used.
+pub fn kept_key(path: &Path) -> Result<SecretKey, HomeError> {
     if path.exists() {
         return Ok(SecretKey::load(path)?);
     }
@@ -33,7 +40,10 @@ pub(super) fn kept_key(path: &Path) -> Result<SecretKey, HomeError> {
 }
 
 /// A text that nobody can guess, in a file that nobody else can read: drawn the first time.
-pub(super) fn kept_secret(path: &Path) -> Result<String, HomeError> {
+///
+/// # Errors
+/// If the file cannot be used.
+pub fn kept_secret(path: &Path) -> Result<String, HomeError> {
     if path.exists() {
         let text = fs::read_to_string(path).map_err(|error| failed(path, error))?;
         return Ok(text.trim().to_owned());
@@ -48,7 +58,10 @@ pub(super) fn kept_secret(path: &Path) -> Result<String, HomeError> {
 }
 
 /// Writes a file that nobody else can read; whoever reads it meanwhile sees the old one or the new one.
-pub(super) fn replace(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
+///
+/// # Errors
+/// If the file cannot be used.
+pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
     let mut name = path.file_name().unwrap_or_default().to_os_string();
     name.push(".new");
     let new = path.with_file_name(name);

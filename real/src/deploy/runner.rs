@@ -16,7 +16,7 @@ use seedbed_runtime::store::OpenedStore;
 use seedbed_runtime::store::log::{Log as StoreLog, Options};
 use seedbed_runtime::store::pack::{self, Pack};
 
-use super::background::{follow, log_damage, log_readiness, upgrade};
+use super::background::{Revoked, follow, log_damage, log_readiness, members_of, upgrade};
 use super::format::DataFormat;
 use super::log::Log;
 use super::{NodePlan, ServeError, flaws, service};
@@ -35,6 +35,8 @@ pub(super) struct Runner {
     about: About,
     /// The deliberate bugs in its parameters.
     pub(super) flaws: Option<String>,
+    /// See [`Operations::needs_revoked_voters`](super::Operations::needs_revoked_voters).
+    pub(super) needs_revoked_voters: bool,
 }
 
 /// Begins a life. This alone depends on the protocol's types; all else in this file is compiled once for all
@@ -100,6 +102,7 @@ impl Runner {
             start_record: host::encoded_start_record::<P>,
             about,
             flaws: None,
+            needs_revoked_voters: true,
         }
     }
 
@@ -175,7 +178,8 @@ impl Opened {
         let versions = self.versions();
         self.warn_of_unreadable(shared.log);
         let Self {
-            runner: Runner { name, begin, has_short_steps, packs_blobs, about, flaws, .. },
+            runner:
+                Runner { name, begin, has_short_steps, packs_blobs, about, flaws, needs_revoked_voters, .. },
             path,
             format,
             store,
@@ -195,9 +199,14 @@ impl Opened {
             log.warn(flaws::warning(&planted));
             observer = observer.with_fact(flaws::FLAW, planted);
         }
+        let revoked = match (plan.is_cloud(), needs_revoked_voters) {
+            (false, _) => Revoked::Stay,
+            (true, true) => Revoked::StayIfVoters,
+            (true, false) => Revoked::Leave,
+        };
         let foundation = Foundation {
             me,
-            members: roster_service.roster().membership(),
+            members: members_of(roster_service, revoked),
             limits: file.limits.clone(),
             link,
             recorder: recorder(plan, name.as_deref(), store.life, about)?,
@@ -210,7 +219,7 @@ impl Opened {
                 .map_err(|error| ServeError::System(error.to_string()))?,
             _ => begin(foundation),
         };
-        tokio::spawn(follow((*roster_service).clone(), peers.clone(), life.clone()));
+        tokio::spawn(follow((*roster_service).clone(), peers.clone(), life.clone(), revoked));
         tokio::spawn(upgrade(
             (*roster_service).clone(),
             peers.clone(),

@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{NodeId, Subject};
@@ -13,7 +13,7 @@ use seedbed_runner::format::Report;
 use seedbed_runtime::host::{ExitReason, JobRunner, LifeHandle};
 use seedbed_runtime::http::events::EventLog;
 use seedbed_runtime::http::{
-    self, CertificateError, Cloud, HostedNode, HttpServer, HttpServerError, Lanes, Resources,
+    CertificateError, Cloud, HostedNode, HttpServer, HttpServerError, Inside, Lanes, Resources,
 };
 use seedbed_runtime::identity::{
     KeyFileError, Node, PeerAcceptor, RosterService, RosterServiceError, SecretKey,
@@ -35,6 +35,7 @@ use super::link_log::LinkLog;
 use super::log::Log;
 use super::reconfigure::reconfigured;
 use super::runner::{Opened, Runner, Shared};
+use super::site::{Hosts, Site, extension_of};
 use super::{Address, NodePlan, Operations, Proxy, ProxyError, api};
 
 /// Runs a node until it is asked to stop: see [`Entry::host`](crate::Entry::host).
@@ -197,7 +198,7 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
     let plan = node.plan.clone();
     let Running {
         lives,
-        server,
+        servers,
         multiplexer,
         bulk_runtime: _bulk_runtime,
         proxies: _proxies,
@@ -231,9 +232,7 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
     if let Some(multiplexer) = multiplexer.filter(|_| matches!(ended, ExitReason::Stopped)) {
         multiplexer.close().await;
     }
-    if let Some(server) = server {
-        server.close().await;
-    }
+    servers.close().await;
     match ended {
         ExitReason::Stopped if is_reconfigured => Err(ServeError::Reconfigured),
         ExitReason::Stopped | ExitReason::Killed => {
@@ -248,7 +247,7 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
 struct Running {
     proxies: Vec<Proxy>,
     lives: Lives,
-    server: Option<HttpServer>,
+    servers: api::Servers,
     multiplexer: Option<Multiplexer>,
     /// Carries the bulk lanes as long as it is held.
     bulk_runtime: BulkRuntime,
@@ -293,6 +292,7 @@ struct Data {
 impl Data {
     /// Opens it, and checks that this node can use it.
     fn open(plan: &NodePlan, versions: (u16, u16), services: Vec<Runner>) -> Result<Self, ServeError> {
+        extension_of(plan).map_or(Ok(()), |extension| extension.check(plan)).map_err(ServeError::System)?;
         let files = KeyFiles::at(plan.path(&plan.file.key));
         let path = plan.path(&plan.file.data);
         make_folder(&path)?;
@@ -327,6 +327,8 @@ struct Connections {
     link: StreamLink,
     lanes: Lanes,
     acceptor: PeerAcceptor,
+    /// Where the HTTP requests of other members go, once it is set.
+    api_for_members: Arc<OnceLock<Inside>>,
     /// Carries the bulk lanes as long as it is held.
     bulk_runtime: BulkRuntime,
 }
@@ -355,14 +357,16 @@ impl Connections {
         };
         let tls = Tls::new(listener, roster_service.key(), roster_service.roster().clone());
         let tls = tls.map_err(|error| ServeError::System(error.to_string()))?;
-        let tls = tls.with_others(membership(roster_service.clone(), log.clone()));
+        let api_for_members = Arc::default();
+        let tls =
+            tls.with_others(membership(roster_service.clone(), Arc::clone(&api_for_members), log.clone()));
         let (lanes, acceptor) = (Lanes::default(), tls.acceptor());
         let events = LinkLog::new(log.clone(), lanes.clone(), roster_service.clone());
         let services = data.services.iter().filter(|_| plan.is_cloud()).map(Opened::versions).collect();
         let link = StreamLink::with_services(config, services, tls, Arc::new(events));
         // At once: a member that connects before the link knows it would be refused as a stranger.
         follow_roster(roster_service, &link.peers());
-        Ok(Self { link, lanes, acceptor, bulk_runtime })
+        Ok(Self { link, lanes, acceptor, api_for_members, bulk_runtime })
     }
 }
 
@@ -381,7 +385,7 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
     }
     let settings = api::settings(plan, log).await?;
     let listener = listen(&file.listen).await?;
-    let Connections { link, lanes, acceptor, bulk_runtime } =
+    let Connections { link, lanes, acceptor, api_for_members, bulk_runtime } =
         Connections::start(plan, &data, listener, versions.1, log)?;
     let events = data.events()?;
     let Data { files, next_key, roster_service, services, .. } = data;
@@ -392,16 +396,25 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
     let (mut hosted, multiplexer) = start_services(services, link, &shared)?;
     let token = settings.as_ref().and_then(|settings| settings.token.clone());
     let mut proxies = Vec::new();
-    for operations in operations {
+    for operations in &operations {
         proxies.extend(operations.start_proxy(&hosted, token.clone())?);
     }
     for Proxy { name, address, .. } in &proxies {
         log.info(format_args!("the {name} is at http://{address}"));
     }
     let lives = Lives(hosted.iter().map(|service| service.life.clone()).collect());
-    let node: Arc<dyn http::Node> = match plan.is_cloud() {
-        true => Arc::new(Cloud { services: file.service.keys().cloned().zip(hosted).collect(), keys }),
-        false => Arc::new(HostedNode { keys: Some(keys), ..hosted.remove(0) }),
+    let hosts = match plan.is_cloud() {
+        true => Hosts::Cloud(Arc::new(Cloud {
+            services: file.service.keys().cloned().zip(hosted).collect(),
+            keys,
+        })),
+        false => Hosts::Single(Arc::new(HostedNode { keys: Some(keys), ..hosted.remove(0) })),
+    };
+    let site = Site {
+        plan: Arc::new(plan.clone()),
+        roster_service: roster_service.clone(),
+        hosts,
+        log: log.clone(),
     };
     let roster = roster_service.clone();
     tokio::spawn(log_refusal(roster.clone(), log.clone()));
@@ -409,12 +422,13 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
     if let Some(certificate) = settings.as_ref().and_then(|settings| settings.certificate.clone()) {
         tokio::spawn(api::renew(certificate, log.clone()));
     }
-    let server = match settings {
-        Some(settings) => Some(HttpServer::start_with_views(settings, Arc::clone(&node), &views).await?),
-        None => None,
-    };
-    let api = server.as_ref().map(HttpServer::address);
-    tokio::spawn(tell_summary(node, shared.peers, api));
+    let servers = api::Servers::start(settings, &site, &views, &operations).await?;
+    // Only a cloud trusts every member.
+    if let Some(inside) = servers.api.as_ref().and_then(HttpServer::inside).filter(|_| plan.is_cloud()) {
+        api_for_members.get_or_init(|| inside.clone());
+    }
+    let api = servers.api.as_ref().map(HttpServer::address);
+    tokio::spawn(tell_summary(site.node(), shared.peers, api));
     log.info(format_args!(
         "n{} of {} runs {}, epoch {}, life {}; it listens on {}{}",
         *file.node,
@@ -425,7 +439,7 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
         file.listen,
         api.map_or_else(String::new, |api| format!(", its HTTP API is {}://{api}", file.api.scheme())),
     ));
-    Ok(Running { proxies, lives, server, multiplexer, bulk_runtime, roster_service })
+    Ok(Running { proxies, lives, servers, multiplexer, bulk_runtime, roster_service })
 }
 
 /// Starts a single protocol on the link itself, or the services of a cloud on a share of it each.
@@ -472,6 +486,9 @@ fn roster_service(
         settings: plan.file.shared(),
     };
     let roster_service = RosterService::open(this, &data.join("roster.json"))?;
+    if plan.is_cloud() {
+        roster_service.trust_every_member();
+    }
     let (node, next) = (roster_service.node(), files.next(&roster_service)?);
     // A key may have been changed since the file was written, and revoked since then.
     let is_in_use = roster_service.roster().node_of(&key.public()) == Some(node);

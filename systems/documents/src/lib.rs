@@ -6,6 +6,7 @@ pub mod rest;
 use clap::Subcommand;
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
+use seedbed_real::deploy::Operations;
 use seedbed_runner::run::Registry;
 
 /// The script that adds this system's views to the page of a cloud.
@@ -15,7 +16,11 @@ pub const VIEWS: &str = include_str!("page.js");
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    Registration::default().resources(rest::resources()).views(VIEWS).add_to(registry, "documents")
+    Registration::default()
+        .resources(rest::resources())
+        .views(VIEWS)
+        .operations(&DocumentsOperations)
+        .add_to(registry, "documents")
 }
 
 /// The commands of this system.
@@ -32,5 +37,14 @@ impl Commands for Command {
         match self {
             Self::Docs(command) => command.execute(),
         }
+    }
+}
+
+struct DocumentsOperations;
+
+impl Operations for DocumentsOperations {
+    /// The replicas would keep all tombstones for a node that never comes back.
+    fn needs_revoked_voters(&self) -> bool {
+        false
     }
 }

@@ -1,14 +1,18 @@
 //! Files and shares: the registration of the protocol `files`, its REST resources and its commands.
 
 mod commands;
+mod content;
 mod operations;
 pub mod rest;
+mod s3;
 
 use clap::Subcommand;
 use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_runner::run::Registry;
+
+pub use content::crypto::key_of_file;
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = concat!(

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use axum::Router;
 use seedbed_contract::NodeId;
 use seedbed_contract::settings::{Problem, Problems};
 use seedbed_core_files::cipher::{cluster_keys, opens_envelope};
 use seedbed_core_files::{Catalogue, Entry, NodeState, Parameters, Record};
-use seedbed_real::deploy::{Change, Operations, Run, StoredService, StoredVoters};
+use seedbed_real::deploy::{Change, Operations, Run, Site, StoredService, StoredVoters};
+use seedbed_runtime::http::Inside;
 use seedbed_runtime::identity::FIRST_JOINED;
 use seedbed_runtime::store::StoreError;
 use seedbed_system_log::stored::{newest_log, stored_voters};
@@ -20,6 +22,10 @@ pub(crate) struct FilesOperations;
 impl Operations for FilesOperations {
     fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
         stored_voters(stored, of_log)
+    }
+
+    fn s3(&self, site: &Site, inside: &Inside) -> Option<Router> {
+        crate::s3::router(site, inside)
     }
 
     /// Refuses to leave out the nodes that have the last copies of a chunk.

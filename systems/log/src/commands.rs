@@ -73,14 +73,8 @@ pub fn node(text: &str) -> Result<u32, String> {
 
 impl Members {
     pub(crate) fn execute(&self) -> Done {
-        let path = match self.service.as_str() {
-            "access" => "/api/v1/access/voters",
-            "files" => "/api/v1/storage/voters",
-            "cache" => "/api/v1/cache/voters",
-            "services" => "/api/v1/calls/voters",
-            "tasks" => "/api/v1/hubs/voters",
-            _ => "/api/v1/voters",
-        };
+        let protocol = if self.service == "tasks" { "scheduler" } else { &self.service };
+        let path = crate::voters::path_of(protocol);
         settle(match &self.verb {
             Verb::List { endpoint, json } => list(endpoint, path, *json),
             Verb::Add { endpoint, node, learner: false } => change(endpoint, path, &json!({ "add": node })),

@@ -13,6 +13,19 @@ use serde_json::{Value, json};
 
 type Answered = Result<Response, Problem>;
 
+/// The path of both routes for a built-in protocol with a log.
+#[must_use]
+pub fn path_of(protocol: &str) -> &'static str {
+    match protocol {
+        "access" => "/api/v1/access/voters",
+        "files" => "/api/v1/storage/voters",
+        "cache" => "/api/v1/cache/voters",
+        "services" => "/api/v1/calls/voters",
+        "scheduler" => "/api/v1/hubs/voters",
+        _ => "/api/v1/voters",
+    }
+}
+
 /// The route that lists the members.
 pub const fn list_route<P: Replicated<Owner>, Owner: 'static>(path: &'static str) -> Route<ApiState<P>> {
     Route {

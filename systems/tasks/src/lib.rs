@@ -58,4 +58,12 @@ impl Operations for HubOperations {
     fn has_hubs(&self) -> bool {
         true
     }
+
+    fn flags_in_a_cloud(&self) -> &'static [&'static str] {
+        &["any_hub"]
+    }
+
+    fn needs_revoked_voters(&self) -> bool {
+        false
+    }
 }

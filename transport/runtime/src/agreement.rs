@@ -24,9 +24,10 @@ pub async fn agree<F: Future<Output = bool>>(
         tokio::time::sleep(LOOK).await;
         let versions: Option<Vec<u16>> =
             others().into_iter().map(|node| peers.version_of(node, protocol)).collect();
-        // A member that has not been seen yet may be of the oldest version.
-        let Some(versions) = versions else { continue };
-        let common = versions.into_iter().chain([newest]).min().unwrap_or(newest);
+        // A member that has not been seen yet may be of the oldest version. But a node that joins while a member is dead
+        // can take the word of the others.
+        let seen = versions.map(|versions| versions.into_iter().min().unwrap_or(newest));
+        let common = seen.max(peers.agreed_elsewhere(protocol)).unwrap_or(agreed).min(newest);
         if common > agreed && keep(common).await {
             agreed = common;
             peers.require(protocol, agreed);

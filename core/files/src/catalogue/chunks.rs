@@ -45,6 +45,10 @@ pub(crate) struct Chunks {
 }
 
 impl Chunks {
+    pub(super) fn of(layout: Layout) -> Self {
+        Self { layout, ..Self::default() }
+    }
+
     pub(crate) fn location(&self, id: BlobId) -> Option<Location> {
         Some(self.all.get(&id)?.location(id))
     }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use seedbed_contract::{BlobId, Duration, NodeId, Time};
 use serde::{Deserialize, Serialize};
 
-use super::FileError;
+use super::{FileError, ObjectEntry};
 use crate::{Assignment, Holdings, NodeState};
 
 /// A change of the catalogue.
@@ -117,13 +117,19 @@ pub enum Entry {
     /// - `1`: the id of the view. Requests with the same id count once.
     /// - `2`: the time, in seconds since 1970.
     View(u64, u64, u64),
+    /// Changes buckets and objects.
+    Object(ObjectEntry),
+    /// Frees no chunk for so long, because a backup reads files that clients may have deleted meanwhile.
+    Hold(Duration),
 }
 
 impl Entry {
     /// The place for the chunk, if the entry brings one.
     pub(crate) const fn chunk_mut(&mut self) -> Option<&mut Option<NewChunk>> {
         match self {
-            Self::Put { chunk, .. } | Self::Append { chunk, .. } => Some(chunk),
+            Self::Put { chunk, .. }
+            | Self::Append { chunk, .. }
+            | Self::Object(ObjectEntry::Put { chunk, .. }) => Some(chunk),
             _ => None,
         }
     }

@@ -61,4 +61,6 @@ pub enum FileError {
     ViewEnded,
     #[error("there can be {SHARES_MAX} shares, and {SHARES_OF_A_USER_MAX} of one user: remove some first")]
     TooManyShares,
+    #[error(transparent)]
+    Object(super::ObjectError),
 }

@@ -13,6 +13,8 @@ use crate::{CHUNK, FILE_MAX};
 pub const NAME_MAX: usize = 1024;
 /// The memory for a file beside its name and content, roughly.
 const OVERHEAD: usize = 320;
+/// The bytes of an envelope with just a key and a checksum, which are a part of that overhead.
+const PLAIN_ENVELOPE: usize = 64 + crate::cipher::OVERHEAD;
 
 /// A file.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -39,13 +41,20 @@ pub fn check_name(name: &str) -> Result<(), FileError> {
 }
 
 fn memory(name: &str, file: &File) -> u64 {
-    (OVERHEAD + 2 * name.len() + file.inline.len() + file.metadata.media_type.len()) as u64
+    let Metadata { media_type, envelope, .. } = &file.metadata;
+    let attributes = envelope.len().saturating_sub(PLAIN_ENVELOPE);
+    (OVERHEAD + 2 * name.len() + file.inline.len() + media_type.len() + attributes) as u64
 }
 
 impl Catalogue {
     /// Checks a name and its condition. Returns the size of the file that is there.
     pub(super) fn expect(&self, name: &str, condition: Condition) -> Result<u64, FileError> {
         check_name(name)?;
+        self.check_condition(name, condition)
+    }
+
+    /// The same for a name that is known to be valid.
+    pub(super) fn check_condition(&self, name: &str, condition: Condition) -> Result<u64, FileError> {
         let old = self.files.get(name);
         condition.check(old.map(|old| old.version))?;
         Ok(old.map_or(0, |old| old.metadata.size))
@@ -56,7 +65,12 @@ impl Catalogue {
         if size > FILE_MAX {
             return Err(FileError::Invalid);
         }
-        self.usage.check(folders(name), size, self.expect(name, condition)?)
+        self.usage.check(folders(name), size, self.check_condition(name, condition)?)
+    }
+
+    /// A file with the version of the present entry.
+    pub(super) fn new_file(&self, object: u64, metadata: &Metadata, inline: Bytes) -> File {
+        File { version: self.index, object, metadata: metadata.clone(), inline }
     }
 
     pub(super) fn put(
@@ -90,7 +104,7 @@ impl Catalogue {
         written
     }
 
-    fn unlink(&mut self, name: &str) -> Result<Arc<File>, FileError> {
+    pub(super) fn unlink(&mut self, name: &str) -> Result<Arc<File>, FileError> {
         let file = self.files.remove(name).ok_or(FileError::NoFile)?;
         self.usage.remove(name, file.metadata.size);
         self.memory -= memory(name, &file);
@@ -99,7 +113,7 @@ impl Catalogue {
 
     pub(super) fn delete(&mut self, name: &str) -> Result<(), FileError> {
         let object = self.unlink(name)?.object;
-        if self.parts.get(&PartKey::first_of(object)).is_some() {
+        if self.parts.get(&PartKey::first_of(object)).is_some() || self.segments(object).next().is_some() {
             self.expiring.insert(Expiry { at: self.now + self.rules.keep_deleted, object });
         }
         Ok(())
@@ -117,7 +131,9 @@ impl Catalogue {
     pub(super) fn rewrap(&mut self, envelopes: &[(String, u64, Bytes)]) {
         for (name, version, envelope) in envelopes {
             if let Some(file) = self.files.get_mut(name.as_str()).filter(|file| file.version == *version) {
+                self.memory -= memory(name, file);
                 Arc::make_mut(file).metadata.envelope = envelope.clone();
+                self.memory += memory(name, file);
             }
         }
     }

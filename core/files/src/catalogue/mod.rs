@@ -5,6 +5,7 @@ mod contents;
 mod entry;
 mod error;
 mod files;
+mod objects;
 mod pages;
 mod query;
 mod shares;
@@ -23,6 +24,10 @@ pub use chunks::Location;
 pub use entry::{Condition, Entry, Metadata, NewChunk, Receipt, Report, Rules};
 pub use error::FileError;
 pub use files::{File, NAME_MAX, check_name};
+pub use objects::{
+    BUCKET_MAX, Bucket, Chosen, Deletion, FirstSegment, KEY_MAX, ListedMultipart, Multipart, ObjectAnswer,
+    ObjectEntry, ObjectError, ObjectQuery, PlacedSegment, SEGMENTS_MAX, Segment,
+};
 pub use query::{Answer, Census, Listing, Part, Query};
 pub use shares::{Person, Share, VIEW_SECONDS, VIEWS_MAX, Viewer};
 pub use uploads::Upload;
@@ -30,10 +35,18 @@ pub use usage::Quota;
 
 use super::{Assignment, Flaw, Holdings, NodeState, Parameters, WEIGHT_MAX, ZONE_MAX};
 use seedbed_contract::ordered::{SharedMap, SharedSet};
-use seedbed_contract::{BlobId, Machine, Moment, NodeId, Opening, Page, Time};
+use seedbed_contract::{BlobId, Duration, Machine, Moment, NodeId, Opening, Page, Time};
 
 /// The memory for a chunk, roughly.
 const CHUNK_MEMORY: u64 = 512;
+/// The memory for a segment or a bucket, roughly.
+const SEGMENT_MEMORY: u64 = 256;
+/// The memory for a multipart upload, at most.
+const MULTIPART_MEMORY: u64 = 8 << 10;
+/// The longest time for which one entry keeps the catalogue from freeing chunks.
+const HOLD_MAX: Duration = Duration::from_secs(3600);
+/// The version that has added buckets, objects and holds.
+const WITH_OBJECTS: u16 = 2;
 /// The layout of so many nodes fits into a frame.
 const NODES_MAX: usize = 1024;
 
@@ -61,6 +74,12 @@ pub struct Catalogue {
     freed: Time,
     pub(super) chunks: Chunks,
     shares: SharedMap<u64, shares::Shared>,
+    /// Digests leave it out of a store that S3 has never used.
+    #[serde(skip_serializing_if = "objects::Objects::is_empty")]
+    objects: objects::Objects,
+    /// Until when nothing is freed: see [`Entry::Hold`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    held_until: Option<Time>,
 }
 
 /// Which part of which object. The parts of an object are neighbours in this order.
@@ -105,7 +124,10 @@ pub enum Output {
 }
 
 impl Machine for Catalogue {
-    const VERSION: u16 = 1;
+    const VERSION: u16 = WITH_OBJECTS;
+    const OLDEST: u16 = 1;
+    /// The completion of an upload with 10,000 segments fits.
+    const CHANGE_MAX: usize = 256 << 10;
     type Rules = Parameters;
     type Entry = Arc<Entry>;
     type Answer = Answer;
@@ -116,13 +138,37 @@ impl Machine for Catalogue {
         Self { parameters: Arc::clone(parameters), ..Self::default() }
     }
 
+    fn entry_version(entry: &Arc<Entry>) -> u16 {
+        if matches!(**entry, Entry::Object(_) | Entry::Hold(_)) { WITH_OBJECTS } else { Self::OLDEST }
+    }
+
+    fn query_version(query: &Query) -> u16 {
+        if matches!(query, Query::Object(_)) { WITH_OBJECTS } else { Self::OLDEST }
+    }
+
     fn opening(parameters: &Parameters, _: Opening) -> Option<Arc<Entry>> {
         Some(Arc::new(Entry::Rules(parameters.rules())))
     }
 
     fn refuse(&self, entry: &Arc<Entry>) -> Option<Answer> {
-        let grows = matches!(**entry, Entry::Put { .. } | Entry::Begin { .. } | Entry::Append { .. });
-        let memory = self.memory + self.parts.len() as u64 * CHUNK_MEMORY;
+        let grows = match &**entry {
+            Entry::Put { .. } | Entry::Begin { .. } | Entry::Append { .. } => true,
+            Entry::Object(entry) => !matches!(
+                entry,
+                ObjectEntry::DeleteBucket(_)
+                    | ObjectEntry::Delete(_)
+                    | ObjectEntry::AbortMultipart(_)
+                    | ObjectEntry::Finish { .. }
+                    | ObjectEntry::Attach { .. }
+                    | ObjectEntry::Complete { .. }
+            ),
+            _ => false,
+        };
+        let objects::Objects { buckets, multiparts, segments } = &self.objects;
+        let memory = self.memory
+            + self.parts.len() as u64 * CHUNK_MEMORY
+            + (segments.len() + buckets.len()) as u64 * SEGMENT_MEMORY
+            + multiparts.len() as u64 * MULTIPART_MEMORY;
         (grows && memory >= self.parameters.catalogue_max.0)
             .then_some(Answer::Refused(FileError::CatalogueFull))
     }
@@ -148,7 +194,11 @@ impl Machine for Catalogue {
     }
 
     fn shed(&mut self) -> bool {
-        self.files.shed() && self.parts.shed() && self.shares.shed() && self.chunks.shed()
+        self.files.shed()
+            && self.parts.shed()
+            && self.shares.shed()
+            && self.objects.segments.shed()
+            && self.chunks.shed()
     }
 
     fn page(&mut self, place: &[u8]) -> Page {
@@ -173,12 +223,11 @@ impl Catalogue {
                 layout.write_quorum = rules.write_quorum;
             }
             Entry::Put { name, condition, metadata, inline, chunk } => {
-                let file = File {
-                    version: self.index,
-                    object: self.index,
-                    metadata: metadata.clone(),
-                    inline: inline.clone(),
-                };
+                // A wrong size is refused before a wrong name.
+                if metadata.size <= super::CHUNK as u64 {
+                    check_name(name)?;
+                }
+                let file = self.new_file(self.index, metadata, inline.clone());
                 return self.put(name, *condition, file, chunk.as_ref());
             }
             Entry::Begin { name, condition, metadata, tag } => {
@@ -193,7 +242,11 @@ impl Catalogue {
             }
             Entry::Abort(upload) => self.abort(*upload)?,
             Entry::Delete(name, condition) => {
-                self.expect(name, *condition)?;
+                // A file from S3 may have a name that is no path.
+                if self.files.get(name.as_str()).is_none() {
+                    check_name(name)?;
+                }
+                self.check_condition(name, *condition)?;
                 self.delete(name)?;
             }
             Entry::Move(from, to, condition) => return self.rename(from, to, *condition),
@@ -211,6 +264,8 @@ impl Catalogue {
             }
             Entry::View(id, view, now) => return self.view(*id, *view, *now),
             Entry::Scrub => layout.scrubs += 1,
+            Entry::Object(entry) => return self.change_objects(entry),
+            Entry::Hold(time) => self.held_until = self.held_until.max(Some(self.now + HOLD_MAX.min(*time))),
             Entry::Register { catalogue: Some(other), .. } if *other != self.identity => {
                 return Err(FileError::Foreign);
             }

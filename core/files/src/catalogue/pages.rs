@@ -7,7 +7,8 @@ use seedbed_contract::{BlobId, Page, Time};
 use serde::{Deserialize, Serialize};
 
 use super::chunks::Chunk;
-use super::{Catalogue, Expiry, File, PartKey, Rules, StoredPart, Upload};
+use super::objects::{Objects, SegmentKey};
+use super::{Bucket, Catalogue, Expiry, File, Multipart, PartKey, Rules, Segment, StoredPart, Upload};
 use crate::{Holdings, Layout};
 
 /// A page takes no further item once it has so many bytes.
@@ -24,6 +25,10 @@ enum Item {
     Chunk(BlobId, Chunk),
     Expiring(Expiry),
     Share(u64, super::shares::Shared),
+    Bucket(Bucket),
+    Multipart(u64, Multipart),
+    Segment(SegmentKey, Segment),
+    HeldUntil(Time),
 }
 
 /// The kinds of items, in the order in which a checkpoint has them.
@@ -38,6 +43,10 @@ enum Section {
     Chunks,
     Expiring,
     Shares,
+    Buckets,
+    Multiparts,
+    Segments,
+    Hold,
 }
 
 /// Where a page begins: the section, and the first key in each section. The default of a key is the lowest one.
@@ -51,6 +60,9 @@ struct Start {
     chunk: [u8; 32],
     expiry: Expiry,
     share: u64,
+    bucket: String,
+    multipart: u64,
+    segment: SegmentKey,
 }
 
 impl Start {
@@ -65,6 +77,12 @@ impl Start {
             Some(Item::Chunk(BlobId(chunk), _)) => Self { section: Section::Chunks, chunk, ..lowest },
             Some(Item::Expiring(expiry)) => Self { section: Section::Expiring, expiry, ..lowest },
             Some(Item::Share(share, _)) => Self { section: Section::Shares, share, ..lowest },
+            Some(Item::Bucket(Bucket { name: bucket, .. })) => {
+                Self { section: Section::Buckets, bucket, ..lowest }
+            }
+            Some(Item::Multipart(multipart, _)) => Self { section: Section::Multiparts, multipart, ..lowest },
+            Some(Item::Segment(segment, _)) => Self { section: Section::Segments, segment, ..lowest },
+            Some(Item::HeldUntil(_)) => Self { section: Section::Hold, ..lowest },
         }
     }
 }
@@ -72,12 +90,14 @@ impl Start {
 impl Catalogue {
     /// All items from this one on.
     fn items(&self, first: Option<Item>) -> impl Iterator<Item = Item> {
-        let Start { section, quota, file, upload, part, chunk, expiry, share } = Start::at(first);
+        let Start { section, quota, file, upload, part, chunk, expiry, share, bucket, multipart, segment } =
+            Start::at(first);
+        let Objects { buckets, multiparts, segments } = &self.objects;
         let Self { identity, index, now, freed, rules, .. } = *self;
         let head =
             move || Item::Head { identity, index, now, freed, rules, layout: self.chunks.layout.clone() };
         // In the order of `Section`.
-        let sections: [Box<dyn Iterator<Item = Item>>; 8] = [
+        let sections: [Box<dyn Iterator<Item = Item>>; 12] = [
             Box::new(std::iter::once_with(head)),
             Box::new(self.usage.limits.range(&quota).map(|(key, it)| Item::Quota(key.clone(), *it))),
             Box::new(self.files.range(&file).map(|(key, it)| Item::File(key.clone(), it.clone()))),
@@ -86,6 +106,10 @@ impl Catalogue {
             Box::new(self.chunks.all.range(&BlobId(chunk)).map(|(key, it)| Item::Chunk(*key, it.clone()))),
             Box::new(self.expiring.range(expiry..).map(|key| Item::Expiring(*key))),
             Box::new(self.shares.range(&share).map(|(key, it)| Item::Share(*key, it.clone()))),
+            Box::new(buckets.range(&bucket).map(|(_, it)| Item::Bucket(it.clone()))),
+            Box::new(multiparts.range(&multipart).map(|(key, it)| Item::Multipart(*key, it.clone()))),
+            Box::new(segments.range(&segment).map(|(key, it)| Item::Segment(*key, it.clone()))),
+            Box::new(self.held_until.map(Item::HeldUntil).into_iter()),
         ];
         sections.into_iter().skip(section as usize).flatten()
     }
@@ -126,6 +150,13 @@ impl Catalogue {
                 Item::Chunk(id, chunk) => self.chunks.insert(id, chunk),
                 Item::Expiring(key) => _ = self.expiring.insert(key),
                 Item::Share(id, share) => _ = self.shares.insert(id, share),
+                Item::Bucket(bucket) => _ = self.objects.buckets.insert(bucket.name.clone(), bucket),
+                Item::Multipart(id, multipart) => {
+                    self.usage.add(&multipart.name, multipart.metadata.size);
+                    self.objects.multiparts.insert(id, multipart);
+                }
+                Item::Segment(key, segment) => _ = self.objects.segments.insert(key, segment),
+                Item::HeldUntil(time) => self.held_until = Some(time),
             }
         }
         Some(())

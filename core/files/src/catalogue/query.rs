@@ -6,7 +6,10 @@ use bytes::Bytes;
 use seedbed_contract::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Catalogue, File, FileError, Location, NAME_MAX, PartKey, Quota, Upload};
+use super::{
+    BUCKET_MAX, Catalogue, File, FileError, Location, NAME_MAX, ObjectAnswer, ObjectQuery, PartKey, Quota,
+    Upload,
+};
 use crate::layout::Nodes;
 use crate::{CHUNK, Layout};
 
@@ -47,6 +50,8 @@ pub enum Query {
     /// - `0`: the lowest and the highest id.
     /// - `1`: the number of a user, to list only the shares from and for that user.
     Shares([u64; 2], Option<u64>),
+    /// A question about buckets and objects.
+    Object(ObjectQuery),
 }
 
 /// The result of a change or a question.
@@ -96,6 +101,8 @@ pub enum Answer {
     Shares(Vec<(u64, Arc<super::Share>, u32)>, Option<u64>),
     /// The view may go on, and so many are left.
     Viewed(u32),
+    /// An answer about buckets and objects.
+    Object(ObjectAnswer),
 }
 
 /// A part of a file.
@@ -148,7 +155,9 @@ impl Catalogue {
                 Answer::File(Arc::clone(file), self.parts(file.object, 0).take(PARTS_MAX).collect())
             }
             Query::Parts(object, from) => Answer::Parts(self.parts(*object, *from).take(PARTS_MAX).collect()),
-            Query::List { prefix, .. } if prefix.len() > NAME_MAX => return Err(FileError::Name),
+            Query::List { prefix, .. } if prefix.len() > BUCKET_MAX + 1 + NAME_MAX => {
+                return Err(FileError::Name);
+            }
             Query::List { prefix, from, limit, folders } => {
                 Answer::Listing(self.list(prefix, from, *limit, *folders))
             }
@@ -156,6 +165,7 @@ impl Catalogue {
                 Answer::Upload(*id, Box::new(self.uploads.get(id).ok_or(FileError::NoUpload)?.clone()))
             }
             Query::Shares(ids, user) => self.list_shares(*ids, *user),
+            Query::Object(query) => return self.answer_about_objects(query),
             Query::Quotas => Answer::Quotas(self.usage.quotas().collect()),
             Query::Census(nodes) => Answer::Census(Box::new(self.census(nodes))),
         })

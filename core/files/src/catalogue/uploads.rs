@@ -5,7 +5,8 @@ use seedbed_contract::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Answer, Catalogue, Condition, Expiry, File, FileError, Metadata, NewChunk, Output, PartKey, StoredPart,
+    Answer, Catalogue, Condition, Expiry, FileError, Metadata, NewChunk, ObjectError, Output, PartKey,
+    StoredPart,
 };
 use crate::{CHUNK, FILE_MAX, NodeState, StorageNode};
 
@@ -37,6 +38,12 @@ pub struct Upload {
     expires: Time,
 }
 
+impl Upload {
+    fn new(name: &str, metadata: Metadata, tag: Option<[u8; 16]>, now: Time) -> Self {
+        Self { name: name.into(), metadata, tag, next: 0, bytes: 0, touched: now, expires: now }
+    }
+}
+
 impl Catalogue {
     pub(super) fn begin(
         &mut self,
@@ -65,17 +72,24 @@ impl Catalogue {
         {
             self.abort(idle)?;
         }
-        let upload = Upload {
-            name: name.into(),
-            metadata: metadata.clone(),
-            tag,
-            next: 0,
-            bytes: 0,
-            touched: self.now,
-            expires: self.now,
-        };
+        let upload = Upload::new(name, metadata.clone(), tag, self.now);
         self.keep(self.index, upload.clone());
         Ok(Answer::Upload(self.index, Box::new(upload)))
+    }
+
+    /// Begins an upload that nobody can resume, and leaves all others alone.
+    pub(super) fn begin_without_eviction(
+        &mut self,
+        name: &str,
+        condition: Condition,
+        size: u64,
+    ) -> Result<(), FileError> {
+        self.allow(name, condition, size)?;
+        if self.uploads.len() >= UPLOADS_MAX {
+            return Err(ObjectError::TooManyUploads.into());
+        }
+        self.keep(self.index, Upload::new(name, Metadata { size, ..Metadata::default() }, None, self.now));
+        Ok(())
     }
 
     /// Lists an upload, whose time begins anew.
@@ -131,31 +145,44 @@ impl Catalogue {
         condition: Condition,
         metadata: &Metadata,
     ) -> Result<Answer, FileError> {
+        let upload = self.check_whole(id, metadata.size)?;
+        self.check_condition(&upload.name, condition)?;
+        let name = self.take_stored(id)?.name;
+        let file = self.new_file(id, metadata, Bytes::new());
+        Ok(self.link(&name, file))
+    }
+
+    /// The upload with this id, if it has just so many bytes, and no gaps.
+    pub(super) fn check_whole(&self, id: u64, size: u64) -> Result<&Upload, FileError> {
         let upload = self.uploads.get(&id).ok_or(FileError::NoUpload)?;
-        if upload.bytes != metadata.size || u64::from(upload.next) != metadata.size.div_ceil(CHUNK as u64) {
+        if upload.bytes != size || u64::from(upload.next) != size.div_ceil(CHUNK as u64) {
             return Err(FileError::Incomplete);
         }
-        self.expect(&upload.name, condition)?;
+        Ok(upload)
+    }
+
+    /// Takes an upload off all lists, if each of its parts has a good copy.
+    pub(super) fn take_stored(&mut self, id: u64) -> Result<Upload, FileError> {
         // A node may have lost a part while the upload was interrupted.
-        if self.lacks_part(id, |node| node.state != NodeState::Out) {
+        if self.lacks_part([id], |node| node.state != NodeState::Out) {
             self.abort(id)?;
             return Err(FileError::NoUpload);
         }
-        if self.lacks_part(id, StorageNode::is_good) {
+        if self.lacks_part([id], StorageNode::is_good) {
             return Err(FileError::TooFewNodes);
         }
-        let name = self.take(id)?.name;
-        Ok(self.link(
-            &name,
-            File { version: self.index, object: id, metadata: metadata.clone(), inline: Bytes::new() },
-        ))
+        self.take(id)
     }
 
-    /// Whether a part has no holder that counts.
-    fn lacks_part(&self, id: u64, counts: fn(&StorageNode) -> bool) -> bool {
+    /// Whether a part of these objects has no holder that counts.
+    pub(super) fn lacks_part(
+        &self,
+        objects: impl IntoIterator<Item = u64>,
+        counts: fn(&StorageNode) -> bool,
+    ) -> bool {
         let is_lost = |holders: &[_]| self.chunks.layout.count(holders, counts) == 0;
         self.chunks.groups().any(|(holders, _)| is_lost(holders))
-            && self.parts(id, 0).any(|part| is_lost(&part.chunk.holders))
+            && objects.into_iter().flat_map(|id| self.parts(id, 0)).any(|part| is_lost(&part.chunk.holders))
     }
 
     pub(super) fn abort(&mut self, id: u64) -> Result<(), FileError> {
@@ -165,7 +192,9 @@ impl Catalogue {
     }
 
     pub(super) fn next_expiry(&self) -> Option<Time> {
-        self.expiring.first().map(|expiry| expiry.at.max(self.freed + FREE_EVERY))
+        self.expiring
+            .first()
+            .map(|expiry| expiry.at.max(self.freed + FREE_EVERY).max(self.held_until.unwrap_or_default()))
     }
 
     /// Frees some parts of deleted files and abandoned uploads.
@@ -177,9 +206,10 @@ impl Catalogue {
         for _ in 0..FREED_MAX {
             let Some(&expiry) = self.expiring.first().filter(|expiry| expiry.at <= self.now) else { return };
             // An upload ends first. That lists it again, as an object whose parts are due now.
-            if self.abort(expiry.object).is_ok() {
+            if self.abort(expiry.object).is_ok() || self.abort_multipart(expiry.object).is_ok() {
                 continue;
             }
+            self.free_segments(expiry.object);
             match self.remove_first_part(expiry.object) {
                 Some(part) => {
                     if let Some(chunk) = self.chunks.remove(part.chunk) {

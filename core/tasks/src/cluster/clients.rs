@@ -55,6 +55,9 @@ impl HubNode {
     pub(super) fn command(&mut self, id: CommandId, command: Command, cx: &mut Cx<'_>) {
         // An operator must reach the log also if it is full or has halted.
         let is_for_log = matches!(command, Command::Log(_)) && self.has_log();
+        if !self.is_hub() && !is_for_log {
+            return cx.reply_now(id, Reply::Refused(Refusal::NotTheHub));
+        }
         if let Some(refusal) = self.unavailable().filter(|_| !is_for_log) {
             return cx.reply_now(id, Reply::Refused(refusal));
         }
@@ -100,6 +103,9 @@ impl HubNode {
         let reason = match command {
             Change { .. } | Query(_) | ReadLocal(_) => {
                 "only the hubs themselves read and write the entries of their log"
+            }
+            Members(change) if self.config.parameters.any_hub => {
+                return self.ask(id, Members(self.lasting(change)), cx);
             }
             Members(_) => "the hubs are the first `replicas` nodes: raise that parameter to add one",
             command => return self.ask(id, command, cx),

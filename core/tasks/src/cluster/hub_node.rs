@@ -19,6 +19,7 @@ use super::machine::{Change, HubLog, ReplicatedHub};
 use super::messages::{AssignedCopy, Job, JobOutcome, Message, Notice, Record, Refusal, Timer};
 use super::modules::Modules;
 use super::parameters::Config;
+use super::worker::Worker;
 use super::{Cluster, Cx, store};
 use crate::hub::{self, CopyId, Event, Hub, Output, TaskId, Watch};
 use crate::trust::{Comparator, Identity};
@@ -61,6 +62,14 @@ pub struct HubNode {
     is_converting: bool,
     /// Why the node does nothing in this life.
     stopped: Option<Refusal>,
+    #[serde(skip)]
+    pub(super) me: NodeId,
+    /// With `any_hub`: the nodes of the cluster, if the driver has named them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) nodes: Option<Arc<[NodeId]>>,
+    /// The worker on the same node, while it computes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) worker: Option<Box<Worker>>,
 }
 
 /// The waiters add nothing to the state: the log's own requests name the same commands.
@@ -110,6 +119,9 @@ impl HubNode {
             modules: Modules::default(),
             is_converting: false,
             stopped: None,
+            me,
+            nodes: None,
+            worker: None,
         }
     }
 
@@ -131,10 +143,6 @@ impl HubNode {
         self.log.group()
     }
 
-    pub(super) fn other_hubs(&self, me: NodeId) -> impl Iterator<Item = NodeId> + use<> {
-        self.config.hubs().filter(move |hub| *hub != me)
-    }
-
     /// Why the hub takes no commands.
     pub(super) fn unavailable(&self) -> Option<Refusal> {
         let is_full = self.log.is_full() && self.log.leader().is_none();
@@ -154,7 +162,7 @@ impl HubNode {
             Input::Command { id, command } => self.command(id, command, cx),
             Input::Timer { timer: Timer::Convert } => self.convert_again(cx),
             _ if self.stopped.is_some() => {}
-            Input::Message { from, message: Message::Log(message), blob } if self.config.is_hub(from) => {
+            Input::Message { from, message: Message::Log(message), blob } if self.config.may_be_hub(from) => {
                 self.step_log(Input::Message { from, message: *message, blob }, cx);
             }
             // A hub whose log has halted neither hears workers nor hands out modules.
@@ -173,6 +181,8 @@ impl HubNode {
                 let stepped = self.log.on_other_record_refused(cx);
                 self.on_log(stepped, cx);
             }
+            // A worker that has stopped leaves its jobs behind.
+            Input::Ran { job, .. } if self.config.has_pairs() && self.computing != Some(job.copy) => {}
             Input::Ran { job, outcome } => {
                 self.computing = None;
                 let outcome = self.read(outcome);
@@ -218,7 +228,7 @@ impl HubNode {
             cx.checkpoint(vec![Record::Converted]);
         }
         let hubs = self.log.members().voters.len();
-        if hubs > self.config.parameters.replicas as usize {
+        if hubs > self.config.parameters.replicas as usize && !self.config.parameters.any_hub {
             // The others would be workers, and keep no majority of the log.
             self.stopped = Some(Refusal::FewerHubs(hubs));
         }
@@ -240,7 +250,7 @@ impl HubNode {
         self.convert(before.machine().clone(), cx);
     }
 
-    fn step_log(&mut self, input: InputOf<HubLog>, cx: &mut Cx<'_>) {
+    pub(super) fn step_log(&mut self, input: InputOf<HubLog>, cx: &mut Cx<'_>) {
         let stepped = self.log.step(input, cx);
         self.on_log(stepped, cx);
     }
@@ -254,7 +264,16 @@ impl HubNode {
     /// Carries out what follows from a step of the log. The leader then lets the hubs join that have no vote yet.
     pub(super) fn on_log(&mut self, stepped: Stepped<ReplicatedHub, CommandId>, cx: &mut Cx<'_>) {
         self.carry_out_step(stepped, cx);
-        if self.log.members().voters.len() != self.config.parameters.replicas as usize && self.log.leads() {
+        if self.config.parameters.any_hub {
+            if self.log.leads()
+                && let Some(change) = self.due_change()
+            {
+                let stepped = self.log.run(|log, cx| log.begin_member_change(change, cx), cx);
+                self.carry_out_step(stepped, cx);
+            }
+        } else if self.log.members().voters.len() != self.config.parameters.replicas as usize
+            && self.log.leads()
+        {
             let hubs: Vec<NodeId> = self.config.hubs().collect();
             let stepped = self.log.run(|log, cx| log.aim_for(&hubs, cx), cx);
             self.carry_out_step(stepped, cx);
@@ -302,7 +321,7 @@ impl HubNode {
         let mut workers: OrderedSet<NodeId> = self.config.worker_nodes().collect();
         let mut gone = Vec::new();
         for (worker, _) in hub.workers() {
-            if self.config.is_hub(node(worker)) {
+            if self.config.is_hub(node(worker)) && !self.config.has_pairs() {
                 // It was a worker before `replicas` was raised.
                 gone.push(Event::WorkerLeft { worker });
                 continue;
@@ -350,7 +369,7 @@ impl HubNode {
         let is_own = |worker: Identity| {
             node(worker) == from && (worker.0 == u64::from(from.0) || self.config.parameters.anonymous)
         };
-        let is_hub = self.config.is_hub(from);
+        let is_hub = self.config.may_be_hub(from);
         match message {
             Message::Want { module } => self.want(from, module, cx),
             Message::Module { module } if is_hub => self.fetched(from, module, blob, cx),

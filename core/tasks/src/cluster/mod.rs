@@ -16,6 +16,9 @@
 //! a client or worker. Lost messages are repeated: a worker repeats results until the hub has `Taken` them, and the hub
 //! repeats assignments and revocations after the next heartbeat.
 //!
+//! With `hubs_compute`, a hub has a worker inside. With `any_hub`, every node is such a pair, and the members of the log decide
+//! which half of it works (`hubs`).
+//!
 //! A worker that the hub gave up finishes its copies before it joins again, because the hub assumes that a
 //! joining worker is idle. It starts no more copies than fit into its cores and memory, because assignments
 //! that the hub considers lost may arrive late. While its disk is full, the hub refuses everything.
@@ -23,6 +26,7 @@
 mod byzantine;
 mod clients;
 mod hub_node;
+mod hubs;
 mod load;
 mod machine;
 mod messages;
@@ -75,7 +79,7 @@ impl Cluster {
     #[must_use]
     pub fn hub(&self) -> Option<&HubNode> {
         match self {
-            Self::Hub(hub_node) => Some(hub_node),
+            Self::Hub(hub_node) if hub_node.is_hub() => Some(hub_node),
             _ => None,
         }
     }
@@ -84,7 +88,7 @@ impl Cluster {
     #[must_use]
     pub fn worker(&self) -> Option<&Worker> {
         match self {
-            Self::Hub(_) => None,
+            Self::Hub(hub_node) => hub_node.worker.as_deref(),
             Self::Worker(worker) => Some(worker),
             Self::Byzantine(byzantine) => Some(byzantine.worker()),
         }
@@ -105,7 +109,9 @@ impl Protocol for Cluster {
 
     fn boot(config: &Arc<Config>, me: NodeId) -> Self {
         match config.saboteur(me) {
-            _ if config.is_hub(me) => Self::Hub(Box::new(HubNode::new(config, me))),
+            _ if config.is_hub(me) || config.parameters.any_hub => {
+                Self::Hub(Box::new(HubNode::new(config, me)))
+            }
             None => Self::Worker(Box::new(Worker::new(config, me))),
             Some(conduct) => Self::Byzantine(Box::new(Byzantine::new(config, me, conduct))),
         }
@@ -113,7 +119,7 @@ impl Protocol for Cluster {
 
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
         match self {
-            Self::Hub(hub_node) => hub_node.step(input, cx),
+            Self::Hub(hub_node) => hub_node.step_with_worker(input, cx),
             Self::Worker(worker) => worker.step(input, cx),
             Self::Byzantine(byzantine) => byzantine.step(input, cx),
         }
@@ -122,9 +128,8 @@ impl Protocol for Cluster {
     fn role(&self) -> &'static str {
         match self {
             Self::Hub(hub_node) if hub_node.log().halted().is_some() => "halted",
-            Self::Hub(hub_node) if hub_node.config.parameters.replicas == 1 || hub_node.log().leads() => {
-                "hub"
-            }
+            Self::Hub(hub_node) if !hub_node.is_hub() => "worker",
+            Self::Hub(hub_node) if !hub_node.is_replicated() || hub_node.log().leads() => "hub",
             Self::Hub(_) => "standby",
             Self::Worker(_) => "worker",
             Self::Byzantine(_) => "saboteur",

@@ -5,7 +5,7 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, BlobId, BlobInput, CommandId, Duration, NodeId, Time};
-use seedbed_core_elections::Voters;
+
 use seedbed_core_log as replication;
 use serde::Serialize;
 
@@ -40,6 +40,12 @@ struct Storing {
     clients: Vec<CommandId>,
     /// The hubs that have it on disk.
     stored: OrderedSet<NodeId>,
+}
+
+impl Modules {
+    pub(super) fn is_wanted(&self, module: BlobId) -> bool {
+        self.wanted.contains_key(&module)
+    }
 }
 
 impl HubNode {
@@ -88,10 +94,10 @@ impl HubNode {
 
     /// A hub has a module on disk. Once a majority has it, the clients learn its ID.
     pub(super) fn is_stored(&mut self, module: BlobId, hub: NodeId, cx: &mut Cx<'_>) {
+        let keepers = self.keepers();
         let Some(storing) = self.modules.storing.get_mut(&module) else { return };
         storing.stored.insert(hub);
-        // Also those count that are to become voters.
-        if Voters::first(self.config.parameters.replicas).is_quorum(|hub| storing.stored.contains(&hub))
+        if keepers.is_quorum(|hub| storing.stored.contains(&hub))
             && let Some(storing) = self.modules.storing.remove(&module)
         {
             for id in storing.clients {
@@ -107,12 +113,12 @@ impl HubNode {
             Some((since, silent)) if cx.now.since(*since) >= SILENCE => {
                 // A majority has every module whose ID a client knows.
                 let lacks = |hub| !silent.contains(&hub);
-                match Voters::first(self.config.parameters.replicas).is_quorum(lacks) {
+                match self.keepers().is_quorum(lacks) {
                     true => self.give(module, None, cx),
                     false => cx.load(module),
                 }
             }
-            Some(_) if !self.config.is_hub(from) => {}
+            Some(_) if from == cx.me || !self.keepers().contains(from) => {}
             _ => cx.load(module),
         }
     }

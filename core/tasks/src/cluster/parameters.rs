@@ -30,6 +30,10 @@ settings! {
         /// Number of hubs: the nodes from 0 on. Each keeps everything, and a majority of them is enough. All other nodes
         /// are workers.
         pub replicas: u32 = 1, in 1..=REPLICAS_MAX;
+        /// If true, the hubs compute tasks, too. Then the cluster needs no other nodes.
+        pub hubs_compute: bool = false;
+        /// If true, all nodes are trusted, and an operator can make any of them a hub while the cluster runs. Every cloud sets it.
+        pub any_hub: bool = false;
         /// How the hubs agree.
         pub log: replication::Parameters = replication::Parameters::default();
         /// Time between two heartbeats of a worker.
@@ -102,6 +106,8 @@ impl Default for Parameters {
             trust: trust::Parameters::default(),
             durable: true,
             replicas: 1,
+            hubs_compute: false,
+            any_hub: false,
             log: replication::Parameters::default(),
             heartbeat: Duration::from_secs(10),
             worker: vec![WorkerSpec::default()],
@@ -116,6 +122,9 @@ impl Parameters {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
         if self.replicas > 1 && !self.durable {
             return Err(("replicas", "must be 1 if the hub is not `durable`".into()));
+        }
+        if self.any_hub && !(self.durable && self.saboteur.is_empty()) {
+            return Err(("any_hub", "needs a `durable` hub, and no `saboteur`".into()));
         }
         if self.heartbeat >= self.hub.silence {
             let silence = self.hub.silence;
@@ -159,10 +168,18 @@ impl Config {
     /// The parameter that is wrong, and the reason.
     pub fn new(parameters: &Parameters, nodes: u32) -> Result<Self, String> {
         let replicas = parameters.replicas;
-        if nodes <= replicas {
+        // With `any_hub`, a cloud may begin with its hubs alone, and get its workers later.
+        let needs_worker = !parameters.hubs_compute && !parameters.any_hub;
+        if nodes < replicas && !needs_worker {
+            return Err(format!("needs at least {replicas} nodes, one for each hub"));
+        }
+        if nodes <= replicas && needs_worker {
             return Err(match replicas {
-                1 => "needs at least 2 nodes: a hub and a worker".into(),
-                _ => format!("needs at least {} nodes: {replicas} hubs and a worker", replicas + 1),
+                1 => "needs at least 2 nodes: a hub and a worker; or set `hubs_compute = true`".into(),
+                _ => format!(
+                    "needs at least {} nodes: {replicas} hubs and a worker; or set `hubs_compute = true`",
+                    replicas + 1
+                ),
             });
         }
         parameters.consistent().map_err(|(key, problem)| format!("`{key}` {problem}"))?;
@@ -205,20 +222,36 @@ impl Config {
         self.worker_nodes().map(|node| self.worker(node))
     }
 
-    /// The hubs.
+    /// The hubs with which the cluster begins.
     pub(super) fn hubs(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.parameters.replicas).map(NodeId)
     }
 
     /// The nodes of the first workers. More can join.
     pub(super) fn worker_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
-        (self.parameters.replicas..self.nodes).map(NodeId)
+        let first = if self.parameters.hubs_compute { 0 } else { self.parameters.replicas };
+        (first..self.nodes).map(NodeId)
     }
 
     /// Whether a node is a hub.
     #[must_use]
     pub const fn is_hub(&self, node: NodeId) -> bool {
         node.0 < self.parameters.replicas
+    }
+
+    /// The nodes that may become hubs, among those with which the cluster begins.
+    pub(super) fn possible_hubs(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..if self.parameters.any_hub { self.nodes } else { self.parameters.replicas }).map(NodeId)
+    }
+
+    /// Whether the messages of a node may be those of a hub.
+    pub(super) const fn may_be_hub(&self, node: NodeId) -> bool {
+        self.is_hub(node) || self.parameters.any_hub
+    }
+
+    /// Whether a node may be both a hub and a worker.
+    pub(super) const fn has_pairs(&self) -> bool {
+        self.parameters.hubs_compute || self.parameters.any_hub
     }
 
     /// The kind of a worker, with the bounds of its random capacity.

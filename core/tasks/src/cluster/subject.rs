@@ -43,11 +43,7 @@ impl Subject for Cluster {
     fn facts(&self) -> Vec<(&'static str, String)> {
         if let Some(hub_node) = self.hub() {
             let hub = hub_node.hub();
-            let log = if hub_node.config.parameters.replicas > 1 {
-                hub_node.log().group_facts()
-            } else {
-                Vec::new()
-            };
+            let log = if hub_node.is_replicated() { hub_node.log().group_facts() } else { Vec::new() };
             let facts = [
                 ("workers", hub.worker_count().to_string()),
                 ("tasks open", hub.open().to_string()),
@@ -134,7 +130,8 @@ impl Subject for Cluster {
 
     fn cores(config: &Config, node: seedbed_contract::NodeId) -> Option<(u32, f64)> {
         let spec = config.worker(node);
-        (!config.is_hub(node)).then(|| (spec.cores_to.unwrap_or(spec.cores), spec.speed))
+        (!config.is_hub(node) || config.parameters.hubs_compute)
+            .then(|| (spec.cores_to.unwrap_or(spec.cores), spec.speed))
     }
 
     fn cost(_: &Config, job: &Job) -> Duration {

@@ -56,6 +56,12 @@ pub struct Worker {
     modules: OrderedMap<BlobId, Vec<AssignedCopy>>,
     /// Modules that are stored on this node.
     has: OrderedSet<BlobId>,
+    /// With `any_hub`: the nodes of the cluster, if the driver has named them.
+    #[serde(skip)]
+    pub(super) nodes: Option<Arc<[NodeId]>>,
+    /// Whether its own node is a hub.
+    #[serde(skip)]
+    pub(super) is_inside_hub: bool,
 }
 
 impl Worker {
@@ -82,6 +88,8 @@ impl Worker {
             fetching: OrderedMap::new(),
             modules: OrderedMap::new(),
             has: OrderedSet::new(),
+            nodes: None,
+            is_inside_hub: false,
         }
     }
 
@@ -114,11 +122,32 @@ impl Worker {
         &self.capacity
     }
 
-    /// Continues under a new identity.
-    pub(super) fn rename(&mut self, cx: &mut Cx<'_>) {
-        for hub in self.config.hubs() {
+    /// Whether the worker has started this copy.
+    pub(super) fn runs(&self, copy: CopyId) -> bool {
+        self.occupied.contains_key(&copy)
+    }
+
+    /// The nodes that may lead the hubs. Without the log, the worker cannot tell which nodes have become hubs.
+    fn hubs(&self) -> impl Iterator<Item = NodeId> {
+        let first = self.config.possible_hubs().filter(|_| self.nodes.is_none());
+        first.chain(self.nodes.iter().flat_map(|nodes| nodes.iter().copied()))
+    }
+
+    /// The hub that the worker asks for modules.
+    const fn source(&self, cx: &Cx<'_>) -> NodeId {
+        if self.is_inside_hub { cx.me } else { self.hub }
+    }
+
+    /// Tells the hubs that this identity computes no more.
+    pub(super) fn leave(&self, cx: &mut Cx<'_>) {
+        for hub in self.hubs() {
             cx.send(hub, Message::Leave { worker: self.me });
         }
+    }
+
+    /// Continues under a new identity.
+    pub(super) fn rename(&mut self, cx: &mut Cx<'_>) {
+        self.leave(cx);
         self.me.0 += 1 << 32;
         cx.notify(Notice::Renamed { worker: self.me });
         for (copy, _) in std::mem::take(&mut self.occupied) {
@@ -146,13 +175,13 @@ impl Worker {
                     self.tell(vec![result], cx);
                 }
             }
-            Input::Message { from, message, blob } if self.config.is_hub(from) => {
+            Input::Message { from, message, blob } if self.config.may_be_hub(from) => {
                 self.hear(from, message, blob, cx);
             }
             Input::Ran { job, outcome } => self.ran(&job, outcome, cx),
             Input::Blob(news) => self.module(news, cx),
             Input::Command { id, .. } => cx.reply_now(id, Reply::Refused(Refusal::NotTheHub)),
-            Input::Link { peer, up: true } if self.config.is_hub(peer) && !self.is_welcome => {
+            Input::Link { peer, up: true } if self.config.may_be_hub(peer) && !self.is_welcome => {
                 self.join_when_idle(cx);
             }
             _ => {}
@@ -178,7 +207,7 @@ impl Worker {
 
     fn join(&self, cx: &mut Cx<'_>) {
         let (worker, begun, capacity) = (self.me, self.begun, self.capacity.clone());
-        for hub in self.config.hubs() {
+        for hub in self.hubs() {
             cx.send_now(hub, Message::Join { worker, begun, capacity: capacity.clone() });
         }
     }
@@ -202,16 +231,16 @@ impl Worker {
         }
         let mut running: Vec<CopyId> = self.running.iter().chain(self.results.keys()).copied().collect();
         running.sort_unstable();
-        for hub in self.config.hubs() {
+        for hub in self.hubs() {
             cx.send_now(hub, Message::Heartbeat { worker: self.me, running: running.clone() });
         }
         // Another hub may lead than the one that got them first.
-        for hub in self.config.hubs() {
+        for hub in self.hubs() {
             let results = self.results.iter().map(|(copy, outcome)| (*copy, outcome.clone()));
             self.send_results(hub, results.collect(), cx);
         }
         for module in self.modules.keys() {
-            cx.send_now(self.hub, Message::Want { module: *module });
+            cx.send_now(self.source(cx), Message::Want { module: *module });
         }
     }
 
@@ -371,7 +400,7 @@ impl Worker {
             BlobInput::Loaded { blob, .. } => self.arrive(blob.id(), cx),
             BlobInput::Stored { id, .. } => self.arrive(id, cx),
             BlobInput::Missing { id, .. } | BlobInput::Damaged { id, .. } => {
-                cx.send_now(self.hub, Message::Want { module: id });
+                cx.send_now(self.source(cx), Message::Want { module: id });
             }
             BlobInput::Refused { id, .. } => self.give_up(id, cx),
         }

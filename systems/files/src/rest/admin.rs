@@ -9,12 +9,14 @@ use seedbed_runtime::http::{Problem, rest};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::crypto::{Envelope, Key};
 use super::names::change;
 use super::{Answered, Api, ask};
+use crate::content::crypto::{Envelope, Key};
 
-/// The envelopes of so many files with the longest names fit into an entry.
+/// The files that one request examines.
 const REWRAPPED_MAX: u32 = 50;
+/// So many envelopes with the longest names and the most metadata fit into an entry.
+const ENVELOPES_OF_AN_ENTRY: usize = 10;
 
 pub(super) async fn quotas(State(api): State<Api>) -> Answered {
     let Answer::Quotas(quotas) = ask(&api, Query::Quotas).await? else {
@@ -82,8 +84,8 @@ pub(super) async fn rekey(State(api): State<Api>, RawQuery(query): RawQuery) -> 
         }
     }
     let changed = envelopes.len();
-    if changed > 0 {
-        ask(&api, Entry::Rewrap(envelopes)).await?;
+    for some in envelopes.chunks(ENVELOPES_OF_AN_ENTRY) {
+        ask(&api, Entry::Rewrap(some.into())).await.map_err(Problem::after_write)?;
     }
     Ok(rest::json(&json!({ "changed": changed, "next": page.next })))
 }

@@ -5,10 +5,10 @@ use seedbed_core_files::{Condition, File};
 use seedbed_runtime::http::Problem;
 use seedbed_runtime::http::conditions::{ATTEMPTS_MAX, Conditions, Simple, Validators, contended};
 
-use super::{Api, download, names};
+use super::{Api, download};
 
 pub(super) fn validators(file: &File) -> Validators {
-    Validators::of_version(file.version).modified_at(names::time(file.metadata.modified))
+    Validators::of_version(file.version).modified_at(crate::content::time(file.metadata.modified))
 }
 
 /// The conditions in the terms of the catalogue, unless they need a look at the file.

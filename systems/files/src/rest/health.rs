@@ -16,6 +16,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{Answered, Api, ask, refusal};
+use crate::content::crypto::Envelope;
+use crate::content::reading::all_segments;
 
 /// The files of one question to the catalogue.
 const PAGE: u32 = 1000;
@@ -204,29 +206,48 @@ async fn examine(
     if !is_decryptable(api, &file) {
         return Ok(Some(DamagedFile { name, damage: Damage::Undecryptable, nodes: Vec::new() }));
     }
-    if !has_unavailable_chunks(census) || file.metadata.size <= INLINE_MAX as u64 {
+    if !has_unavailable_chunks(census) {
         return Ok(None);
     }
-    let (mut nodes, mut examined) = (Vec::new(), 0);
-    while u64::from(examined) < file.metadata.size.div_ceil(CHUNK as u64) {
-        let Answer::Parts(parts) = ask(api, Query::Parts(file.object, examined)).await? else {
-            return Err(Problem::unexpected_reply());
-        };
-        if parts.is_empty() {
-            // Somebody has deleted the file meanwhile.
-            return Ok(None);
-        }
-        examined += parts.len() as u32;
-        for holders in parts.into_iter().map(|part| part.chunk.holders) {
-            if holders.is_empty() {
-                return Ok(Some(DamagedFile { name, damage: Damage::Lost, nodes: Vec::new() }));
+    let mut nodes = Vec::new();
+    for stretch in stretches(api, &file).await? {
+        let mut examined = 0;
+        while u64::from(examined) < stretch.size.div_ceil(CHUNK as u64) {
+            let Answer::Parts(parts) = ask(api, Query::Parts(stretch.object, examined)).await? else {
+                return Err(Problem::unexpected_reply());
+            };
+            if parts.is_empty() {
+                // Somebody has deleted the file meanwhile.
+                return Ok(None);
             }
-            if !holders.iter().any(|node| census.counted.contains(node)) {
-                nodes.extend(holders);
+            examined += parts.len() as u32;
+            for holders in parts.into_iter().map(|part| part.chunk.holders) {
+                if holders.is_empty() {
+                    return Ok(Some(DamagedFile { name, damage: Damage::Lost, nodes: Vec::new() }));
+                }
+                if !holders.iter().any(|node| census.counted.contains(node)) {
+                    nodes.extend(holders);
+                }
             }
+            nodes.sort_unstable();
+            nodes.dedup();
         }
-        nodes.sort_unstable();
-        nodes.dedup();
     }
     Ok((!nodes.is_empty()).then_some(DamagedFile { name, damage: Damage::Unreachable, nodes }))
+}
+
+/// Content whose parts the catalogue lists under one number.
+struct Stretch {
+    object: u64,
+    size: u64,
+}
+
+/// The segments of a multipart object, or else the whole file, unless the catalogue holds its content.
+async fn stretches(api: &Api, file: &File) -> Result<Vec<Stretch>, Problem> {
+    if Envelope::open(api, &file.metadata.envelope)?.checksum.is_some() {
+        let whole = Stretch { object: file.object, size: file.metadata.size };
+        return Ok((whole.size > INLINE_MAX as u64).then_some(whole).into_iter().collect());
+    }
+    let segments = all_segments(api, file.object).await?.into_iter();
+    Ok(segments.map(|placed| Stretch { object: placed.segment.object, size: placed.segment.size }).collect())
 }

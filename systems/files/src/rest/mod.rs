@@ -4,7 +4,6 @@
 
 mod admin;
 mod conditions;
-mod crypto;
 mod download;
 mod health;
 mod names;
@@ -14,25 +13,17 @@ mod upload;
 
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use seedbed_core_files::{Answer, Command, FileError, Files, Reply};
+use seedbed_core_files::{Command, FileError, Files, Reply};
 use seedbed_core_log::{self as replication, GroupStatus};
-use tokio::sync::Semaphore;
 
 pub use self::download::read;
 pub use self::shares::{SHARE_HEADER, SHARE_SECRET};
-use seedbed_runtime::http::{ApiState, Problem, Resources};
+use crate::content::{Api, ask, compute, internal, refusal, unix_seconds};
+use seedbed_runtime::http::{Problem, Resources};
 use seedbed_system_log::voters::{self, Replicated};
 
 /// The header with the BLAKE3 hash of a whole file, in hexadecimal digits.
 pub const CHECKSUM: &str = "x-checksum-blake3";
-/// The most chunks of one request that are on their way.
-const WINDOW: usize = 6;
-/// Each request may have one chunk on its way. All requests of the process share so many further ones.
-static EXTRA_CHUNKS: Semaphore = Semaphore::const_new(8);
-/// Longer content is encrypted and hashed on another thread.
-const SHORT: usize = 128 << 10;
-
-type Api = ApiState<Files>;
 type Answered = Result<Response, Problem>;
 
 /// The REST resources of nodes that store files.
@@ -42,40 +33,8 @@ pub fn resources() -> Resources<Files> {
     Resources { routes: routes::ROUTES, schemas: routes::schemas }
 }
 
-async fn ask(api: &Api, command: impl Into<Command>) -> Result<Answer, Problem> {
-    match api.ask(command.into()).await? {
-        Reply::Answer(answer) => Ok(answer),
-        other => Err(refusal(other)),
-    }
-}
-
-fn refusal(reply: Reply) -> Problem {
-    if let Reply::Refused(error) = reply { problem(error) } else { Problem::unexpected_reply() }
-}
-
-fn internal(error: impl std::fmt::Display) -> Problem {
-    Problem::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
-}
-
-/// Does work on so many bytes where it delays no heartbeat.
-async fn compute<T: Send + 'static>(
-    bytes: usize,
-    work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
-) -> Result<T, Problem> {
-    static THREADS: Semaphore = Semaphore::const_new(3);
-    if bytes <= SHORT {
-        return work();
-    }
-    let _thread = THREADS.acquire().await;
-    tokio::task::spawn_blocking(work).await.map_err(internal)?
-}
-
 fn header<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     Some(headers.get(name)?.to_str().unwrap_or_default())
-}
-
-fn unix_seconds() -> u64 {
-    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
 }
 
 /// How the REST resources answer with an error of the store.
@@ -89,7 +48,7 @@ pub fn problem(error: FileError) -> Problem {
         }
         FileError::Absent | FileError::Version(_) => StatusCode::PRECONDITION_FAILED,
         FileError::ShareEnded | FileError::NoViews | FileError::ViewEnded => StatusCode::GONE,
-        FileError::Incomplete | FileError::TooManyShares => StatusCode::CONFLICT,
+        FileError::Incomplete | FileError::TooManyShares | FileError::Object(_) => StatusCode::CONFLICT,
         FileError::Quota(..) | FileError::CatalogueFull | FileError::Full => StatusCode::INSUFFICIENT_STORAGE,
         FileError::TooFewNodes | FileError::Unreadable | FileError::Stale | FileError::Foreign => {
             StatusCode::SERVICE_UNAVAILABLE

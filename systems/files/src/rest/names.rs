@@ -1,7 +1,5 @@
 //! Listing, deleting and renaming files.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -13,19 +11,16 @@ use seedbed_runtime::http::{Caller, Problem, rest};
 use serde_json::{Value, json};
 
 use super::conditions::write_if;
-use super::crypto::Envelope;
 use super::{Answered, Api, ask};
-
-/// The end of the year 9999.
-const LAST_SECOND: u64 = 253_402_300_799;
-
-pub(super) fn time(seconds: u64) -> SystemTime {
-    UNIX_EPOCH + Duration::from_secs(seconds.min(LAST_SECOND))
-}
+use crate::content::crypto::Envelope;
+use crate::content::time;
 
 pub(super) fn described(api: &Api, name: &str, version: u64, metadata: &Metadata) -> Value {
     let modified = humantime::format_rfc3339_seconds(time(metadata.modified)).to_string();
-    let checksum = Envelope::open(api, &metadata.envelope).ok().map(|envelope| envelope.checksum.to_string());
+    let checksum = Envelope::open(api, &metadata.envelope)
+        .ok()
+        .and_then(|envelope| envelope.checksum)
+        .map(|hash| hash.to_string());
     json!({ "name": name, "size": metadata.size, "version": version, "modified": modified, "blake3": checksum })
 }
 

@@ -11,8 +11,8 @@ use seedbed_runtime::http::{Caller, Problem, rest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::crypto::random;
 use super::{Answered, Api, CHECKSUM, ask, download, header, names, unix_seconds};
+use crate::content::crypto::random;
 
 /// The header with the secret of a share.
 pub const SHARE_HEADER: &str = "x-share-secret";
@@ -32,7 +32,7 @@ fn described((id, share, left): &Found) -> Value {
         "with": if let Viewer::User((_, name)) = &share.viewer { Some(name) } else { None },
         "views": share.views,
         "views_left": left,
-        "until": humantime::format_rfc3339_seconds(names::time(share.until)).to_string(),
+        "until": humantime::format_rfc3339_seconds(crate::content::time(share.until)).to_string(),
     })
 }
 
@@ -182,5 +182,10 @@ async fn view(api: Api, found: Option<Found>, method: &Method, headers: &HeaderM
         left = rest;
     }
     response.headers_mut().insert("x-views-left", left.into());
+    let until = humantime::format_rfc3339_seconds(crate::content::time(share.until)).to_string();
+    let owner = share.owner.as_ref().map(|(_, name)| ("x-share-owner", name.as_str()));
+    for (name, value) in [("x-share-until", until.as_str())].into_iter().chain(owner) {
+        response.headers_mut().insert(name, value.parse().map_err(super::internal)?);
+    }
     Ok(response)
 }

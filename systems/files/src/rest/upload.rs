@@ -20,11 +20,11 @@ use seedbed_core_files::{
 use seedbed_runtime::http::conditions::{Conditions, tag};
 use seedbed_runtime::http::{Caller, Problem, rest};
 use serde_json::json;
-use tokio::task::JoinSet;
 
 use super::conditions::{self, write_if};
-use super::crypto::{Envelope, Key};
-use super::{Answered, Api, CHECKSUM, EXTRA_CHUNKS, WINDOW, ask, compute, header, internal, unix_seconds};
+use super::{Answered, Api, CHECKSUM, ask, compute, header, internal, unix_seconds};
+use crate::content::crypto::{Envelope, Key};
+use crate::content::writing::{Appender, Unfinished};
 
 /// The time for each chunk of a body.
 const PATIENCE: Duration = Duration::from_secs(100);
@@ -77,17 +77,6 @@ struct NewFile {
     media_type: String,
     expected: Option<blake3::Hash>,
     key: Key,
-}
-
-/// Aborts an upload that nobody can resume, also if its client leaves.
-struct Unfinished(Option<(Api, u64)>);
-
-impl Drop for Unfinished {
-    fn drop(&mut self) {
-        if let Some((api, id)) = self.0.take() {
-            tokio::spawn(async move { ask(&api, Entry::Abort(id)).await });
-        }
-    }
 }
 
 pub(super) async fn put(
@@ -175,7 +164,8 @@ impl NewFile {
                 "the content has another checksum, {checksum}: the file is unchanged"
             )));
         }
-        let envelope = Envelope { key: self.key, checksum }.seal(&self.api)?;
+        let envelope =
+            Envelope { key: self.key, checksum: Some(checksum), attributes: Bytes::new() }.seal(&self.api)?;
         Ok(Metadata { size, modified: unix_seconds(), media_type: self.media_type.clone(), envelope })
     }
 
@@ -196,9 +186,9 @@ impl NewFile {
         let (mut first, is_last) = chunks.next().await?;
         if !is_last {
             let (id, _) = self.begin(chunks.length.unwrap_or_default(), None).await?;
-            let mut unfinished = Unfinished(Some((self.api.clone(), id)));
+            let unfinished = Unfinished::new(&self.api, id);
             let size = self.append(id, (0, None), (first, false), chunks).await?;
-            return self.finish(id, size).await.inspect(|_| unfinished.0 = None);
+            return self.finish(id, size).await.inspect(|_| unfinished.keep());
         }
         // Encryption uses up the content, so it is copied if another attempt may follow.
         let is_only_attempt = conditions::simple(&self.conditions).is_some();
@@ -245,8 +235,8 @@ impl NewFile {
             ));
         }
         let Metadata { size, media_type, envelope, .. } = upload.metadata;
-        let Envelope { key, checksum } = Envelope::open(&self.api, &envelope)?;
-        (self.key, self.expected, self.media_type) = (key, Some(checksum), media_type);
+        let Envelope { key, checksum, .. } = Envelope::open(&self.api, &envelope)?;
+        (self.key, self.expected, self.media_type) = (key, checksum, media_type);
         let first = chunks.next().await?;
         let end = self.append(id, (offset, Some(size)), first, chunks).await?;
         if end < size {
@@ -256,7 +246,7 @@ impl NewFile {
         }
         // With wrong content, it could never end.
         self.finish(id, size).await.inspect_err(|problem| {
-            drop(Unfinished((problem.status == StatusCode::BAD_REQUEST).then(|| (self.api.clone(), id))))
+            drop((problem.status == StatusCode::BAD_REQUEST).then(|| Unfinished::new(&self.api, id)))
         })
     }
 
@@ -268,35 +258,23 @@ impl NewFile {
         (mut chunk, mut is_last): (Vec<u8>, bool),
         chunks: &mut Chunks,
     ) -> Result<u64, Problem> {
-        let mut writes: JoinSet<Result<(), Problem>> = JoinSet::new();
+        let mut appender = Appender::new(&self.api);
         loop {
             if size.is_some_and(|size| chunk.len() as u64 != (size - offset).min(CHUNK as u64)) {
                 return Err(Problem::bad_request(format!(
                     "the body must end with the file, or at a multiple of {CHUNK} bytes"
                 )));
             }
-            let mut extra = EXTRA_CHUNKS.try_acquire().ok();
-            while (extra.is_none() || writes.len() >= WINDOW)
-                && let Some(done) = writes.join_next().await
-            {
-                done.map_err(internal)??;
-                extra = extra.or_else(|| EXTRA_CHUNKS.try_acquire().ok());
-            }
             self.caller.confirmed().await?;
-            let (api, key, length) = (self.api.clone(), self.key, chunk.len());
-            writes.spawn(async move {
-                let _extra = extra;
-                ask(&api, compute(length, move || part(key, id, offset, chunk)).await?).await.map(drop)
-            });
+            let (key, length) = (self.key, chunk.len());
+            appender.push(length, move || part(key, id, offset, chunk)).await?;
             offset += length as u64;
             if is_last {
                 break;
             }
             (chunk, is_last) = chunks.next().await?;
         }
-        while let Some(done) = writes.join_next().await {
-            done.map_err(internal)??;
-        }
+        appender.finish().await?;
         Ok(offset)
     }
 

@@ -218,6 +218,9 @@ impl List {
     }
 }
 
+/// The time between two attempts of a watch that no node answers.
+const RECONNECT: std::time::Duration = std::time::Duration::from_millis(500);
+
 impl Watch {
     fn execute(&self) -> Done {
         let mut nodes = Nodes::new(&self.endpoints)?;
@@ -225,9 +228,21 @@ impl Watch {
             Some(after) => after,
             None => nodes.version(&self.prefix)?,
         };
+        // An address that never answers is a mistake, and no outage.
+        let (mut has_begun, mut is_cut_off) = (false, false);
         loop {
             let path = format!("/api/v1/kv-changes?prefix={}&after={after}", escaped(&self.prefix));
-            let mut stream = nodes.ask(|client| client.stream(&path))?;
+            let mut stream = match nodes.ask(|client| client.stream(&path)) {
+                Err(error) if has_begun && matches!(error.status, None | Some(500..)) => {
+                    if !std::mem::replace(&mut is_cut_off, true) {
+                        eprintln!("waiting for the cluster, to go on after version {after}: {error}");
+                    }
+                    std::thread::sleep(RECONNECT);
+                    continue;
+                }
+                stream => stream?,
+            };
+            (has_begun, is_cut_off) = (true, false);
             // The stream may break. Another node goes on after the last version.
             while let Ok(Some(Message { data, event, id })) = sse::next(&mut stream) {
                 let Ok(change) = serde_json::from_str::<Value>(&data) else { continue };

@@ -16,7 +16,7 @@ use crate::store::StoreError;
 /// nothing.
 pub struct Handle<P: Protocol> {
     life: LifeHandle,
-    ask: mpsc::Sender<CommandRequest<P>>,
+    ask: mpsc::Sender<Ask<P>>,
     limit: Duration,
     pub(crate) config: Arc<P::Config>,
 }
@@ -73,6 +73,12 @@ pub(super) enum Control {
     Speak(u16),
     FillDisk(bool),
     Stop,
+}
+
+/// What the clients of a node want of it.
+pub(super) enum Ask<P: Protocol> {
+    Command(CommandRequest<P>),
+    Inspection(Box<dyn FnOnce(&P) + Send>),
 }
 
 /// A command, and where its reply goes.
@@ -166,7 +172,7 @@ impl ExitReason {
 impl<P: Protocol> Handle<P> {
     pub(super) fn new(
         life: LifeHandle,
-        ask: mpsc::Sender<CommandRequest<P>>,
+        ask: mpsc::Sender<Ask<P>>,
         limit: Duration,
         config: Arc<P::Config>,
     ) -> Self {
@@ -202,6 +208,15 @@ impl<P: Protocol> Handle<P> {
         })
     }
 
+    /// Looks at the state of the node between two steps. The node waits meanwhile, so the look must be short. Returns none if
+    /// the life is over.
+    pub async fn inspect<T: Send + 'static>(&self, look: impl FnOnce(&P) -> T + Send + 'static) -> Option<T> {
+        let (reply, answer) = oneshot::channel();
+        let inspection = Box::new(move |state: &P| drop(reply.send(look(state))));
+        self.ask.send(Ask::Inspection(inspection)).await.ok()?;
+        answer.await.ok()
+    }
+
     /// This time, or the knob `command` if that is shorter.
     pub(crate) fn bounded(&self, limit: Duration) -> Duration {
         limit.min(self.limit)
@@ -211,7 +226,10 @@ impl<P: Protocol> Handle<P> {
     pub(crate) async fn deliver(&self, limit: Duration, command: P::Command) -> Result<P::Reply, Unanswered> {
         let (reply, answer) = oneshot::channel();
         let answered = async {
-            self.ask.send(CommandRequest { command, reply }).await.map_err(|_| Unanswered::Undelivered)?;
+            self.ask
+                .send(Ask::Command(CommandRequest { command, reply }))
+                .await
+                .map_err(|_| Unanswered::Undelivered)?;
             answer.await.unwrap_or(Err(CommandError::Ended)).map_err(Unanswered::Delivered)
         };
         let late = Unanswered::Delivered(CommandError::TimedOut);

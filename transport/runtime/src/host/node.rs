@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::disk::{Change, Disk, Report, Write};
 use super::gate::Gate;
-use super::handle::{CommandError, CommandRequest, Control, ExitReason};
+use super::handle::{Ask, CommandError, CommandRequest, Control, ExitReason};
 use super::jobs::{JobEvent, Jobs};
 use super::lazy::{LazyRecord, LazyRecords};
 use super::stopwatch::Stopwatch;
@@ -78,10 +78,10 @@ pub(super) struct Node<P: Protocol> {
 /// Where commands and wishes come in.
 pub(super) struct Inbox<P: Protocol> {
     pub(super) controls: mpsc::UnboundedReceiver<Control>,
-    pub(super) asks: mpsc::Receiver<CommandRequest<P>>,
+    pub(super) asks: mpsc::Receiver<Ask<P>>,
     /// Kept, so that the channels do not close when all handles are gone.
     pub(super) _control: mpsc::UnboundedSender<Control>,
-    pub(super) _ask: mpsc::Sender<CommandRequest<P>>,
+    pub(super) _ask: mpsc::Sender<Ask<P>>,
 }
 
 /// Tells the one who looks on when the life is over, whatever ends it.
@@ -106,7 +106,7 @@ impl<P: Protocol> Drop for Watcher<P> {
 /// What a node can turn to next.
 enum Event<P: Protocol> {
     Control(Control),
-    Ask(CommandRequest<P>),
+    Ask(Ask<P>),
     Incoming(Option<Incoming>),
     Report(Report),
     Job(JobEvent<P>),
@@ -281,7 +281,11 @@ impl<P: Protocol> Node<P> {
         Ok(())
     }
 
-    fn ask(&mut self, CommandRequest { command, reply }: CommandRequest<P>) {
+    fn ask(&mut self, ask: Ask<P>) {
+        let CommandRequest { command, reply } = match ask {
+            Ask::Command(request) => request,
+            Ask::Inspection(look) => return look(&self.state),
+        };
         if reply.is_closed() {
             return;
         }

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
+use axum::Router;
 use axum::http::StatusCode;
 use bytes::Bytes;
 use serde_json::Value;
 
 use super::app_state::AppState;
-use super::credentials::Credentials;
+use super::audit::AuditRecord;
 use super::error::NodeError;
 use super::figure::Figure;
 use super::history::History;
@@ -31,11 +32,28 @@ pub(super) struct App {
     connections: Connections,
     requests: Requests,
     history: History,
-    credentials: Credentials,
+    /// What the server has while it runs. It refers to this value, so its end must remove it.
+    running: Mutex<Running>,
     /// The OpenAPI document, once the routes are known.
     description: OnceLock<Value>,
     /// The script of the page.
     script: Bytes,
+}
+
+type Recorder = Arc<dyn Fn(AuditRecord) + Send + Sync>;
+
+#[derive(Default)]
+struct Running {
+    router: Option<Router>,
+    record: Option<Recorder>,
+    /// See [`Inside::close_for`](super::Inside::close_for).
+    closed_until: Option<Instant>,
+}
+
+impl std::fmt::Debug for Running {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Running").finish_non_exhaustive()
+    }
 }
 
 impl App {
@@ -55,7 +73,7 @@ impl App {
             connections: Connections::default(),
             requests: Requests::default(),
             history: History::default(),
-            credentials: Credentials::default(),
+            running: Mutex::default(),
             description: OnceLock::new(),
             script,
         }
@@ -83,8 +101,40 @@ impl App {
         self.state.access()
     }
 
-    pub(super) fn credentials(&self) -> &Credentials {
-        &self.credentials
+    fn running(&self) -> MutexGuard<'_, Running> {
+        self.running.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn begin(&self, router: Router, record: Option<Recorder>) {
+        *self.running() = Running { router: Some(router), record, closed_until: None };
+    }
+
+    pub(super) fn end(&self) {
+        let ended = std::mem::take(&mut *self.running());
+        drop(ended);
+    }
+
+    pub(super) fn router(&self) -> Option<Router> {
+        self.running().router.clone()
+    }
+
+    pub(super) fn has_audit_log(&self) -> bool {
+        self.running().record.is_some()
+    }
+
+    pub(super) fn record(&self, record: AuditRecord) {
+        let recorder = self.running().record.clone();
+        if let Some(recorder) = recorder {
+            recorder(record);
+        }
+    }
+
+    pub(super) fn close_until(&self, until: Instant) {
+        self.running().closed_until = Some(until);
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.running().closed_until.is_some_and(|until| Instant::now() < until)
     }
 
     pub(super) fn history(&self) -> &History {

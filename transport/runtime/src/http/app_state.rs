@@ -10,11 +10,12 @@ use axum::response::sse::{self, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
-use seedbed_contract::users::Grant;
+use seedbed_contract::users::{Credential, Grant};
 use serde::de::DeserializeOwned;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::caller::Caller;
+use super::credentials::Credentials;
 use super::problem::Problem;
 use super::rest::excerpt;
 use super::route::{Operation, Scope};
@@ -28,6 +29,7 @@ pub struct AppState(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     node: OnceLock<Arc<dyn super::Node>>,
+    credentials: Credentials,
     limits: HttpLimits,
     /// All operations, service by service.
     operations: OnceLock<Vec<(Arc<str>, &'static Operation)>>,
@@ -57,11 +59,24 @@ impl AppState {
         self.0.node.get()?.service(seedbed_contract::users::SERVICE)
     }
 
+    /// The valid user key with this id.
+    pub(super) async fn find_key(&self, id: u64) -> Result<Arc<Credential>, Problem> {
+        let access = self
+            .access()
+            .ok_or_else(|| Problem::new(StatusCode::UNAUTHORIZED, "this cluster has no users"))?;
+        self.0.credentials.check(access, id, None).await
+    }
+
+    pub(super) fn credentials(&self) -> &Credentials {
+        &self.0.credentials
+    }
+
     pub(super) fn new(limits: HttpLimits, stop: StopSignal) -> Self {
         let streams = Arc::new(Semaphore::new(limits.streams_max));
         let bodies = Arc::new(Semaphore::new(kib(limits.bodies_max) as usize));
         Self(Arc::new(Shared {
             node: OnceLock::new(),
+            credentials: Credentials::default(),
             limits,
             operations: OnceLock::new(),
             stop,
@@ -84,6 +99,7 @@ impl AppState {
         let mut own = all.clone().filter(|(service, _)| **service == grant.service).peekable();
         if own.peek().is_none() {
             let mut known: Vec<&str> = all.map(|(service, _)| &**service).collect();
+            known.sort_unstable();
             known.dedup();
             return Err(Problem::bad_request(format!(
                 "there is no service `{name}`: expected {}",

@@ -41,6 +41,12 @@ impl Caller {
         self.0.as_ref().map(|admitted| &admitted.credential.user)
     }
 
+    /// The id of the user's key.
+    #[must_use]
+    pub fn key_id(&self) -> Option<u64> {
+        self.0.as_ref().map(|admitted| admitted.credential.key.id)
+    }
+
     /// The same caller with the grants of this moment. A client decides how long its body takes, so a handler asks this
     /// between the body and the write. [`ApiState::body`](super::ApiState::body) does so, for the grant of the operation.
     ///

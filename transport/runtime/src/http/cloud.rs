@@ -52,6 +52,9 @@ impl Node for Cloud {
             ..self.any().status()
         };
         (all.disk.recovered, all.disk.written, all.disk.checkpoints) = (0, 0, 0);
+        // A member without a key has left for good.
+        let members = self.keys.members().members;
+        all.links.retain(|link| members.get(&link.peer).is_none_or(|member| !member.keys.is_empty()));
         for (name, service) in &self.services {
             let Status { protocol, up, unready, role, facts, steps, disk, .. } = service.status();
             let role = match up {

@@ -9,6 +9,7 @@ use seedbed_contract::users::{Credential, User};
 
 use super::node::Node;
 use super::problem::Problem;
+use super::settings::Token;
 use super::users::{Answer, Query, ask};
 
 /// How long a confirmed key counts without another question. So long, a removed key may still work.
@@ -26,21 +27,79 @@ pub fn token_of(credential: &Credential) -> String {
     format!("{USER_SECRET}{:016x}-{}", credential.key.id, blake3::Hash::from(credential.secret))
 }
 
+/// A user key or an API token, as clients of S3 take it.
+pub struct S3Credentials {
+    /// The access key id.
+    pub id: String,
+    /// The secret access key.
+    pub secret: String,
+}
+
+/// Without the secret.
+impl std::fmt::Debug for S3Credentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("S3Credentials").field("id", &self.id).finish_non_exhaustive()
+    }
+}
+
+impl S3Credentials {
+    /// The id of a user key is this, and 16 hexadecimal digits.
+    const USER_ID: &str = "SBUK";
+    /// The id of the API token.
+    pub const TOKEN_ID: &str = "SBADMINISTRATORTOKEN";
+
+    /// Those of a user key.
+    #[must_use]
+    pub fn of_key(id: u64, secret: [u8; 32]) -> Self {
+        Self { id: format!("{}{id:016X}", Self::USER_ID), secret: blake3::Hash::from(secret).to_string() }
+    }
+
+    /// Those of an API token.
+    #[must_use]
+    pub fn of_token(token: &Token) -> Self {
+        Self { id: Self::TOKEN_ID.into(), secret: token.derived("seedbed s3 secret 1").to_string() }
+    }
+
+    /// The id of the user key that an access key id stands for.
+    #[must_use]
+    pub fn key_id(access_key_id: &str) -> Option<u64> {
+        u64::from_str_radix(access_key_id.strip_prefix(Self::USER_ID)?, 16).ok()
+    }
+
+    /// Two lines for a shell, which AWS's tools and restic read.
+    #[must_use]
+    pub fn as_variables(&self) -> String {
+        format!("export AWS_ACCESS_KEY_ID={}\nexport AWS_SECRET_ACCESS_KEY={}\n", self.id, self.secret)
+    }
+}
+
+/// The credentials for S3 that the text of a user key or an API token stands for.
+#[must_use]
+pub fn s3_credentials(text: &str) -> Option<S3Credentials> {
+    match ShownKey::parse(text.trim().as_bytes()) {
+        Some(key) => Some(S3Credentials::of_key(key.id, key.secret.into())),
+        None => Token::new(text).map(|token| S3Credentials::of_token(&token)),
+    }
+}
+
 /// The id and the secret that a request shows. A `Hash` compares in constant time.
 #[derive(Clone, Copy)]
-pub(super) struct ShownKey(u64, blake3::Hash);
+pub(super) struct ShownKey {
+    pub(super) id: u64,
+    pub(super) secret: blake3::Hash,
+}
 
 /// Without the secret.
 impl std::fmt::Debug for ShownKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("ShownKey").field(&self.0).finish_non_exhaustive()
+        f.debug_struct("ShownKey").field("id", &self.id).finish_non_exhaustive()
     }
 }
 
 impl ShownKey {
     pub(super) fn parse(token: &[u8]) -> Option<Self> {
         let (id, secret) = std::str::from_utf8(token).ok()?.strip_prefix(USER_SECRET)?.split_once('-')?;
-        Some(Self(u64::from_str_radix(id, 16).ok()?, secret.parse().ok()?))
+        Some(Self { id: u64::from_str_radix(id, 16).ok()?, secret: secret.parse().ok()? })
     }
 }
 
@@ -62,11 +121,12 @@ fn now() -> Duration {
 }
 
 impl Credentials {
-    /// The credential of a valid key.
+    /// The credential of a valid key, whose secret must be the shown one if there is one.
     pub(super) async fn check(
         &self,
         access: &dyn Node,
-        ShownKey(id, secret): ShownKey,
+        id: u64,
+        shown: Option<blake3::Hash>,
     ) -> Result<Arc<Credential>, Problem> {
         let asked = now();
         let found = match self.fresh(id, asked) {
@@ -75,7 +135,7 @@ impl Credentials {
         };
         let refused = |detail| Problem::new(StatusCode::UNAUTHORIZED, detail);
         let credential = found
-            .filter(|found| secret == found.secret)
+            .filter(|found| shown.is_none_or(|secret| secret == found.secret))
             .ok_or_else(|| refused("the key is wrong, or was removed"))?;
         let is_past = |end| SystemTime::UNIX_EPOCH.elapsed().is_ok_and(|now| now.as_secs() >= end);
         if credential.key.expires.is_some_and(is_past) {

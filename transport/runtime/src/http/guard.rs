@@ -15,13 +15,15 @@ use seedbed_contract::users::Level;
 
 use super::app::App;
 use super::caller::{self, CLUSTER, Caller};
-use super::cors;
 use super::credentials::{FRESH, ShownKey};
+use super::crowd::Connection;
+use super::inside::{CLOUD_ROUTES, FromMember};
 use super::keys::Keys;
 use super::linger::Unread;
 use super::problem::Problem;
 use super::rest;
 use super::route::{Access, Operation};
+use super::{audit, cors};
 
 /// Stands before an operation, or before the answer that there is none.
 #[derive(Clone, Debug)]
@@ -74,11 +76,31 @@ impl Guard {
     /// Runs the handler if the caller may.
     async fn pass(&self, request: Request, next: Next) -> Result<Response, Problem> {
         let Some(operation) = self.operation else { return Ok(next.run(request).await) };
-        if let Some(key) = may_pass(&self.app, operation.access, request.headers())? {
-            return Box::pin(self.pass_user(operation, key, request, next)).await;
+        let shown = match request.extensions().get::<FromMember>() {
+            Some(_) => Shown::Token,
+            None => may_pass(&self.app, operation.access, request.headers())?,
+        };
+        match shown {
+            Shown::UserKey(key) => return Box::pin(self.pass_user(operation, key, request, next)).await,
+            Shown::Token => Connection::vouch_for(request.extensions()),
+            Shown::Nothing => {}
         }
-        may_change(&self.app, operation)?;
-        Ok(next.run(request).await)
+        may_change(&self.app, operation, &request)?;
+        // The open routes of services check a secret themselves, such as that of a download link.
+        let is_link = operation.access == Access::Anyone && *self.service != *CLUSTER;
+        let connection = request.extensions().get::<Connection>().filter(|_| is_link).cloned();
+        let response = self.run(operation, request, next).await;
+        if let Some(connection) = connection.filter(|_| response.status().is_success()) {
+            connection.vouch();
+        }
+        Ok(response)
+    }
+
+    async fn run(&self, operation: &Operation, request: Request, next: Next) -> Response {
+        if audit::is_audited(&self.service, operation) && self.app.has_audit_log() {
+            return Box::pin(audit::run(Arc::clone(&self.app), operation, request, next)).await;
+        }
+        next.run(request).await
     }
 
     async fn pass_user(
@@ -98,9 +120,10 @@ impl Guard {
         let name = caller::named(operation, &mut request).await;
         let claim = Arc::new(Claim { guard: self.clone(), key, level: operation.level, name });
         let caller = claim.check().await?;
-        may_change(&self.app, operation)?;
+        Connection::vouch_for(request.extensions());
+        may_change(&self.app, operation, &request)?;
         request.extensions_mut().insert(caller);
-        let response = next.run(request).await;
+        let response = self.run(operation, request, next).await;
         if response.headers().get(header::CONTENT_TYPE).is_none_or(|kind| kind != "text/event-stream") {
             return Ok(response);
         }
@@ -136,7 +159,8 @@ impl Claim {
         let access = app
             .access()
             .ok_or_else(|| Problem::new(StatusCode::UNAUTHORIZED, "this cluster has no users"))?;
-        let caller = Caller::of(app.credentials().check(access, self.key).await?, Arc::clone(self));
+        let credential = app.state().credentials().check(access, self.key.id, Some(self.key.secret)).await?;
+        let caller = Caller::of(credential, Arc::clone(self));
         if let Some(name) = &self.name {
             caller.require(self.level, name)?;
         }
@@ -151,7 +175,7 @@ const HEADERS: [(HeaderName, &str); 4] = [
     (HeaderName::from_static("cross-origin-resource-policy"), "same-origin"),
 ];
 
-fn is_for_us(app: &App, request: &Request) -> Result<(), Problem> {
+pub(super) fn is_for_us(app: &App, request: &Request) -> Result<(), Problem> {
     let mut hosts = request.headers().get_all(header::HOST).iter();
     let hosts = (hosts.next(), hosts.next());
     // RFC 9112, section 3.2: HTTP/1.0 has no such header, and load balancers use it for their health checks.
@@ -183,21 +207,29 @@ fn is_for_us(app: &App, request: &Request) -> Result<(), Problem> {
     Err(Problem::new(StatusCode::MISDIRECTED_REQUEST, detail))
 }
 
-/// Lets a request pass that needs no token, or shows it. Returns the key of a user, which is still to be checked.
-fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Option<ShownKey>, Problem> {
+/// What a request has shown.
+enum Shown {
+    /// Nothing valid, and it needs nothing.
+    Nothing,
+    Token,
+    /// The key is still to be checked.
+    UserKey(ShownKey),
+}
+
+/// Lets a request pass that needs no token, or shows it, or shows the key of a user.
+fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Shown, Problem> {
     let is_free = match access {
         Access::Anyone => true,
         Access::Reader => app.is_private(),
         Access::Writer => false,
     };
-    if is_free {
-        return Ok(None);
-    }
+
     let mut all = headers.get_all(header::AUTHORIZATION).iter();
     let shown = all.next().filter(|_| all.next().is_none()).and_then(|shown| bearer(shown.as_bytes()));
     let (status, detail) = match (&app.settings().token, shown.and_then(ShownKey::parse)) {
-        (Some(token), _) if shown.is_some_and(|shown| token.is(shown)) => return Ok(None),
-        (_, Some(key)) => return Ok(Some(key)),
+        (Some(token), _) if shown.is_some_and(|shown| token.is(shown)) => return Ok(Shown::Token),
+        _ if is_free => return Ok(Shown::Nothing),
+        (_, Some(key)) => return Ok(Shown::UserKey(key)),
         _ if app.access().is_some() => (
             StatusCode::UNAUTHORIZED,
             "expected the header `Authorization: Bearer TOKEN` with the key of a user or the API token",
@@ -215,9 +247,13 @@ fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Option<Sho
 }
 
 /// Refuses changes that no other node would take. The keys of the node can still change.
-fn may_change(app: &App, operation: &Operation) -> Result<(), Problem> {
+fn may_change(app: &App, operation: &Operation, request: &Request) -> Result<(), Problem> {
     let is_change = operation.access == Access::Writer && !operation.path.starts_with("/api/v1/keys/");
     let refusal = if is_change { app.node().keys().and_then(Keys::refusal) } else { None };
+    let is_of_client =
+        request.extensions().get::<FromMember>().is_none() && !operation.path.starts_with(CLOUD_ROUTES);
+    let is_closed = is_change && is_of_client && app.is_closed();
+    let refusal = refusal.or(is_closed.then_some("this node is being retired: ask another one"));
     refusal.map_or(Ok(()), |refusal| Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, refusal)))
 }
 

@@ -11,17 +11,20 @@
 
 mod app;
 mod app_state;
+mod audit;
 mod caller;
 mod cloud;
 pub mod conditions;
 mod cors;
 mod credentials;
+mod crowd;
 mod error;
 pub mod events;
 mod figure;
 mod guard;
 mod history;
 mod hosted_node;
+mod inside;
 mod keys;
 mod lanes;
 mod linger;
@@ -48,13 +51,16 @@ mod write_timeout;
 pub use axum;
 
 pub use app_state::{AppState, Payload};
+pub use audit::AuditRecord;
 pub use caller::{CLUSTER, Caller};
 pub use cloud::Cloud;
-pub use credentials::{USER_SECRET, token_of};
+pub use credentials::{S3Credentials, USER_SECRET, s3_credentials, token_of};
+pub use crowd::Connection;
 pub use error::NodeError;
 pub use figure::{Figure, FigureKind};
 pub use futures_util::future::BoxFuture;
 pub use hosted_node::{About, HostedNode, TypedApi, typed_api};
+pub use inside::{CLOUD_ROUTES, Extension, ExtraRoute, FromMember, Inside};
 pub use keys::{
     Keys, MemberList, MemberStatus, OVERLAP, RevokeRequest, RevokeResponse, RotateRequest, RotateResponse,
 };

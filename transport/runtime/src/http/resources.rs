@@ -117,6 +117,14 @@ impl<P: Subject> ApiState<P> {
         super::credentials::find_user(access, text).await
     }
 
+    /// The valid user key with this id, for a link that was made with it.
+    ///
+    /// # Errors
+    /// 401 if the key is unknown or has expired, and 503 if nobody can tell.
+    pub async fn find_key(&self, id: u64) -> Result<Arc<seedbed_contract::users::Credential>, Problem> {
+        self.0.app.find_key(id).await
+    }
+
     /// Asks something of the node, and waits for the reply: one that promises something comes when the disk has it.
     ///
     /// # Errors

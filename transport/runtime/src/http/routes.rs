@@ -14,6 +14,7 @@ use super::caller::CLUSTER;
 use super::error::NodeError;
 use super::figure::Figure;
 use super::guard;
+use super::inside::ExtraRoute;
 use super::keys::{RevokeRequest, RotateRequest};
 use super::metrics;
 use super::node::{Faults, Node};
@@ -197,7 +198,7 @@ const EVENTS: &[Parameter] = &[
 ];
 
 /// All routes, guarded: those of every node, and those of its protocol.
-pub(super) fn router(app: &Arc<App>) -> Router {
+pub(super) fn router(app: &Arc<App>, extra: Vec<ExtraRoute>) -> Router {
     let bind = |route: &'static Route<Arc<App>>| {
         (CLUSTER.into(), &route.operation, (route.handler)().with_state(Arc::clone(app)))
     };
@@ -209,6 +210,7 @@ pub(super) fn router(app: &Arc<App>) -> Router {
         all.extend(routes.into_iter().map(|(operation, handler)| (name.as_str().into(), operation, handler)));
         all_schemas.extend(schemas);
     }
+    all.extend(extra.into_iter().map(|route| (route.service.into(), route.operation, route.handler)));
     app.state().set_operations(
         all.iter().map(|(service, operation, _)| (Arc::clone(service), *operation)).collect(),
     );

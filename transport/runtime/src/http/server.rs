@@ -10,7 +10,9 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
+use hyper::body::Incoming;
 use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use seedbed_contract::users;
@@ -20,6 +22,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::app::App;
+use super::crowd::{Connection, Crowd};
+use super::inside::{Extension, Inside};
 use super::node::Node;
 use super::problem::{PROBLEM_JSON, Problem};
 use super::routes;
@@ -30,6 +34,11 @@ use super::write_timeout::WriteTimeout;
 /// The buffer of a connection grows to this size while a long body arrives.
 const READ_MAX: usize = 256 << 10;
 
+/// The header fields of a request to a further port. S3 has one for each item of metadata.
+const HEADERS_BESIDE_MAX: usize = 256;
+
+type Extend<'a> = dyn FnMut(&Inside) -> Option<Extension> + Send + 'a;
+
 /// A running HTTP server. Dropping it stops it without waiting for the requests under way;
 /// [`close`](Self::close) waits.
 #[derive(Debug)]
@@ -37,6 +46,8 @@ pub struct HttpServer {
     address: SocketAddr,
     stop: watch::Sender<bool>,
     task: JoinHandle<()>,
+    /// None for a server beside the API.
+    inside: Option<Inside>,
 }
 
 /// Why an HTTP server cannot start.
@@ -78,28 +89,61 @@ impl HttpServer {
         node: Arc<dyn Node>,
         views: &[&str],
     ) -> Result<Self, HttpServerError> {
+        Self::start_extended(settings, node, views, &mut |_| None).await
+    }
+
+    /// The same, with what `extend` adds to the API.
+    ///
+    /// # Errors
+    /// The same as for [`start`](Self::start).
+    pub async fn start_extended(
+        settings: Settings,
+        node: Arc<dyn Node>,
+        views: &[&str],
+        extend: &mut Extend<'_>,
+    ) -> Result<Self, HttpServerError> {
         let address = settings.listen;
         if !address.ip().is_loopback() && settings.token.is_none() && node.service(users::SERVICE).is_none() {
             return Err(HttpServerError::NeedsToken { address });
         }
-        let failed = |error| HttpServerError::Listen { address, error };
-        let listener = TcpListener::bind(address).await.map_err(failed)?;
-        let address = listener.local_addr().map_err(failed)?;
-        Ok(Self::spawn(listener, address, settings, node, views))
+        Ok(Self::spawn(Bound::at(address).await?, settings, node, views, extend))
     }
 
     /// Not `async`, so that this crate compiles the server, and not each one that starts it.
     fn spawn(
-        listener: TcpListener,
-        address: SocketAddr,
+        bound: Bound,
         settings: Settings,
         node: Arc<dyn Node>,
         views: &[&str],
+        extend: &mut Extend<'_>,
     ) -> Self {
+        let Bound { listener, address } = bound;
         let (stop, signal) = StopSignal::new();
         let app = Arc::new(App::new(settings, address, node, signal.clone(), super::page::script(views)));
-        let task = tokio::spawn(serve(listener, routes::router(&app), app, signal));
-        Self { address, stop, task }
+        let inside = Inside(Arc::clone(&app));
+        let (extra, record) = extend(&inside).map(|extension| (extension.routes, extension.record)).unzip();
+        let router = routes::router(&app, extra.unwrap_or_default());
+        app.begin(router.clone(), record);
+        let port = Port { headers_max: app.limits().headers_max, app, router, keep_alive: true };
+        Self { address, stop, task: tokio::spawn(serve(listener, port, signal)), inside: Some(inside) }
+    }
+
+    /// See [`Inside::listen_beside`].
+    pub(super) async fn beside(
+        app: &Arc<App>,
+        address: SocketAddr,
+        router: Router,
+    ) -> Result<Self, HttpServerError> {
+        let Bound { listener, address } = Bound::at(address).await?;
+        let (stop, signal) = StopSignal::new();
+        let port = Port { app: Arc::clone(app), router, keep_alive: true, headers_max: HEADERS_BESIDE_MAX };
+        Ok(Self { address, stop, task: tokio::spawn(serve(listener, port, signal)), inside: None })
+    }
+
+    /// The handle for the rest of its node; none for a server [beside](Inside::listen_beside) the API.
+    #[must_use]
+    pub const fn inside(&self) -> Option<&Inside> {
+        self.inside.as_ref()
     }
 
     /// Where it listens.
@@ -119,13 +163,45 @@ impl HttpServer {
 impl Drop for HttpServer {
     fn drop(&mut self) {
         self.task.abort();
+        if let Some(Inside(app)) = &self.inside {
+            app.end();
+        }
     }
 }
 
-async fn serve(listener: TcpListener, router: Router, app: Arc<App>, mut stop: StopSignal) {
-    let room = Arc::new(Semaphore::new(app.limits().connections_max));
+/// A socket that listens, and its address.
+struct Bound {
+    listener: TcpListener,
+    address: SocketAddr,
+}
+
+impl Bound {
+    async fn at(address: SocketAddr) -> Result<Self, HttpServerError> {
+        let failed = |error| HttpServerError::Listen { address, error };
+        let listener = TcpListener::bind(address).await.map_err(failed)?;
+        Ok(Self { address: listener.local_addr().map_err(failed)?, listener })
+    }
+}
+
+/// How the connections of a port are answered.
+#[derive(Clone)]
+struct Port {
+    app: Arc<App>,
+    router: Router,
+    /// Otherwise, a connection ends after its first request.
+    keep_alive: bool,
+    headers_max: usize,
+}
+
+async fn serve(listener: TcpListener, port: Port, mut stop: StopSignal) {
+    let app = &port.app;
+    let mut crowd = Crowd::default();
     let spare = Arc::new(Semaphore::new(SPARE_CONNECTIONS));
-    let probes = router.clone().layer(middleware::from_fn(probes_only));
+    let probes = Port {
+        router: port.router.clone().layer(middleware::from_fn(probes_only)),
+        keep_alive: false,
+        ..port.clone()
+    };
     let mut connections = JoinSet::new();
     loop {
         let accepted = tokio::select! {
@@ -139,23 +215,25 @@ async fn serve(listener: TcpListener, router: Router, app: Arc<App>, mut stop: S
             tokio::time::sleep(PAUSE).await;
             continue;
         };
-        let place = Arc::clone(&room).try_acquire_owned().map(|place| (place, &router, true));
-        let place =
-            place.or_else(|_| Arc::clone(&spare).try_acquire_owned().map(|place| (place, &probes, false)));
-        let Ok((place, router, keep_alive)) = place else {
+        let connection = Connection::default();
+        if crowd.make_room(app.limits().connections_max) {
+            let task = connections.spawn(converse(stream, connection.clone(), port.clone(), stop.clone()));
+            crowd.add(connection, task);
+        } else if let Ok(place) = Arc::clone(&spare).try_acquire_owned() {
+            let conversation = converse(stream, connection, probes.clone(), stop.clone());
+            connections.spawn(async move {
+                conversation.await;
+                drop(place);
+            });
+        } else {
             app.connections().refused();
             // A client of TLS would conclude from a plain answer that the port speaks none.
             if app.settings().certificate.is_none() {
                 turn_away(&stream);
             }
             continue;
-        };
-        let connection = converse(stream, Arc::clone(&app), (router.clone(), keep_alive), stop.clone());
+        }
         app.connections().opened();
-        connections.spawn(async move {
-            connection.await;
-            drop(place);
-        });
     }
     drop(listener);
     let ended = async { while connections.join_next().await.is_some() {} };
@@ -180,22 +258,22 @@ fn crowded() -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections: close some, or try again later")
 }
 
-/// Answers the requests of a connection. If it is not kept alive, it ends after the first.
-async fn converse(
-    stream: TcpStream,
-    app: Arc<App>,
-    (router, keep_alive): (Router, bool),
-    mut stop: StopSignal,
-) {
+/// Answers the requests of a connection.
+async fn converse(stream: TcpStream, connection: Connection, port: Port, mut stop: StopSignal) {
+    let Port { app, router, keep_alive, headers_max } = port;
     // Answers are small and someone waits for them.
     let _ = stream.set_nodelay(true);
-    let HttpLimits { head_max, headers_max, head, write, .. } = *app.limits();
+    let HttpLimits { head_max, head, write, .. } = *app.limits();
     let secured = tokio::select! {
         secured = tokio::time::timeout(head, secure(stream, &app, router)) => secured,
         () = stop.given() => return,
     };
     let Ok(Ok((stream, router))) = secured else { return };
-    let service = TowerToHyperService::new(router);
+    let router = TowerToHyperService::new(router);
+    let service = service_fn(move |mut request: Request<Incoming>| {
+        request.extensions_mut().insert(connection.clone());
+        router.call(request)
+    });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .keep_alive(keep_alive)

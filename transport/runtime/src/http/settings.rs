@@ -64,6 +64,11 @@ impl Token {
         is_fit.then(|| Self(blake3::hash(text.as_bytes())))
     }
 
+    /// A secret for another purpose, which tells nothing of the token.
+    pub(super) fn derived(&self, purpose: &str) -> blake3::Hash {
+        blake3::derive_key(purpose, self.0.as_bytes()).into()
+    }
+
     /// Whether this is the token: hashes are compared, in constant time, so nothing is learnt from how long
     /// it takes.
     pub fn is(&self, shown: &[u8]) -> bool {
@@ -88,7 +93,7 @@ pub struct HttpLimits {
     pub head_max: usize,
     /// Greatest number of header fields of a request.
     pub headers_max: usize,
-    /// Greatest number of concurrent connections. The server refuses further ones.
+    /// Greatest number of concurrent connections. A further one replaces one that has shown no key, or else is refused.
     pub connections_max: usize,
     /// Greatest number of concurrent event streams. The server refuses further ones.
     pub streams_max: usize,

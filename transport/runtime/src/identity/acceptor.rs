@@ -12,7 +12,8 @@ use tokio_rustls::server::TlsStream;
 
 use super::membership_exchange::{Caller, MembershipExchange};
 use super::{
-    ALPN_JOIN, ALPN_PEER, ALPN_ROSTER, PublicKey, Roster, SecretKey, Trust, peer_key, server_config, serving,
+    ALPN_API, ALPN_JOIN, ALPN_PEER, ALPN_ROSTER, PublicKey, Roster, SecretKey, Trust, peer_key,
+    server_config, serving,
 };
 
 /// Accepts connections of members, and, with another TLS configuration, of machines that want to join. Clones
@@ -97,7 +98,7 @@ impl PeerAcceptor {
         let node = self.roster.node_of(&key).ok_or_else(lost)?;
         match spoken {
             Some(ALPN_PEER) => Ok(AcceptedConnection::Peer(node, key, stream)),
-            Some(ALPN_ROSTER) => Ok(AcceptedConnection::MembershipExchange(MembershipExchange {
+            Some(ALPN_ROSTER | ALPN_API) => Ok(AcceptedConnection::MembershipExchange(MembershipExchange {
                 who: Caller::Member(node, key),
                 stream,
             })),

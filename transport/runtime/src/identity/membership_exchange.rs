@@ -4,7 +4,7 @@
 //! What a node learns, it tells every other member, until each has heard it: so all come to know the same,
 //! those too that were away. Statements are signed, and count whoever passes them on. That keys are revoked
 //! is no statement, because it must hold when the key of whoever said it is long gone: it is believed if a
-//! member that votes says so here.
+//! member that votes says so here, or any member of a cloud.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -22,8 +22,8 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::server::TlsStream;
 
 use super::{
-    ALPN_ROSTER, JoinError, Member, PublicKey, RosterService, SecretKey, SignedStatement, StatementError,
-    Trust, dialling, nobody, peer_key,
+    ALPN_API, ALPN_ROSTER, JoinError, Member, PublicKey, RosterService, SecretKey, SignedStatement,
+    StatementError, Trust, dialling, nobody, peer_key,
 };
 
 /// A connection about membership that waits for its answer: see [`RosterService::run`].
@@ -92,6 +92,18 @@ impl<IO> MembershipExchange<IO> {
     #[must_use]
     pub fn who(&self) -> Caller {
         self.who
+    }
+
+    /// Whether a member wants to speak HTTP on this connection: see [`RosterService::connect_to_api`].
+    #[must_use]
+    pub fn is_for_api(&self) -> bool {
+        self.stream.get_ref().1.alpn_protocol() == Some(ALPN_API)
+    }
+
+    /// The connection itself.
+    #[must_use]
+    pub fn into_stream(self) -> TlsStream<IO> {
+        self.stream
     }
 }
 
@@ -171,6 +183,25 @@ impl RosterService {
         }
     }
 
+    /// Connects with the HTTP API of another member of a cloud, at its port for peers. The node key stands for the API token.
+    ///
+    /// # Errors
+    /// If the member cannot be reached, or is of a version without this.
+    pub async fn connect_to_api(
+        &self,
+        node: NodeId,
+    ) -> io::Result<tokio_rustls::client::TlsStream<TcpStream>> {
+        let member = self.roster().member(node).ok_or_else(|| io::Error::other("it is not a member"))?;
+        let config = dialling(&self.key(), Trust::Member(self.roster().clone(), node), ALPN_API);
+        let connector = TlsConnector::from(config.map_err(io::Error::other)?);
+        let connect = async {
+            let stream = TcpStream::connect(&member.address).await?;
+            stream.set_nodelay(true)?;
+            connector.connect(nobody(), stream).await
+        };
+        timeout(PATIENCE, connect).await?
+    }
+
     /// Tells one member, and hears it: with the key that is to come if the member takes no other.
     async fn tell(&self, node: NodeId) -> io::Result<usize> {
         let key = self.key();
@@ -179,8 +210,7 @@ impl RosterService {
         if let (true, Some(next)) = (told.is_err(), self.next_key()) {
             told = self.tell_with(&next, node).await;
         }
-        let votes = self.roster().member(node).is_some_and(|member| member.votes);
-        if is_revoked && told.is_err() && votes {
+        if is_revoked && told.is_err() && self.may_revoke(node) {
             let service = self.clone();
             // If the disk fails, the key is revoked for this life.
             let _ = tokio::task::spawn_blocking(move || service.revoke(&[key.public()])).await;
@@ -221,10 +251,13 @@ impl RosterService {
     async fn hear(&self, from: &PublicKey, told: MembershipUpdate) -> Result<usize, StatementError> {
         let MembershipUpdate { mut statements, mut revoked, configuration } = told;
         let from = self.roster().node_of(from).and_then(|node| self.roster().member(node));
+        if !from.as_ref().is_some_and(|member| self.may_revoke(member.node)) {
+            revoked.clear();
+        }
         match from.filter(|member| member.votes) {
             Some(_) if configuration.members.is_empty() => {}
             Some(voter) => self.note_configuration(voter.node, configuration),
-            None => revoked.clear(),
+            None => {}
         }
         self.forget_known(&mut statements, &mut revoked);
         if statements.is_empty() && revoked.is_empty() {

@@ -10,6 +10,7 @@ use std::fmt;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
@@ -44,6 +45,8 @@ struct Inner {
     closed: watch::Sender<BTreeSet<NodeId>>,
     /// The configurations of the members that vote, as far as they have told them.
     configurations: watch::Sender<BTreeMap<NodeId, Configuration>>,
+    /// See [`RosterService::trust_every_member`].
+    trusts_all: AtomicBool,
 }
 
 /// A node, as its configuration has it.
@@ -106,8 +109,18 @@ impl RosterService {
         let (told, closed) = (watch::Sender::default(), watch::Sender::default());
         let configurations = watch::Sender::default();
         let next = RwLock::default();
-        let service =
-            Self(Arc::new(Inner { this, key, next, roster, ledger, places, told, closed, configurations }));
+        let service = Self(Arc::new(Inner {
+            this,
+            key,
+            next,
+            roster,
+            ledger,
+            places,
+            told,
+            closed,
+            configurations,
+            trusts_all: AtomicBool::new(false),
+        }));
         let mut ledger = service.ledger();
         // What rested on a member that the configuration no longer has is dropped.
         let _ = service.act(&mut ledger.kept, kept.statements);
@@ -115,6 +128,19 @@ impl RosterService {
         // Comes last: what a key said before it was revoked holds, above all that another one replaces it.
         revoked.iter().for_each(|key| service.roster().revoke(key));
         Ok(service)
+    }
+
+    /// Takes revocations from every member, as a cloud does. Each of its members holds all secrets, and its voters change while
+    /// it runs.
+    pub fn trust_every_member(&self) {
+        self.0.trusts_all.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether the other members take revocations from this one.
+    #[must_use]
+    pub fn may_revoke(&self, node: NodeId) -> bool {
+        let trusts_all = self.0.trusts_all.load(Ordering::Relaxed);
+        self.roster().member(node).is_some_and(|member| member.votes || trusts_all)
     }
 
     /// Whom this node knows.

@@ -28,6 +28,8 @@ pub const ALPN_PEER: &[u8] = b"seedbed/1";
 pub const ALPN_ROSTER: &[u8] = b"seedbed-roster/1";
 /// What those speak who want to become peers.
 pub const ALPN_JOIN: &[u8] = b"seedbed-join/1";
+/// A member of a cloud sends a request to the HTTP API of another one.
+pub const ALPN_API: &[u8] = b"seedbed-api/1";
 
 /// The bytes of a TLS record. With the largest size, rustls copies each record of a long frame to an address that is five
 /// bytes past its source, modulo the page size. On AMD processors, such a copy takes several times as long.
@@ -75,7 +77,7 @@ impl Trust {
 /// # Errors
 /// If the TLS library refuses the key; it has no reason to.
 pub fn server_config(key: &SecretKey, roster: &Roster) -> Result<Arc<ServerConfig>, Error> {
-    serving(key, Trust::Members(roster.clone()), &[ALPN_PEER, ALPN_ROSTER])
+    serving(key, Trust::Members(roster.clone()), &[ALPN_PEER, ALPN_ROSTER, ALPN_API])
 }
 
 /// For connections to a member: the key must be one of its own. What the roster says counts when the connection is

@@ -143,6 +143,17 @@ impl Peers {
         if protocol == 0 { Some(hello.version) } else { service.map(|service| service.newest) }
     }
 
+    /// The latest version of a protocol of which a peer has said that all members read it.
+    #[must_use]
+    pub fn agreed_elsewhere(&self, protocol: u16) -> Option<u16> {
+        let agreed = |peer: &Arc<Peer>| {
+            let hello = peer.hello.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+            let service = hello.services.iter().find(|service| service.protocol == protocol);
+            if protocol == 0 { Some(hello.oldest) } else { service.map(|service| service.oldest) }
+        };
+        self.lock().values().filter_map(agreed).max()
+    }
+
     pub(super) fn find(&self, node: NodeId) -> Option<Arc<Peer>> {
         self.lock().get(&node).cloned()
     }

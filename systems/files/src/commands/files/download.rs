@@ -20,8 +20,10 @@ use super::transfer::{Extent, Outcome, Transfer};
 use super::{checksum, last_part};
 
 pub(super) fn get(remote: &mut Remote, name: &str, path: Option<&Path>) -> Done {
-    let files = remote.find(name)?;
-    let (single, prefix) = (files.first().filter(|file| file.name == name), folder(name));
+    let mut files = remote.find(name)?;
+    files.retain(|file| !file.is_folder_marker());
+    let (single, prefix) =
+        (files.first().filter(|file| file.name == name && !name.ends_with('/')), folder(name));
     let target;
     // What the files are called below the root. A name from the store is never a part of the root.
     let (root, own) = match (path, single) {
@@ -43,7 +45,7 @@ pub(super) fn get(remote: &mut Remote, name: &str, path: Option<&Path>) -> Done 
         .and_then(|()| File::open(root.join(".")))
         .with_context(|| format!("cannot use the folder {}", root.display()))?;
     let extent = if single.is_some() { Extent::File } else { Extent::Folder };
-    let mut transfer = Transfer::new(extent, files.iter().map(|file| file.size))?;
+    let transfer = Transfer::new(extent, files.iter().map(|file| file.size))?;
     for file in &files {
         let below = file.name.strip_prefix(&prefix).map_or(own.to_owned(), |rest| folder(own) + rest);
         transfer.file(remote, &file.name, file.size, |remote, report| {
@@ -106,19 +108,20 @@ fn save(
         folder = open(&folder, part, OFlags::DIRECTORY)
             .with_context(|| format!("cannot open {} as a folder, without following links", plain(part)))?;
     }
-    let expected: blake3::Hash = file
-        .blake3
-        .as_ref()
-        .and_then(|hash| hash.parse().ok())
-        .context("it was written under another cluster key")?;
+    let expected: Option<blake3::Hash> = file.blake3.as_ref().and_then(|hash| hash.parse().ok());
     check_replaceable(&folder, own)?;
-    if let Ok(old) = open(&folder, own, OFlags::RDONLY)
+    if let Some(expected) = expected
+        && let Ok(old) = open(&folder, own, OFlags::RDONLY)
         && old.metadata()?.len() == file.size
         && checksum(&old)? == expected.to_string()
     {
         return Ok(Outcome::Unchanged);
     }
-    let partial = format!(".{expected}.partial");
+    // Without a checksum, the name, the version and the time stand for the content.
+    let content = expected.unwrap_or_else(|| {
+        blake3::hash(format!("{} {} {}", file.version, file.modified, file.name).as_bytes())
+    });
+    let partial = format!(".{content}.partial");
     let mut out = open(&folder, &partial, OFlags::RDWR | OFlags::CREATE | OFlags::APPEND)?;
     out.try_lock().context("another process downloads it")?;
     if let Ok(old) = open(&folder, own, OFlags::RDONLY) {
@@ -132,7 +135,11 @@ fn save(
         return Err(error);
     }
     out.rewind()?;
-    if checksum(&out)? != expected.to_string() {
+    let is_right = match expected {
+        Some(expected) => checksum(&out)? == expected.to_string(),
+        None => out.metadata()?.len() == file.size,
+    };
+    if !is_right {
         unlinkat(&folder, &partial, AtFlags::empty())?;
         bail!("the download has a wrong checksum, and was removed: try again");
     }

@@ -7,15 +7,16 @@ mod share;
 mod transfer;
 mod upload;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::bail;
+use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use seedbed_real::commands::client::Method;
 use seedbed_runtime::http::rest::escaped;
+use seedbed_runtime::http::s3_credentials;
 
-use self::remote::{Remote, folder};
+use self::remote::{Remote, StoredFile, folder};
 pub(crate) use self::share::{Share, Shares};
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::client::{Endpoints, plain};
@@ -51,7 +52,7 @@ enum Verb {
     Put {
         #[command(flatten)]
         endpoints: Endpoints,
-        /// The file or folder on this machine.
+        /// The file or folder on this machine, or `-` for standard input.
         path: PathBuf,
         /// Its name in the store, or a folder with a slash at its end. Default: its own name.
         name: Option<String>,
@@ -88,6 +89,9 @@ enum Verb {
         /// Delete all files of the folder with this name.
         #[arg(long, short)]
         recursive: bool,
+        /// Do not ask before deleting all files of the store.
+        #[arg(long, short)]
+        yes: bool,
     },
     /// Rename a file, or all files of a folder one after another.
     Mv {
@@ -117,6 +121,12 @@ enum Verb {
         #[arg(long)]
         down: bool,
     },
+    /// Print a user key or the API token as the two variables that clients of S3 read.
+    S3Key {
+        /// The file with the key or the token.
+        #[arg(long, value_name = "FILE", env = "SEEDBED_TOKEN_FILE", hide_env_values = true)]
+        token_file: PathBuf,
+    },
     #[command(flatten)]
     Admin(admin::Verb),
 }
@@ -128,6 +138,13 @@ impl Files {
 
     fn run(&self) -> Done {
         match &self.verb {
+            Verb::Put { endpoints, path, name, expect } if path.as_os_str() == "-" => {
+                let name = name
+                    .as_deref()
+                    .filter(|name| !names_folder(name))
+                    .context("standard input needs a name in the store")?;
+                return upload::put_input(&mut Remote::new(endpoints)?, name, *expect);
+            }
             Verb::Put { endpoints, path, name, expect } => {
                 let own = path.file_name().unwrap_or_default();
                 let given = name.as_deref().unwrap_or_default();
@@ -138,7 +155,7 @@ impl Files {
                     );
                 }
                 let name = target(given, &own.to_string_lossy());
-                return upload::put(&mut Remote::new(endpoints)?, path, &name, *expect, &[]);
+                return upload::put(endpoints, path, &name, *expect, &[]);
             }
             Verb::Get { endpoints, name, path } => {
                 return download::get(&mut Remote::new(endpoints)?, name, path.as_deref());
@@ -147,22 +164,16 @@ impl Files {
                 return download::get(&mut Remote::new(endpoints)?, &folder(name), Some(path));
             }
             Verb::Sync { endpoints, path, name, .. } => {
-                let mut remote = Remote::new(endpoints)?;
-                let stored = remote.list(&folder(name), false)?.files;
-                return upload::put(&mut remote, path, name, None, &stored);
+                let stored = Remote::new(endpoints)?.list(&folder(name), false)?.files;
+                return upload::put(endpoints, path, name, None, &stored);
             }
             Verb::Ls { endpoints, name, recursive } => {
                 list(&mut Remote::new(endpoints)?, name.as_deref().unwrap_or_default(), *recursive)?
             }
-            Verb::Rm { endpoints, name, recursive } => {
-                let mut remote = Remote::new(endpoints)?;
-                for file in remote.find(name)? {
-                    if file.name != *name && !recursive {
-                        bail!("{} is a folder: add --recursive to delete all its files", plain(name));
-                    }
-                    remote.0.change(Method::DELETE, &remote::path("files", &file.name), &[], &[])?;
-                }
+            Verb::Rm { endpoints, name, recursive, yes } => {
+                remove(&mut Remote::new(endpoints)?, name, *recursive, *yes)?
             }
+            Verb::S3Key { token_file } => print_s3_key(token_file)?,
             Verb::Mv { endpoints, name, to } => {
                 rename(&mut Remote::new(endpoints)?, name, &target(to, last_part(name)))?
             }
@@ -190,8 +201,40 @@ fn names_folder(given: &str) -> bool {
     given.is_empty() || given.ends_with('/')
 }
 
+fn print_s3_key(file: &Path) -> anyhow::Result<()> {
+    let text = std::fs::read_to_string(file)
+        .with_context(|| format!("cannot read the token file {}", file.display()))?;
+    let credentials = s3_credentials(&text)
+        .with_context(|| format!("{} has no user key and no API token", file.display()))?;
+    print(&credentials.as_variables())
+}
+
+fn remove(remote: &mut Remote, name: &str, is_recursive: bool, is_confirmed: bool) -> anyhow::Result<()> {
+    let files = remote.find(name)?;
+    if !is_recursive && files.iter().any(|file| file.name != name) {
+        bail!("{} is a folder: add --recursive to delete all its files", plain(name));
+    }
+    if folder(name).is_empty() && !files.is_empty() && !is_confirmed {
+        eprint!("Delete all {} files of the store? Type yes: ", files.len());
+        let mut answer = String::new();
+        std::io::stdin().read_line(&mut answer)?;
+        if !["yes", "y"].contains(&answer.trim().to_lowercase().as_str()) {
+            bail!("nothing is deleted; --yes deletes all files without a question");
+        }
+    }
+    files.iter().try_for_each(|file| {
+        remote.0.change(Method::DELETE, &remote::path("files", &file.name), &[], &[]).map(drop)
+    })?;
+    Ok(())
+}
+
 fn rename(remote: &mut Remote, name: &str, to: &str) -> anyhow::Result<()> {
-    let sources: Vec<String> = remote.find(name)?.into_iter().map(|file| file.name).collect();
+    let (markers, files): (Vec<_>, Vec<_>) =
+        remote.find(name)?.into_iter().partition(StoredFile::is_folder_marker);
+    for marker in markers {
+        eprintln!("skipped {}: only S3 can write the marker of a folder", plain(&marker.name));
+    }
+    let sources: Vec<String> = files.into_iter().map(|file| file.name).collect();
     let targets = sources
         .iter()
         .map(|source| source.strip_prefix(&folder(name)).map_or(to.into(), |rest| folder(to) + rest));

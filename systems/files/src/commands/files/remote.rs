@@ -17,7 +17,15 @@ pub(super) struct StoredFile {
     pub(super) size: u64,
     pub(super) version: u64,
     pub(super) modified: String,
+    /// None for a multipart object of S3, and if the node lacks the file's cluster key.
     pub(super) blake3: Option<String>,
+}
+
+impl StoredFile {
+    /// Whether it is an empty object such as `photos/`, with which clients of S3 make a folder.
+    pub(super) fn is_folder_marker(&self) -> bool {
+        self.size == 0 && self.name.ends_with('/')
+    }
 }
 
 #[derive(Default, Deserialize)]
@@ -67,7 +75,7 @@ impl Remote {
     /// The file of this name, or else all files of this folder.
     pub(super) fn find(&mut self, name: &str) -> anyhow::Result<Vec<StoredFile>> {
         match self.stat(name) {
-            Ok(Some(file)) => return Ok(vec![file]),
+            Ok(Some(file)) if !name.ends_with('/') => return Ok(vec![file]),
             // A grant for `team/` does not cover the name `team`.
             Err(error) if status_of(&error) != Some(403) => return Err(error),
             _ => {}

@@ -3,6 +3,9 @@
 //! The transfer of a folder goes on past a file that fails, as `cp -r` and `rsync` do. It ends early only if the store
 //! itself stops answering, because then every further file would fail, too.
 
+use std::cell::Cell;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use anyhow::{Error, Result};
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 use seedbed_real::commands::client::{ClientError, status_of};
@@ -26,14 +29,17 @@ pub(super) enum Outcome {
     Unchanged,
 }
 
-/// A transfer under way.
+/// A transfer under way. Several threads may work on it.
 pub(super) struct Transfer {
     extent: Extent,
     bar: ProgressBar,
+    tally: Mutex<Tally>,
+}
+
+#[derive(Default)]
+struct Tally {
     /// The files that are still to come.
     remaining: usize,
-    /// The bytes of all earlier files, whatever became of them.
-    position: u64,
     transferred: usize,
     transferred_bytes: u64,
     unchanged: usize,
@@ -44,36 +50,35 @@ impl Transfer {
     /// Begins to transfer files of these sizes, with a bar on a terminal.
     pub(super) fn new(extent: Extent, sizes: impl ExactSizeIterator<Item = u64>) -> Result<Self> {
         let style = ProgressStyle::with_template("{wide_bar} {bytes} of {total_bytes}, {eta} left")?;
-        Ok(Self {
-            extent,
-            remaining: sizes.len(),
-            bar: ProgressBar::new(sizes.sum()).with_style(style),
-            position: 0,
-            transferred: 0,
-            transferred_bytes: 0,
-            unchanged: 0,
-            failed: 0,
-        })
+        let tally = Mutex::new(Tally { remaining: sizes.len(), ..Tally::default() });
+        Ok(Self { extent, bar: ProgressBar::new(sizes.sum()).with_style(style), tally })
+    }
+
+    fn tally(&self) -> MutexGuard<'_, Tally> {
+        self.tally.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Transfers the file with this name in the store. `work` reports how many of its bytes are done. An error ends the
     /// command.
     pub(super) fn file(
-        &mut self,
+        &self,
         remote: &mut Remote,
         name: &str,
         size: u64,
         work: impl FnOnce(&mut Remote, &dyn Fn(u64)) -> Result<Outcome>,
     ) -> Result<()> {
-        let outcome = work(remote, &|done| self.bar.set_position(self.position + done));
-        self.position += size;
-        self.remaining -= 1;
+        self.tally().remaining -= 1;
+        let shown = Cell::new(0);
+        let report = |done: u64| self.bar.inc(done.saturating_sub(shown.replace(done.max(shown.get()))));
+        let outcome = work(remote, &report);
+        report(size);
         match outcome {
             Ok(Outcome::Transferred) => {
-                self.transferred += 1;
-                self.transferred_bytes += size;
+                let mut tally = self.tally();
+                tally.transferred += 1;
+                tally.transferred_bytes += size;
             }
-            Ok(Outcome::Unchanged) => self.unchanged += 1,
+            Ok(Outcome::Unchanged) => self.tally().unchanged += 1,
             Err(error) if self.extent == Extent::File => return Err(error),
             Err(error) => {
                 self.fail(&error);
@@ -82,9 +87,10 @@ impl Transfer {
                     && let Err(cause) = remote.stat(name)
                     && may_be_of_the_store(&cause)
                 {
-                    return Err(
-                        cause.context(format!("the transfer ends, with {} files untried", self.remaining))
-                    );
+                    return Err(cause.context(format!(
+                        "the transfer ends, with {} files untried",
+                        self.tally().remaining
+                    )));
                 }
             }
         }
@@ -92,18 +98,21 @@ impl Transfer {
     }
 
     /// Names something that cannot be transferred.
-    pub(super) fn fail(&mut self, error: &Error) {
-        self.failed += 1;
+    pub(super) fn fail(&self, error: &Error) {
+        self.tally().failed += 1;
         self.bar.suspend(|| tell(error));
     }
 
     /// Prints the summary. `verb` is `uploaded` or `downloaded`.
     pub(super) fn finish(self, verb: &str) -> Done {
         self.bar.finish_and_clear();
-        let (files, bytes) = (self.transferred, HumanBytes(self.transferred_bytes));
-        let failures = if self.failed == 0 { String::new() } else { format!("; failed: {}", self.failed) };
-        print(&format!("{verb}: {files} ({bytes}); unchanged: {}{failures}\n", self.unchanged))?;
-        Ok(if self.failed == 0 { Verdict::Holds } else { Verdict::Violated })
+        let Tally { transferred, transferred_bytes, unchanged, failed, .. } = *self.tally();
+        let failures = if failed == 0 { String::new() } else { format!("; failed: {failed}") };
+        print(&format!(
+            "{verb}: {transferred} ({}); unchanged: {unchanged}{failures}\n",
+            HumanBytes(transferred_bytes)
+        ))?;
+        Ok(if failed == 0 { Verdict::Holds } else { Verdict::Violated })
     }
 }
 

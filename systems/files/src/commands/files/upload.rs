@@ -1,15 +1,18 @@
 //! Uploads. The store finds an interrupted one by its name and checksum, so the client keeps no state.
 
 use std::fs::{self, DirEntry, File};
+use std::io::Seek;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::{Context, Error, Result, bail};
 use seedbed_core_files::CHUNK;
 use seedbed_real::commands::Done;
 use seedbed_real::commands::client::Method;
-use seedbed_real::commands::client::{ClientError, plain, status_of};
+use seedbed_real::commands::client::{ClientError, Endpoints, plain, status_of};
+use seedbed_real::commands::nodes::random;
 
 use super::checksum;
 use super::remote::{self, PIECE, Remote, StoredFile, folder};
@@ -18,10 +21,12 @@ use crate::rest::CHECKSUM;
 
 /// How often an upload is tried while others keep replacing its file.
 const ATTEMPTS_MAX: usize = 100;
+/// The small files that are on their way at the same time. The store syncs its disks once for all of them.
+const CONNECTIONS: usize = 16;
 
 /// Uploads a file or a folder, without the files that are `stored` already.
 pub(super) fn put(
-    remote: &mut Remote,
+    endpoints: &Endpoints,
     path: &Path,
     name: &str,
     expect: Option<u64>,
@@ -38,16 +43,65 @@ pub(super) fn put(
         Extent::Folder
     };
     found.files.sort();
-    let mut transfer = Transfer::new(extent, found.files.iter().map(|file| file.size))?;
+    let transfer = Transfer::new(extent, found.files.iter().map(|file| file.size))?;
     for failure in &found.failures {
         transfer.fail(failure);
     }
-    for file in &found.files {
+    let upload = |remote: &mut Remote, file: &LocalFile| {
         let old = stored.binary_search_by(|it| it.name.cmp(&file.name)).ok().map(|at| &stored[at]);
         transfer.file(remote, &file.name, file.size, |remote, report| {
-            file.upload(remote, expect, old, report).with_context(|| cannot_upload(&file.path))
-        })?;
-    }
+            let opened = File::open(&file.path).map_err(Error::from);
+            opened
+                .and_then(|opened| file.upload(&opened, remote, expect, old, report))
+                .with_context(|| cannot_upload(&file.path))
+        })
+    };
+    let (small, large): (Vec<_>, Vec<_>) = found.files.iter().partition(|file| file.size <= CHUNK as u64);
+    // The first file goes alone, so that a wrong address or key is reported once.
+    let (first, others) = small.split_at(small.len().min(1));
+    let mut remote = Remote::new(endpoints)?;
+    first.iter().try_for_each(|file| upload(&mut remote, file))?;
+    in_parallel(endpoints, others, upload)?;
+    large.into_iter().try_for_each(|file| upload(&mut remote, file))?;
+    transfer.finish("uploaded")
+}
+
+/// Uploads files over several connections, until all are done or an error ends the command.
+fn in_parallel(
+    endpoints: &Endpoints,
+    files: &[&LocalFile],
+    upload: impl Fn(&mut Remote, &LocalFile) -> Result<()> + Sync,
+) -> Result<()> {
+    let next = AtomicUsize::new(0);
+    let work = || {
+        let mut remote = Remote::new(endpoints)?;
+        while let Some(file) = files.get(next.fetch_add(1, Ordering::Relaxed)) {
+            upload(&mut remote, file).inspect_err(|_| next.store(files.len(), Ordering::Relaxed))?;
+        }
+        Ok(())
+    };
+    std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..CONNECTIONS.min(files.len())).map(|_| scope.spawn(work)).collect();
+        workers
+            .into_iter()
+            .try_for_each(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
+}
+
+/// Uploads standard input. A temporary file takes it first, because an upload needs the checksum, and may have to be repeated.
+pub(super) fn put_input(remote: &mut Remote, name: &str, expect: Option<u64>) -> Done {
+    let path = std::env::temp_dir().join(format!("seedbed-{}", random()));
+    let spool = || {
+        let mut file = File::options().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
+        fs::remove_file(&path)?;
+        let size = std::io::copy(&mut std::io::stdin().lock(), &mut file)?;
+        file.rewind().map(|()| (file, size))
+    };
+    let (file, size) =
+        spool().with_context(|| format!("cannot keep standard input in {}", shown(&std::env::temp_dir())))?;
+    let (local, transfer) =
+        (LocalFile { name: name.into(), path, size }, Transfer::new(Extent::File, [size].into_iter())?);
+    transfer.file(remote, name, size, |remote, report| local.upload(&file, remote, expect, None, report))?;
     transfer.finish("uploaded")
 }
 
@@ -106,13 +160,13 @@ impl LocalFile {
     /// Uploads it, unless `old` has the same content. `expect` is the version that the user wants to replace.
     fn upload(
         &self,
+        file: &File,
         remote: &mut Remote,
         expect: Option<u64>,
         old: Option<&StoredFile>,
         report: &dyn Fn(u64),
     ) -> Result<Outcome> {
-        let file = File::open(&self.path)?;
-        let hash = checksum(&file)?;
+        let hash = checksum(file)?;
         let is_same = |stored: &StoredFile| stored.blake3.as_ref() == Some(&hash);
         if old.is_some_and(is_same) {
             return Ok(Outcome::Unchanged);
@@ -127,7 +181,7 @@ impl LocalFile {
             let condition = seedbed_real::commands::client::condition(version);
             let mut headers = vec![(CHECKSUM, hash.as_str())];
             headers.extend(condition.iter().map(|(field, value)| (*field, value.as_str())));
-            let Err(error) = send(remote, (&file, self.size), &self.name, &headers, report) else {
+            let Err(error) = send(remote, (file, self.size), &self.name, &headers, report) else {
                 return Ok(Outcome::Transferred);
             };
             if error.downcast_ref::<ClientError>().is_some_and(|error| error.may_take_effect) {

@@ -84,9 +84,42 @@ impl Blobs {
     }
 
     fn path(&self, id: BlobId) -> PathBuf {
-        let name = hex(id);
-        self.folder.join(&name[..2]).join(name)
+        path_in(&self.folder, id)
     }
+}
+
+fn path_in(folder: &Path, id: BlobId) -> PathBuf {
+    let name = hex(id);
+    folder.join(&name[..2]).join(name)
+}
+
+/// The blobs of the store in this folder, which may be in use.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn blob_ids(dir: &Path) -> Result<Vec<BlobId>, StoreError> {
+    Ok(paths(dir)?.iter().filter_map(|path| parse(path.file_name()?.to_str()?)).collect())
+}
+
+/// Adds a blob to the store in this folder, which may be in use. It is durable when this returns.
+///
+/// # Errors
+/// If the disk fails or is full.
+pub fn import_blob(dir: &Path, blob: &Blob) -> Result<(), StoreError> {
+    let (folder, id) = (folder(dir), blob.id());
+    let path = path_in(&folder, id);
+    files::make_folder(files::parent(&path))?;
+    // The owner of the store may write the same blob just now, so the temporary file has another name than its own.
+    let temporary = folder.join(format!("import-{}", hex(id))).with_extension(files::TEMPORARY);
+    files::place(&temporary, &path, blob.bytes().unwrap_or_default())
+}
+
+/// One of the [`blob_ids`].
+///
+/// # Errors
+/// If the blob is damaged, or cannot be read.
+pub fn read_blob(dir: &Path, id: BlobId) -> Result<Option<Blob>, StoreError> {
+    read(&path_in(&folder(dir), id), id, Options::default().blob_max)
 }
 
 /// Where the blobs of a store are.

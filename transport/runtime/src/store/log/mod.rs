@@ -35,6 +35,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use seedbed_contract::{Blob, BlobId, Life, Tag};
 
 use self::blobs::Blobs;
+pub use self::blobs::{blob_ids, import_blob, read_blob};
 pub use self::copy::copy;
 use self::entry::Kind;
 use self::manifest::{Manifest, StoreId};

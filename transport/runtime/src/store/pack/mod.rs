@@ -210,6 +210,22 @@ impl Pack {
         }
     }
 
+    /// Fills a pack that no node uses yet. The blob is durable after [`close`](Self::close).
+    ///
+    /// # Errors
+    /// If the disk fails or is full.
+    pub fn import(&self, blob: &Blob) -> Result<(), StoreError> {
+        self.put(blob, Caching::Bypass)
+    }
+
+    /// Makes all blobs durable.
+    ///
+    /// # Errors
+    /// If the disk fails or is full.
+    pub fn close(self) -> Result<(), StoreError> {
+        self.sync()
+    }
+
     /// Writes a blob, which is readable and durable after the next sync.
     pub(crate) fn put(&self, blob: &Blob, caching: Caching) -> Result<(), StoreError> {
         let length = blob

@@ -1,0 +1,159 @@
+//! Which nodes are hubs, and a node that is both a hub and a worker.
+//!
+//! Without `any_hub`, the hubs are the first `replicas` nodes. With it, they are the members of the log. The leader still adds
+//! each of the first `replicas` nodes that the log lacks, so such a node becomes a learner when it gives up its vote. It leaves
+//! the log when it leaves the cluster.
+
+use std::sync::Arc;
+
+use seedbed_contract::{BlobInput, Input, InputOf, Members, NodeId};
+use seedbed_core_elections::Voters;
+use seedbed_core_log::MemberChange;
+
+use super::hub_node::HubNode;
+use super::messages::{Message, Timer};
+use super::worker::Worker;
+use super::{Cluster, Cx, HUB};
+
+impl HubNode {
+    /// Whether this node keeps the log, or is about to.
+    pub(super) fn is_hub(&self) -> bool {
+        self.counts_as_hub(self.me)
+    }
+
+    pub(super) fn counts_as_hub(&self, node: NodeId) -> bool {
+        self.config.is_hub(node) || self.config.parameters.any_hub && self.log.members().contains(node)
+    }
+
+    /// Whether there is more than one hub.
+    pub(super) fn is_replicated(&self) -> bool {
+        self.config.parameters.replicas > 1 || self.config.parameters.any_hub
+    }
+
+    /// The hubs whose majority keeps each module. Also those count that are to become voters.
+    pub(super) fn keepers(&self) -> Voters {
+        if !self.config.parameters.any_hub {
+            return Voters::first(self.config.parameters.replicas);
+        }
+        let members = self.log.members();
+        let voters = members.voters.iter().chain(&members.joining).copied();
+        let mut keepers: Vec<NodeId> = voters.chain(self.awaited_hubs()).collect();
+        keepers.sort_unstable();
+        Voters::of(keepers.into())
+    }
+
+    pub(super) fn other_hubs(&self, me: NodeId) -> impl Iterator<Item = NodeId> + use<> {
+        let mut hubs = self.keepers().ids().to_vec();
+        hubs.retain(|hub| *hub != me);
+        hubs.into_iter()
+    }
+
+    /// Those of the first `replicas` nodes that belong to the cluster, and not yet to the log.
+    fn awaited_hubs(&self) -> impl Iterator<Item = NodeId> {
+        self.config.hubs().filter(|hub| self.is_in_cluster(*hub) && !self.log.members().contains(*hub))
+    }
+
+    fn is_in_cluster(&self, node: NodeId) -> bool {
+        self.nodes.as_ref().is_none_or(|nodes| nodes.contains(&node))
+    }
+
+    /// The change of members that the leader makes by itself next, with `any_hub`.
+    pub(super) fn due_change(&self) -> Option<MemberChange> {
+        let gone = self.log.members().learners.iter().find(|node| !self.is_in_cluster(**node));
+        self.awaited_hubs().next().map(MemberChange::Add).or(gone.copied().map(MemberChange::Remove))
+    }
+
+    /// An operator's change, in a form that the leader will not undo.
+    pub(super) fn lasting(&self, change: MemberChange) -> MemberChange {
+        match change {
+            MemberChange::Remove(node) if self.config.is_hub(node) && self.is_in_cluster(node) => {
+                MemberChange::AddLearner(node)
+            }
+            change => change,
+        }
+    }
+
+    fn computes(&self) -> bool {
+        let members = self.log.members();
+        let is_learner = members.learners.contains(&self.me) && !members.joining.contains(&self.me);
+        self.config.parameters.hubs_compute || !self.is_hub() || self.config.parameters.any_hub && is_learner
+    }
+
+    /// Gives an input to the hub, to the worker, or to both.
+    pub(super) fn step_with_worker(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
+        match input {
+            Input::Members(members) if self.config.parameters.any_hub => self.on_members(&members, cx),
+            Input::Blob(BlobInput::Loaded { .. } | BlobInput::Stored { .. } | BlobInput::Refused { .. })
+            | Input::Link { .. }
+                if self.worker.is_some() =>
+            {
+                self.step(input.clone(), cx);
+                self.step_worker(input, cx);
+            }
+            _ if self.is_for_worker(&input) => self.step_worker(input, cx),
+            _ => self.step(input, cx),
+        }
+        self.start_or_stop_worker(cx);
+    }
+
+    fn is_for_worker(&self, input: &InputOf<Cluster>) -> bool {
+        match input {
+            Input::Timer { timer } => matches!(timer, Timer::Heartbeat | Timer::Fetched(_)),
+            // The worker of a hub gets its modules from that hub, which asks the others.
+            Input::Message { from, message: Message::Module { .. }, .. } => {
+                *from == self.me || !self.is_hub()
+            }
+            Input::Message { message, .. } => matches!(
+                message,
+                Message::Leads
+                    | Message::Welcome { .. }
+                    | Message::Unknown { .. }
+                    | Message::Refused { .. }
+                    | Message::Assign { .. }
+                    | Message::Revoke { .. }
+                    | Message::Taken { .. }
+            ),
+            Input::Ran { job, .. } => self.worker.as_ref().is_some_and(|worker| worker.runs(job.copy)),
+            Input::Blob(BlobInput::Missing { id, .. } | BlobInput::Damaged { id, .. }) => {
+                self.worker.is_some() && !self.modules.is_wanted(*id)
+            }
+            _ => false,
+        }
+    }
+
+    fn step_worker(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
+        let is_hub = self.is_hub();
+        if let Some(worker) = &mut self.worker {
+            worker.is_inside_hub = is_hub;
+            worker.step(input, cx);
+        }
+    }
+
+    fn start_or_stop_worker(&mut self, cx: &mut Cx<'_>) {
+        if self.computes() == self.worker.is_some() {
+            return;
+        }
+        match self.worker.take() {
+            Some(worker) => worker.leave(cx),
+            None => {
+                let mut worker = Worker::new(&self.config, self.me);
+                worker.nodes.clone_from(&self.nodes);
+                self.worker = Some(Box::new(worker));
+                self.step_worker(Input::Start { log: Vec::new() }, cx);
+            }
+        }
+    }
+
+    fn on_members(&mut self, members: &Members, cx: &mut Cx<'_>) {
+        let nodes: Arc<[NodeId]> = members.voters.iter().chain(&*members.others).copied().collect();
+        self.nodes = Some(Arc::clone(&nodes));
+        if let Some(worker) = &mut self.worker {
+            worker.nodes = Some(Arc::clone(&nodes));
+        }
+        if self.has_log() {
+            // The log begins with node 0 alone, whoever votes in the other services.
+            let others = nodes.iter().filter(|node| **node != HUB).copied().collect();
+            self.step_log(Input::Members(Members { epoch: members.epoch, voters: [HUB].into(), others }), cx);
+        }
+    }
+}

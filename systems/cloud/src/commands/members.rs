@@ -1,0 +1,47 @@
+//! The commands that change members. The node decides each step; this repeats the request, and shows the progress.
+
+use std::time::{Duration, Instant};
+
+use seedbed_real::commands::client::{Endpoints, plain};
+use seedbed_real::commands::nodes::Nodes;
+use seedbed_real::commands::{Done, Verdict, print};
+use serde_json::json;
+
+use crate::node::members::{Change, Progress};
+
+const PAUSE: Duration = Duration::from_millis(100);
+/// The pause while the cloud repeats itself, as when it copies chunks.
+const LONG_PAUSE: Duration = Duration::from_secs(1);
+/// The command gives up after so long without an answer other than a failure.
+const PATIENCE: Duration = Duration::from_secs(120);
+/// A step may need several answers of other nodes.
+const STEP_MAX: Duration = Duration::from_secs(60);
+
+pub(super) fn change(endpoints: &Endpoints, change: &Change) -> Done {
+    let mut nodes = Nodes::new(endpoints)?.within(STEP_MAX);
+    // An address that never answers is a mistake, and no outage.
+    nodes.get("/api/v1/cloud")?;
+    let (mut answered, mut last) = (Instant::now(), String::new());
+    loop {
+        let text = match nodes.ask(|client| client.post("/api/v1/cloud/members", &json!(change))) {
+            Ok(answer) => {
+                let Progress { done, text } = serde_json::from_value(answer)?;
+                if done {
+                    return print(&format!("{}.\n", plain(&text))).map(|()| Verdict::Holds);
+                }
+                answered = Instant::now();
+                text
+            }
+            Err(error) if matches!(error.status, None | Some(504)) && answered.elapsed() < PATIENCE => {
+                format!("waiting: {error}")
+            }
+            Err(error) => return Err(error.into()),
+        };
+        let is_counting = text.starts_with(|first: char| first.is_ascii_digit());
+        std::thread::sleep(if text == last || is_counting { LONG_PAUSE } else { PAUSE });
+        if text != last {
+            print(&format!("{}\n", plain(&text)))?;
+        }
+        last = text;
+    }
+}

@@ -1,0 +1,91 @@
+//! The part of a cloud's node that concerns all its services and all other nodes.
+
+pub(crate) mod audit;
+mod draining;
+mod founder;
+mod gossip;
+pub(crate) mod members;
+pub(crate) mod overview;
+pub(crate) mod peers;
+mod routes;
+pub(crate) mod settling;
+pub(crate) mod verdict;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use axum::http::StatusCode;
+use seedbed_contract::NodeId;
+use seedbed_real::deploy::{CloudExtension, NodePlan, Site};
+use seedbed_runtime::http::{AuditRecord, Extension, Inside, Problem};
+
+use self::audit::AuditLog;
+use self::gossip::Names;
+use self::overview::LastOverview;
+use crate::files::AUDIT;
+
+/// A running node of a cloud.
+pub(crate) struct CloudNode {
+    pub(crate) site: Site,
+    pub(crate) inside: Inside,
+    pub(crate) audit: AuditLog,
+    names: Names,
+    last_overview: LastOverview,
+    /// Held by the backup that runs.
+    pub(crate) backup_turn: Arc<tokio::sync::Mutex<()>>,
+}
+
+pub(crate) struct Extender;
+
+impl CloudExtension for Extender {
+    fn check(&self, plan: &NodePlan) -> Result<(), String> {
+        founder::check(plan)
+    }
+
+    fn attach(&self, site: &Site, inside: &Inside) -> Result<Extension, String> {
+        founder::note_services(&site.plan)?;
+        let data = site.plan.path(&site.plan.file.data);
+        let audit = AuditLog::open(data.join(AUDIT), site.roster_service.node());
+        let node = Arc::new(CloudNode {
+            site: site.clone(),
+            inside: inside.clone(),
+            audit: audit.map_err(|error| format!("cannot open the audit log: {error}"))?,
+            names: Names::open(data.join("names.json")),
+            last_overview: LastOverview::default(),
+            backup_turn: Arc::default(),
+        });
+        tokio::spawn(gossip::run(Arc::clone(&node)));
+        tokio::spawn(gossip::record_admissions(Arc::clone(&node)));
+        tokio::spawn(members::seek_vote(Arc::clone(&node)));
+        Ok(Extension { routes: routes::all(&node), record: Arc::new(move |record| node.record(record)) })
+    }
+}
+
+impl CloudNode {
+    pub(crate) fn me(&self) -> NodeId {
+        self.site.roster_service.node()
+    }
+
+    fn name(&self) -> String {
+        self.site.plan.file.name.clone().unwrap_or_else(|| self.me().to_string())
+    }
+
+    pub(crate) fn data(&self) -> PathBuf {
+        self.site.plan.path(&self.site.plan.file.data)
+    }
+
+    pub(crate) fn record(&self, record: AuditRecord) {
+        let line = audit::Line::of(record, self.name());
+        if let Err(error) = self.audit.append(&line) {
+            self.site.warn(&format!("the audit log cannot take {line:?}: {error}"));
+        }
+    }
+}
+
+pub(crate) fn unavailable(detail: impl Into<String>) -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, detail)
+}
+
+pub(crate) fn failed(error: impl std::fmt::Display) -> Problem {
+    Problem::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
+}

@@ -1,0 +1,161 @@
+//! The state of a cloud in one sentence or two: what is wrong, and what to do.
+
+use serde::{Deserialize, Serialize};
+
+use super::overview::{NodeState, Overview, ServiceState};
+
+/// The number of voters with which a cloud survives a failure.
+pub(crate) const VOTERS_MIN: usize = 3;
+
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) struct Verdict {
+    pub(crate) level: Level,
+    /// Text between backticks is a command.
+    pub(crate) text: String,
+}
+
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Level {
+    Good,
+    Warning,
+    Bad,
+}
+
+/// The worst thing about a cloud.
+enum Trouble<'a> {
+    Revoked,
+    Outdated(Vec<&'a NodeState>),
+    /// A service has no majority without these nodes.
+    Stopped(Vec<&'a NodeState>),
+    /// A service has just a majority without these nodes.
+    AtRisk(Vec<&'a NodeState>),
+    FewVoters(usize),
+    Down(Vec<&'a NodeState>),
+    Unready(&'a NodeState),
+}
+
+fn trouble<'a>(overview: &'a Overview, asked: &NodeState) -> Option<Trouble<'a>> {
+    let those = |test: &dyn Fn(&NodeState) -> bool| {
+        overview.nodes.iter().filter(|node| test(node)).collect::<Vec<_>>()
+    };
+    let (outdated, down) = (those(&|node| node.outdated), those(&|node| !node.up));
+    if asked.revoked {
+        return Some(Trouble::Revoked);
+    }
+    if !outdated.is_empty() {
+        return Some(Trouble::Outdated(outdated));
+    }
+    if let Some(weakest) = overview.services.iter().min_by_key(|service| service.spare_voters()) {
+        let ServiceState { voters, working, .. } = weakest;
+        let lacking = those(&|node| voters.contains(&node.node) && !working.contains(&node.node));
+        match weakest.spare_voters() {
+            ..0 => return Some(Trouble::Stopped(if lacking.is_empty() { down } else { lacking })),
+            0 if lacking.is_empty() => return Some(Trouble::FewVoters(voters.len())),
+            0 => return Some(Trouble::AtRisk(lacking)),
+            1.. => {}
+        }
+    }
+    if !down.is_empty() {
+        return Some(Trouble::Down(down));
+    }
+    overview.nodes.iter().find(|node| node.unready.is_some()).map(Trouble::Unready)
+}
+
+impl Verdict {
+    /// For an operator, who has asked this node.
+    pub(crate) fn of(overview: &Overview, asked: &NodeState) -> Self {
+        let Some(trouble) = trouble(overview, asked) else { return Self::good(overview) };
+        let text = match &trouble {
+            Trouble::Revoked => format!("{} has left the cloud. Ask another node.", asked.name),
+            Trouble::Outdated(nodes) => {
+                format!(
+                    "The votes of {} are unknown, as with an earlier version of Seedbed. Finish the upgrade.",
+                    names(nodes)
+                )
+            }
+            Trouble::Stopped(nodes) => format!(
+                "The cloud has stopped, because too few voters work{}. Start the nodes, or check the network. If they are gone \
+                 for good, use `seedbed cloud restore`.",
+                if nodes.is_empty() { String::new() } else { format!(": {}", absence(nodes)) }
+            ),
+            Trouble::AtRisk(nodes) => {
+                format!("{}, so the next failure stops the cloud. {}", absence(nodes), remedy(nodes))
+            }
+            Trouble::FewVoters(voters) => format!(
+                "The cloud has {voters} of the {VOTERS_MIN} voters that it needs, so the next failure stops the cloud. {}",
+                match overview.nodes.iter().find(|node| node.up && node.votes.len() < overview.services.len())
+                {
+                    Some(node) => format!("Add one with `seedbed cloud promote {}`.", node.name),
+                    None => "Add a machine with `seedbed cloud invite`.".into(),
+                }
+            ),
+            Trouble::Down(nodes) => format!("{}. {}", absence(nodes), remedy(nodes)),
+            Trouble::Unready(node) => {
+                format!(
+                    "{} is not ready: {}. Read its log if that lasts.",
+                    node.name,
+                    node.unready.as_deref().unwrap_or_default()
+                )
+            }
+        };
+        Self { level: trouble.level(), text }
+    }
+
+    /// For a user who may not see the nodes.
+    pub(crate) fn for_users(overview: &Overview, asked: &NodeState) -> Self {
+        let Some(trouble) = trouble(overview, asked) else {
+            return Self { level: Level::Good, text: "The cloud works.".into() };
+        };
+        let text = match trouble {
+            Trouble::Revoked => "This node has left the cloud.",
+            Trouble::Stopped(_) => "The cloud has stopped, because too few of its machines work.",
+            Trouble::AtRisk(_) | Trouble::FewVoters(_) => {
+                "Too few machines are left over, so the next failure stops the cloud."
+            }
+            Trouble::Outdated(_) | Trouble::Down(_) | Trouble::Unready(_) => {
+                "The cloud works, but one of its machines needs care."
+            }
+        };
+        Self { level: trouble.level(), text: format!("{text} Tell your administrator.") }
+    }
+
+    fn good(overview: &Overview) -> Self {
+        let survives = match overview.services.iter().map(ServiceState::spare_voters).min() {
+            None => String::new(),
+            Some(1) => ", and the cloud survives the failure of one voter".into(),
+            Some(spare) => format!(", and the cloud survives the failure of {spare} voters"),
+        };
+        Self { level: Level::Good, text: format!("All {} nodes are ready{survives}.", overview.nodes.len()) }
+    }
+}
+
+impl Trouble<'_> {
+    const fn level(&self) -> Level {
+        if matches!(self, Self::Revoked | Self::Stopped(_)) { Level::Bad } else { Level::Warning }
+    }
+}
+
+pub(crate) fn names(nodes: &[&NodeState]) -> String {
+    let names: Vec<&str> = nodes.iter().map(|node| node.name.as_str()).collect();
+    match names.split_last() {
+        Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => names.concat(),
+    }
+}
+
+fn absence(nodes: &[&NodeState]) -> String {
+    let what = if nodes.iter().any(|node| node.up) { "run all services" } else { "answer" };
+    format!("{} {} not {what}", names(nodes), if nodes.len() == 1 { "does" } else { "do" })
+}
+
+fn remedy(nodes: &[&NodeState]) -> String {
+    match nodes {
+        [node] if node.up => "Read its log, and start it again.".into(),
+        [node] if node.votes.is_empty() => {
+            format!("Start it again, or remove it with `seedbed cloud retire {}`.", node.name)
+        }
+        [node] => format!("Start it again, or replace it with `seedbed cloud replace {} NEW`.", node.name),
+        _ => "Start them again, or replace them with `seedbed cloud replace`.".into(),
+    }
+}

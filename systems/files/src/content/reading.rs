@@ -1,0 +1,153 @@
+//! Reads a range of a file, several chunks ahead.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use axum::body::Body;
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use seedbed_core_files::cipher::Purpose;
+use seedbed_core_files::{
+    Answer, CHUNK, Command, File, FileError, FirstSegment, ObjectAnswer, ObjectQuery, Part, PlacedSegment,
+    Query, Reply,
+};
+use seedbed_runtime::http::Problem;
+use tokio::sync::SemaphorePermit;
+use tokio::task::JoinHandle;
+
+use super::crypto::Key;
+use super::{Api, EXTRA_CHUNKS, WINDOW, ask, compute, internal, problem, refusal};
+
+/// A range of a file that is being read.
+pub(crate) struct Reader {
+    api: Api,
+    key: Key,
+    /// See [`File::object`].
+    object: u64,
+    /// The sealed content, if the catalogue holds it.
+    inline: Bytes,
+    /// What is not asked for yet, and its first parts.
+    range: Range<u64>,
+    parts: VecDeque<Part>,
+    /// The stretch with these parts. It is empty before the first segment of a multipart object.
+    stretch: Stretch,
+    reading: VecDeque<Reading>,
+}
+
+/// A whole file or one segment: bytes that are cut into chunks from their start on.
+#[derive(Default)]
+struct Stretch {
+    object: u64,
+    bytes: Range<u64>,
+}
+
+/// A chunk on its way.
+struct Reading {
+    task: JoinHandle<Result<Bytes, Problem>>,
+    _extra: Option<SemaphorePermit<'static>>,
+}
+
+impl Reader {
+    /// Begins with a file and its first parts, as [`Query::Open`] returns them.
+    pub(crate) fn new(api: Api, key: Key, file: &File, parts: Vec<Part>, range: Range<u64>) -> Self {
+        let stretch = match parts.is_empty() {
+            true => Stretch::default(),
+            false => Stretch { object: file.object, bytes: 0..file.metadata.size },
+        };
+        let parts = parts.into_iter().skip((range.start / CHUNK as u64) as usize).collect();
+        let (object, inline) = (file.object, file.inline.clone());
+        Self { api, key, object, inline, range, parts, stretch, reading: VecDeque::new() }
+    }
+
+    /// If the first chunk fails, the status tells. A later failure ends the connection before the announced length.
+    pub(crate) async fn into_body(mut self) -> Result<Body, Problem> {
+        let first = self.next().await?.unwrap_or_default();
+        if self.range.is_empty() && self.reading.is_empty() {
+            return Ok(first.into());
+        }
+        let rest = stream::try_unfold(self, |mut reader| async move {
+            reader
+                .next()
+                .await
+                .map(|bytes| bytes.map(|bytes| (bytes, reader)))
+                .map_err(|problem| problem.detail)
+        });
+        Ok(Body::from_stream(stream::iter([Ok(first)]).chain(rest)))
+    }
+
+    /// The next bytes, at most one chunk of them.
+    pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, Problem> {
+        if !self.inline.is_empty() {
+            let content = self.key.open(Purpose::Part(0), std::mem::take(&mut self.inline))?;
+            return cut(&content, &std::mem::take(&mut self.range)).map(Some);
+        }
+        while !self.range.is_empty() && self.reading.len() < WINDOW {
+            let extra = EXTRA_CHUNKS.try_acquire().ok();
+            if extra.is_none() && !self.reading.is_empty() {
+                break;
+            }
+            let task = self.ask_for_chunk().await?;
+            self.reading.push_back(Reading { task, _extra: extra });
+        }
+        let Some(mut reading) = self.reading.pop_front() else { return Ok(None) };
+        (&mut reading.task).await.map_err(internal)?.map(Some)
+    }
+
+    async fn ask_for_chunk(&mut self) -> Result<JoinHandle<Result<Bytes, Problem>>, Problem> {
+        if !self.stretch.bytes.contains(&self.range.start) {
+            self.stretch = self.segment_at(self.range.start).await?;
+            self.parts.clear();
+        }
+        let offset = self.range.start - self.stretch.bytes.start;
+        let (index, start) = ((offset / CHUNK as u64) as u32, offset % CHUNK as u64);
+        if self.parts.is_empty()
+            && let Answer::Parts(parts) = ask(&self.api, Query::Parts(self.stretch.object, index)).await?
+        {
+            self.parts = parts.into();
+        }
+        let part = self.parts.pop_front().ok_or_else(|| problem(FileError::NoFile))?;
+        let length =
+            (self.range.end.min(self.stretch.bytes.end) - self.range.start).min(CHUNK as u64 - start);
+        self.range.start += length;
+        let (api, key) = (self.api.clone(), self.key);
+        Ok(tokio::spawn(async move {
+            let sealed = match api.ask(Command::Read(part.chunk)).await? {
+                Reply::Chunk(blob) => blob.into_bytes().unwrap_or_default(),
+                other => return Err(refusal(other)),
+            };
+            let content = compute(sealed.len(), move || key.open(Purpose::Part(index), sealed)).await?;
+            cut(&content, &(start..start + length))
+        }))
+    }
+
+    async fn segment_at(&self, offset: u64) -> Result<Stretch, Problem> {
+        let query = ObjectQuery::Segments {
+            multipart: self.object,
+            first: FirstSegment::Containing(offset),
+            limit: 1,
+        };
+        let Answer::Object(ObjectAnswer::Segments(found)) = ask(&self.api, query).await? else {
+            return Err(Problem::unexpected_reply());
+        };
+        let placed = found.first().ok_or_else(|| problem(FileError::NoFile))?;
+        Ok(Stretch { object: placed.segment.object, bytes: placed.start..placed.start + placed.segment.size })
+    }
+}
+
+fn cut(bytes: &Bytes, range: &Range<u64>) -> Result<Bytes, Problem> {
+    let part = bytes.get(range.start as usize..range.end as usize);
+    part.map(|part| bytes.slice_ref(part)).ok_or_else(|| internal("a chunk is too short"))
+}
+
+/// The segments of a multipart upload, or of the object that it has become.
+pub(crate) async fn all_segments(api: &Api, multipart: u64) -> Result<Vec<PlacedSegment>, Problem> {
+    let mut all: Vec<PlacedSegment> = Vec::new();
+    loop {
+        let first = FirstSegment::After(all.last().map_or(0, |last| last.number));
+        match ask(api, ObjectQuery::Segments { multipart, first, limit: u32::MAX }).await? {
+            Answer::Object(ObjectAnswer::Segments(page)) if page.is_empty() => return Ok(all),
+            Answer::Object(ObjectAnswer::Segments(page)) => all.extend(page),
+            _ => return Err(Problem::unexpected_reply()),
+        }
+    }
+}

@@ -1,0 +1,214 @@
+//! The S3 protocol on the store for files, with path-style addresses.
+//!
+//! Source: Amazon's "Amazon Simple Storage Service API Reference", version 2006-03-01.
+//!
+//! A request passes three gates before it touches the store: its signature (`auth`), the list of what is supported (`route`), and
+//! the grants of its user. Nobody reads its body before that, so a client with `Expect: 100-continue` sends none in vain. An
+//! object appears only after the last checksum and signature of its body were right (`body`, `store`).
+
+mod attributes;
+mod auth;
+mod body;
+mod buckets;
+mod checksum;
+mod conditions;
+mod copy;
+mod delete;
+mod error;
+mod get;
+mod listing;
+mod multipart;
+mod put;
+mod request;
+mod route;
+mod store;
+mod xml;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::Response;
+use seedbed_contract::users::{Credential, Level};
+use seedbed_core_files::{Answer, Command, Files, NAME, Reply};
+use seedbed_real::deploy::Site;
+use seedbed_runtime::http::{ApiState, AuditRecord, Connection, Inside, Problem};
+
+use self::auth::Signer;
+use self::body::Payload;
+use self::error::{Code, Error};
+use self::request::Head;
+use self::route::Action;
+use crate::content::Api;
+use crate::content::crypto::random;
+
+type Result<T> = std::result::Result<T, Error>;
+
+/// What all requests to a node's S3 port share.
+struct Gateway {
+    api: Api,
+    inside: Inside,
+    /// The name of the service in grants.
+    service: String,
+    /// The id of the next request.
+    next_id: AtomicU64,
+}
+
+/// What answers at the port for S3, if the node stores files.
+pub(crate) fn router(site: &Site, inside: &Inside) -> Option<Router> {
+    let (service, node) = site.service_with(NAME)?;
+    let gateway = Gateway {
+        api: ApiState::internal(node.handle::<Files>()?),
+        inside: inside.clone(),
+        service: service.into(),
+        next_id: AtomicU64::new(random().map(u64::from_le_bytes).unwrap_or_default()),
+    };
+    Some(Router::new().fallback(answer).with_state(Arc::new(gateway)))
+}
+
+async fn answer(State(gateway): State<Arc<Gateway>>, request: Request) -> Response {
+    let id = format!("{:016X}", gateway.next_id.fetch_add(1, Ordering::Relaxed));
+    let mut response = admit(gateway, request).await.unwrap_or_else(|error| error.into_response(&id));
+    let headers = response.headers_mut();
+    headers.extend(
+        HeaderValue::from_str(&id).map(|id| (header::HeaderName::from_static("x-amz-request-id"), id)),
+    );
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    response
+}
+
+async fn admit(gateway: Arc<Gateway>, request: Request) -> Result<Response> {
+    gateway.inside.check_host(&request).map_err(Error::of_host)?;
+    let (parts, body) = request.into_parts();
+    let mut head = Head::of(parts.method, parts.uri, parts.headers)?;
+    let signer = auth::authenticate(&gateway, &head).await?;
+    Connection::vouch_for(&parts.extensions);
+    head.take_headers_from_query()?;
+    let action = route::action(&head)?;
+    let Signer { user, chunks } = signer;
+    let call = Call { gateway, head, user };
+    call.authorize(action)?;
+    let payload = Payload::new(&call.head, body, chunks, action != Action::CompleteMultipartUpload)?;
+    if action.is_audited() {
+        // In a task of its own, so that a client cannot escape the audit log by hanging up.
+        let task = tokio::spawn(async move { call.run(action, payload).await });
+        return task.await.map_err(crate::content::internal)?;
+    }
+    call.run(action, payload).await
+}
+
+/// A request whose signature is right.
+struct Call {
+    gateway: Arc<Gateway>,
+    head: Head,
+    /// None for the API token.
+    user: Option<Arc<Credential>>,
+}
+
+impl Call {
+    async fn run(&self, action: Action, payload: Payload) -> Result<Response> {
+        match action {
+            Action::ListBuckets => buckets::list(self).await,
+            Action::CreateBucket => buckets::create(self, payload).await,
+            Action::DeleteBucket => buckets::delete(self).await,
+            Action::HeadBucket => buckets::head(self).await,
+            Action::GetBucketSetting(setting) => buckets::setting(self, setting).await,
+            Action::ListObjects(form) => listing::objects(self, form).await,
+            Action::ListMultipartUploads => listing::multiparts(self).await,
+            Action::GetObject => get::object(self).await,
+            Action::GetObjectAttributes => get::attributes(self).await,
+            Action::GetObjectAcl => get::acl(self).await,
+            Action::GetObjectTagging => get::tagging(self).await,
+            Action::PutObject => put::object(self, payload).await,
+            Action::CopyObject => copy::object(self).await,
+            Action::DeleteObject => delete::one(self).await,
+            Action::DeleteObjects => delete::many(self, payload).await,
+            Action::CreateMultipartUpload => multipart::create(self).await,
+            Action::UploadPart => multipart::upload_part(self, payload).await,
+            Action::UploadPartCopy => copy::part(self).await,
+            Action::ListParts => multipart::list_parts(self).await,
+            Action::CompleteMultipartUpload => multipart::complete(self, payload).await,
+            Action::AbortMultipartUpload => multipart::abort(self).await,
+        }
+    }
+
+    fn api(&self) -> &Api {
+        &self.gateway.api
+    }
+
+    async fn ask(&self, command: impl Into<Command>) -> Result<Answer> {
+        match self.api().ask(command.into()).await? {
+            Reply::Answer(answer) => Ok(answer),
+            Reply::Refused(error) => Err(error.into()),
+            _ => Err(Problem::unexpected_reply().into()),
+        }
+    }
+
+    /// Checks the grant that an action needs. Those with several names check each of them later.
+    fn authorize(&self, action: Action) -> Result<()> {
+        let folder = self.head.folder();
+        match action {
+            Action::ListBuckets => Ok(()),
+            Action::HeadBucket | Action::GetBucketSetting(_) | Action::DeleteObjects => {
+                if self.sees(&folder) { Ok(()) } else { self.require(Level::Read, &folder) }
+            }
+            Action::ListObjects(_) | Action::ListMultipartUploads => {
+                self.require(Level::Read, &(folder + self.head.query("prefix").unwrap_or_default()))
+            }
+            Action::GetObject
+            | Action::GetObjectAttributes
+            | Action::GetObjectAcl
+            | Action::GetObjectTagging => self.require(Level::Read, &self.head.name()),
+            _ => self.require(Level::Write, &self.head.name()),
+        }
+    }
+
+    /// Whether the user has a grant for anything in a bucket's folder.
+    fn sees(&self, folder: &str) -> bool {
+        self.user.as_ref().is_none_or(|credential| {
+            let mut grants =
+                credential.user.grants.iter().filter(|grant| grant.service == self.gateway.service);
+            grants.any(|grant| folder.starts_with(&grant.prefix) || grant.prefix.starts_with(folder))
+        })
+    }
+
+    fn require(&self, level: Level, name: &str) -> Result<()> {
+        self.user.as_ref().map_or(Ok(()), |credential| self.check_grant(credential, level, name))
+    }
+
+    fn check_grant(&self, credential: &Credential, level: Level, name: &str) -> Result<()> {
+        let (user, service) = (&credential.user, &self.gateway.service);
+        if user.grants.iter().any(|grant| grant.allows(service, level, name)) {
+            return Ok(());
+        }
+        let message =
+            format!("the user {} has no grant that covers `{service}:{}:{name}`", user.name, level.name());
+        Err(Error::new(Code::AccessDenied, message))
+    }
+
+    /// The same call with the key and the grants of this moment. A client decides how long its body takes.
+    async fn confirm(&self, level: Level, name: &str) -> Result<()> {
+        let Some(earlier) = &self.user else { return Ok(()) };
+        self.check_grant(&*auth::find_key(&self.gateway, earlier.key.id).await?, level, name)
+    }
+
+    /// Changes the store, if the user still may write the object of the request.
+    async fn change(&self, command: impl Into<Command>) -> Result<Answer> {
+        self.confirm(Level::Write, &self.head.name()).await?;
+        self.ask(command).await
+    }
+
+    /// Adds a change to the audit log, unless it was refused.
+    fn record<T>(&self, action: &str, name: &str, outcome: &Result<T>) {
+        let status = match outcome {
+            Ok(_) => StatusCode::OK,
+            Err(error) if error.code == Code::InternalError => StatusCode::GATEWAY_TIMEOUT,
+            Err(_) => return,
+        };
+        let user = self.user.as_ref().map(|credential| credential.user.name.clone());
+        let action = format!("S3 {action} {name}");
+        self.gateway.inside.record(AuditRecord { user, action, detail: String::new(), status });
+    }
+}

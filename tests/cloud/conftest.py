@@ -1,0 +1,30 @@
+"""These tests run the program that the variable SEEDBED names. They find aws, rclone and restic on the PATH."""
+
+import itertools
+
+import pytest
+from clouds import Cloud
+
+BUCKETS = itertools.count()
+
+
+@pytest.fixture(scope="session")
+def plain(tmp_path_factory):
+    """Three machines without TLS, which all tests share."""
+    with Cloud(tmp_path_factory.mktemp("plain"), tls=False) as cloud:
+        yield cloud.found("beta", "gamma")
+
+
+@pytest.fixture(scope="session")
+def secure(tmp_path_factory):
+    """The same with TLS."""
+    with Cloud(tmp_path_factory.mktemp("secure")) as cloud:
+        yield cloud.found("beta", "gamma")
+
+
+@pytest.fixture
+def bucket(plain):
+    """The name of a new bucket in `plain`."""
+    name = f"bucket-{next(BUCKETS)}"
+    plain.s3().create_bucket(Bucket=name)
+    return name

@@ -1,0 +1,62 @@
+//! Who gives way when a server has as many connections as it may have.
+//!
+//! A connection on which no request has shown a valid key yet gives way to a new one, the oldest first. So strangers cannot lock
+//! out those who have a key, however many idle connections they open.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use axum::http::Extensions;
+use tokio::task::AbortHandle;
+
+/// The connection of a request, among the extensions of that request.
+#[derive(Clone, Debug, Default)]
+pub struct Connection {
+    has_shown_key: Arc<AtomicBool>,
+}
+
+impl Connection {
+    /// Notes that a request has shown a valid key, so that its connection stays when the server is crowded.
+    pub fn vouch_for(request: &Extensions) {
+        if let Some(connection) = request.get::<Self>() {
+            connection.vouch();
+        }
+    }
+
+    pub(super) fn vouch(&self) {
+        self.has_shown_key.store(true, Ordering::Relaxed);
+    }
+
+    fn has_shown_key(&self) -> bool {
+        self.has_shown_key.load(Ordering::Relaxed)
+    }
+}
+
+/// The open connections of a server, the oldest first.
+#[derive(Debug, Default)]
+pub(super) struct Crowd(VecDeque<Seat>);
+
+#[derive(Debug)]
+struct Seat {
+    connection: Connection,
+    task: AbortHandle,
+}
+
+impl Crowd {
+    /// Whether there is room for one more of at most so many connections. It may end another connection for that.
+    pub(super) fn make_room(&mut self, most: usize) -> bool {
+        if self.0.len() >= most {
+            self.0.retain(|seat| !seat.task.is_finished());
+        }
+        if self.0.len() < most {
+            return true;
+        }
+        let stranger = self.0.iter().position(|seat| !seat.connection.has_shown_key());
+        stranger.and_then(|place| self.0.remove(place)).inspect(|seat| seat.task.abort()).is_some()
+    }
+
+    pub(super) fn add(&mut self, connection: Connection, task: AbortHandle) {
+        self.0.push_back(Seat { connection, task });
+    }
+}

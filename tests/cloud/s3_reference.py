@@ -335,12 +335,13 @@ def unknown_upload_is_a_crash(reference, asked, moto, action):
 
 @deviation("upload_part_copy")
 def source_of_a_part_is_not_checked(reference, asked, moto, action):
-    """A missing source is `NoSuchKey`. A range must lie within the source, or else it is an `InvalidArgument`."""
+    """A missing source is `NoSuchKey`. A range must lie within the source. The reference names no code for that, and Ceph's
+    `test_multipart_copy_invalid_range` demands `InvalidRange`."""
     source = reference.ask("get_object_attributes", **asked["CopySource"], ObjectAttributes=["ObjectSize"])
     if failed(source):
         return source
     if "CopySourceRange" in asked and int(asked["CopySourceRange"].split("-")[1]) >= source["ObjectSize"]:
-        return error(400, "InvalidArgument")
+        return error(416, "InvalidRange")
 
 
 @deviation("upload_part", "upload_part_copy")
@@ -476,13 +477,6 @@ def false_fetches_the_owner(reference, asked, moto, action):
     """The owner is listed if `FetchOwner` is true. Moto takes each text for true."""
     if asked.get("FetchOwner") is False:
         return moto(**without(asked, "FetchOwner"))
-
-
-@deviation("list_objects", "list_objects_v2")
-def page_of_no_keys_is_truncated(reference, asked, moto, action):
-    """The reference is silent. Ceph's `test_bucket_list_maxkeys_zero` demands that it is not."""
-    if asked.get("MaxKeys") == 0 and not failed(answer := moto(**asked)):
-        return without(answer, "NextContinuationToken") | {"IsTruncated": False}
 
 
 @deviation("list_object_versions")

@@ -92,12 +92,13 @@ def test_unsupported_headers_are_never_ignored(wire, bucket, path):
         "x-amz-server-side-encryption": "aws:kms", "x-amz-server-side-encryption-customer-algorithm": "AES256",
         "x-amz-object-lock-mode": "COMPLIANCE", "x-amz-object-lock-legal-hold": "ON", "x-amz-website-redirect-location": "/other",
         "x-amz-write-offset-bytes": "3", "x-amz-expected-bucket-owner": "1", "x-amz-checksum-algorithm": "OTHER",
-        "content-range": "bytes 0-2/9", "if-none-match": '"a tag"', "if-unmodified-since": "Mon, 01 Jan 2001 00:00:00 GMT",
+        "content-range": "bytes 0-2/9", "if-unmodified-since": "Mon, 01 Jan 2001 00:00:00 GMT",
     }
     for name, value in wishes.items():
         assert wire.ask("PUT", path, b"new", {name: value}).error == UNSUPPORTED, name
         assert wire.ask("PUT", f"{path}2", b"", {name: value, "x-amz-copy-source": path}).error == UNSUPPORTED, name
         assert wire.ask("POST", f"{path}?uploads", b"", {name: value}).error == UNSUPPORTED, name
+    assert wire.ask("PUT", path, b"new", {"if-match": "*", "if-none-match": "*"}).error == UNSUPPORTED
     assert wire.ask("DELETE", path, b"", {"x-amz-if-match-size": "3"}).error == UNSUPPORTED
     assert wire.ask("PUT", f"/{bucket}-new", b"", {"x-amz-bucket-object-lock-enabled": "true"}).error == UNSUPPORTED
     assert wire.ask("HEAD", f"/{bucket}-new").status == 404

@@ -30,6 +30,7 @@ pub const SCENARIOS: &[Builtin] = texts![
     "election-raft-timeouts"
     "files-durability"
     "files-faults"
+    "files-multipart"
     "files-published"
     "files-repair"
     "hub-failover"

@@ -138,7 +138,7 @@ class Cloud:
         """The names of the nodes that vote, if each of them votes in all services."""
         status = self.status()
         assert {len(node["votes"]) for node in status["nodes"]} <= {0, len(status["services"])}, status
-        return [node["name"] for node in status["nodes"] if node["votes"]]
+        return sorted(node["name"] for node in status["nodes"] if node["votes"])
 
     def add_user(self, name, *grants):
         """Returns the file with the user's key."""

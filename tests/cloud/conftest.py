@@ -22,9 +22,15 @@ def secure(tmp_path_factory):
         yield cloud.found("beta", "gamma")
 
 
+@pytest.fixture(scope="session")
+def bucket_maker(plain):
+    """A client of boto3 takes long to make."""
+    return plain.s3()
+
+
 @pytest.fixture
-def bucket(plain):
+def bucket(bucket_maker):
     """The name of a new bucket in `plain`."""
     name = f"bucket-{next(BUCKETS)}"
-    plain.s3().create_bucket(Bucket=name)
+    bucket_maker.create_bucket(Bucket=name)
     return name

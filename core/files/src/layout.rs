@@ -120,7 +120,8 @@ impl StorageNode {
     }
 
     /// Whether it can take a new chunk.
-    pub(super) fn accepts(&self, length: u32) -> bool {
+    #[must_use]
+    pub fn accepts(&self, length: u32) -> bool {
         self.state == NodeState::Up && self.assignment.weight > 0 && self.has_room(length, 10)
     }
 }

@@ -493,7 +493,7 @@ impl<M: Machine> Group<M> {
             Message::Install(at) if from == cx.me => self.install(at, cx),
             Message::TakeOver { term } if term == self.term() => self.elect(Raft::take_over, cx),
             Message::Request { number, ask } => self.on_request(from, number, ask, cx),
-            Message::Answer { number, outcome } => self.finish(number, outcome, cx),
+            Message::Answer { number, outcome } => self.on_answer(from, number, outcome, cx),
             Message::Elsewhere { number, leader } => self.on_elsewhere(from, number, leader, cx),
             Message::Offer { term, at, members } => self.on_offer(from, term, at, members, stamp, cx),
             Message::Fetch { at, place } => self.on_fetch(from, at, &place, cx),

@@ -22,6 +22,8 @@ const RETRY: Duration = Duration::from_millis(50);
 const REPEAT: Duration = Duration::from_secs(1);
 /// A life numbers its requests from a random number below this.
 const FIRST_MAX: u64 = 1 << 40;
+/// The number of the question with which a node looks for the leader. No request of a client has it.
+const SEARCH: u64 = 0;
 /// The most requests of a node's clients that wait.
 const WAITING_MAX: usize = 65_536;
 /// The most bytes of a change in one entry, if it takes several.
@@ -216,6 +218,7 @@ impl<M: Machine> Group<M> {
         self.answer_local_reads(true, cx);
         let (leader, patience) = (self.leader(), self.config.parameters.patience);
         let (mut late, mut again) = (Vec::new(), Vec::new());
+        let mut is_unanswered = false;
         for (number, waiting) in &self.requests.waiting {
             let is_current = |(to, at): (NodeId, Time)| {
                 leader.is_none_or(|leader| leader == to) && cx.now.since(at) < REPEAT
@@ -225,8 +228,12 @@ impl<M: Machine> Group<M> {
             } else if !waiting.sent.is_some_and(is_current) {
                 // The node that was named as the leader may be down.
                 self.requests.hint.take_if(|hint| waiting.sent.is_some_and(|(to, _)| to == *hint));
+                is_unanswered |= waiting.sent.is_some();
                 again.push(*number);
             }
+        }
+        if is_unanswered && leader.is_none() && !self.members().contains(self.me) {
+            self.search_leader(cx);
         }
         for number in late {
             let refusal =
@@ -239,6 +246,28 @@ impl<M: Machine> Group<M> {
         let is_returning = !matches!(self.standing, Standing::Sound);
         if !self.requests.is_empty() || !self.local_reads.is_empty() || is_returning {
             self.set_retry(cx);
+        }
+    }
+
+    /// A node outside the log knows only the voters with which the log began, and they may all have gone. So it asks the other
+    /// nodes of the cluster who leads.
+    fn search_leader(&self, cx: &mut Cx<'_, M>) {
+        for node in self.bystanders().filter(|node| !self.members().contains(*node)) {
+            cx.send_now(node, Message::Request { number: SEARCH, ask: Ask::Status });
+        }
+    }
+
+    /// The leader has answered.
+    pub(super) fn on_answer(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        outcome: Outcome<M::Answer>,
+        cx: &mut Cx<'_, M>,
+    ) {
+        match number {
+            SEARCH => self.suggest_leader(from, cx),
+            _ => self.finish(number, outcome, cx),
         }
     }
 
@@ -289,6 +318,9 @@ impl<M: Machine> Group<M> {
         leader: Option<NodeId>,
         cx: &mut Cx<'_, M>,
     ) {
+        if number == SEARCH {
+            return leader.into_iter().for_each(|leader| self.suggest_leader(leader, cx));
+        }
         let is_news = leader.is_some_and(|leader| leader != from) && self.requests.hint != leader;
         self.requests.hint = leader.filter(|leader| *leader != from && *leader != self.me);
         if let Some(waiting) = self.requests.waiting.get_mut(&number)

@@ -28,11 +28,16 @@ impl<M: Machine> Group<M> {
 }
 
 impl<M: Machine> Snapshot<M> {
-    /// The snapshot that has these [pages](Self::into_pages); none if this program cannot read them.
+    /// One without any page yet.
     #[must_use]
-    pub fn load(rules: &Arc<M::Rules>, pages: &[Bytes]) -> Option<Self> {
-        let mut state = State::new(rules);
-        pages.iter().all(|page| state.load(page)).then_some(Self(state))
+    pub fn new(rules: &Arc<M::Rules>) -> Self {
+        Self(State::new(rules))
+    }
+
+    /// Adds the next of the [pages](Self::into_pages). Returns false if this program cannot read it.
+    #[must_use]
+    pub fn load(&mut self, page: &[u8]) -> bool {
+        self.0.load(page)
     }
 
     /// The entry after which it was taken.

@@ -112,6 +112,10 @@ impl Change<'_> {
 
     /// The voters among hubs follow `replicas`, which can only rise.
     fn check_hubs(&self, run: Run<'_>, members: &StoredVoters, problems: &mut Problems) {
+        // In a cloud, the log decides. The file must only keep their nodes.
+        if !self.plan.file.service.is_empty() && !self.drops_voter_of(members) {
+            return;
+        }
         let params = self.registry.params(run.protocol, run.params);
         let written = params.table().and_then(|table| table.find("replicas"));
         let replicas = match written.map(|node| &node.value) {

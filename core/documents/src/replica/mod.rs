@@ -31,6 +31,7 @@
 mod clocks;
 mod commands;
 mod copies;
+mod coverage;
 mod exchange;
 mod forge;
 mod handover;
@@ -67,6 +68,7 @@ use super::reconcile::{CollectionKey, Entry, EntrySet, Options};
 use super::store::{self, Change, Store};
 use super::{ClockAheadError, Limits, Name, Refusal, Stamp, VersionVector, Writer};
 
+pub use coverage::Coverage;
 pub use messages::{
     Command, DocumentView, Message, Notice, Record, Reply, SessionId, Timer, Version, VersionError,
 };

@@ -32,6 +32,16 @@ impl Catalogue {
         objects.flat_map(move |(name, object)| self.chunks_of(object).map(move |(_, chunk)| (name, chunk)))
     }
 
+    /// The files from this name on.
+    pub fn files_from(&self, name: &str) -> impl Iterator<Item = (&str, &File)> {
+        self.files.range(name).map(|(name, file)| (&**name, &**file))
+    }
+
+    /// Takes a file off the list, to save memory. Its chunks stay.
+    pub fn forget(&mut self, name: &str) {
+        let _ = self.unlink(name);
+    }
+
     /// The storage nodes.
     #[must_use]
     pub const fn layout(&self) -> &Layout {

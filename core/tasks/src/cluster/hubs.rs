@@ -76,7 +76,12 @@ impl HubNode {
     fn computes(&self) -> bool {
         let members = self.log.members();
         let is_learner = members.learners.contains(&self.me) && !members.joining.contains(&self.me);
-        self.config.parameters.hubs_compute || !self.is_hub() || self.config.parameters.any_hub && is_learner
+        let all_vote = || {
+            self.nodes.as_ref().is_some_and(|nodes| nodes.iter().all(|node| members.voters.contains(node)))
+        };
+        self.config.parameters.hubs_compute
+            || !self.is_hub()
+            || self.config.parameters.any_hub && (is_learner || all_vote())
     }
 
     /// Gives an input to the hub, to the worker, or to both.

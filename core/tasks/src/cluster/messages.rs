@@ -318,7 +318,7 @@ pub enum Refusal {
     )]
     NoStage(String),
     /// This node is no hub.
-    #[error("this node is a worker: ask a hub, such as node 0")]
+    #[error("this node is a worker: ask a hub, such as a voter of the cloud, or else node 0")]
     NotTheHub,
     /// The hub's disk is full.
     #[error("the hub's disk is full: try again later")]

@@ -32,7 +32,8 @@ settings! {
         pub replicas: u32 = 1, in 1..=REPLICAS_MAX;
         /// If true, the hubs compute tasks, too. Then the cluster needs no other nodes.
         pub hubs_compute: bool = false;
-        /// If true, all nodes are trusted, and an operator can make any of them a hub while the cluster runs. Every cloud sets it.
+        /// If true, all nodes are trusted, and an operator can make any of them a hub while the cluster runs. If all of them
+        /// are hubs, they compute. Every cloud sets it.
         pub any_hub: bool = false;
         /// How the hubs agree.
         pub log: replication::Parameters = replication::Parameters::default();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::Read;
 use std::sync::Arc;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use seedbed_contract::{Blob, BlobId};
 use seedbed_core_files::cipher::{self, OVERHEAD, Purpose};
@@ -33,20 +33,24 @@ pub(crate) struct Findings {
 pub(super) struct Checker {
     cluster_key: Option<String>,
     settings: Vec<u8>,
-    /// The pages of the logs that are kept, by the names of their services.
+    /// For a restore: the pages of the other logs than the catalogue, by the names of their services.
     pub(super) pages: BTreeMap<String, Vec<Bytes>>,
-    /// Otherwise, only those of the catalogue are.
-    keeps_all_pages: bool,
-    /// Known once all pages have come.
-    contents: Option<Contents>,
+    contents: Contents,
 }
 
 /// The files of a backup.
 #[derive(Default)]
 struct Contents {
+    /// Otherwise, the catalogue forgets each file whose content it holds itself, as soon as that is checked.
+    is_for_restore: bool,
+    cluster_keys: Option<Vec<[u8; 32]>>,
     catalogue: Option<Snapshot<Catalogue>>,
-    /// The chunks of files that have not come yet.
-    awaited: HashMap<BlobId, Awaited>,
+    /// The last file of the pages so far.
+    last_name: String,
+    files: u64,
+    bytes: u64,
+    /// The chunks of files that have not come yet. They are known once all pages have come.
+    awaited: Option<HashMap<BlobId, Awaited>>,
     unreadable: BTreeSet<String>,
 }
 
@@ -66,7 +70,11 @@ pub(crate) fn check(from: impl Read, cluster_key: Option<String>) -> Result<Find
 
 impl Checker {
     pub(super) fn for_restore(cluster_key: Option<String>) -> Self {
-        Self { cluster_key, keeps_all_pages: true, ..Self::default() }
+        Self {
+            cluster_key,
+            contents: Contents { is_for_restore: true, ..Contents::default() },
+            ..Self::default()
+        }
     }
 
     /// Reads an entry if the check needs it. Returns a chunk that was right.
@@ -77,16 +85,19 @@ impl Checker {
                 self.settings = entry.whole()?;
                 // A wrong key shows at once, and not after hours.
                 self.open_settings(about)?;
+                self.contents.cluster_keys = self.cluster_key.as_deref().map(cipher::cluster_keys);
             }
             PAGES => {
                 let service = entry.name.split('/').next().unwrap_or_default();
-                if self.keeps_all_pages || catalogue_service(about) == Some(service) {
+                if catalogue_service(about) == Some(service) {
+                    self.contents.add_page(&entry.whole()?)?;
+                } else if self.contents.is_for_restore {
                     self.pages.entry(service.into()).or_default().push(entry.whole()?.into());
                 }
             }
             CHUNKS => {
                 let chunk = Blob::from_bytes(entry.whole()?.into());
-                let awaited = &mut self.contents(about)?.awaited;
+                let awaited = self.contents.awaited();
                 let opens = |it: &Awaited| {
                     let sealed = || chunk.clone().into_bytes().unwrap_or_default();
                     it.key.is_none_or(|key| cipher::open(&key, Purpose::Part(it.index), sealed()).is_some())
@@ -117,30 +128,14 @@ impl Checker {
         Ok(Some(String::from_utf8(settings)?))
     }
 
-    fn contents(&mut self, about: &About) -> Result<&mut Contents> {
-        let contents = match (self.contents.take(), catalogue_service(about)) {
-            (Some(contents), _) => contents,
-            (None, None) => Contents::default(),
-            (None, Some(service)) => {
-                let keys = self.cluster_key.as_deref().map(cipher::cluster_keys);
-                Contents::of(&self.pages.remove(service).unwrap_or_default(), keys.as_deref())?
-            }
-        };
-        Ok(self.contents.insert(contents))
-    }
-
     /// The findings, and the catalogue if there is one.
     pub(super) fn finish(&mut self, about: About) -> Result<(Findings, Option<Snapshot<Catalogue>>)> {
-        let Contents { mut catalogue, awaited, mut unreadable } = std::mem::take(self.contents(&about)?);
-        let (mut files, mut bytes) = (0, 0);
+        let missing = std::mem::take(self.contents.awaited());
+        let Contents { mut catalogue, files, bytes, mut unreadable, .. } = std::mem::take(&mut self.contents);
+        ensure!(catalogue.is_some() == catalogue_service(&about).is_some(), "it lacks its catalogue");
         if let Some(catalogue) = catalogue.as_mut().map(Snapshot::machine) {
-            for (name, file) in catalogue.all_files() {
-                files += 1;
-                bytes += file.metadata.size;
-                if catalogue.chunks_of(file.object).any(|(_, chunk)| awaited.contains_key(&chunk.id)) {
-                    unreadable.insert(name.into());
-                }
-            }
+            let lacking = catalogue.needed_chunks().filter(|(_, chunk)| missing.contains_key(&chunk.id));
+            unreadable.extend(lacking.map(|(name, _)| name.to_owned()));
         }
         let (settings, cluster_key) = (self.open_settings(&about)?, self.cluster_key.take());
         Ok((Findings { about, files, bytes, unreadable, cluster_key, settings }, catalogue))
@@ -148,26 +143,58 @@ impl Checker {
 }
 
 impl Contents {
-    fn of(pages: &[Bytes], cluster_keys: Option<&[[u8; 32]]>) -> Result<Self> {
-        let mut snapshot = Snapshot::<Catalogue>::load(&Arc::new(Parameters::default()), pages)
-            .context("its catalogue is damaged")?;
-        let (mut contents, catalogue) = (Self::default(), snapshot.machine());
-        for (name, file) in catalogue.all_files() {
-            let key = cluster_keys.and_then(|keys| key_of_file(keys, &file.metadata.envelope));
-            let mut size = file.inline.len().saturating_sub(OVERHEAD) as u64;
-            for (index, chunk) in catalogue.chunks_of(file.object) {
-                size += u64::from(chunk.length).saturating_sub(OVERHEAD as u64);
-                contents.awaited.insert(chunk.id, Awaited { index, key });
+    /// Counts the new files, and checks those whose content is in the page.
+    fn add_page(&mut self, page: &[u8]) -> Result<()> {
+        let snapshot = self.catalogue.get_or_insert_with(|| Snapshot::new(&Arc::new(Parameters::default())));
+        ensure!(self.awaited.is_none() && snapshot.load(page), "its catalogue is damaged");
+        let (catalogue, known, mut checked) = (snapshot.machine(), self.last_name.clone(), Vec::new());
+        for (name, file) in catalogue.files_from(&known).filter(|(name, _)| *name != known) {
+            (self.files, self.bytes) = (self.files + 1, self.bytes + file.metadata.size);
+            name.clone_into(&mut self.last_name);
+            if file.inline.is_empty() {
+                continue;
             }
-            let opens = |key| {
-                file.inline.is_empty() || cipher::open(&key, Purpose::Part(0), file.inline.clone()).is_some()
+            let opens = |keys: &[[u8; 32]]| {
+                let key = key_of_file(keys, &file.metadata.envelope);
+                key.and_then(|key| cipher::open(&key, Purpose::Part(0), file.inline.clone())).is_some()
             };
-            if size != file.metadata.size || cluster_keys.is_some() && !key.is_some_and(opens) {
-                contents.unreadable.insert(name.into());
+            if plain_length(file.inline.len() as u64) != file.metadata.size
+                || !self.cluster_keys.as_deref().is_none_or(opens)
+            {
+                self.unreadable.insert(name.into());
             }
+            checked.push(name.to_owned());
         }
-        Ok(Self { catalogue: Some(snapshot), ..contents })
+        if !self.is_for_restore {
+            checked.iter().for_each(|name| catalogue.forget(name));
+        }
+        Ok(())
     }
+
+    /// The first call ends the pages, and checks that each file has the length of its chunks.
+    fn awaited(&mut self) -> &mut HashMap<BlobId, Awaited> {
+        self.awaited.get_or_insert_with(|| {
+            let mut awaited = HashMap::new();
+            let Some(catalogue) = self.catalogue.as_mut().map(Snapshot::machine) else { return awaited };
+            for (name, file) in catalogue.all_files().filter(|(_, file)| file.inline.is_empty()) {
+                let key =
+                    self.cluster_keys.as_deref().and_then(|keys| key_of_file(keys, &file.metadata.envelope));
+                let mut size = 0;
+                for (index, chunk) in catalogue.chunks_of(file.object) {
+                    size += plain_length(chunk.length.into());
+                    awaited.insert(chunk.id, Awaited { index, key });
+                }
+                if size != file.metadata.size || self.cluster_keys.is_some() && key.is_none() {
+                    self.unreadable.insert(name.into());
+                }
+            }
+            awaited
+        })
+    }
+}
+
+const fn plain_length(encrypted: u64) -> u64 {
+    encrypted.saturating_sub(OVERHEAD as u64)
 }
 
 fn catalogue_service(about: &About) -> Option<&str> {

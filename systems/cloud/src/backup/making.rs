@@ -3,7 +3,7 @@
 //! It first asks the catalogue to free no chunk. Then it clones the state of each log, which is cheap because a clone shares what
 //! does not change. So each service is as of one moment, and the chunks of that moment stay until the backup has read them.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
@@ -16,6 +16,7 @@ use axum::http::{Extensions, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
+use futures_util::future::join_all;
 use ring::rand::{SecureRandom, SystemRandom};
 use seedbed_contract::Blob;
 use seedbed_core_elections::raft::Position;
@@ -34,6 +35,7 @@ use super::archive::Writer;
 use super::{About, BACKUP, CHUNKS, CLUSTER_KEY, FORMAT, MODULES, PAGES, Part, SETTINGS, STORE};
 use crate::files::{AUDIT, AUTHORITY, DOCUMENTS, parameter, service_with, set_parameter};
 use crate::logs::{Pages, log_of};
+use crate::node::members::check_versions;
 use crate::node::peers::PATIENCE;
 use crate::node::{CloudNode, failed, unavailable};
 
@@ -77,6 +79,7 @@ pub(crate) async fn serve(
         return stream(node, with_key).await;
     }
     let overview = node.overview().await;
+    check_versions(&overview)?;
     let voters = overview
         .nodes
         .iter()
@@ -162,6 +165,7 @@ impl Plan {
             needs_cluster_key,
             services: Vec::new(),
             warnings: Vec::new(),
+            notes: Vec::new(),
         };
         let mut plan = Self {
             node: Arc::clone(&node),
@@ -170,10 +174,19 @@ impl Plan {
             catalogue: None,
             holding: JoinSet::new(),
         };
-        let unsynced = node.await_documents(node.connected()).await;
-        if !unsynced.is_empty() {
-            let nodes: Vec<String> = unsynced.iter().map(ToString::to_string).collect();
-            plan.about.warnings.push(format!("the latest documents of {} may be missing", nodes.join(", ")));
+        let lacks = async |peer| (!node.await_documents(peer).await).then_some(peer);
+        for peer in join_all(node.connected().into_iter().map(lacks)).await.into_iter().flatten() {
+            plan.about
+                .warnings
+                .push(format!("the latest documents of {} may be missing", node.name_of(peer)));
+        }
+        if node.site.service_with(DOCUMENTS).is_some() {
+            for down in node.overview().await.nodes.iter().filter(|it| !it.up) {
+                plan.about.notes.push(format!(
+                    "{} is down, so documents that it had not passed on are missing",
+                    down.name
+                ));
+            }
         }
         for (name, service) in node.site.services() {
             let protocol = service.about.protocol.clone();
@@ -246,7 +259,7 @@ impl Plan {
             )?;
         }
         if let Some((api, snapshot)) = &mut self.catalogue {
-            write_chunks(&mut archive, api, snapshot.machine(), runtime)?;
+            write_chunks(&mut archive, &self.node, api, snapshot.machine(), runtime)?;
         }
         archive.finish()
     }
@@ -333,19 +346,31 @@ fn add_blob(archive: &mut Writer<impl Write>, kind: &str, blob: &Blob) -> io::Re
 /// A chunk that no node has is left out. The rest of the backup is still worth having, and its check names the file.
 fn write_chunks(
     archive: &mut Writer<impl Write>,
+    node: &CloudNode,
     api: &ApiState<Files>,
     catalogue: &Catalogue,
     runtime: &Handle,
 ) -> io::Result<()> {
-    let mut chunks =
-        catalogue.needed_chunks().map(|(_, chunk)| runtime.spawn(read_chunk(api.clone(), chunk)));
-    let mut reading: VecDeque<_> = chunks.by_ref().take(READ_AHEAD).collect();
-    while let Some(read) = reading.pop_front() {
-        reading.extend(chunks.next());
-        let chunk = runtime.block_on(read)?.map_err(|problem| io::Error::other(problem.detail))?;
-        chunk.iter().try_for_each(|chunk| add_blob(archive, CHUNKS, chunk))?;
+    let (mut chunks, mut reading) = (catalogue.needed_chunks().map(|(_, chunk)| chunk), VecDeque::new());
+    // The holders of chunks that could not be read. While they are down, no further chunk waits for them.
+    let mut failed = BTreeSet::new();
+    loop {
+        let is_hopeless = |chunk: &Location| {
+            chunk.holders.iter().all(|holder| {
+                failed.contains(holder) && *holder != node.me() && !node.connected().contains(holder)
+            })
+        };
+        while reading.len() < READ_AHEAD
+            && let Some(chunk) = chunks.find(|chunk| !is_hopeless(chunk))
+        {
+            reading.push_back((chunk.holders.clone(), runtime.spawn(read_chunk(api.clone(), chunk))));
+        }
+        let Some((holders, read)) = reading.pop_front() else { return Ok(()) };
+        match runtime.block_on(read)?.map_err(|problem| io::Error::other(problem.detail))? {
+            Some(chunk) => add_blob(archive, CHUNKS, &chunk)?,
+            None => failed.extend(holders.iter().copied()),
+        }
     }
-    Ok(())
 }
 
 async fn read_chunk(api: ApiState<Files>, chunk: Location) -> Result<Option<Blob>, Problem> {

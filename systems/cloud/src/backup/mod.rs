@@ -50,6 +50,9 @@ pub(crate) struct About {
     pub(crate) services: Vec<Part>,
     /// What the backup lacks, in words.
     pub(crate) warnings: Vec<String>,
+    /// What no backup of that moment could have had, in words.
+    #[serde(default)]
+    pub(crate) notes: Vec<String>,
 }
 
 /// A service in a backup.

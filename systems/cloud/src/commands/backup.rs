@@ -157,7 +157,9 @@ fn summary(findings: &Findings) -> String {
         about.made,
         services.join(", ")
     );
-    format!("{}\n{key}\n{}", plain(&content), shortcomings(findings))
+    let notes =
+        about.notes.iter().map(|note| format!("note: {}\n", plain(note))).collect::<Vec<_>>().concat();
+    format!("{}\n{key}\n{notes}{}", plain(&content), shortcomings(findings))
 }
 
 /// A line for each thing that a backup lacks.

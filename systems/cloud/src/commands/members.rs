@@ -2,18 +2,18 @@
 
 use std::time::{Duration, Instant};
 
-use seedbed_real::commands::client::{Endpoints, plain};
+use seedbed_real::commands::client::{ClientError, Endpoints, plain};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
 use serde_json::json;
 
-use crate::node::members::{Change, Progress};
+use crate::node::members::{Change, ChangeState, Progress};
 
 const PAUSE: Duration = Duration::from_millis(100);
 /// The pause while the cloud repeats itself, as when it copies chunks.
 const LONG_PAUSE: Duration = Duration::from_secs(1);
 /// The command gives up after so long without an answer other than a failure.
-const PATIENCE: Duration = Duration::from_secs(120);
+const PATIENCE: Duration = Duration::from_secs(60);
 /// A step may need several answers of other nodes.
 const STEP_MAX: Duration = Duration::from_secs(60);
 
@@ -23,19 +23,24 @@ pub(super) fn change(endpoints: &Endpoints, change: &Change) -> Done {
     nodes.get("/api/v1/cloud")?;
     let (mut answered, mut last) = (Instant::now(), String::new());
     loop {
-        let text = match nodes.ask(|client| client.post("/api/v1/cloud/members", &json!(change))) {
-            Ok(answer) => {
-                let Progress { done, text } = serde_json::from_value(answer)?;
-                if done {
-                    return print(&format!("{}.\n", plain(&text))).map(|()| Verdict::Holds);
+        let Progress { state, text } =
+            match nodes.ask(|client| client.post("/api/v1/cloud/members", &json!(change))) {
+                Ok(answer) => serde_json::from_value(answer)?,
+                Err(error) if error.status.is_none() => {
+                    Progress { state: ChangeState::Waiting, text: error.to_string() }
                 }
+                Err(error) => return Err(error.into()),
+            };
+        let text = match state {
+            ChangeState::Done => return print(&format!("{}.\n", plain(&text))).map(|()| Verdict::Holds),
+            ChangeState::Going => {
                 answered = Instant::now();
                 text
             }
-            Err(error) if matches!(error.status, None | Some(504)) && answered.elapsed() < PATIENCE => {
-                format!("waiting: {error}")
+            ChangeState::Waiting if answered.elapsed() < PATIENCE => format!("waiting: {text}"),
+            ChangeState::Waiting => {
+                return Err(ClientError::timed_out(plain(&text)).help("repeat the command to go on").into());
             }
-            Err(error) => return Err(error.into()),
         };
         let is_counting = text.starts_with(|first: char| first.is_ascii_digit());
         std::thread::sleep(if text == last || is_counting { LONG_PAUSE } else { PAUSE });

@@ -1,6 +1,6 @@
 //! Moves the chunks of a node that leaves. Repair does the work; this decides whether it may begin, and when it has ended.
 
-use seedbed_core_files::{Answer, Census, Command, Files, NAME, NodeState as Storage, Query, Reply};
+use seedbed_core_files::{Answer, CHUNK, Census, Command, Files, NAME, NodeState as Storage, Query, Reply};
 use seedbed_runtime::host::Handle;
 use seedbed_runtime::http::{ApiState, Problem};
 use serde_json::json;
@@ -44,21 +44,27 @@ impl Drain {
         let stays = |other| other != node.node && overview.find(other).is_some_and(|other| other.up);
         let census = census(&files, layout.census_of(stays)).await?;
         let takes = |known: &seedbed_core_files::StorageNode| {
-            known.state == Storage::Up && known.assignment.weight > 0
+            // A full node is good enough if it needs no further chunk.
+            let is_complete = census.chunks.iter().take(layout.copies.into()).all(|chunks| *chunks == 0);
+            known.accepts(CHUNK as u32)
+                || is_complete && known.state == Storage::Up && known.assignment.weight > 0
         };
         let takers = layout.nodes.iter().filter(|(other, known)| stays(**other) && takes(known)).count();
         let (name, copies, lacking) = (&node.name, usize::from(layout.copies), census.chunks[0]);
-        if takers == 0
-            || !node.up && !node.revoked && lacking > 0 && layout.nodes[&node.node].holdings.chunks > 0
-        {
+        if takers == 0 {
+            return Err(refused(format!(
+                "no other node has room for the chunks of {name}: let another machine join first"
+            )));
+        }
+        if !node.up && !node.revoked && lacking > 0 && layout.nodes[&node.node].holdings.chunks > 0 {
             return Err(refused(format!(
                 "{name} may have the last copy of {lacking} chunks: start it or the other nodes, or delete the files that \
-                 `seedbed files health` names"
+                 `seedbed files health --damaged` names"
             )));
         }
         if takers < copies && margin == Margin::Needed && !node.revoked {
             return Err(refused(format!(
-                "without {name}, {takers} nodes would store files, and each chunk should have {copies} copies: let another \
+                "without {name}, {takers} nodes would have room for files, and each chunk should have {copies} copies: let another \
                  machine join first, or add --force"
             )));
         }

@@ -1,6 +1,7 @@
 //! Nodes copy the audit log and the names of the members from each other, so that both outlive any one machine.
 
 use std::collections::BTreeMap;
+use std::iter::{repeat, repeat_n};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -20,6 +21,9 @@ use super::{CloudNode, failed};
 
 /// The time between two rounds.
 const EVERY: Duration = Duration::from_secs(5);
+/// The first rounds come sooner, because a node that has just joined knows nothing.
+const AT_START: Duration = Duration::from_millis(500);
+const ROUNDS_AT_START: usize = 4;
 
 /// What a node has.
 #[derive(Deserialize, Serialize)]
@@ -71,6 +75,7 @@ impl CloudNode {
     }
 
     pub(super) fn offer(&self) -> Result<Offer, Problem> {
+        self.learn_names();
         let names = self.names.known().clone();
         Ok(Offer { names, audit: self.audit.lengths().map_err(failed)? })
     }
@@ -103,8 +108,8 @@ impl CloudNode {
 }
 
 pub(super) async fn run(node: Arc<CloudNode>) {
-    loop {
-        tokio::time::sleep(EVERY).await;
+    for pause in repeat_n(AT_START, ROUNDS_AT_START).chain(repeat(EVERY)) {
+        tokio::time::sleep(pause).await;
         node.gossip().await;
         let tidying = Arc::clone(&node);
         if let Ok(Err(error)) = tokio::task::spawn_blocking(move || tidying.audit.tidy()).await {

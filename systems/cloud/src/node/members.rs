@@ -10,6 +10,7 @@ use axum::http::StatusCode;
 use futures_util::future::try_join_all;
 use seedbed_contract::NodeId;
 use seedbed_runtime::http::Problem;
+use seedbed_runtime::identity::Statement;
 use seedbed_system_log::voters::path_of;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -50,8 +51,17 @@ pub(crate) enum Change {
 
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct Progress {
-    pub(crate) done: bool,
+    pub(crate) state: ChangeState,
     pub(crate) text: String,
+}
+
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ChangeState {
+    Going,
+    /// A step has failed for a reason that may pass, such as an election.
+    Waiting,
+    Done,
 }
 
 /// What a step has done or waits for; none if nothing was left to do.
@@ -68,7 +78,10 @@ pub(super) enum Margin {
 #[derive(Clone, Copy)]
 enum Preference {
     Up,
-    Down,
+    /// One that is still in the cloud, and of these one that is down.
+    Leaving,
+    /// One that is down, even if it has left the cloud.
+    Dead,
 }
 
 pub(super) fn refused(detail: String) -> Problem {
@@ -77,7 +90,20 @@ pub(super) fn refused(detail: String) -> Problem {
 
 impl CloudNode {
     pub(super) async fn change_members(&self, change: &Change) -> Result<Progress, Problem> {
+        // A node that has just joined lacks the name of a dead one.
+        self.gossip().await;
         let overview = self.overview().await;
+        if let Some(me) = overview.find(self.me()).filter(|me| me.revoked) {
+            return match change {
+                Change::Retire { node, .. } if *node == me.name || *node == me.node.to_string() => {
+                    Ok(Progress { state: ChangeState::Done, text: retired(me) })
+                }
+                _ => Err(Problem::new(
+                    StatusCode::MISDIRECTED_REQUEST,
+                    "this node has left the cloud: ask another one",
+                )),
+            };
+        }
         check_cloud(&overview)?;
         let margin = |force: bool| if force { Margin::Waived } else { Margin::Needed };
         let (step, done) = match change {
@@ -89,26 +115,22 @@ impl CloudNode {
                 )
             }
             Change::Demote { node, force } => {
-                let node = self.resolve(&overview, node, Preference::Down)?;
+                let node = self.resolve(&overview, node, Preference::Leaving)?;
                 check_votes(&overview, &node, margin(*force))?;
                 (self.demote(&overview, &node).await?, format!("{} votes in no service", node.name))
             }
             Change::Retire { node, force } => {
-                let node = self.resolve(&overview, node, Preference::Down)?;
+                let node = self.resolve(&overview, node, Preference::Leaving)?;
                 check_votes(&overview, &node, margin(*force))?;
                 if node.node == self.me() {
                     return self.hand_over(&overview, *force).await;
                 }
                 let drain = Drain::check(self, &overview, &node, margin(*force)).await?;
-                let done = format!(
-                    "{} is retired, and its key is revoked. Its machine may be switched off",
-                    node.name
-                );
-                (self.retire(&overview, &node, drain).await?, done)
+                (self.retire(&overview, &node, drain).await?, retired(&node))
             }
             Change::Replace { node, with } => {
                 let (dead, new) = (
-                    self.resolve(&overview, node, Preference::Down)?,
+                    self.resolve(&overview, node, Preference::Dead)?,
                     self.resolve(&overview, with, Preference::Up)?,
                 );
                 (
@@ -117,14 +139,16 @@ impl CloudNode {
                 )
             }
         };
-        Ok(Progress { done: step.is_none(), text: step.unwrap_or(done) })
+        Ok(Progress {
+            state: if step.is_none() { ChangeState::Done } else { ChangeState::Going },
+            text: step.unwrap_or(done),
+        })
     }
 
     /// The node with this name or number. It may have left the cloud already.
     fn resolve(&self, overview: &Overview, text: &str, preference: Preference) -> Result<NodeState, Problem> {
         let members = self.site.roster_service.roster().members();
-        let gone =
-            |node| NodeState { node, name: self.names.of(node), revoked: true, ..NodeState::default() };
+        let gone = |node| NodeState { node, name: self.name_of(node), revoked: true, ..NodeState::default() };
         let all = members
             .iter()
             .map(|member| overview.find(member.node).cloned().unwrap_or_else(|| gone(member.node)));
@@ -132,7 +156,8 @@ impl CloudNode {
             all.filter(|it| it.name == text || it.node.to_string() == text).collect();
         let rank = |it: &NodeState| match preference {
             Preference::Up => (it.up, !it.revoked),
-            Preference::Down => (!it.up, overview.find(it.node).is_some()),
+            Preference::Leaving => (overview.find(it.node).is_some(), !it.up),
+            Preference::Dead => (!it.up, overview.find(it.node).is_some()),
         };
         let best = found.iter().map(rank).max();
         found.retain(|it| Some(rank(it)) == best);
@@ -207,16 +232,15 @@ impl CloudNode {
         else {
             return Ok(None);
         };
-        let mut change = "remove";
+
         if service.protocol == SCHEDULER {
             // Only a majority of the hubs has each module.
             let others = service.working.iter().filter(|voter| **voter != node.node);
             let body = json!({ "modules": true });
             try_join_all(others.map(|voter| self.post(*voter, SETTLE, &body))).await?;
-            // As a learner, the node still answers for tasks. The hubs drop it when it leaves the cloud.
-            change = "add_learner";
         }
-        self.change_log(service, json!({ change: node.node })).await?;
+        // A removed node may never learn of that, and would wait for a leader. As a learner, it goes on serving its clients.
+        self.change_log(service, json!({ "add_learner": node.node })).await?;
         Ok(Some(format!("{} no longer votes in {}", node.name, service.name)))
     }
 
@@ -224,16 +248,17 @@ impl CloudNode {
         if let Some(step) = self.demote(overview, node).await? {
             return Ok(Some(step));
         }
+        if let Some(drain) = drain
+            && let Some(step) = drain.step(self, node).await?
+        {
+            return Ok(Some(step));
+        }
+        // The hubs drop a learner by themselves when it leaves the cloud.
         let learns =
             |service: &&ServiceState| service.protocol != SCHEDULER && service.learners.contains(&node.node);
         if let Some(service) = overview.services.iter().find(learns) {
             self.change_log(service, json!({ "remove": node.node })).await?;
             return Ok(Some(format!("{} has left {}", node.name, service.name)));
-        }
-        if let Some(drain) = drain
-            && let Some(step) = drain.step(self, node).await?
-        {
-            return Ok(Some(step));
         }
         if node.up {
             // Documents and the audit log are first on the node that has taken them.
@@ -259,6 +284,13 @@ impl CloudNode {
                 dead.name, new.name
             )));
         }
+        let would_shrink = |service: &ServiceState| {
+            service.voters.len() <= VOTERS_MIN
+                && [dead, new].iter().all(|it| service.voters.contains(&it.node))
+        };
+        if overview.services.iter().any(would_shrink) {
+            return Err(refused(format!("{} is a voter already: name a node that has no vote", new.name)));
+        }
         // The new node brings the room that the dead one had, so no more can be asked.
         let drain = Drain::check(self, overview, dead, Margin::Waived).await?;
         match self.promote(overview, new, |service| service.voters.contains(&dead.node)).await? {
@@ -268,14 +300,23 @@ impl CloudNode {
     }
 }
 
-fn check_cloud(overview: &Overview) -> Result<(), Problem> {
+fn retired(node: &NodeState) -> String {
+    format!("{} is retired, and its key is revoked. Its machine may be switched off", node.name)
+}
+
+pub(crate) fn check_versions(overview: &Overview) -> Result<(), Problem> {
     // A node that has just started or stopped looks the same for a moment.
-    if let Some(node) = overview.nodes.iter().find(|node| node.outdated) {
-        return Err(unavailable(format!(
+    match overview.nodes.iter().find(|node| node.outdated) {
+        None => Ok(()),
+        Some(node) => Err(unavailable(format!(
             "{} tells nothing of its votes: upgrade it if it runs an earlier version",
             node.name
-        )));
+        ))),
     }
+}
+
+fn check_cloud(overview: &Overview) -> Result<(), Problem> {
+    check_versions(overview)?;
     match overview.services.iter().find(|service| service.spare_voters() < 0) {
         None => Ok(()),
         Some(service) => Err(refused(format!(
@@ -318,8 +359,16 @@ pub(super) async fn seek_vote(node: Arc<CloudNode>) {
         tokio::time::sleep(PAUSE).await;
         let overview = node.overview().await;
         let Some(me) = overview.find(node.me()).filter(|_| check_cloud(&overview).is_ok()) else { continue };
-        let is_needed =
-            !me.votes.is_empty() || overview.services.iter().any(|service| service.voters.len() < VOTERS_MIN);
+        // Those that have joined before this node may be about to get their votes.
+        let admitted =
+            node.site.roster_service.statements().into_iter().filter_map(|signed| match signed.statement {
+                Statement::Admission { node, .. } => Some(node),
+                Statement::Rotation { .. } => None,
+            });
+        let earlier: Vec<NodeId> = admitted.take_while(|other| *other != me.node).collect();
+        let voters =
+            overview.nodes.iter().filter(|it| !it.votes.is_empty() || it.up && earlier.contains(&it.node));
+        let is_needed = !me.votes.is_empty() || voters.count() < VOTERS_MIN;
         let is_done = !is_needed || matches!(node.promote(&overview, me, |_| true).await, Ok(None));
         if is_done && let Err(error) = std::fs::remove_file(&marker) {
             return node.site.warn(&format!("cannot remove {}: {error}", marker.display()));

@@ -70,12 +70,35 @@ impl CloudNode {
         self.site.plan.file.name.clone().unwrap_or_else(|| self.me().to_string())
     }
 
+    pub(crate) fn name_of(&self, node: NodeId) -> String {
+        self.names.of(node)
+    }
+
     pub(crate) fn data(&self) -> PathBuf {
         self.site.plan.path(&self.site.plan.file.data)
     }
 
+    /// The same record, in which a change of members calls its node by name. Nobody knows the numbers of nodes that have joined.
+    fn with_names(&self, mut record: AuditRecord) -> AuditRecord {
+        let is_about_members =
+            ["/voters", "/storage/nodes", "/keys/revoke"].iter().any(|end| record.action.ends_with(end));
+        if is_about_members
+            && let Ok(mut fields) = serde_json::from_str::<serde_json::Map<_, _>>(&record.detail)
+        {
+            for name in ["add", "add_learner", "remove", "lead", "node"] {
+                if let Some(value) = fields.get_mut(name)
+                    && let Ok(node) = serde_json::from_value(value.clone())
+                {
+                    *value = self.name_of(node).into();
+                }
+            }
+            record.detail = serde_json::Value::from(fields).to_string();
+        }
+        record
+    }
+
     pub(crate) fn record(&self, record: AuditRecord) {
-        let line = audit::Line::of(record, self.name());
+        let line = audit::Line::of(self.with_names(record), self.name());
         if let Err(error) = self.audit.append(&line) {
             self.site.warn(&format!("the audit log cannot take {line:?}: {error}"));
         }

@@ -127,7 +127,7 @@ impl CloudNode {
             let summary = summaries.iter().find(|summary| summary["node"] == node.0 && summary["up"] == true);
             let state = NodeState {
                 node,
-                name: self.names.of(node),
+                name: self.name_of(node),
                 up: own.is_some() || summary.is_some(),
                 unready: summary.and_then(|summary| Some(summary["unready"].as_str()?.into())),
                 api: own.and_then(|own| own.api.clone()),

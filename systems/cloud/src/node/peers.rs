@@ -40,7 +40,7 @@ impl CloudNode {
             return Ok(self.inside.call(request).await);
         }
         let silent = |error: &dyn std::fmt::Display| {
-            unavailable(format!("{} does not answer: {error}", self.names.of(node)))
+            unavailable(format!("{} does not answer: {error}", self.name_of(node)))
         };
         let stream = self.site.roster_service.connect_to_api(node).await.map_err(|error| silent(&error))?;
         let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
@@ -75,7 +75,7 @@ impl CloudNode {
         let late = |_| {
             Problem::new(
                 StatusCode::GATEWAY_TIMEOUT,
-                format!("{} has not answered in time", self.names.of(node)),
+                format!("{} has not answered in time", self.name_of(node)),
             )
         };
         tokio::time::timeout(limit, asked).await.map_err(late)?

@@ -19,7 +19,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::audit::is_file_name;
-use super::members::Change;
+use super::members::{Change, ChangeState, Progress};
 use super::overview::NodeState;
 use super::peers::GLANCE;
 use super::verdict::Verdict;
@@ -30,6 +30,7 @@ pub(super) const MEMBERS: &str = "/api/v1/cloud/members";
 pub(super) const OWN_STATE: &str = "/api/v1/cloud/peer/state";
 pub(super) const GOSSIP: &str = "/api/v1/cloud/peer/gossip";
 pub(super) const MODULES: &str = "/api/v1/cloud/peer/modules";
+pub(super) const COVERAGE: &str = "/api/v1/cloud/peer/documents";
 pub(super) const SETTLE: &str = "/api/v1/cloud/peer/settle";
 pub(super) const CLOSE: &str = "/api/v1/cloud/peer/close";
 
@@ -82,7 +83,7 @@ const OF_THE_CLUSTER: &[Route<Arc<CloudNode>>] = &[
             MEMBERS,
             "Makes the next step of a `change`: `promote`, `demote` or `retire` a `node`, or `replace` it `with` another one.",
             &[
-                (200, "A `text`, and whether the change is `done`. Until then, repeat the request.", Body::AnyJson),
+                (200, "A `text`, and the `state`: `going`, `waiting` or `done`. Repeat the request until it is done.", Body::AnyJson),
                 (409, "The change would lose a majority, or the last copy of a chunk.", Body::Problem),
                 NODE_DOWN,
                 NO_REPLY,
@@ -105,6 +106,10 @@ const OF_THE_CLUSTER: &[Route<Arc<CloudNode>>] = &[
         handler: || get(audit_piece),
     },
     Route {
+operation: Operation::write("get", COVERAGE, "For other nodes: the version vectors of this node's documents.", BYTES),
+handler: || get(async |node: Node| node.coverage().await),
+},
+Route {
         operation: Operation::write("get", MODULES, "For other nodes: the modules of tasks on this node.", JSON),
         handler: || get(async |node: Node| node.module_ids().map(|ids| rest::json(&ids))),
     },
@@ -203,8 +208,15 @@ fn body<T>(body: Result<Json<T>, JsonRejection>) -> Result<T, Problem> {
 }
 
 async fn change_members(node: Node, change: Result<Json<Change>, JsonRejection>) -> Answered {
-    // A step that ends late may have had an effect.
-    Ok(rest::json(&node.change_members(&body(change)?).await.map_err(Problem::after_write)?))
+    let progress = match node.change_members(&body(change)?).await {
+        Err(problem)
+            if matches!(problem.status, StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT) =>
+        {
+            Progress { state: ChangeState::Waiting, text: problem.detail }
+        }
+        progress => progress?,
+    };
+    Ok(rest::json(&progress))
 }
 
 async fn audit(State(node): Node, RawQuery(query): RawQuery) -> Answered {

@@ -1,47 +1,60 @@
 //! Fetches what no log holds from the other nodes: documents, modules of tasks, and the audit log.
 
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use seedbed_contract::{Blob, BlobId, NodeId};
-use seedbed_runtime::http::{Node, Problem};
+use seedbed_core_documents::replica::{Coverage, Replica};
+use seedbed_runtime::host::Handle;
+use seedbed_runtime::http::Problem;
 use seedbed_runtime::store::log::{blob_ids, import_blob, read_blob};
 
 use super::peers::PATIENCE;
-use super::routes::MODULES;
+use super::routes::{COVERAGE, MODULES};
 use super::{CloudNode, failed, unavailable};
 use crate::files::{DOCUMENTS, SCHEDULER};
 
-/// The metric with the time since the last sync of documents with each peer.
-const SYNC_AGE: &str = "seedbed_documents_sync_age_seconds";
-/// The time for which a request waits for such syncs, and the time between two looks.
+/// The time for which a request waits for the documents of other nodes, and the time between two looks.
 const SYNC_PATIENCE: Duration = Duration::from_secs(8);
 const LOOK: Duration = Duration::from_millis(100);
 
 impl CloudNode {
-    /// Waits until this node has synced its documents with each of these. Returns those for which it has waited in vain.
-    pub(crate) async fn await_documents(&self, mut peers: Vec<NodeId>) -> Vec<NodeId> {
-        let Some((_, documents)) = self.site.service_with(DOCUMENTS) else { return Vec::new() };
-        let began = Instant::now();
-        while !peers.is_empty() && began.elapsed() < SYNC_PATIENCE {
-            tokio::time::sleep(LOOK).await;
-            let waited = began.elapsed().as_secs_f64();
-            for age in
-                documents.figures().iter().filter(|figure| figure.name == SYNC_AGE && figure.value < waited)
-            {
-                peers.retain(|peer| !age.labels.contains(&("peer", peer.0.to_string())));
+    fn documents(&self) -> Option<Handle<Replica>> {
+        self.site.service_with(DOCUMENTS)?.1.handle()
+    }
+
+    /// The documents that this node has, encoded.
+    pub(super) async fn coverage(&self) -> Result<Vec<u8>, Problem> {
+        let documents = self.documents().ok_or_else(|| unavailable("this node has no documents"))?;
+        let coverage = documents
+            .inspect(Replica::coverage)
+            .await
+            .ok_or_else(|| unavailable("the documents are down"))?;
+        postcard::to_allocvec(&coverage).map_err(failed)
+    }
+
+    /// Waits until this node has all documents that another one has now. Returns whether it has.
+    pub(crate) async fn await_documents(&self, peer: NodeId) -> bool {
+        let Some(documents) = self.documents() else { return true };
+        let wait = async {
+            let theirs: Arc<Coverage> =
+                postcard::from_bytes(&self.get_bytes(peer, COVERAGE).await.ok()?).ok()?;
+            loop {
+                let theirs = Arc::clone(&theirs);
+                if documents.inspect(move |own| own.covers(&theirs)).await? {
+                    return Some(());
+                }
+                tokio::time::sleep(LOOK).await;
             }
-        }
-        peers
+        };
+        matches!(tokio::time::timeout(SYNC_PATIENCE, wait).await, Ok(Some(())))
     }
 
     /// Takes over all that another node may be alone to have.
     pub(super) async fn take_over_from(&self, node: NodeId) -> Result<(), Problem> {
-        if !self.await_documents(vec![node]).await.is_empty() {
-            return Err(unavailable(format!(
-                "{} has not handed over its documents yet",
-                self.names.of(node)
-            )));
+        if !self.await_documents(node).await {
+            return Err(unavailable(format!("{} has not handed over its documents yet", self.name_of(node))));
         }
         self.gossip_with(node).await
     }

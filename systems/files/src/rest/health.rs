@@ -8,8 +8,8 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use seedbed_contract::NodeId;
 use seedbed_core_files::cipher::opens_envelope;
 use seedbed_core_files::{
-    Answer, Assignment, CHUNK, Census, Command, File, Health, INLINE_MAX, Listing, NodeHealth, NodeState,
-    Query, Reply, StorageNode,
+    Answer, Assignment, CHUNK, Census, Command, File, Health, Listing, NodeHealth, NodeState, Query, Reply,
+    StorageNode,
 };
 use seedbed_runtime::http::{Problem, rest};
 use serde::Serialize;
@@ -217,7 +217,7 @@ async fn examine(
                 return Err(Problem::unexpected_reply());
             };
             if parts.is_empty() {
-                // Somebody has deleted the file meanwhile.
+                // The catalogue itself holds the content, or somebody has deleted the file meanwhile.
                 return Ok(None);
             }
             examined += parts.len() as u32;
@@ -242,11 +242,10 @@ struct Stretch {
     size: u64,
 }
 
-/// The segments of a multipart object, or else the whole file, unless the catalogue holds its content.
+/// The segments of a multipart object, or else the whole file.
 async fn stretches(api: &Api, file: &File) -> Result<Vec<Stretch>, Problem> {
     if Envelope::open(api, &file.metadata.envelope)?.checksum.is_some() {
-        let whole = Stretch { object: file.object, size: file.metadata.size };
-        return Ok((whole.size > INLINE_MAX as u64).then_some(whole).into_iter().collect());
+        return Ok(vec![Stretch { object: file.object, size: file.metadata.size }]);
     }
     let segments = all_segments(api, file.object).await?.into_iter();
     Ok(segments.map(|placed| Stretch { object: placed.segment.object, size: placed.segment.size }).collect())

@@ -135,7 +135,7 @@ impl Checksum {
     pub(super) fn parse(algorithm: Algorithm, text: &str) -> Result<Self> {
         let value = BASE64.decode(text.as_bytes()).ok().filter(|value| value.len() == algorithm.length());
         let invalid =
-            || Error::new(Code::InvalidRequest, format!("the value of `{}` is invalid", algorithm.header()));
+            || Error::new(Code::BadDigest, format!("the value of `{}` is invalid", algorithm.header()));
         Ok(Self { algorithm, value: value.ok_or_else(invalid)? })
     }
 

@@ -58,14 +58,21 @@ pub(super) async fn of_write(call: &Call) -> Result<Condition> {
                 Err(failed())
             }
         }
-        (_, Some(_)) => Err(Error::unsupported("`If-None-Match` on a write, but for `*` without `If-Match`")),
+        (None, Some(tags)) => match Object::find(call, call.head.name()).await? {
+            None => Ok(Condition::Absent),
+            Some(object) if matches(&tags.replace("W/", ""), &object.etag()) => Err(failed()),
+            Some(object) => Ok(Condition::Version(object.file.version)),
+        },
+        (Some(_), Some(_)) => Err(Error::unsupported("`If-Match` together with `If-None-Match` on a write")),
     }
 }
 
 /// The error for a write that the catalogue has refused. Another version may have the same tag, and then the condition of the
 /// request has not failed.
 pub(super) async fn explain(call: &Call, error: Error) -> Error {
-    if error.code != Code::PreconditionFailed || call.head.header("if-match").is_none() {
+    let compares_tags = call.head.header("if-match").is_some()
+        || call.head.header("if-none-match").is_some_and(|tags| tags != "*");
+    if error.code != Code::PreconditionFailed || !compares_tags {
         return error;
     }
     of_write(call).await.err().unwrap_or_else(conflict)

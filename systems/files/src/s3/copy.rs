@@ -90,7 +90,10 @@ fn source_range(text: &str, size: u64) -> Result<Range<u64>> {
     let has_both_ends = !text.starts_with("bytes=-") && !text.ends_with('-');
     match rest::range(text, u64::MAX).filter(|range| has_both_ends && !range.is_empty()) {
         Some(range) if range.end <= size => Ok(range),
-        Some(_) => Err(Error::invalid(format!("the range is not valid for a source of {size} bytes"))),
+        Some(_) => Err(Error::new(
+            Code::InvalidRange,
+            format!("the range is not valid for a source of {size} bytes"),
+        )),
         None => Err(Error::invalid("`x-amz-copy-source-range` has the form bytes=FIRST-LAST")),
     }
 }

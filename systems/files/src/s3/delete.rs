@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use roxmltree::Node;
 use seedbed_contract::users::Level;
-use seedbed_core_files::{Condition, Deletion, ObjectEntry, ObjectQuery};
+use seedbed_core_files::{Condition, Deletion, KEY_MAX, ObjectEntry, ObjectQuery};
 
 use super::attributes::Object;
 use super::body::Payload;
@@ -37,16 +37,13 @@ pub(super) async fn one(call: &Call) -> Result<Response> {
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Deletes an object if it has one of these tags. A missing object counts as deleted.
+/// Deletes an object if it has one of these tags. Without tags, a missing object counts as deleted.
 async fn delete_if(call: &Call, name: String, tags: Option<&str>) -> Result<()> {
     let condition = match tags {
         None => Condition::None,
-        Some(tags) => match Object::find(call, name.clone()).await? {
-            Some(object) if conditions::matches(tags, &object.etag()) => {
-                Condition::Version(object.file.version)
-            }
-            Some(_) => return Err(conditions::failed()),
-            None => return Ok(()),
+        Some(tags) => match Object::open(call, name.clone()).await? {
+            object if conditions::matches(tags, &object.etag()) => Condition::Version(object.file.version),
+            _ => return Err(conditions::failed()),
         },
     };
     match delete(call, vec![Deletion { name, condition }]).await {
@@ -126,6 +123,10 @@ fn target(object: Node<'_, '_>) -> Result<Target> {
     let mut target = Target::default();
     for (name, element) in children(object) {
         let text = text_of(element).to_owned();
+        // The answer repeats these texts.
+        if text.len() > KEY_MAX {
+            return Err(xml::malformed(format!("an element of `Object` has more than {KEY_MAX} bytes")));
+        }
         match name {
             "Key" => target.key = text,
             "VersionId" => target.version = Some(text).filter(|version| !version.is_empty()),

@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use axum::body::Body;
-use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
+use axum::http::header::{CACHE_CONTROL, ETAG, EXPIRES, LAST_MODIFIED};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use seedbed_core_files::{FirstSegment, PlacedSegment};
 use seedbed_runtime::http::rest;
@@ -41,13 +42,19 @@ pub(super) async fn object(call: &Call) -> Result<Response> {
     let head = &call.head;
     let object = Object::open(call, head.name()).await?;
     let mut headers = validators(&object);
+    object.description.add_headers(&mut headers);
     if check_read(head, "", &object)? == Freshness::NotModified {
-        return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
+        // RFC 9110, section 15.4.5
+        let is_for_caches = |name: &HeaderName| [ETAG, LAST_MODIFIED, CACHE_CONTROL, EXPIRES].contains(name);
+        let kept = headers
+            .iter()
+            .filter(|(name, _)| is_for_caches(name))
+            .map(|(name, value)| (name.clone(), value.clone()));
+        return Ok((StatusCode::NOT_MODIFIED, kept.collect::<HeaderMap>()).into_response());
     }
     let extent = extent(call, &object).await?;
     let Object { file, first_parts, description } = object;
     let (size, attributes) = (file.metadata.size, &description.attributes);
-    description.add_headers(&mut headers);
     for (parameter, header) in OVERRIDES {
         if let Some(value) = head.query(parameter) {
             let invalid = |_| Error::invalid(format!("`{parameter}` is no valid header"));
@@ -123,6 +130,12 @@ async fn extent(call: &Call, object: &Object) -> Result<Extent> {
     };
     match asked.filter(|text| !is_reversed(text)).and_then(|text| rest::range(text, size)) {
         None => Ok(Extent::Whole),
+        // The last bytes of an empty object are all of it.
+        Some(_)
+            if size == 0 && asked.is_some_and(|text| text.starts_with("bytes=-") && text != "bytes=-0") =>
+        {
+            Ok(Extent::Whole)
+        }
         Some(range) if range.is_empty() => {
             Err(Error::new(Code::InvalidRange, format!("the object has {size} bytes")))
         }

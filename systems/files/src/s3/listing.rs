@@ -5,8 +5,8 @@ use data_encoding::BASE64URL_NOPAD;
 use seedbed_core_files::{Answer, File, ListedMultipart, Listing, ObjectAnswer, ObjectQuery};
 
 use super::attributes::Description;
-use super::error::Error;
-use super::multipart::{parse_upload_id, upload_id};
+use super::error::{Code, Error};
+use super::multipart::{Upload, parse_upload_id, upload_id};
 use super::request::{Head, check_version, encoded};
 use super::route::ListForm;
 use super::xml::Xml;
@@ -209,7 +209,15 @@ pub(super) async fn multiparts(call: &Call) -> Result<Response> {
     xml.text("MaxUploads", filter.limit()).text("IsTruncated", page.is_truncated);
     filter.describe(&mut xml);
     for upload in &page.uploads {
+        let checksum = match Upload::find(call, upload.id, &upload.name).await {
+            Ok(found) => found.description.attributes.checksum,
+            // It has ended meanwhile.
+            Err(error) if error.code == Code::NoSuchUpload => continue,
+            Err(error) => return Err(error),
+        };
         xml.element("Upload", |xml| {
+            xml.optional("ChecksumAlgorithm", checksum.as_ref().map(|it| it.checksum.algorithm.name()));
+            xml.optional("ChecksumType", checksum.as_ref().map(|it| it.kind.name()));
             xml.text("Key", filter.shown(filter.key(&upload.name))).text("UploadId", upload_id(upload.id));
             xml.owner("Initiator")
                 .owner("Owner")

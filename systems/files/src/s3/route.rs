@@ -7,6 +7,7 @@ use axum::http::Method;
 use seedbed_runtime::http::rest::excerpt;
 
 use super::Result;
+use super::checksum::Algorithm;
 use super::error::{Code, Error};
 use super::request::{Head, check_version};
 
@@ -79,13 +80,16 @@ const COMMON_HEADERS: [&str; 9] = [
 ];
 
 /// Headers that are supported with these values alone, which ask for what always holds.
-const FIXED_HEADERS: [(&str, &[&str]); 7] = [
+const FIXED_HEADERS: [(&str, &[&str]); 9] = [
     ("x-amz-acl", &["private", "bucket-owner-full-control"]),
     ("x-amz-storage-class", &["STANDARD"]),
     ("x-amz-tagging", &[""]),
     ("x-amz-tagging-directive", &["COPY", "REPLACE"]),
+    ("x-amz-object-annotation-directive", &["COPY", "EXCLUDE"]),
     ("x-amz-object-ownership", &["BucketOwnerEnforced"]),
     ("x-amz-bucket-object-lock-enabled", &["false"]),
+    // No object is locked, so there is nothing to bypass.
+    ("x-amz-bypass-governance-retention", &["true", "false"]),
     ("x-amz-optional-object-attributes", &["RestoreStatus"]),
 ];
 
@@ -158,7 +162,9 @@ impl Action {
             }
             // Some clients repeat the metadata of an object with each part.
             _ if name.starts_with("x-amz-meta-") => self != Self::CreateBucket,
-            _ => super::checksum::Algorithm::of_header(name).is_some() || COMMON_HEADERS.contains(&name),
+            // These requests have no body that a checksum could be about.
+            _ if Algorithm::of_header(name).is_some() => !copies && self != Self::CreateMultipartUpload,
+            _ => COMMON_HEADERS.contains(&name),
         }
     }
 }
@@ -225,6 +231,12 @@ fn check_headers(head: &Head, action: Action) -> Result<()> {
         let name = name.as_str();
         if !name.starts_with("x-amz-") && !CONDITIONS.contains(&name) {
             continue;
+        }
+        if name == "x-amz-checksum-type"
+            && value == "COMPOSITE"
+            && matches!(action, Action::PutObject | Action::CopyObject)
+        {
+            return Err(Error::unsupported("a composite checksum without a multipart upload"));
         }
         if name == "x-amz-security-token" {
             return Err(Error::new(

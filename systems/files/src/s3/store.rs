@@ -4,7 +4,7 @@ use bytes::Bytes;
 use seedbed_contract::Blob;
 use seedbed_contract::users::Level;
 use seedbed_core_files::cipher::{OVERHEAD, Purpose};
-use seedbed_core_files::{Answer, CHUNK, Command, Condition, Entry, INLINE_MAX, ObjectAnswer, ObjectEntry};
+use seedbed_core_files::{Answer, CHUNK, Command, Condition, Entry, ObjectAnswer, ObjectEntry};
 
 use super::attributes::{Description, ObjectChecksum};
 use super::body::{Digests, Hashers, Payload};
@@ -16,6 +16,9 @@ use crate::content::crypto::Key;
 use crate::content::reading::Reader;
 use crate::content::writing::{Appender, Unfinished};
 
+/// The catalogue itself holds objects up to this length. Clients of S3 write many small objects, and each voter has the catalogue
+/// in memory. So this is about the memory that the entry of a chunk would take.
+const INLINE_MAX: usize = 512;
 /// The most bytes that one request writes, as at Amazon.
 const WRITTEN_MAX: u64 = 5 << 30;
 

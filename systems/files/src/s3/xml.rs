@@ -1,6 +1,7 @@
 //! Writes the XML of answers, and reads that of requests within limits.
 
 use std::fmt::{Display, Write};
+use std::time::Duration;
 
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
@@ -17,9 +18,12 @@ const NAMESPACE: &str = "http://s3.amazonaws.com/doc/2006-03-01/";
 const BYTES_MAX: usize = 4 << 20;
 const DEPTH_MAX: usize = 8;
 const NODES_MAX: u32 = 200_000;
-/// Few documents above this length are in memory at the same time.
+/// The parser takes quadratic time for the attributes of an element.
+const ATTRIBUTES_MAX: usize = 4;
+/// Documents above this length share some room, which has a permit for each byte. Each must arrive in a limited time.
 const SHORT: u64 = 64 << 10;
-static LONG_DOCUMENTS: Semaphore = Semaphore::const_new(4);
+static ROOM: Semaphore = Semaphore::const_new(8 * BYTES_MAX);
+const ARRIVAL_MAX: Duration = Duration::from_secs(60);
 /// All buckets and objects have this owner. Grants decide who may use them.
 const OWNER: &str = "seedbed";
 
@@ -112,18 +116,27 @@ pub(super) async fn read<T>(
     root: &str,
     take: impl FnOnce(Node<'_, '_>) -> Result<T>,
 ) -> Result<Option<T>> {
-    let _room = match payload.length() {
-        Some(..=SHORT) => None,
-        _ => Some(LONG_DOCUMENTS.acquire().await.map_err(internal)?),
+    let _room = match payload.length().unwrap_or(u64::MAX).min(BYTES_MAX as u64) {
+        ..=SHORT => None,
+        length => Some(ROOM.acquire_many(length as u32).await.map_err(internal)?),
     };
-    let bytes = payload.whole(BYTES_MAX).await?;
+    let arrived = tokio::time::timeout(ARRIVAL_MAX, payload.whole(BYTES_MAX)).await;
+    let bytes = arrived
+        .map_err(|_| Error::new(Code::RequestTimeout, "the XML has not arrived within a minute"))??;
     if bytes.is_empty() {
         return Ok(None);
     }
     let text = std::str::from_utf8(&bytes).map_err(|_| malformed("it is not UTF-8"))?;
-    check_depth(text)?;
+    check_tags(text)?;
     let options = ParsingOptions { nodes_limit: NODES_MAX, ..ParsingOptions::default() };
     let document = Document::parse_with_options(text, options).map_err(malformed)?;
+    let is_mixed = |node: Node<'_, '_>| {
+        node.first_element_child().is_some()
+            && node.children().any(|child| child.is_text() && !text_of(child).trim().is_empty())
+    };
+    if document.descendants().any(is_mixed) {
+        return Err(malformed("an element has both text and elements"));
+    }
     match document.root_element() {
         element if element.tag_name().name() == root => take(element).map(Some),
         _ => Err(malformed(format!("expected the element `{root}`"))),
@@ -143,9 +156,21 @@ pub(super) fn text_of<'a>(element: Node<'a, '_>) -> &'a str {
     element.text().unwrap_or_default()
 }
 
+/// The attributes of the tag with which a text begins.
+fn count_attributes(tag: &str) -> usize {
+    let (mut count, mut rest) = (0, tag);
+    while let Some(at) = rest.find(['>', '"', '\''])
+        && let (quote @ ("\"" | "'"), value) = rest[at..].split_at(1)
+    {
+        count += 1;
+        rest = value.split_once(quote).map_or("", |(_, behind)| behind);
+    }
+    count
+}
+
 /// The parser calls itself for each level, so a deep document would overflow the stack. This count is never too low: comments
 /// and the like, in which a `<` means nothing, are refused.
-fn check_depth(text: &str) -> Result<()> {
+fn check_tags(text: &str) -> Result<()> {
     let mut depth: usize = 0;
     for (nth, tag) in text.split('<').skip(1).enumerate() {
         let inside = tag.split('>').next().unwrap_or_default();
@@ -155,6 +180,9 @@ fn check_depth(text: &str) -> Result<()> {
             Some('/') => depth = depth.saturating_sub(1),
             _ if inside.ends_with('/') && !inside.contains(['"', '\'']) => {}
             _ => depth += 1,
+        }
+        if count_attributes(tag) > ATTRIBUTES_MAX {
+            return Err(malformed(format!("an element has more than {ATTRIBUTES_MAX} attributes")));
         }
         if depth > DEPTH_MAX {
             return Err(malformed(format!("it has more than {DEPTH_MAX} levels")));

@@ -15,7 +15,7 @@ use super::caller::{CLUSTER, Caller};
 use super::inside::CLOUD_ROUTES;
 use super::route::{self, Access, Operation};
 
-/// Of a body, a record keeps so many bytes.
+/// Of a path, and of a body, a record keeps so many bytes.
 const DETAIL_MAX: usize = 4 << 10;
 
 /// A change that somebody has made, or may have made.
@@ -33,7 +33,9 @@ pub struct AuditRecord {
 
 /// Whether requests for an operation are recorded. The routes of the extension do that themselves.
 pub(super) fn is_audited(service: &str, operation: &Operation) -> bool {
-    let deletes = operation.method == "delete" || operation.path.contains("/delete-");
+    // A file that moves may take the place of another one.
+    let deletes = operation.method == "delete"
+        || ["/delete-", "/moves/"].iter().any(|part| operation.path.contains(part));
     let governs = operation.level == Level::Admin || service == CLUSTER || service == users::SERVICE;
     operation.access == Access::Writer && (deletes || governs) && !operation.path.starts_with(CLOUD_ROUTES)
 }
@@ -42,8 +44,9 @@ pub(super) fn is_audited(service: &str, operation: &Operation) -> bool {
 pub(super) async fn run(app: Arc<App>, operation: &Operation, mut request: Request, next: Next) -> Response {
     let user = request.extensions().get().and_then(Caller::user).map(|user| user.name.clone());
     let target = request.uri().path_and_query().map_or("", |target| target.as_str());
-    let action =
+    let mut action =
         format!("{} {}", request.method(), percent_encoding::percent_decode_str(target).decode_utf8_lossy());
+    action.truncate(action.floor_char_boundary(DETAIL_MAX));
     let seen = Arc::new(Mutex::new(Vec::new()));
     if matches!(operation.body, Some(route::Body::Json(_) | route::Body::AnyJson)) {
         request = watched(request, Arc::clone(&seen));

@@ -103,7 +103,7 @@ pub struct Bucket {
 pub struct Deletion {
     /// Its name.
     pub name: String,
-    /// What must be true of it, if it exists.
+    /// What must be true of it.
     pub condition: Condition,
 }
 

@@ -174,9 +174,7 @@ impl Catalogue {
     fn delete_objects(&mut self, deletions: &[Deletion]) -> Result<(), FileError> {
         for Deletion { name, condition } in deletions {
             self.check_bucket(name)?;
-            if self.files.get(name.as_str()).is_some() {
-                self.check_condition(name, *condition)?;
-            }
+            self.check_condition(name, *condition)?;
         }
         for Deletion { name, .. } in deletions {
             // S3 counts the deletion of a missing object as a success.

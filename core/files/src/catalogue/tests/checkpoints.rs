@@ -19,7 +19,7 @@ fn with_every_kind_of_item() -> Catalogue {
     store.catalogue
 }
 
-fn pages(catalogue: &mut Catalogue) -> Vec<Bytes> {
+pub(super) fn pages(catalogue: &mut Catalogue) -> Vec<Bytes> {
     let mut pages = Vec::new();
     let mut place = Some(Bytes::new());
     while let Some(at) = place {

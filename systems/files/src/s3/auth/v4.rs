@@ -69,6 +69,9 @@ impl<'a> Claim<'a> {
             return Err(wrong("not all parameters of signature version 4"));
         };
         let signed = basic_time(time).ok_or_else(|| wrong("no valid date"))?;
+        if expires.parse::<i64>().is_ok_and(i64::is_negative) {
+            return Err(expired());
+        }
         let expires = expires.parse().ok().filter(|seconds| *seconds <= EXPIRES_MAX);
         let expires: u64 = expires.ok_or_else(|| wrong("no lifetime between 0 and a week"))?;
         if now >= signed + expires {

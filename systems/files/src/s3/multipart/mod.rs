@@ -74,22 +74,23 @@ pub(super) async fn segments(
 
 impl Upload {
     pub(super) async fn open(call: &Call) -> Result<Self> {
-        let found = async {
-            let id = asked_id(&call.head)?;
-            match call.ask(ObjectQuery::Multipart(id)).await? {
-                // The grants were checked for the name in the request.
-                Answer::Object(ObjectAnswer::Multipart(found)) if found.name == call.head.name() => {
-                    Ok(Self { id, description: Description::open(call.api(), &found.metadata)? })
-                }
-                _ => Err(no_upload()),
-            }
-        };
-        let found: Result<Self> = found.await;
+        // The grants were checked for the name in the request.
+        let found = async { Self::find(call, asked_id(&call.head)?, &call.head.name()).await }.await;
         if found.as_ref().is_err_and(|error| error.code == Code::NoSuchUpload) {
             // A missing bucket comes first.
             call.ask(ObjectQuery::Bucket(call.head.bucket.clone())).await?;
         }
         found
+    }
+
+    /// The upload with this id, if it is one for this name.
+    pub(super) async fn find(call: &Call, id: u64, name: &str) -> Result<Self> {
+        match call.ask(ObjectQuery::Multipart(id)).await? {
+            Answer::Object(ObjectAnswer::Multipart(found)) if found.name == name => {
+                Ok(Self { id, description: Description::open(call.api(), &found.metadata)? })
+            }
+            _ => Err(no_upload()),
+        }
     }
 
     /// Stores a part, in the place of an earlier one with that number.

@@ -48,7 +48,8 @@ def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
                 interrupted.stdout.readline()
                 interrupted.kill()
             for name, at in (("beta", "delta"), ("gamma", "gamma"), ("beta", "epsilon")):
-                assert "may be switched off" in cloud.seedbed("cloud", "retire", name, at=cloud[at]).out
+                for _ in range(2):
+                    assert "may be switched off" in cloud.seedbed("cloud", "retire", name, at=cloud[at]).out
                 cloud[name].kill()
             cloud.wait_until_good()
             assert cloud.voters() == ["alpha", "delta", "epsilon"]

@@ -20,7 +20,8 @@ fn every_route_needs_a_key_and_a_grant() {
             let parts: Vec<&str> =
                 path.split('/').map(|part| if part.starts_with('{') { "1" } else { part }).collect();
             let line = format!("{} {}", method.to_uppercase(), parts.join("/"));
-            assert_eq!(reader.status(&line) == 403, method != "get", "{line}");
+            let is_confidential = path == "/api/v1/cloud/audit" || path.starts_with("/api/v1/cloud/peer");
+            assert_eq!(reader.status(&line) == 403, method != "get" || is_confidential, "{line}");
             if stranger.status(&line) != 401 {
                 public.push(path.clone());
             } else if without_grants.status(&line) != 403 {
@@ -44,6 +45,7 @@ fn every_route_needs_a_key_and_a_grant() {
     assert_eq!(
         for_users,
         [
+            "/api/v1/cloud/verdict",
             "/api/v1/collections",
             "/api/v1/services",
             "/api/v1/shares",

@@ -112,19 +112,20 @@ impl Change<'_> {
 
     /// The voters among hubs follow `replicas`, which can only rise.
     fn check_hubs(&self, run: Run<'_>, members: &StoredVoters, problems: &mut Problems) {
-        // In a cloud, the log decides. The file must only keep their nodes.
-        if !self.plan.file.service.is_empty() && !self.drops_voter_of(members) {
-            return;
-        }
-        let params = self.registry.params(run.protocol, run.params);
-        let written = params.table().and_then(|table| table.find("replicas"));
-        let replicas = match written.map(|node| &node.value) {
-            Some(Value::Integer(replicas)) => *replicas,
-            _ => 1,
+        let written = |run: Run<'_>| {
+            let params = self.registry.params(run.protocol, run.params);
+            let node = params.table()?.find("replicas")?;
+            let Value::Integer(replicas) = node.value else { return None };
+            Some((replicas as usize, node.span))
         };
-        let hubs = members.voters.len();
-        if replicas < hubs as i64 {
-            let place = written.map_or(self.plan.file.nodes.span, |node| node.span);
+        let (replicas, place) = written(run).unwrap_or((1, self.plan.file.nodes.span));
+        let mut hubs = members.voters.len();
+        // In a cloud, an operator may have promoted further nodes. The file must only keep them.
+        if !self.plan.file.service.is_empty() && !self.drops_voter_of(members) {
+            hubs =
+                hubs.min(self.at_last_start(run.protocol).and_then(written).map_or(1, |(before, _)| before));
+        }
+        if replicas < hubs {
             let message =
                 format!("the log of `{}` has {hubs} hubs, and their number cannot be lowered", run.name());
             problems.push(Problem::new(place, message).help(format!("set `replicas = {hubs}`")));

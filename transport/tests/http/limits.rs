@@ -77,7 +77,11 @@ async fn connections_are_bounded_and_their_places_come_free() {
     let mut held = Vec::new();
     for _ in 0..2 {
         let mut stream = fixture.connect().await;
-        stream.write_all(b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n").await.unwrap();
+        // A connection without a key would give way.
+        let request = format!(
+            "GET /api/v1/status HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {TOKEN}\r\n\r\n"
+        );
+        stream.write_all(request.as_bytes()).await.unwrap();
         assert_eq!(answer(&mut stream).await.status, 200);
         held.push(stream);
     }

@@ -246,9 +246,11 @@ fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Shown, Pro
     Err(Problem::new(status, detail))
 }
 
-/// Refuses changes that no other node would take. The keys of the node can still change.
+/// Refuses changes that no other node would take. The keys of the node can still change, and it can say that it is retired.
 fn may_change(app: &App, operation: &Operation, request: &Request) -> Result<(), Problem> {
-    let is_change = operation.access == Access::Writer && !operation.path.starts_with("/api/v1/keys/");
+    let is_about_members =
+        operation.path.starts_with("/api/v1/keys/") || operation.path == "/api/v1/cloud/members";
+    let is_change = operation.access == Access::Writer && !is_about_members;
     let refusal = if is_change { app.node().keys().and_then(Keys::refusal) } else { None };
     let is_of_client =
         request.extensions().get::<FromMember>().is_none() && !operation.path.starts_with(CLOUD_ROUTES);

@@ -120,7 +120,7 @@ fn only_an_empty_bucket_can_go_and_takes_its_uploads_along() {
     store.change(ObjectEntry::Delete(vec![crate::Deletion { name, condition: Condition::None }])).unwrap();
     store.change(deletion()).unwrap();
     assert_eq!(store.put_object("bucket/a"), Err(ObjectError::NoBucket.into()));
-    assert_eq!(store.freed_after(Duration::ZERO), [10].into());
+    assert_eq!(store.freed_after(Duration::from_secs(1)), [10].into());
 }
 
 #[test]

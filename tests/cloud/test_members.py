@@ -85,6 +85,18 @@ def test_hubs_compute_while_there_is_no_other_node(tmp_path):
         assert cloud.seedbed("task", "submit", "--program", "primes", "--argument", "100", "--wait").out.strip() == "25"
 
 
+def test_the_status_tells_how_to_part_two_nodes_with_one_name(tmp_path):
+    with Cloud(tmp_path / "cloud") as cloud:
+        second = cloud.found("beta", "gamma").join("beta")
+        wait_for("the warning", lambda: "Two nodes have the name beta" in cloud.status()["verdict"]["text"])
+        second.kill()
+        file = second.folder / "NODE.toml"
+        file.write_text(file.read_text().replace('name = "beta"', 'name = "delta"'))
+        second.start()
+        cloud.wait_until_good()
+        assert [node["name"] for node in cloud.status()["nodes"]] == ["alpha", "beta", "delta", "gamma"]
+
+
 def test_the_last_copy_of_a_chunk_keeps_a_dead_node_in_the_cloud(tmp_path):
     with Cloud(tmp_path / "cloud") as cloud:
         cloud.found("beta", "gamma", "delta", verb=("found", "--set", "service.files.params.copies=1"))

@@ -33,6 +33,8 @@ enum Trouble<'a> {
     FewVoters(usize),
     Down(Vec<&'a NodeState>),
     Unready(&'a NodeState),
+    /// This node has the name of another one.
+    Namesake(&'a NodeState),
 }
 
 fn trouble<'a>(overview: &'a Overview, asked: &NodeState) -> Option<Trouble<'a>> {
@@ -59,7 +61,10 @@ fn trouble<'a>(overview: &'a Overview, asked: &NodeState) -> Option<Trouble<'a>>
     if !down.is_empty() {
         return Some(Trouble::Down(down));
     }
-    overview.nodes.iter().find(|node| node.unready.is_some()).map(Trouble::Unready)
+    let unready = overview.nodes.iter().find(|node| node.unready.is_some()).map(Trouble::Unready);
+    // The nodes are in the order of their names.
+    let namesakes = overview.nodes.windows(2).find(|pair| pair[0].name == pair[1].name);
+    unready.or(namesakes.map(|pair| Trouble::Namesake(&pair[1])))
 }
 
 impl Verdict {
@@ -91,6 +96,10 @@ impl Verdict {
                 }
             ),
             Trouble::Down(nodes) => format!("{}. {}", absence(nodes), remedy(nodes)),
+            Trouble::Namesake(node) => format!(
+                "Two nodes have the name {}. Change `name` in the file NODE.toml of {}, and restart that node.",
+                node.name, node.node
+            ),
             Trouble::Unready(node) => {
                 format!(
                     "{} is not ready: {}. Read its log if that lasts.",
@@ -113,7 +122,7 @@ impl Verdict {
             Trouble::AtRisk(_) | Trouble::FewVoters(_) => {
                 "Too few machines are left over, so the next failure stops the cloud."
             }
-            Trouble::Outdated(_) | Trouble::Down(_) | Trouble::Unready(_) => {
+            Trouble::Outdated(_) | Trouble::Down(_) | Trouble::Unready(_) | Trouble::Namesake(_) => {
                 "The cloud works, but one of its machines needs care."
             }
         };

@@ -41,7 +41,6 @@ def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
             assert cloud.seedbed("kv", "get", "shop/open", at=new, key=stock.key).out.strip() == "yes"
             cloud.seedbed("cloud", "promote", "alpha")
 
-
             # An interrupted retirement goes on at another node, and a finished one can be repeated.
             command = [cloud.program, "cloud", "retire", "beta"]
             with subprocess.Popen(command, env=cloud.environment(), stdout=subprocess.PIPE) as interrupted:
@@ -69,7 +68,7 @@ def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
         assert '"name":"shop"' in audit and 'keys/revoke {"node":"gamma"}' in audit
 
 
-def test_a_machine_without_votes_finds_the_leaders_when_the_first_machine_is_gone(tmp_path):
+def test_a_machine_without_votes_serves_and_gets_votes_when_the_first_machine_is_gone(tmp_path):
     with Cloud(tmp_path / "cloud") as cloud:
         late = cloud.found("beta", "gamma", "delta")["delta"]
         key = cloud.add_user("shop", "kv:write", "files:write", "tasks:write")
@@ -77,6 +76,13 @@ def test_a_machine_without_votes_finds_the_leaders_when_the_first_machine_is_gon
         for command in (["kv", "put", "a", "b"], ["files", "put", "-", "a"], ["function", "list"]):
             signed = None if command[0] == "function" else key
             wait_for(command, lambda it=command, by=signed: cloud.seedbed(*it, at=late, key=by, status=None).returncode == 0)
+
+        # After a start, it waits for the only voter that it knows. No client writes meanwhile.
+        late.kill()
+        late.start()
+        wait_for("the node", lambda: sum(node["up"] for node in cloud.status().get("nodes", [])) == 3)
+        cloud.seedbed("cloud", "replace", "alpha", "delta")
+        assert cloud.voters() == ["beta", "delta", "gamma"]
 
 
 def test_hubs_compute_while_there_is_no_other_node(tmp_path):

@@ -412,7 +412,8 @@ impl<M: Machine> Group<M> {
         let Some(leading) = &mut self.leading else { return };
         let mut late = Vec::new();
         for (node, progress) in leading.followers.iter_mut() {
-            let waits = progress.in_flight > 0 || progress.is_installing;
+            // A new member may not answer heartbeats before it has entries, so the leader of an idle log probes it unasked.
+            let waits = progress.in_flight > 0 || progress.is_installing || progress.is_probing;
             if waits && cx.now.since(progress.sent_at) >= patience {
                 progress.probe();
                 late.push(*node);

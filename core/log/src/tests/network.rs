@@ -87,13 +87,18 @@ impl Network {
     }
 
     pub(super) fn with(nodes: u32, parameters: Parameters) -> Self {
+        Self::with_first_voters(nodes, nodes, parameters)
+    }
+
+    /// The log begins with so many of the nodes.
+    pub(super) fn with_first_voters(nodes: u32, voters: u32, parameters: Parameters) -> Self {
         let place = || Place { node: None, disk: Vec::new(), is_full: false, life: 0, steps: 0 };
         let mut network = Self {
             nodes: (0..nodes).map(|_| place()).collect(),
             queue: VecDeque::new(),
             cut: Vec::new(),
             replies: Vec::new(),
-            config: Arc::new(Config::new(&parameters, nodes, ()).unwrap()),
+            config: Arc::new(Config::new(&parameters, voters, ()).unwrap()),
             now: Time(1 << 40),
             commands: 0,
         };

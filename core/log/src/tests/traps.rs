@@ -391,6 +391,31 @@ fn a_learner_that_does_not_know_of_its_vote_votes() {
     assert!(network.node(1).leads());
 }
 
+/// A node outside the log knows only its first voter. While it waits for that one after a start, it answers no heartbeat.
+#[test]
+fn an_idle_group_gives_a_vote_to_a_node_that_waits_for_a_dead_first_voter() {
+    let mut network = Network::with_first_voters(3, 1, at_once());
+    let change_members = |network: &mut Network, change| {
+        let asked = network.ask(1, Command::Members(change));
+        for _ in 0..20 {
+            for node in 0..3 {
+                network.step(node, Input::Timer { timer: Timer::Retry });
+                network.beat(node, 1);
+            }
+        }
+        let reply = network.reply(asked);
+        assert!(matches!(reply, Some(Outcome::Status(_))), "{change:?}: {reply:?}");
+    };
+    change_members(&mut network, MemberChange::Add(NodeId(1)));
+    change_members(&mut network, MemberChange::Remove(NodeId(0)));
+    network.stop(0);
+    network.stop(2);
+    network.start(2);
+    network.run();
+    change_members(&mut network, MemberChange::Add(NodeId(2)));
+    assert!(network.node(2).members().is_voter(NodeId(2)));
+}
+
 /// braft #292, #340: a follower has missed the last entry, and no further one comes that would show it.
 #[test]
 fn a_follower_of_an_idle_group_catches_up() {

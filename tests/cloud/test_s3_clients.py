@@ -14,7 +14,8 @@ def cloud(request):
 
 @pytest.fixture
 def tree(tmp_path):
-    return make_tree(tmp_path / "tree", seed=1)
+    """The large file is just above the 8 MiB from which the clients upload in parts."""
+    return make_tree(tmp_path / "tree", seed=1, large=9 << 20, small=8)
 
 
 def test_aws_syncs_copies_and_removes(cloud, tree, tmp_path):

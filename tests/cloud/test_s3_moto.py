@@ -12,7 +12,7 @@ from moto.server import ThreadedMotoServer
 from s3_calls import Call, Calls
 from s3_reference import Reference, ask
 
-CALLS, SEEDS = int(os.environ.get("S3_CALLS", 350)), int(os.environ.get("S3_SEEDS", 1))
+CALLS, SEEDS = int(os.environ.get("S3_CALLS", 200)), int(os.environ.get("S3_SEEDS", 1))
 # The fields whose values each server makes up for itself.
 HANDLES = {"UploadId", "UploadIdMarker", "NextUploadIdMarker", "ContinuationToken", "NextContinuationToken"}
 

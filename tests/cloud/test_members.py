@@ -77,7 +77,7 @@ def test_a_machine_without_votes_serves_and_gets_votes_when_the_first_machine_is
             signed = None if command[0] == "function" else key
             wait_for(command, lambda it=command, by=signed: cloud.seedbed(*it, at=late, key=by, status=None).returncode == 0)
 
-        # After a start, it waits for the only voter that it knows. No client writes meanwhile.
+        # After a start, delta waits for alpha, the only voter that it knows. No client writes meanwhile.
         late.kill()
         late.start()
         wait_for("the node", lambda: sum(node["up"] for node in cloud.status().get("nodes", [])) == 3)

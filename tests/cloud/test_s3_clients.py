@@ -14,7 +14,7 @@ def cloud(request):
 
 @pytest.fixture
 def tree(tmp_path):
-    """The large file is just above the 8 MiB from which the clients upload in parts."""
+    """The large file is just above the 8 MiB from which aws and rclone upload in parts."""
     return make_tree(tmp_path / "tree", seed=1, large=9 << 20, small=8)
 
 

@@ -406,13 +406,14 @@ impl<M: Machine> Group<M> {
         self.send_entries(node, cx);
     }
 
-    /// Sends again what got no answer.
+    /// Sends again what got no answer, and probes each follower whose place in the log is still unknown.
     fn resend_unanswered(&mut self, cx: &mut Cx<'_, M>) {
         let patience = self.config.parameters.timeout_min;
         let Some(leading) = &mut self.leading else { return };
         let mut late = Vec::new();
         for (node, progress) in leading.followers.iter_mut() {
-            // A new member may not answer heartbeats before it has entries, so the leader of an idle log probes it unasked.
+            // In an idle log, a new member gets its first entries when it answers a heartbeat. A member that waits for its
+            // witnesses answers none. So the leader also probes a follower to which it has sent nothing yet.
             let waits = progress.in_flight > 0 || progress.is_installing || progress.is_probing;
             if waits && cx.now.since(progress.sent_at) >= patience {
                 progress.probe();

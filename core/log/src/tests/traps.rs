@@ -397,6 +397,7 @@ fn an_idle_group_gives_a_vote_to_a_node_that_waits_for_a_dead_first_voter() {
     let mut network = Network::with_first_voters(3, 1, at_once());
     let change_members = |network: &mut Network, change| {
         let asked = network.ask(1, Command::Members(change));
+        // The leader changes on the way, so the timers of all nodes fire. These rounds last three seconds.
         for _ in 0..20 {
             for node in 0..3 {
                 network.step(node, Input::Timer { timer: Timer::Retry });

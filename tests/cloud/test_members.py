@@ -7,10 +7,23 @@ from clouds import Cloud, run, wait_for
 from work import Stock, Writer
 
 
+def wait_for_audit_record(machine, *words):
+    """Waits until the machine has a record with these words on its own disk. The nodes copy records only every few seconds."""
+
+    def has_record():
+        lines = (line for file in machine.folder.rglob("*.jsonl") for line in file.read_text().splitlines())
+        return any(all(word in line for word in words) for line in lines)
+
+    wait_for(f"the audit record with {words}", has_record)
+
+
 def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
     with Cloud(tmp_path / "cloud") as cloud:
         cloud.found("beta", "gamma")
         stock = Stock(cloud, tmp_path)
+        # A machine that dies takes along the audit records and documents that it has not passed on.
+        wait_for_audit_record(cloud["beta"], "users", "grants", "shop")
+        wait_for("the document", lambda: "tea" in cloud.seedbed("docs", "export", "orders", at=cloud["beta"], status=None).out)
         with Writer(cloud) as writer:
             assert "the next failure would stop it" in cloud.seedbed("cloud", "retire", "beta", status=1).err
             assert "is up" in cloud.seedbed("cloud", "replace", "beta", "gamma", status=1).err
@@ -53,6 +66,7 @@ def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
             cloud.wait_until_good()
             assert cloud.voters() == ["alpha", "delta", "epsilon"]
         writer.check(cloud)
+        wait_for_audit_record(cloud["delta"], "keys/revoke", "gamma")
 
         # None of the first three machines is left. The others start again by themselves, and survive a failure.
         for machine in cloud.running():

@@ -1,0 +1,11 @@
+//! A hub and its workers in simulated worlds: what they promise whatever happens, the mistakes that the simulator must
+//! find, and waits against queueing theory.
+
+mod bench;
+#[path = "../ground.rs"]
+mod ground;
+mod hubs;
+mod planted;
+mod properties;
+mod queueing;
+mod trust;

@@ -1,0 +1,3 @@
+//! Chunked storage in simulated worlds.
+
+mod worlds;

@@ -1,0 +1,77 @@
+//! Stores that the released version wrote (commit bf9d539) open whole, and their owners go on.
+//!
+//! `data/bf9d539/` holds the stores of node 0 after `seedbed up documents` and `seedbed up compute` of that version, without
+//! the zeros at the end of their logs.
+
+use std::collections::VecDeque;
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+
+use seedbed_contract::{Context, Dice, Duration, Input, Keys, Life, NodeId, Subject, Time};
+use seedbed_core_documents::replica::{Parameters, Replica};
+use seedbed_core_tasks::cluster::{self, Cluster};
+use seedbed_core_tasks::hub::{self, TaskId, TaskStage};
+use seedbed_core_tasks::trust::{self, Validation};
+use seedbed_runtime::store::log::{Log, Options};
+
+/// 2026-12-22, in nanoseconds since 1970.
+const WALL: u64 = 1_797_897_600_000_000_000;
+
+/// Starts node 0 with a stored log.
+fn started<P: Subject>(name: &str, settings: &P::Settings, nodes: u32) -> P {
+    let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("store/data/bf9d539").join(name);
+    let dir = std::env::temp_dir().join(format!("seedbed-released-{}-{name}", std::process::id()));
+    fs::create_dir_all(dir.join("log")).unwrap();
+    fs::copy(data.join("store"), dir.join("store")).unwrap();
+    let mut log = fs::read(data.join("log")).unwrap();
+    // The header has the length of the file.
+    let length = u64::from_le_bytes(log[48..56].try_into().unwrap());
+    log.resize(usize::try_from(length).unwrap(), 0);
+    fs::write(dir.join("log/000000000001.log"), log).unwrap();
+    let opened = Log::open(&dir, Options::default());
+    fs::remove_dir_all(&dir).unwrap();
+    let opened = opened.expect("the store opens");
+    assert_eq!(opened.life, Life(1));
+    let log =
+        opened.log.iter().map(|(_, record)| postcard::from_bytes(record).expect("every record decodes"));
+    let input = Input::Start { log: log.collect() };
+
+    let config = Arc::new(P::config(settings, nodes).unwrap());
+    let (keys, mut effects) = (Keys::from_seed(1), VecDeque::new());
+    let dice = Dice::new(&keys, NodeId(0), Life(1), 0);
+    let mut node = P::boot(&config, NodeId(0));
+    node.step(input, &mut Context::new(Time(0), Time(WALL), NodeId(0), dice, &mut effects));
+    node
+}
+
+#[test]
+fn documents_are_all_there() {
+    let replica: Replica = started("documents", &Parameters::default(), 3);
+    assert_eq!(replica.store().count("people"), (30, 1));
+    let pages: Vec<_> = replica.store().entries("pages").map(|(id, state)| state.body(id).unwrap()).collect();
+    let expected = r#"{"_id":"01a29b3a-3e9b-707c-8d46-e55bbb03f61e","tags":["a","t0","t1","t2"],"visits":6}"#;
+    assert_eq!(pages.iter().map(|page| page.as_str()).collect::<Vec<_>>(), [expected]);
+}
+
+#[test]
+fn tasks_keep_their_answers() {
+    // As in the file of that cluster.
+    let hub = hub::Parameters {
+        silence: Duration::from_millis(1_500),
+        patience: Duration::from_secs(10),
+        ..hub::Parameters::default()
+    };
+    let trust =
+        trust::Parameters { validation: Validation::MFirst, matches: 2, ..trust::Parameters::default() };
+    let heartbeat = Duration::from_millis(500);
+    let parameters = cluster::Parameters { hub, trust, heartbeat, ..cluster::Parameters::default() };
+    let node: Cluster = started("tasks", &parameters, 5);
+    let hub = node.hub().unwrap().hub();
+    assert_eq!(hub.open(), 0);
+    for (task, answer) in ["1229", "2262", "3245", "4203", "5133"].into_iter().enumerate() {
+        let task = TaskId(task as u64);
+        assert!(matches!(hub.stage(task), Some(TaskStage::Validated(_))));
+        assert!(format!("{:?}", hub.answer(task)).contains(answer), "{:?}", hub.answer(task));
+    }
+}

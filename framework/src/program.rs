@@ -8,6 +8,7 @@ use clap::{ArgMatches, Command};
 use seedbed_contract::Subject;
 use seedbed_runner::library;
 use seedbed_runner::run::Registry;
+use seedbed_sort::ColdSort;
 
 use crate::commands::{self, Commands, Done, Heading, RecordingTools, Verdict, program, tell};
 
@@ -87,7 +88,7 @@ impl Cli {
                 C::from_arg_matches(matches).unwrap_or_else(|error| error.exit()).execute(cli)
             },
         });
-        self.groups.sort_by_key(|group| group.heading);
+        self.groups.cold_sort_by_key(|group| group.heading);
         self
     }
 

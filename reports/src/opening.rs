@@ -8,6 +8,7 @@ use crate::chart::{Figure, Finding, finding, grouped, with_unit};
 use crate::data::Data;
 use crate::rows::{About, Chart, ChartKind, Column, Run, Section, Verdict};
 use crate::{Experiment, Quantity, Relation, Result, answer};
+use seedbed_sort::ColdSort;
 
 /// The name of the chart of a scenario that has none.
 pub(crate) const OVERVIEW: &str = "overview";
@@ -87,7 +88,7 @@ pub(crate) fn overview(data: &Data<'_>) -> Option<Chart> {
             && Quantity::parse_all(levels.iter().map(|(level, _)| *level)).is_some()
     };
     let mut keys = data.varying(&all);
-    keys.sort_by_key(|key| !is_line(key));
+    keys.cold_sort_by_key(|key| !is_line(key));
     let kind = match keys.first() {
         Some(key) if is_line(key) => ChartKind::Line,
         None if data.pool(&metric.name, &all).len() >= DISTRIBUTION_VALUES_MIN => ChartKind::Cdf,

@@ -1,6 +1,7 @@
 //! Swept values are text, as their author wrote them: `150ms`, `1MiB`, `0.3`, `raft`. Those that are
 //! quantities stand on an axis at their value, not at equal steps.
 
+use seedbed_sort::ColdSort;
 use std::cmp::Ordering;
 
 /// What a quantity measures; quantities of different dimensions do not share an axis.
@@ -103,7 +104,7 @@ pub fn natural_order(a: &str, b: &str) -> Ordering {
 
 /// Sorts texts in [`natural_order`].
 pub(crate) fn sort_naturally(texts: &mut [&str]) {
-    texts.sort_by(|a, b| natural_order(a, b));
+    texts.cold_sort_by(|a, b| natural_order(a, b));
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

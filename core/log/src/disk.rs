@@ -12,6 +12,7 @@ use bytes::Bytes;
 use seedbed_contract::refusal::Refusal;
 use seedbed_contract::{Duration, Input, Machine, Protocol, Tag, Time};
 use seedbed_core_elections::raft::{self, Position, Raft};
+use seedbed_sort::ColdSort;
 use serde::Serialize;
 
 use super::entry::Payload;
@@ -424,7 +425,7 @@ impl<M: Machine> Group<M> {
 
     /// Takes over the last complete checkpoint and the entries after it. Returns `None` if this program cannot read them.
     fn replay(&mut self, mut log: Vec<Record<M::Entry>>) -> Option<()> {
-        log.sort_by_key(Record::generation);
+        log.cold_sort_by_key(Record::generation);
         let generations = || log.iter().filter(|record| record.vote().is_none()).map(Record::generation);
         self.disk.generation = generations().max().unwrap_or_default();
         let mut from = 0;

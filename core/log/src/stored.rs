@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use seedbed_contract::Machine;
 use seedbed_core_elections::raft::Position;
+use seedbed_sort::ColdSort;
 
 use super::entry::{Entry, Payload, Shared};
 use super::members::Membership;
@@ -49,7 +50,7 @@ impl<E> StoredLog<E> {
                 _ => {}
             }
         }
-        batches.sort_by_key(|(generation, ..)| *generation);
+        batches.cold_sort_by_key(|(generation, ..)| *generation);
         for (_, first, entries) in batches {
             for (index, entry) in (first..).zip(entries) {
                 log.take(index, entry)?;

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use seedbed_runner::run::{Experiment, Point};
+use seedbed_sort::ColdSort;
 use serde_json::Value;
 
 use super::folder::{NOTE, RESULTS};
@@ -79,7 +80,7 @@ pub(super) fn earlier(experiment: &Experiment, point: &Point, seed: u64) -> Opti
     let home = Path::new(RESULTS).join(experiment.name());
     let folders = std::fs::read_dir(home).ok()?.filter_map(|entry| Some(entry.ok()?.path()));
     let mut folders: Vec<PathBuf> = folders.filter(|path| path.is_dir() && !path.is_symlink()).collect();
-    folders.sort_unstable_by(|one, other| other.cmp(one));
+    folders.cold_sort_by(|one, other| other.cmp(one));
     folders.truncate(FOLDERS_MAX);
     let is_same = |folder: &PathBuf| {
         let note = std::fs::read(folder.join(NOTE)).ok();

@@ -2,6 +2,7 @@
 
 use anyhow::bail;
 use clap::Args;
+use seedbed_sort::ColdSort;
 use serde_json::{Value, json};
 
 use super::client::{Client, Endpoints, plain, words};
@@ -91,7 +92,7 @@ fn others(client: &Client, status: &Value) -> Vec<Value> {
 fn table(statuses: &[Value]) -> String {
     let mut names: Vec<&String> =
         statuses.iter().filter_map(|s| s["facts"].as_object()).flat_map(|f| f.keys()).collect();
-    names.sort();
+    names.cold_sort();
     names.dedup();
     let head = ["node", "role"].into_iter().chain(names.iter().map(|name| name.as_str()));
     let head = head.chain(["life", "up since", "links", "last event"]).map(ToOwned::to_owned).collect();

@@ -8,6 +8,7 @@ use seedbed_contract::settings::{Aliases, Node, Problem, Problems, Setting, Span
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::library;
 use seedbed_runner::run::Registry;
+use seedbed_sort::ColdSort;
 
 use super::node::{NAMES_MAX, check_names};
 use super::operations::operations_of;
@@ -196,7 +197,7 @@ impl ClusterPlan {
             [] => (0..*self.file.nodes).collect(),
             voters => {
                 let mut voters: Vec<u32> = voters.iter().map(|voter| voter.value).collect();
-                voters.sort_unstable();
+                voters.cold_sort();
                 voters
             }
         }

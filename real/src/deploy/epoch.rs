@@ -5,6 +5,8 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use seedbed_sort::ColdSort;
+
 use super::NodeFile;
 
 /// Why a node must not run with its file.
@@ -112,6 +114,6 @@ impl Epochs {
 fn voters(file: &NodeFile) -> String {
     let mut voters: Vec<u32> =
         file.member.iter().filter(|member| member.voter).map(|member| *member.index).collect();
-    voters.sort_unstable();
+    voters.cold_sort();
     voters.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }

@@ -22,6 +22,7 @@ use seedbed_contract::settings::{Node, Problem, Problems, Table, Value};
 use seedbed_runner::format::Report;
 use seedbed_runner::run::{Entry, Registry};
 use seedbed_runtime::identity::KeyFileError;
+use seedbed_sort::ColdSort;
 
 use super::change::Change;
 use super::ports::Ports;
@@ -156,7 +157,7 @@ impl Home {
                 nodes.push(NodePlan::load(&file, registry)?);
             }
         }
-        nodes.sort_by_key(|node| *node.file.node);
+        nodes.cold_sort_by_key(|node| *node.file.node);
         Ok(nodes)
     }
 
@@ -171,7 +172,7 @@ impl Home {
             Some((index, process))
         };
         let mut running: Vec<_> = self.folders()?.into_iter().filter_map(process).collect();
-        running.sort_by_key(|(index, _)| *index);
+        running.cold_sort_by_key(|(index, _)| *index);
         Ok(running)
     }
 
@@ -473,7 +474,7 @@ fn pid_path(folder: &Path) -> PathBuf {
 pub(super) fn voters(file: &NodeFile) -> Vec<u32> {
     let voters = file.member.iter().filter(|member| member.voter);
     let mut voters: Vec<u32> = voters.map(|member| *member.index).collect();
-    voters.sort_unstable();
+    voters.cold_sort();
     voters
 }
 

@@ -14,6 +14,7 @@ use seedbed_runtime::link::fault_injection::{Cuts, Fate, FaultPolicy, FaultyLink
 use seedbed_runtime::link::{Incoming, Link};
 use seedbed_runtime::store::Store;
 use seedbed_runtime::store::log::{Log, Options};
+use seedbed_sort::ColdSort;
 
 use super::links::Links;
 
@@ -53,7 +54,7 @@ pub fn calibrate(samples: usize, scratch: &Path) -> io::Result<Measurements> {
 }
 
 fn sorted(mut all: Vec<Span>) -> Vec<Span> {
-    all.sort_unstable();
+    all.cold_sort();
     all
 }
 

@@ -11,6 +11,7 @@ use super::sheet::Sheet;
 use super::texture::area;
 use crate::Quantity;
 use crate::rows::Ending;
+use seedbed_sort::ColdSort;
 use std::ops::Range;
 
 const LABEL_WIDTH_MAX: f64 = 190.0;
@@ -289,7 +290,7 @@ impl Frame {
             let start = (x - wide / 2.0).min(self.span.end - wide).max(self.span.start);
             labels.push((start..start + wide, text));
         }
-        labels.sort_by(|a, b| (a.0.start + a.0.end).total_cmp(&(b.0.start + b.0.end)));
+        labels.cold_sort_by(|a, b| (a.0.start + a.0.end).total_cmp(&(b.0.start + b.0.end)));
         let have_room = |labels: &[(Range<f64>, String)], every: usize| {
             let written: Vec<_> = labels.iter().step_by(every).collect();
             written.windows(2).all(|pair| pair[0].0.end + 4.0 <= pair[1].0.start)

@@ -10,6 +10,7 @@ use crate::formula;
 use crate::quantity::Quantity;
 use crate::rows::Run;
 use crate::stats::Pool;
+use seedbed_sort::ColdSort;
 use std::collections::BTreeMap;
 
 /// With more points than this on a line, markers would only hide it.
@@ -79,7 +80,7 @@ pub(super) fn over_time(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let unit = Unit::of(to - from);
     let mut traces: BTreeMap<(u32, u64), Vec<(f64, f64)>> = Default::default();
     rows.for_each(|row| traces.entry((row.point, row.seed)).or_default().push((unit.at(row.t_s), row.value)));
-    traces.values_mut().for_each(|trace| trace.sort_by(|a, b| a.0.total_cmp(&b.0)));
+    traces.values_mut().for_each(|trace| trace.cold_sort_by(|a, b| a.0.total_cmp(&b.0)));
     let values = traces.values().flatten().map(|(_, value)| *value);
     let bounds = Bounds::of(values, plot.data.column(&plot.chart.y).map_or("", |column| &column.unit));
     let groups = plot.groups();
@@ -209,7 +210,7 @@ fn estimates(plot: &Plot<'_, '_>, xs: &[f64], pools: &[Pool], bounds: &Bounds) -
         Some(Estimate { x: *x, center, low, high })
     };
     let mut line: Vec<Estimate> = xs.iter().zip(pools).filter_map(estimate).collect();
-    line.sort_by(|a, b| a.x.total_cmp(&b.x));
+    line.cold_sort_by(|a, b| a.x.total_cmp(&b.x));
     line
 }
 
@@ -251,7 +252,7 @@ fn references<'e>(plot: &Plot<'_, 'e>, groups: &[Group<'e>], levels: &[&str], xs
                 Some((*x, reference.at(plot, level, runs)?))
             };
             let mut points: Vec<_> = xs.iter().zip(levels).zip(&runs).filter_map(at).collect();
-            points.sort_by(|a, b| a.0.total_cmp(&b.0));
+            points.cold_sort_by(|a, b| a.0.total_cmp(&b.0));
             points
         };
         let drawn = || groups.iter().filter(|group| !group.runs.is_empty());

@@ -6,6 +6,7 @@ use crate::formula::{Formula, Unit};
 use crate::quantity::Quantity;
 use crate::rows::{Column, Run};
 use crate::terms::Terms;
+use seedbed_sort::ColdSort;
 
 /// A curve without an interval.
 pub(super) struct Reference<'e> {
@@ -110,7 +111,7 @@ impl<'e> Reference<'e> {
             Some((x.shown(Unit::base(&place)), plot.terms.pool(formula, y, runs).mean()?))
         };
         let mut points: Vec<(f64, f64)> = points.iter().filter_map(point).collect();
-        points.sort_by(|a, b| a.0.total_cmp(&b.0));
+        points.cold_sort_by(|a, b| a.0.total_cmp(&b.0));
         Some(points)
     }
 }

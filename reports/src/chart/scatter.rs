@@ -9,6 +9,7 @@ use super::scene::Point;
 use super::{Counts, Group, Plot, hidden};
 use crate::rows::Run;
 use crate::stats::{Interval, Pool};
+use seedbed_sort::ColdSort;
 use std::collections::BTreeMap;
 
 /// More dots than this in one frame make a page too heavy.
@@ -97,7 +98,7 @@ pub(super) fn lines(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let bounds = plot.bounds();
     // Lines run along the key with the most values. The other keys that vary have a line for each of their values.
     let mut keys = plot.pooled();
-    keys.sort_by_key(|key| plot.data.by_key(key, &plot.selected).len());
+    keys.cold_sort_by_key(|key| plot.data.by_key(key, &plot.selected).len());
     let along_key = keys.pop().unwrap_or_default();
     let lines: Vec<Vec<Vec<Stop<'_>>>> =
         groups.iter().map(|group| lines_of(plot, group, along_key, &keys, &bounds)).collect();
@@ -189,7 +190,7 @@ fn references<'e>(plot: &Plot<'_, 'e>, groups: &[Group<'e>], marks: &[Vec<Mark<'
             Some(points) => points,
             None => own.clone().flat_map(|(_, marks)| marks).filter_map(at).collect(),
         };
-        points.sort_by(|a, b| a.0.total_cmp(&b.0));
+        points.cold_sort_by(|a, b| a.0.total_cmp(&b.0));
         let series = own.clone().next().filter(|_| own.count() < groups.len()).map(|(group, _)| group.series);
         curves.push(Curve { label: reference.label.clone(), nth, series, points });
     }

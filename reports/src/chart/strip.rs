@@ -8,6 +8,7 @@ use super::palette::GREY;
 use super::scene::{Align, Scene, Type};
 use super::timeline::{Across, Field, fault_edge};
 use crate::rows::Fault;
+use seedbed_sort::ColdSort;
 
 /// The most rows of faults that bear their whole names, and of faults by their kinds.
 const NAMED_ROWS_MAX: usize = 3;
@@ -33,7 +34,7 @@ struct Placed<'e> {
 impl<'e> Strip<'e> {
     pub(super) fn new(faults: &'e [Fault], across: Across<'_>) -> Strip<'e> {
         let mut sorted: Vec<&Fault> = faults.iter().collect();
-        sorted.sort_by(|a, b| a.from_s.total_cmp(&b.from_s).then(b.to_s.total_cmp(&a.to_s)));
+        sorted.cold_sort_by(|a, b| a.from_s.total_cmp(&b.from_s).then(b.to_s.total_cmp(&a.to_s)));
         Strip::named(&sorted, across).unwrap_or_else(|| Strip::by_kind(&sorted, across))
     }
 
@@ -57,7 +58,7 @@ impl<'e> Strip<'e> {
     /// A row for each kind. A fault bears its target if that ends before the next fault of the row.
     fn by_kind(sorted: &[&'e Fault], across: Across<'_>) -> Strip<'e> {
         let mut rows: Vec<&str> = sorted.iter().map(|fault| fault.kind.as_str()).collect();
-        rows.sort_unstable();
+        rows.cold_sort();
         rows.dedup();
         if rows.len() > KIND_ROWS_MAX {
             rows.truncate(KIND_ROWS_MAX - 1);

@@ -10,6 +10,7 @@ use super::sheet::Sheet;
 use super::strip::Strip;
 use crate::quantity::sort_naturally;
 use crate::rows::{Fault, Run, Span};
+use seedbed_sort::ColdSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 const PANELS_MAX: usize = 4;
@@ -161,7 +162,7 @@ pub(super) fn plot_heading(plot: &Plot<'_, '_>, run: &Run) -> String {
     if text_width(&whole, size, true) <= room {
         return whole;
     }
-    keys.sort_by_key(|(key, _)| *key != plot.chart.group);
+    keys.cold_sort_by_key(|(key, _)| *key != plot.chart.group);
     let values =
         keys.into_iter().map(|(_, value)| value).chain([seed.as_str()]).collect::<Vec<_>>().join(", ");
     shorten_bold(&values, size, room)
@@ -176,7 +177,7 @@ fn panel<'e>(plot: &Plot<'_, 'e>, run: &'e Run, count: usize, notes: &mut Vec<St
     let end = spans.iter().map(|span| span.to_s).fold(0.0, f64::max);
     // A span without a state only names a lane that was idle.
     spans.retain(|span| !span.state.is_empty() && plot.is_seen(span.from_s, span.to_s));
-    lanes.sort_unstable();
+    lanes.cold_sort();
     lanes.dedup();
     sort_naturally(&mut lanes);
     let faults = experiment.faults.iter().filter(|fault| (fault.point, fault.seed) == (run.point, run.seed));
@@ -221,7 +222,7 @@ fn inks_of_states<'e>(panels: &[Panel<'e>], seconds: f64) -> Vec<(&'e str, Ink)>
     }
     let is_down = |state: &str| ["down", "crashed", "off"].contains(&state);
     let mut states: Vec<(&str, f64)> = times.into_iter().collect();
-    states.sort_by(|a, b| b.1.total_cmp(&a.1).then(a.0.cmp(b.0)));
+    states.cold_sort_by(|a, b| b.1.total_cmp(&a.1).then(a.0.cmp(b.0)));
     let all = seconds * panels.iter().map(|panel| panel.lanes.len()).sum::<usize>() as f64;
     let calm = states.iter().position(|(state, time)| !is_down(state) && *time >= CALM_SHARE * all);
     let calm = calm.filter(|_| states.len() > 1);

@@ -10,6 +10,7 @@ use crate::data::Data;
 use crate::rows::{About, Column, Parameter, Role, Run, Verdict};
 use crate::stats::{Contrast, Interval, KolmogorovSmirnov, Pool, contrast, holm, kolmogorov_smirnov};
 use crate::{Error, Experiment, Result};
+use seedbed_sort::ColdSort;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -213,7 +214,7 @@ fn common<'e>(experiments: &'e [Experiment], notes: &mut Vec<String>) -> Vec<&'e
         notes.push(format!("Metrics that not all sides have, not compared: {only}."));
     }
     if let Some(first) = first {
-        alike.sort_by_key(|column| (is_derived(first, column), column.role != Role::Sample));
+        alike.cold_sort_by_key(|column| (is_derived(first, column), column.role != Role::Sample));
     }
     alike
 }

@@ -5,6 +5,7 @@
 
 use super::student::two_sided;
 use super::{CONFIDENCE, Interval, mean, standard_deviation, student_quantile};
+use seedbed_sort::ColdSort;
 use std::collections::BTreeMap;
 
 /// A figure and its 95 % interval, if there is one.
@@ -119,7 +120,7 @@ fn compared(first: f64, second: f64, error: &dyn Fn(f64) -> Option<(f64, f64)>, 
 pub fn holm(p_values: &[Option<f64>]) -> Vec<Option<f64>> {
     let mut ranked: Vec<(f64, usize)> =
         p_values.iter().zip(0..).filter_map(|(p, at)| Some(((*p)?, at))).collect();
-    ranked.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
+    ranked.cold_sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
     let (mut corrected, mut least) = (vec![None; p_values.len()], 0.0f64);
     for (rank, (p, at)) in ranked.iter().enumerate() {
         least = least.max(p * (ranked.len() - rank) as f64).min(1.0);

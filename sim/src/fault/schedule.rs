@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_contract::{Duration, Keys, NodeId, Purpose, Time};
+use seedbed_sort::ColdSort;
 
 use super::{Action, Generator, Groups, Kind, Outage, Scene, Selector, Timed, When};
 use crate::network::Disturbance;
@@ -71,7 +72,7 @@ impl Schedule {
         for generator in &mut generators {
             starts.push(generator.when.take_start());
             if let When::At(times) = &mut generator.when {
-                times.sort_unstable();
+                times.cold_sort();
             }
         }
         let addresses = addresses(&generators);

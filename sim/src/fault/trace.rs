@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::{Duration, NodeId, Time};
+use seedbed_sort::ColdSort;
 use thiserror::Error;
 
 use super::hosts::{HOST_TITLES, Hosts, is_name, own_number};
@@ -143,7 +144,7 @@ impl Trace {
             TraceOutage { place, from: since(record.from), until }
         };
         let mut spans: Vec<TraceOutage> = records.iter().map(span).collect();
-        spans.sort_unstable();
+        spans.cold_sort();
         spans.dedup_by(|next, last| {
             let is_one = next.place == last.place && next.from <= last.until;
             if is_one {
@@ -151,7 +152,7 @@ impl Trace {
             }
             is_one
         });
-        spans.sort_unstable_by_key(|span| (span.from, span.place));
+        spans.cold_sort_by_key(|span| (span.from, span.place));
         Some(Self { spans, hosts: Vec::new() })
     }
 

@@ -5,6 +5,7 @@ use std::vec::IntoIter;
 
 use seedbed_contract::import::ImportError;
 use seedbed_contract::import::dot::{Token, tokens};
+use seedbed_sort::ColdSort;
 
 use super::{GraphFile, LINKS_MAX};
 
@@ -74,7 +75,7 @@ impl Parser {
                 while !self.next("`]`")?.is("]") {}
             }
         }
-        named.sort_unstable();
+        named.cold_sort();
         named.dedup();
         Ok(named)
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_contract::{NodeId, Overlay};
+use seedbed_sort::ColdSort;
 
 use super::{dot, edge_list};
 use crate::topology::gml;
@@ -93,7 +94,7 @@ impl GraphFile {
         if places.len() < self.places.len() {
             return None;
         }
-        places.sort_unstable();
+        places.cold_sort();
         let mut nodes = vec![NodeId(0); places.len()];
         places.into_iter().zip(0..).for_each(|((_, place), number)| nodes[place] = NodeId(number));
         Some(nodes)

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use petgraph::algo::dijkstra;
 use petgraph::graph::{DiGraph, NodeIndex};
 use seedbed_contract::Duration;
+use seedbed_sort::ColdSort;
 
 use super::TopologyError;
 use super::graphml::{Graph, Link};
@@ -127,7 +128,7 @@ fn times(map: &Graph) -> Result<Vec<Option<Duration>>, TopologyError> {
         link.given.or_else(|| Some(travel(places[link.from]?.kilometres_to(places[link.to]?))))
     };
     let mut known: Vec<_> = map.links.iter().filter_map(|link| time(link, &own)).collect();
-    known.sort_unstable();
+    known.cold_sort();
     let median = known.get(known.len() / 2).copied();
     // Where latencies follow from places, a median link stands in for one without. What was measured says nothing
     // about other links.

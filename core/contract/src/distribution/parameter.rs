@@ -1,5 +1,7 @@
 //! Parameters that take any distribution. A protocol draws from them with [`Dice::draw`](crate::Dice::draw).
 
+use seedbed_sort::ColdSort;
+
 use super::{Adjust, Distribution, DistributionSpec, Files};
 use crate::Duration;
 use crate::settings::{Bytes, Field, Node, Problem, Problems, Setting, Shape, Span, Value};
@@ -246,7 +248,7 @@ fn change_quantities(node: &mut Node, change: &mut dyn FnMut(&mut Node)) {
         .filter(|field| matches!(field.shape, Shape::Duration { .. }))
         .map(|field| field.name.as_str())
         .collect();
-    keys.sort_unstable();
+    keys.cold_sort();
     keys.dedup();
     for key in keys {
         table.find_mut(key).into_iter().for_each(&mut *change);

@@ -1,5 +1,6 @@
 //! Job logs in the Standard Workload Format of the Parallel Workloads Archive (Chapin et al., JSSPP 1999).
 
+use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 
 use super::ImportError;
@@ -69,7 +70,7 @@ pub fn swf(text: &str) -> Result<Vec<Arrival>, ImportError> {
         }
         arrivals.extend(arrival(line)?);
     }
-    arrivals.sort_by_key(|job| job.submit);
+    arrivals.cold_sort_by_key(|job| job.submit);
     let first = arrivals.first().map_or(Duration::ZERO, |job| job.submit);
     arrivals.iter_mut().for_each(|job| job.submit = job.submit - first);
     Ok(arrivals)

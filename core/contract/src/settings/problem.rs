@@ -37,11 +37,18 @@ impl Problem {
         found: &str,
         valid: impl IntoIterator<Item = &'a str> + Clone,
     ) -> Self {
+        Self::unknown_among(span, what, found, &Vec::from_iter(valid))
+    }
+
+    /// If this is inlined into the reader of a `choice!`, each variant doubles the time that LLVM takes at `opt-level = 3`:
+    /// 22 variants take minutes.
+    #[inline(never)]
+    fn unknown_among(span: Span, what: &str, found: &str, valid: &[&str]) -> Self {
         Self {
             span,
             message: format!("unknown {what} `{}`", shortened(found)),
-            expected: Some(one_of(valid.clone())),
-            nearest: nearest(found, valid).map(Into::into),
+            expected: Some(one_of(valid.iter().copied())),
+            nearest: nearest_among(found, valid).map(Into::into),
             help: None,
         }
     }
@@ -171,6 +178,12 @@ pub(super) fn one_of<'a>(valid: impl IntoIterator<Item = &'a str>) -> String {
 /// Returns the valid name that is most similar to `found`. Returns `None` if more than a third of the letters
 /// differ.
 pub fn nearest<'a>(found: &str, valid: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    nearest_among(found, &Vec::from_iter(valid))
+}
+
+/// Not inlined, for the same reason as [`Problem::unknown_among`].
+#[inline(never)]
+fn nearest_among<'a>(found: &str, valid: &[&'a str]) -> Option<&'a str> {
     const LONGEST: usize = 64;
     if found.len() > LONGEST {
         return None;
@@ -179,7 +192,7 @@ pub fn nearest<'a>(found: &str, valid: impl IntoIterator<Item = &'a str>) -> Opt
     let distance = |name: &str| strsim::osa_distance(&written, &name.to_lowercase());
     let length = written.chars().count();
     let close = |&(far, _): &(usize, &str)| far < length && far <= (length / 3).max(1);
-    let close = valid.into_iter().map(|name| (distance(name), name)).filter(close);
+    let close = valid.iter().map(|&name| (distance(name), name)).filter(close);
     close.min_by_key(|&(far, _)| far).map(|(_, name)| name)
 }
 

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use seedbed_sort::ColdSort;
+
 use super::columns::EPOCH;
 use super::date::{Dates, SECOND, Stamp, is_moment};
 use super::{Cell, Columns, Table, TableError, Unit, Wanted, excerpt};
@@ -53,7 +55,7 @@ pub fn arrivals(text: &str, keys: &Columns) -> Result<Vec<Duration>, TableError>
     } else {
         numbers(&table, column, &rows, keys.unit.or(body.moment_unit(column)))?
     };
-    nanos.sort_unstable();
+    nanos.cold_sort();
     Ok(nanos.into_iter().map(|time| Duration::from_nanos(time.unsigned_abs())).collect())
 }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use seedbed_contract::{BlobInput, Input, InputOf, Members, NodeId};
 use seedbed_core_elections::Voters;
 use seedbed_core_log::MemberChange;
+use seedbed_sort::ColdSort;
 
 use super::hub_node::HubNode;
 use super::messages::{Message, Timer};
@@ -38,7 +39,7 @@ impl HubNode {
         let members = self.log.members();
         let voters = members.voters.iter().chain(&members.joining).copied();
         let mut keepers: Vec<NodeId> = voters.chain(self.awaited_hubs()).collect();
-        keepers.sort_unstable();
+        keepers.cold_sort();
         Voters::of(keepers.into())
     }
 

@@ -6,6 +6,7 @@ use petgraph::visit::EdgeRef;
 use petgraph::{Direction, Incoming, Outgoing};
 use seedbed_contract::Duration;
 use seedbed_contract::settings::Bytes;
+use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -254,7 +255,7 @@ fn check_tasks(tasks: &[Task]) -> Result<(), GraphError> {
         return Err(GraphError::LongName { task, bytes: tasks[task].name.len() });
     }
     let mut by_name: Vec<usize> = (0..tasks.len()).collect();
-    by_name.sort_by_key(|task| &tasks[*task].name);
+    by_name.cold_sort_by_key(|task| &tasks[*task].name);
     if let Some(twins) = by_name.windows(2).find(|pair| tasks[pair[0]].name == tasks[pair[1]].name) {
         return Err(GraphError::DuplicateTask { task: twins[1], name: tasks[twins[1]].name.clone() });
     }

@@ -1,6 +1,7 @@
 //! Schedules, and the measures of their quality.
 
 use seedbed_contract::Duration;
+use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -154,7 +155,7 @@ impl Schedule {
     fn verify_capacity(&self) -> Result<(), Flaw> {
         let lasts = |task: &usize| self.places[*task].start < self.places[*task].finish;
         let mut tasks: Vec<usize> = (0..self.places.len()).filter(lasts).collect();
-        tasks.sort_by_key(|task| (self.places[*task].processor, self.places[*task].start));
+        tasks.cold_sort_by_key(|task| (self.places[*task].processor, self.places[*task].start));
         let overlap = |pair: &&[usize]| {
             let (first, second) = (&self.places[pair[0]], &self.places[pair[1]]);
             first.processor == second.processor && second.start < first.finish

@@ -16,6 +16,7 @@ use std::cmp::Reverse;
 use seedbed_contract::choice;
 use seedbed_contract::settings::Rate;
 use seedbed_contract::{Duration, Time};
+use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 
 use super::Transition;
@@ -145,7 +146,7 @@ fn ranked(graph: &TaskGraph, crowd: &Crowd<'_>) -> Vec<usize> {
     let mut order: Vec<usize> = graph.order().collect();
     if let Ok(instance) = Instance::new(graph, &costs) {
         let ranks = upward_ranks(&instance);
-        order.sort_by_key(|task| (Reverse(ranks[*task]), *task));
+        order.cold_sort_by_key(|task| (Reverse(ranks[*task]), *task));
     }
     order
 }
@@ -198,7 +199,7 @@ impl Transition<'_> {
     fn adopt(&mut self, user: UserId, tasks: &[Spec], planning: &Planning, schedule: &Schedule) {
         let Planning { first, ref graph, ref owners, .. } = *planning;
         let mut order: Vec<usize> = graph.order().collect();
-        order.sort_by_key(|task| schedule.places[*task].start);
+        order.cold_sort_by_key(|task| schedule.places[*task].start);
         self.rank(user, first, tasks, &order);
         let mut last: Vec<Option<TaskId>> = vec![None; owners.len()];
         for at in order {
@@ -222,7 +223,7 @@ impl Transition<'_> {
     fn crowd(&self, tasks: &[Spec]) -> Crowd<'_> {
         let state = &*self.state;
         let mut shapes: Vec<_> = tasks.iter().map(|spec| (&spec.needs, spec.trust)).collect();
-        shapes.sort_unstable();
+        shapes.cold_sort();
         shapes.dedup();
         let fits = |(who, worker): &(Identity, &Worker)| {
             shapes.iter().all(|(needs, trust)| worker.could_take(needs) && self.is_trusted(*who, *trust))
@@ -232,7 +233,7 @@ impl Transition<'_> {
         if workers.is_empty() {
             workers = state.workers.iter().take(most).filter(fits).collect();
         }
-        workers.sort_by_key(|(who, worker)| (Reverse(worker.capacity.speed), *who));
+        workers.cold_sort_by_key(|(who, worker)| (Reverse(worker.capacity.speed), *who));
         Crowd { workers }
     }
 

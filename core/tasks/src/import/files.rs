@@ -2,6 +2,7 @@
 
 use seedbed_contract::Duration;
 use seedbed_contract::settings::Bytes;
+use seedbed_sort::ColdSort;
 
 use super::{ImportError, TaskNeeds, Workflow};
 use crate::dag::{Edge, Task, TaskGraph};
@@ -39,11 +40,11 @@ impl Listing<'_> {
     pub(super) fn assemble(mut self) -> Result<Workflow, ImportError> {
         for task in &mut self.tasks {
             for files in [&mut task.inputs, &mut task.outputs] {
-                files.sort_unstable();
+                files.cold_sort();
                 files.dedup();
             }
         }
-        self.pairs.sort_unstable();
+        self.pairs.cold_sort();
         self.pairs.dedup();
         let comparisons: usize = self.pairs.iter().map(|(from, to)| self.files(*from, *to).0.len()).sum();
         if comparisons > COMPARISONS_MAX {

@@ -10,6 +10,7 @@ use seedbed_contract::Duration;
 use seedbed_runner::explain::Side;
 use seedbed_runner::hunt::{Finding, Search, Target, shrink};
 use seedbed_runner::run::{Experiment, Registry, Request};
+use seedbed_sort::ColdSort;
 
 use super::duration;
 use crate::commands::{Done, Verdict, print};
@@ -47,7 +48,7 @@ fn files(path: &Path) -> Vec<PathBuf> {
     files.retain(|file| {
         file.extension().is_some_and(|ending| ending == "toml") && !file.ends_with("Cargo.toml")
     });
-    files.sort();
+    files.cold_sort();
     files
 }
 
@@ -84,7 +85,7 @@ struct Scored {
 }
 
 fn median(mut values: Vec<u64>) -> Option<u64> {
-    values.sort_unstable();
+    values.cold_sort();
     values.get(values.len() / 2).copied()
 }
 
@@ -178,7 +179,7 @@ impl Score {
 
     /// A try that gave up counts as endless.
     fn median(&self, mut values: Vec<u64>) -> Option<u64> {
-        values.sort_unstable();
+        values.cold_sort();
         values.get(self.tries as usize / 2).copied()
     }
 }

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use seedbed_contract::settings::nearest;
+use seedbed_sort::ColdSort;
 
 use super::own_crate::CrateFile;
 
@@ -106,7 +107,7 @@ fn read(folder: &Path, is_wanted: impl Fn(&str) -> bool) -> Result<Vec<CrateFile
             files.push(CrateFile { path: name.into(), text });
         }
     }
-    files.sort_by(|one, other| one.path.cmp(&other.path));
+    files.cold_sort_by(|one, other| one.path.cmp(&other.path));
     Ok(files)
 }
 

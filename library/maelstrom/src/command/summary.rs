@@ -2,6 +2,7 @@
 
 use seedbed_contract::Time;
 use seedbed_runner::run::RunOutcome;
+use seedbed_sort::ColdSort;
 
 use super::flags::Test;
 
@@ -30,7 +31,7 @@ pub(super) fn figures(test: &Test, seed: u64, outcome: &RunOutcome) -> String {
 
 fn quantiles(milliseconds: &[f64]) -> Option<String> {
     let mut sorted = milliseconds.to_vec();
-    sorted.sort_by(f64::total_cmp);
+    sorted.cold_sort_by(f64::total_cmp);
     let last = sorted.len().checked_sub(1)?;
     let told = |(name, share): (&str, usize)| {
         let value = sorted[(sorted.len() * share / 100).min(last)];

@@ -2,6 +2,7 @@
 //! by then. Here, a restart or a pause can change that, so other inputs wait.
 
 use seedbed_contract::{CommandId, Duration};
+use seedbed_sort::ColdSort;
 use serde_json::Value;
 
 /// The wait for an answer is a number of short ones, so a pause of any length uses up only one of them.
@@ -68,7 +69,7 @@ impl Setup {
 
     /// All that has waited, with the topology first.
     pub(super) fn end(mut self) -> Vec<Input> {
-        self.held.sort_by_key(|input| !matches!(input, Input::Topology { .. }));
+        self.held.cold_sort_by_key(|input| !matches!(input, Input::Topology { .. }));
         self.held
     }
 }

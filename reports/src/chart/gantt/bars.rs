@@ -5,6 +5,7 @@ use crate::chart::font::text_width;
 use crate::chart::palette::{BLACK, WHITE};
 use crate::chart::scene::Ink;
 use crate::rows::{Bar, Ending};
+use seedbed_sort::ColdSort;
 use std::collections::BTreeMap;
 
 const HATCHED_MAX: usize = 4_000;
@@ -22,7 +23,7 @@ pub(super) struct Piece<'e> {
 /// Bars of one thing on neighbouring lanes as one, in the order in which they begin.
 pub(super) fn joined(mut shown: Vec<(usize, &Bar)>) -> Vec<Piece<'_>> {
     let key = |(row, bar): &(usize, &Bar)| (*row, bar.from_s.to_bits(), bar.to_s.to_bits(), bar.end);
-    shown.sort_by(|a, b| {
+    shown.cold_sort_by(|a, b| {
         let names = |bar: &Bar| (bar.label.clone(), bar.group.clone(), bar.lane);
         key(a).cmp(&key(b)).then_with(|| names(a.1).cmp(&names(b.1)))
     });
@@ -39,7 +40,7 @@ pub(super) fn joined(mut shown: Vec<(usize, &Bar)>) -> Vec<Piece<'_>> {
             None => pieces.push(Piece { row, lane, lanes: 1.0, bar }),
         }
     }
-    pieces.sort_by(|a, b| a.bar.from_s.total_cmp(&b.bar.from_s));
+    pieces.cold_sort_by(|a, b| a.bar.from_s.total_cmp(&b.bar.from_s));
     pieces
 }
 

@@ -21,6 +21,7 @@ use crate::quantity::sort_naturally;
 use crate::rows::{Bar, Ending, Fault, Run};
 use bars::Piece;
 use rows::Rows;
+use seedbed_sort::ColdSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// More bars than this make a page too heavy to open.
@@ -79,7 +80,7 @@ impl<'e> Gantt<'e> {
         shown.retain(|(_, bar)| plot.is_seen(bar.from_s, bar.to_s));
         let outside = known - shown.len();
         // Those that ended first, as a run that is cut off would have them.
-        shown.sort_by(|a, b| a.1.to_s.total_cmp(&b.1.to_s));
+        shown.cold_sort_by(|a, b| a.1.to_s.total_cmp(&b.1.to_s));
         shown.truncate(DRAWN_MAX);
         let is_cut = ((shown.len() + outside) as u64) < rows.bars_shown;
         let faults = experiment.faults.iter().filter(|fault| (fault.point, fault.seed) == id);
@@ -192,7 +193,7 @@ impl<'e> Groups<'e> {
         let mut times: BTreeMap<&str, f64> = BTreeMap::new();
         bars.for_each(|bar| *times.entry(called(bar, by_kind)).or_default() += bar.to_s - bar.from_s);
         let mut ranked: Vec<(&str, f64)> = times.into_iter().collect();
-        ranked.sort_by(|a, b| b.1.total_cmp(&a.1).then(natural_order(a.0, b.0)));
+        ranked.cold_sort_by(|a, b| b.1.total_cmp(&a.1).then(natural_order(a.0, b.0)));
         let others = ranked.len().saturating_sub(INKS.len() - 1);
         let mut named: Vec<&str> = ranked.iter().take(INKS.len() - 1).map(|(group, _)| *group).collect();
         sort_naturally(&mut named);

@@ -6,6 +6,7 @@ use crate::chart::palette::GREY;
 use crate::chart::sheet::Sheet;
 use crate::natural_order;
 use crate::rows::{Bar, BarNode};
+use seedbed_sort::ColdSort;
 use std::collections::BTreeMap;
 
 const NODES_MAX: usize = 200;
@@ -63,7 +64,7 @@ impl<'e> Rows<'e> {
         }
         let (nodes, bars) = (listed.len(), total(&listed));
         listed.truncate(NODES_MAX);
-        listed.sort_by(|a, b| natural_order(a.0, b.0));
+        listed.cold_sort_by(|a, b| natural_order(a.0, b.0));
         let bars_shown = total(&listed);
         let (rows, height) = stacked(&listed, sheet);
         let places = rows.iter().enumerate().map(|(at, row)| (row.node, at)).collect();

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use seedbed_contract::Duration;
+use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 
 use super::causes::Reason;
@@ -59,10 +60,10 @@ fn of_step(event: &Event) -> String {
             .position(|it| *it == kind)
     };
     let mut deeds: Vec<_> = event.deeds.iter().enumerate().collect();
-    deeds.sort_by_key(|(_, deed)| rank(deed.kind).unwrap_or(usize::MAX));
+    deeds.cold_sort_by_key(|(_, deed)| rank(deed.kind).unwrap_or(usize::MAX));
     deeds.dedup_by_key(|(_, deed)| deed.kind);
     deeds.truncate(DEEDS_MAX);
-    deeds.sort_by_key(|(place, _)| *place);
+    deeds.cold_sort_by_key(|(place, _)| *place);
     parts.extend(deeds.into_iter().map(|(_, deed)| cut(deed.text.clone(), VALUE_MAX)));
     format!("n{} {}", event.node, enumeration(&parts))
 }
@@ -102,14 +103,14 @@ pub(super) fn tell(trace: &Trace, causes: BTreeMap<usize, Reason>, failure: &Fai
     };
     let mut chosen: Vec<(usize, Reason)> =
         causes.into_iter().filter(|(index, _)| !is_told_elsewhere(*index)).collect();
-    chosen.sort_by_key(|(index, reason)| (*reason, Reverse(*index)));
+    chosen.cold_sort_by_key(|(index, reason)| (*reason, Reverse(*index)));
     let mut faults = 0;
     chosen.retain(|(_, reason)| {
         faults += usize::from(*reason == Reason::Fault);
         *reason != Reason::Fault || faults <= FAULTS_MAX
     });
     chosen.truncate(CAUSES_MAX);
-    chosen.sort_unstable();
+    chosen.cold_sort();
     let sentence = |(index, _): (usize, Reason)| {
         let event = &events[index];
         let what = if event.sort == Sort::Fault { of_fault(events, index) } else { of_step(event) };

@@ -1,6 +1,7 @@
 //! Gives second twins their lanes and their names in a trace. The simulator knows the twin of node k as `nodes + k`.
 
 use seedbed_contract::NodeId;
+use seedbed_sort::ColdSort;
 
 use super::event::Sort;
 use super::trace::Trace;
@@ -15,7 +16,7 @@ pub(super) struct Twins {
 impl Twins {
     pub(super) fn new(nodes: u32, twinned: &[NodeId]) -> Self {
         let mut numbers: Vec<usize> = twinned.iter().map(|node| (nodes + node.0) as usize).collect();
-        numbers.sort_unstable();
+        numbers.cold_sort();
         Self { nodes: nodes as usize, numbers }
     }
 

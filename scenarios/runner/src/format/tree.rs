@@ -1,6 +1,7 @@
 //! TOML text into the spanned tree, within limits that hold before anything is parsed.
 
 use seedbed_contract::settings::{Entry, Node, Problem, Problems, Span, Table, Value};
+use seedbed_sort::ColdSort;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use toml_parser::lexer::TokenKind;
@@ -116,7 +117,7 @@ impl Reader {
         };
         let mut entries: Vec<_> = table.into_iter().map(entry).collect();
         // The parser sorts by name.
-        entries.sort_by_key(|entry| entry.span);
+        entries.cold_sort_by_key(|entry| entry.span);
         Table::from_entries(entries)
     }
 

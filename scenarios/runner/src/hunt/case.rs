@@ -9,6 +9,7 @@ use seedbed_contract::settings::read;
 use seedbed_contract::{CommandId, Duration, FaultKind, Time};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::fault::Timed;
+use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 
 use super::line::{self, Line};
@@ -193,7 +194,7 @@ impl<'a> Target<'a> {
                 it.hunt.faults.extend(point.ready.bears());
             }
             it.hunt.faults.retain(|kind| *kind != FaultKind::Claimed);
-            it.hunt.faults.sort_unstable();
+            it.hunt.faults.cold_sort();
             it.hunt.faults.dedup();
             it.run.warmup = Duration::ZERO;
             // A hunt writes no report.

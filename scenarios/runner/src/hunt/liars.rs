@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use seedbed_contract::{Dice, Duration, FaultKind};
 use seedbed_sim::fault::Selector;
+use seedbed_sort::ColdSort;
 
 use super::swarm::{EVEN, Odds, one_side, pick, spread};
 use super::{Case, Line};
@@ -130,14 +131,14 @@ fn add_splits(dice: &mut Dice<'_>, case: &mut Case, liars: &BTreeSet<u32>, from:
     let mut times: Vec<Duration> =
         (1..spread(dice, SPLITS_MAX)).map(|_| dice.within(from..case.duration)).collect();
     times.extend([from, case.duration]);
-    times.sort_unstable();
+    times.cold_sort();
     times.dedup();
     let cuts_correct_nodes = case.scenario.hunt.faults.contains(&FaultKind::Partition) && EVEN.draw(dice);
     for round in times.windows(2) {
         let mut correct = some_correct_nodes(dice, case, liars);
         dice.shuffle(&mut correct);
         correct.truncate(1 + dice.below(correct.len().saturating_sub(1) as u64) as usize);
-        correct.sort_unstable();
+        correct.cold_sort();
         let correct: Vec<Selector> = correct.into_iter().map(Selector::Index).collect();
         let (mut near, mut far) = (Vec::new(), Vec::new());
         for &liar in &twinned {

@@ -6,6 +6,7 @@ use rayon::prelude::*;
 use seedbed_contract::settings::Probability;
 use seedbed_contract::{Dice, Duration, Keys, Life, NodeId, Time};
 use seedbed_sim::fault::Selector;
+use seedbed_sort::ColdSort;
 
 use super::concrete::{self, Traffic};
 use super::line::{Part, kind_of};
@@ -352,7 +353,7 @@ impl<'a> Reducer<'a> {
     fn close_gaps(&mut self) {
         let mut times: Vec<_> =
             self.case.lines.iter().flat_map(|line| [line.at(), line.end()]).chain([Duration::ZERO]).collect();
-        times.sort_unstable();
+        times.cold_sort();
         for pair in times.windows(2).rev() {
             let (gap_start, gap_end) = (pair[0], pair[1]);
             let gap_ms = (gap_end - gap_start).as_millis();

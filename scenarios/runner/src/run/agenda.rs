@@ -3,6 +3,7 @@
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{CommandId, Keys, NodeId, Subject, Time};
 use seedbed_sim::World;
+use seedbed_sort::ColdSort;
 
 use super::prepare::Plan;
 use super::recorder::Recorder;
@@ -64,7 +65,7 @@ impl<'a> Agenda<'a> {
             .zip(1..)
             .map(|(spec, nth)| (Time::ZERO + spec.at, Item::Command(nth, spec)));
         let mut items: Vec<_> = draws.chain(commands).collect();
-        items.sort_by_key(|(at, _)| *at);
+        items.cold_sort_by_key(|(at, _)| *at);
         items.reverse();
         Self(items)
     }

@@ -3,6 +3,7 @@
 
 use seedbed_contract::settings::{Problem, Spanned};
 use seedbed_reports::{BROKEN, Formula, Quantity, Role, Unit};
+use seedbed_sort::ColdSort;
 
 use super::plan::{Experiment, Point};
 use super::references::Names;
@@ -48,7 +49,7 @@ pub(super) fn parameter_at<'a>(point: &'a Point, name: &str) -> Option<&'a str> 
 fn parameter(points: &[Point], name: &str) -> Option<Vec<String>> {
     let mut values: Vec<String> =
         points.iter().filter_map(|point| parameter_at(point, name)).map(str::to_owned).collect();
-    values.sort();
+    values.cold_sort();
     values.dedup();
     (!values.is_empty()).then_some(values)
 }

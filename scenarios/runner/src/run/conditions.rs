@@ -2,6 +2,7 @@
 //! everything is healed.
 
 use seedbed_contract::{Duration, Findings, Subject, Time, View};
+use seedbed_sort::ColdSort;
 
 use super::execute::RuleViolation;
 use super::prepare::Plan;
@@ -46,7 +47,7 @@ impl<'a> Conditions<'a> {
     /// When something begins that must always hold, in order.
     pub fn beginnings(&self) -> Vec<Time> {
         let mut froms: Vec<Time> = self.always.iter().map(|(_, _, from)| *from).collect();
-        froms.sort_unstable();
+        froms.cold_sort();
         froms
     }
 

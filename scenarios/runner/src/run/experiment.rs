@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use rayon::prelude::*;
 use seedbed_contract::Time;
 use seedbed_reports as reports;
+use seedbed_sort::ColdSort;
 
 use super::bounds::{self, Kept};
 use super::execute::{RuleViolation, RunOutcome};
@@ -370,7 +371,7 @@ fn judge(
         (check.applies && !later.contains(&index) && !(holds && outcome.failure.is_some())).then_some(holds)
     });
     let held = held.collect();
-    broken.sort_by_key(|broken| broken.rule);
+    broken.cold_sort_by_key(|broken| broken.rule);
     broken.retain(|broken| point.checks.get(broken.rule).is_some_and(|check| check.applies));
     (broken, held)
 }

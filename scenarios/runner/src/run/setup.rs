@@ -3,6 +3,7 @@
 
 use seedbed_contract::settings::{Fields, Node, Setting, Shape, Table, Value};
 use seedbed_reports::{About, PARAMETERS_OF, Parameter, Section};
+use seedbed_sort::ColdSort;
 
 use super::plan::{Engine, Experiment, Point};
 use crate::scenario::{ClassSpec, Fault, Scenario};
@@ -66,7 +67,7 @@ pub(super) fn setup(experiment: &Experiment) -> Vec<About> {
 pub(super) fn protocols(experiment: &Experiment) -> Vec<&str> {
     let mut protocols: Vec<&str> =
         experiment.points.iter().map(|point| point.scenario.protocol.as_str()).collect();
-    protocols.sort_unstable();
+    protocols.cold_sort();
     protocols.dedup();
     protocols
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_contract::{Ending, NodeId};
 use seedbed_reports as reports;
 use seedbed_sim::fault::Action;
+use seedbed_sort::ColdSort;
 
 use super::execute::RunOutcome;
 use super::experiment::{seconds, thinned};
@@ -84,7 +85,7 @@ impl Timeline<'_> {
             bars,
         };
         let mut nodes: Vec<_> = told.iter().collect();
-        nodes.sort_by_key(|(_, node)| node.place);
+        nodes.cold_sort_by_key(|(_, node)| node.place);
         let busy = nodes.into_iter().map(|(id, node)| row(*id, node.lanes, node.bars));
         let idle = self.nodes().take_while(|_| !told.is_empty()).filter(|node| !told.contains_key(node));
         busy.chain(idle.take(IDLE_NODES_MAX).map(|node| row(node, 0, 0))).take(nodes_max).collect()

@@ -23,6 +23,7 @@ use seedbed_contract::settings::{Bytes, Node, Probability, Problem, Rate, Spanne
 use seedbed_contract::{Duration, NodeId};
 use seedbed_sim::distribution::{Distribution, DistributionSpec, DistributionSpecError, Files};
 use seedbed_sim::fault::Selector;
+use seedbed_sort::ColdSort;
 
 pub use byzantine::{Behaviour, ConductSpec};
 pub use check::{Check, Comparison, Expect, Rule, Threshold};
@@ -240,7 +241,7 @@ fn is_name(name: &str) -> bool {
 impl Cluster {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
         let mut names: Vec<&String> = self.names.iter().collect();
-        names.sort_unstable();
+        names.cold_sort();
         match names.windows(2).find(|pair| pair[0] == pair[1]) {
             _ if names.len() > self.nodes as usize => Err((
                 "names",

@@ -11,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use seedbed_contract::users::{Credential, Grant};
+use seedbed_sort::ColdSort;
 use serde::de::DeserializeOwned;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -99,7 +100,7 @@ impl AppState {
         let mut own = all.clone().filter(|(service, _)| **service == grant.service).peekable();
         if own.peek().is_none() {
             let mut known: Vec<&str> = all.map(|(service, _)| &**service).collect();
-            known.sort_unstable();
+            known.cold_sort();
             known.dedup();
             return Err(Problem::bad_request(format!(
                 "there is no service `{name}`: expected {}",

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use seedbed_contract::{Gauge, GaugeValue, NodeId, Subject, Time};
+use seedbed_sort::ColdSort;
 use serde_json::Value;
 use tokio::sync::watch;
 
@@ -285,7 +286,7 @@ impl HostedNode {
         };
         let mut nodes: Vec<Value> = status.links.iter().map(other).collect();
         nodes.push(summary::of(status, None));
-        nodes.sort_by_key(|node| node["node"].as_u64());
+        nodes.cold_sort_by_key(|node| node["node"].as_u64());
         nodes
     }
 

@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
 use seedbed_contract::NodeId;
+use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, watch};
 
@@ -312,7 +313,7 @@ impl RosterService {
     /// is not yet known, or soon will be replaced. Hence admissions come before rotations where both can.
     fn act(&self, kept: &mut SavedRoster, mut said: Vec<SignedStatement>) -> Result<(), StatementError> {
         let now = roster::now();
-        said.sort_by_key(|signed| !signed.statement.is_admission());
+        said.cold_sort_by_key(|signed| !signed.statement.is_admission());
         let mut refused = Ok(());
         loop {
             let mut acted = None;

@@ -5,6 +5,7 @@ use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::{Life as LifeNumber, NodeId};
+use seedbed_sort::ColdSort;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::entry::{About, ENTRY_HEADER, Entry, Life, MAGIC, parse, path};
@@ -65,7 +66,7 @@ fn files(dir: &Path) -> Result<Vec<(NodeId, LifeNumber)>, RecordingError> {
 /// If the folder cannot be read.
 pub fn nodes(dir: &Path) -> Result<Vec<NodeId>, RecordingError> {
     let mut nodes: Vec<NodeId> = files(dir)?.into_iter().map(|(node, _)| node).collect();
-    nodes.sort_unstable();
+    nodes.cold_sort();
     nodes.dedup();
     Ok(nodes)
 }
@@ -80,7 +81,7 @@ pub fn lives(dir: &Path, node: NodeId) -> Result<Vec<LifeNumber>, RecordingError
     if lives.is_empty() {
         return Err(RecordingError::Absent { dir: dir.into(), node, nodes: nodes(dir)? });
     }
-    lives.sort_unstable();
+    lives.cold_sort();
     Ok(lives)
 }
 

@@ -4,6 +4,8 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
+use seedbed_sort::ColdSort;
+
 use super::StoreError;
 
 /// What unfinished files end in. They are removed at open.
@@ -79,7 +81,7 @@ pub(super) fn list(folder: &Path) -> Result<Vec<PathBuf>, StoreError> {
     };
     let paths: io::Result<Vec<PathBuf>> = entries.map(|entry| Ok(entry?.path())).collect();
     let mut paths = paths.map_err(failed(folder))?;
-    paths.sort();
+    paths.cold_sort();
     Ok(paths)
 }
 

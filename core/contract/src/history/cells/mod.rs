@@ -11,6 +11,8 @@ mod tests;
 mod text;
 mod zones;
 
+use seedbed_sort::ColdSort;
+
 use self::key::{ANY_TURN, Key, Part};
 use self::marks::Disorder;
 use self::search::{Budget, Found, TEXT_STEPS, search};
@@ -156,7 +158,7 @@ impl History {
     /// A violation that shows these operations.
     fn shown(&self, why: String, mut shown: Vec<u32>) -> Violation {
         let row = |index: &u32| &self.rows[*index as usize];
-        shown.sort_unstable_by_key(|index| (row(index).call, *index));
+        shown.cold_sort_by_key(|index| (row(index).call, *index));
         shown.dedup();
         let operations = shown.iter().map(|index| self.show(row(index))).collect();
         let end = |index| Some(row(index).end).filter(|end| *end != NONE);

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use seedbed_sort::ColdSort;
+
 use super::graph::Graph;
 
 const NOBODY: u32 = u32::MAX;
@@ -18,7 +20,7 @@ pub(super) fn find(graph: &Graph) -> Vec<u32> {
     let mut starts: Vec<u32> =
         (0..graph.count).filter(|node| size[component[*node as usize] as usize] > 1).collect();
     // Small components first: what contradicts each other there is easier to see.
-    starts.sort_by_key(|node| size[component[*node as usize] as usize]);
+    starts.cold_sort_by_key(|node| size[component[*node as usize] as usize]);
     let mut shortest: Vec<u32> = Vec::new();
     let (mut steps, mut limit) = (STEPS_MAX, u32::MAX);
     for start in starts.into_iter().take(STARTS_MAX) {

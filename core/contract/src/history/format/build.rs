@@ -1,6 +1,7 @@
 //! Makes a history from events of a known shape: pairs each answer with its call, and counts what is left aside.
 
 use hashbrown::HashTable;
+use seedbed_sort::ColdSort;
 
 use super::cells::{self, Cells};
 use super::data::Form;
@@ -185,7 +186,7 @@ impl Builder {
             Operations::Cells(Cells { mut history, .. }) => {
                 history.clock = clock;
                 history.rows.iter_mut().zip(spans).for_each(|(row, span)| [row.call, row.end] = span);
-                history.rows.sort_by_key(|row| row.call);
+                history.rows.cold_sort_by_key(|row| row.call);
                 Recorded::Cells(history)
             }
             Operations::Lists(mut lists) => {

@@ -1,5 +1,7 @@
 //! Files that can be read in two ways. Such a file has a verdict only if both ways come to the same one.
 
+use seedbed_sort::ColdSort;
+
 use super::build::Built;
 use super::time::OtherOrder;
 use super::{Problem, Recorded};
@@ -39,7 +41,7 @@ impl Doubt {
                 for row in &mut history.rows {
                     (row.call, row.end) = moved(row.call, row.end)?;
                 }
-                history.rows.sort_by_key(|row| row.call);
+                history.rows.cold_sort_by_key(|row| row.call);
                 Recorded::Cells(history)
             }
             Recorded::Lists(lists) => {

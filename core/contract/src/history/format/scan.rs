@@ -1,5 +1,7 @@
 //! Finds the events in the bytes of a file: maps of EDN or JSON, whatever stands around them, or the lines of a log.
 
+use seedbed_sort::ColdSort;
+
 use super::Problem;
 use super::data::{Fault, Form, Item, Kind, skip_blanks};
 use super::event::Event;
@@ -187,7 +189,7 @@ impl Scanner {
         reading.format = format!("{} in {syntax}", reading.format);
         reading.left_aside.extend(aside.phrases());
         reading.unused_fields.extend(self.outer.names());
-        reading.unused_fields.sort_unstable();
+        reading.unused_fields.cold_sort();
         reading.unused_fields.dedup();
     }
 }

@@ -1,5 +1,7 @@
 //! Locks. A lock is a register that is free or held, and each operation swaps the one for the other. Any client may release it.
 
+use seedbed_sort::ColdSort;
+
 use super::{Act, Operations};
 use crate::history::History;
 use crate::history::record::{Fate, Kind, NONE, Question, Told};
@@ -32,7 +34,7 @@ pub(super) fn judge(all: &Operations) -> Verdict {
             );
         }
     }
-    history.rows.sort_by_key(|row| row.call);
+    history.rows.cold_sort_by_key(|row| row.call);
     let mut verdict = history.judge();
     if let Verdict::Violation(violation) = &mut verdict {
         violation.why = "no order of these operations acquires and releases the lock in turns".into();

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_sort::ColdSort;
+
 use super::{Act, LogStep, Message, Operations, Row};
 use crate::history::record::Fate;
 use crate::history::value::Id;
@@ -79,7 +81,7 @@ fn steps_of(row: &Row) -> &[LogStep] {
 /// All polls that have succeeded. One that names no offset goes on behind the last poll of its client.
 fn polls(all: &Operations) -> Vec<Poll<'_>> {
     let mut rows: Vec<&Row> = all.rows.iter().collect();
-    rows.sort_by_key(|row| row.call);
+    rows.cold_sort_by_key(|row| row.call);
     let mut positions: BTreeMap<Id, BTreeMap<Id, (i64, &Row)>> = BTreeMap::new();
     let (mut polls, mut subscribers) = (Vec::new(), BTreeSet::new());
     for row in rows {

@@ -10,6 +10,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use seedbed_sort::ColdSort;
+
 use super::Isolation;
 use super::record::{Clock, Fate, NONE};
 use super::value::{Id, Texts};
@@ -138,7 +140,7 @@ impl Operations {
     /// A violation that these operations show.
     fn wrong(&self, why: String, rows: &[&Row]) -> Verdict {
         let mut rows = rows.to_vec();
-        rows.sort_by_key(|row| row.call);
+        rows.cold_sort_by_key(|row| row.call);
         rows.dedup_by(|one, other| std::ptr::eq(*one, *other));
         Verdict::Violation(self.violation(why, &rows, Vec::new()))
     }

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_sort::ColdSort;
+
 use super::{Act, Operations, Row};
 use crate::Duration;
 use crate::history::record::{Clock, Fate};
@@ -55,7 +57,7 @@ impl<'a> Set<'a> {
     fn new(all: &'a Operations, rows: &[&'a Row]) -> Self {
         let mut set = Self { all, reads: Vec::new(), added: BTreeMap::new(), known: BTreeMap::new() };
         let mut rows = rows.to_vec();
-        rows.sort_by_key(|row| row.call);
+        rows.cold_sort_by_key(|row| row.call);
         for row in rows {
             let shown = match &row.act {
                 Act::Add(element) if row.fate != Fate::Failed => {

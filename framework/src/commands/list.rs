@@ -41,7 +41,10 @@ impl List {
         let library = registry.library();
         let mut files = Vec::new();
         if cli.has_real_engine() && !library.clusters.is_empty() {
-            files.push(("clusters", built_in("Clusters: seedbed up ...", library.clusters)?));
+            files.push((
+                "clusters",
+                built_in(&format!("Clusters: {} up ...", super::program()), library.clusters)?,
+            ));
         }
         if !library.scenarios.is_empty() {
             let head = format!("Scenarios: {} run ...", super::program());

@@ -18,6 +18,7 @@ mod results;
 pub mod run;
 mod schema;
 mod shard;
+mod unoptimised;
 
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -213,7 +214,7 @@ pub fn assignment(text: &str) -> Result<(String, String), String> {
 
 /// The word with which a user runs this program, for the commands that it suggests.
 ///
-/// The manual installs `seedbed` itself. Any other program is called by its name only if a shell would find it.
+/// That is its name only if a shell would find this very file under it, and otherwise the path by which it was called.
 #[must_use]
 pub fn program() -> String {
     if let Some(embedding) = Embedding::installed() {
@@ -222,8 +223,10 @@ pub fn program() -> String {
     let path = PathBuf::from(std::env::args_os().next().unwrap_or_default());
     let name = path.file_stem().unwrap_or_default().to_string_lossy();
     let folders = std::env::var_os("PATH").unwrap_or_default();
-    let is_installed = |folder: PathBuf| path.file_name().is_some_and(|file| folder.join(file).is_file());
-    if name == "seedbed" || std::env::split_paths(&folders).any(is_installed) {
+    let file = path.file_name().unwrap_or_default();
+    let installed =
+        std::env::split_paths(&folders).map(|folder| folder.join(file)).find(|file| file.is_file());
+    if installed.is_some_and(|installed| installed.canonicalize().ok() == path.canonicalize().ok()) {
         return name.into_owned();
     }
     quoted(&path.to_string_lossy())

@@ -16,7 +16,7 @@ use super::interrupt::Running;
 use super::progress::{Progress, rounded};
 use super::results::{Filling, is_interrupted};
 use super::shard::Part;
-use super::{Done, Verdict, assignment, print, program, scenarios};
+use super::{Done, Verdict, assignment, print, program, scenarios, unoptimised};
 
 /// Run scenarios: all points of their sweeps with all seeds, in parallel on all cores.
 #[derive(Args, Debug)]
@@ -257,7 +257,13 @@ fn run_on(
     keep: &(dyn Fn(&FinishedRun) + Sync),
 ) -> anyhow::Result<Vec<FinishedRun>> {
     match experiment.request.engine {
-        Engine::Sim => Ok(pool.install(|| run_some(experiment, jobs, progress, keep))),
+        Engine::Sim => unoptimised::watch(jobs.len(), pool.current_num_threads(), |report| {
+            let progress = |done: usize| {
+                report(done);
+                progress(done);
+            };
+            Ok(pool.install(|| run_some(experiment, jobs, &progress, keep)))
+        }),
         Engine::Real => {
             let scratch = Scratch::new()
                 .context("cannot create a temporary folder; set TMPDIR to a writable folder")?;

@@ -75,13 +75,14 @@ impl Restore {
                 .map_err(told)?;
         let (info, dir) = (restored.info, self.dir.display());
         let mut text = format!("{dir}: {} of {}, as of {}\n", info.cluster, info.protocol, info.made);
+        let program = super::program();
         text += &match (info.nodes == ["."], restored.has_new_keys) {
-            (true, _) => format!("To start the node: seedbed node {dir}/NODE.toml\n"),
+            (true, _) => format!("To start the node: {program} node {dir}/NODE.toml\n"),
             (false, false) => {
-                format!("To start it: seedbed up FILE --dir {dir}, with the file of the cluster\n")
+                format!("To start it: {program} up FILE --dir {dir}, with the file of the cluster\n")
             }
             (false, true) => format!(
-                "The nodes get new keys. To start them on free ports: seedbed up FILE --dir {dir} --set port=0 --set api_port=0, \
+                "The nodes get new keys. To start them on free ports: {program} up FILE --dir {dir} --set port=0 --set api_port=0, \
                  with the file of the cluster\n"
             ),
         };

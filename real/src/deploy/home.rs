@@ -63,7 +63,8 @@ pub enum HomeError {
     Locked(PathBuf),
     /// A node runs already.
     #[error(
-        "the cluster is running already: node {index} is process {pid}; `seedbed down --dir {}` stops it",
+        "the cluster is running already: node {index} is process {pid}; `{} down --dir {}` stops it",
+        seedbed_framework::commands::program(),
         home.display()
     )]
     Running {

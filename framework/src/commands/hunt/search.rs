@@ -13,6 +13,7 @@ use super::findings::{Folder, Interrupt, save_other_way};
 use super::relative::for_file;
 use super::{Chosen, Jobs, duration};
 use crate::commands::progress::Progress;
+use crate::commands::unoptimised::note_if_long;
 use crate::commands::{Done, Verdict, print, program};
 
 #[derive(Args, Debug)]
@@ -93,6 +94,9 @@ impl Hunt {
         let (mut search, began) = (Search::new(target, self.chosen.seed), Instant::now());
         let mut folder = Folder::new(target, &self.out, name);
         loop {
+            // A hunt that may end sooner is long only once it has taken long.
+            let uses_its_time = self.runs.is_none() && !self.first;
+            note_if_long(if uses_its_time { self.time.into() } else { began.elapsed() * points });
             let known = search.findings.len();
             let goes_on = search.advance(self.runs.unwrap_or(u64::MAX));
             for found in &search.findings[known..] {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use seedbed_real::commands::{Done, Verdict, print, run_node};
+use seedbed_real::commands::{Done, Verdict, print, program, run_node};
 use seedbed_real::deploy::private_files::{kept_secret, replace};
 use seedbed_real::deploy::{Address, Api, NodeFile};
 use seedbed_runner::run::{Registry, quoted};
@@ -190,8 +190,9 @@ impl Machine {
     pub(super) fn run(&self, registry: &Registry) -> Done {
         let shown = |name: &str| quoted(&self.dir.join(name).to_string_lossy()).to_string();
         print(&format!(
-            "For the commands of an administrator: . {}\nTo run this node: seedbed node {}\n",
+            "For the commands of an administrator: . {}\nTo run this node: {} node {}\n",
             shown("env"),
+            program(),
             shown(NODE_FILE)
         ))?;
         if self.only { Ok(Verdict::Holds) } else { run_node(self.node_file(), registry) }

@@ -274,7 +274,9 @@ impl Figure {
             }
         }
         let pooled = data.varying(&runs);
-        if !pooled.is_empty() && matches!(self.reduction, Reduction::Statistic(_)) {
+        // A constant, such as the 0 in the condition `a - b > 0`, is the same in all runs.
+        let is_constant = self.formula.names().into_iter().all(|name| terms.is_constant(name));
+        if !pooled.is_empty() && !is_constant && matches!(self.reduction, Reduction::Statistic(_)) {
             notes.push(format!("A figure pools the runs of all values of {}.", pooled.join(" and ")));
         }
         Some(Computed { value: Some(value), unit, text: if is_censored { text + MARK } else { text }, notes })

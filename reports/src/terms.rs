@@ -59,6 +59,11 @@ impl<'d, 'e> Terms<'d, 'e> {
         parameter.or_else(|| (name == BROKEN).then(Unit::default))
     }
 
+    /// Whether a name is a parameter that has one value in the whole experiment.
+    pub(crate) fn is_constant(&self, name: &str) -> bool {
+        self.data.metric(name).is_none() && !self.data.has_key(name) && self.parameter(name).is_some()
+    }
+
     /// The value of a name in a run, in the base unit. Of many values of a run it is their mean.
     fn value(&self, run: &'e Run, name: &str, places: &[Place]) -> Option<f64> {
         let run = if places.is_empty() { run } else { self.other(run, places)? };

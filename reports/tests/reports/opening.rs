@@ -96,6 +96,17 @@ fn an_answer_says_only_what_the_runs_bear_out() {
     assert!(!read(&dir, "report.html").contains("1.2 s <b>"));
 }
 
+#[test]
+fn a_constant_in_a_condition_pools_no_runs() {
+    let dir = rendered("constant", |experiment| {
+        let when = "messages[protocol = raft, election.timeout = 150ms] > 0".into();
+        experiment.answers = vec![Answer { text: "Raft sends messages.".into(), when }];
+    });
+    let report = read(&dir, "report.md");
+    assert!(report.contains("Raft sends messages."), "{report}");
+    assert!(!report.contains("A figure pools"), "{report}");
+}
+
 /// Earlier folders have the metrics of an overlay, and not its links.
 #[test]
 fn a_lower_bound_of_the_diameter_is_labelled() {

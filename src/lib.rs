@@ -39,6 +39,9 @@
 //!     seedbed::cli().protocol::<Mine>("mine").run()
 //! }
 //! ```
+//!
+//! The four cores are [`scheduler`], [`election`], [`sync`] (database sync) and [`objects`] (chunked storage). The module
+//! [`chunks`] is a model of a published store, with its flaws.
 
 mod program;
 #[cfg(all(test, feature = "real"))]
@@ -46,7 +49,8 @@ mod reference;
 
 pub use program::{Cli, check, check_str, cli, hunt};
 pub use seedbed_core::{
-    choice, chunks, contract, election, history, ordered, replication, settings, variants, written,
+    choice, chunks, contract, election, history, objects, ordered, replication, scheduler, settings, sync,
+    variants, written,
 };
 pub use seedbed_framework::Check;
 pub use seedbed_library::{Library, check_library, library, opaque};

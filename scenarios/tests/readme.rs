@@ -1,4 +1,4 @@
-//! The documentation is true: the README shows what the quick start prints, tables of keys are those of the formats, examples
+//! The documentation is true: the manual shows what the quick start prints, tables of keys are those of the formats, examples
 //! can be run, and the files and metrics that the pages describe are the ones that a run writes.
 //!
 //! `UPDATE_README=1 cargo test -p seedbed-scenarios --test readme` writes everything anew that is made from the code and the
@@ -16,7 +16,7 @@ use seedbed_scenarios::scenario::{Scenario, Threshold};
 use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::fault::Selector;
 
-const README: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md");
+const ELECTIONS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/cores/elections.md");
 const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/scenarios.md");
 const RESULTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/results.md");
 const LIBRARY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/library.md");
@@ -179,10 +179,10 @@ fn the_page_on_the_library_has_the_title_and_question_of_each_scenario() {
 }
 
 #[test]
-fn the_readme_shows_what_the_quick_start_prints() {
+fn the_manual_shows_what_the_quick_start_prints() {
     let folder = workshop("quickstart");
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/quickstart.toml");
-    let request = Request { program: "target/release/seedbed-elections".into(), ..Request::default() };
+    let request = Request { program: "target/quick/seedbed-elections".into(), ..Request::default() };
     let experiment = Experiment::load(Path::new(file), &Registry::ours(), request);
     let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
     run_all(&experiment, &|_| ()).tables.write(&folder).expect("the tables can be written");
@@ -191,12 +191,12 @@ fn the_readme_shows_what_the_quick_start_prints() {
     let printed = rendered.terminal(110);
     let printed = printed.replace(file, "scenarios/quickstart.toml");
     let printed: String = printed.lines().skip(2).map(|line| format!("{}\n", line.trim_end())).collect();
-    let text = page(README);
-    let shown = blocks(&text, "text").next().expect("the README shows a table");
-    settle(README, &text, &text.replacen(shown, &printed, 1));
+    let text = page(ELECTIONS);
+    let shown = blocks(&text, "text").next().expect("the manual shows a table");
+    settle(ELECTIONS, &text, &text.replacen(shown, &printed, 1));
 }
 
-/// What the README and the notes of the quick start say about the time without a leader.
+/// What the manual and the notes of the quick start say about the time without a leader.
 fn the_conclusion_holds(summary: &[seedbed_reports::Summary]) {
     let failovers: Vec<_> = summary.iter().filter(|row| row.metric == "failover_ms").collect();
     let [bully, ring, raft] = failovers[..] else { panic!("expected three protocols") };

@@ -1,0 +1,294 @@
+# shellcheck shell=bash
+# The steps of .ci/run, in their order. Each begins with what it needs, so that it can run alone. Any command that fails ends the run.
+
+step lint "format and clippy"
+step_lint() {
+    cargo fmt --all --check
+    cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml
+    cargo fmt --check --manifest-path examples/openraft/Cargo.toml
+    cargo clippy --workspace --all-targets --features seedbed-benches/harnesses,seedbed-python/extension -- -D warnings
+    cargo clippy -p seedbed --no-default-features -- -D warnings
+}
+
+step layers "which crates depend on which, and that builds can share them"
+step_layers() {
+    local crate
+    for crate in sort contract sim reports runner framework library isolate tokio tracer maelstrom runtime real; do
+        forbid '^seedbed(-core|-system|-scenarios|-transport| )' "seedbed-$crate depends on a protocol" \
+            -p "seedbed-$crate" --edges no-dev --target all
+    done
+    forbid '^seedbed-isolate ' "the command seedbed links the crate that makes keys predictable" -p seedbed --edges no-dev
+    forbid '^(tokio|ring|seedbed-runtime) ' "seedbed-elections depends on the real engine" -p seedbed-elections --edges no-dev
+    forbid '^(seedbed-runner|seedbed-reports|wasmi) ' "the quick tests build more than engines and cores" -p seedbed-quick-tests
+
+    same_features "-p seedbed-elections --edges no-dev" "-p seedbed --edges no-dev" Cargo.toml
+    same_features "-p seedbed-python --features extension --edges no-dev" "-p seedbed --edges no-dev" Cargo.toml
+    same_features "-p seedbed-python --features extension,as-in-tests --edges no-dev" --workspace python/Cargo.toml
+    same_features "-p seedbed-quick-tests" --workspace tests/quick/Cargo.toml
+}
+
+# forbid PATTERN MESSAGE SELECTION...: fails if a dependency of these packages matches.
+forbid() {
+    cargo tree --prefix none "${@:3}" >"$scratch/tree"
+    if grep -E "$1" "$scratch/tree"; then
+        fail "$2"
+    fi
+}
+
+# same_features SELECTION OTHER MANIFEST: the crates that both builds have must have equal features. Otherwise, cargo compiles them
+# and all crates above them twice.
+same_features() {
+    features_of "$1" >"$scratch/features"
+    features_of "$2" >"$scratch/other-features"
+    awk -F '|' '
+        NR == FNR { other[$1] = $2; is_same[$0] = 1; next }
+        ($1 in other) && !($0 in is_same) { print $1 ": [" $2 "] and [" other[$1] "]"; differ = 1 }
+        END { exit differ }' "$scratch/other-features" "$scratch/features" ||
+        fail "features differ between '$1' and '$2': make them equal in $3"
+}
+
+# Leaves out the few crates at the top that the wheel must compile in its own way.
+features_of() {
+    xargs cargo tree --prefix none --format '{p}|{f}' <<<"$1" | sed 's/ (\*)$//' | sort -u |
+        grep -vE '^(mimalloc|libmimalloc-sys|seedbed|seedbed-python) '
+}
+
+step released "programs that were written against a release still compile"
+step_released() {
+    cargo clippy -p seedbed-released --features guard -- -D warnings
+}
+
+step docs "the documentation of all crates"
+step_docs() {
+    RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
+}
+
+step scripts "lints and types of shell, Python and JavaScript, and the release workflow"
+step_scripts() {
+    need_python_tools
+    need_conda actionlint actionlint=1.7.12
+    "$python_bin/shellcheck" --external-sources --check-sourced .ci/run .ci/timed-rustc .ci/platforms .ci/installs benches/engines \
+        docs/pictures/renew-textbook examples/cluster/slurm.sh
+    "$tools/actionlint/bin/actionlint" -shellcheck "$python_bin/shellcheck" .github/workflows/*.yml
+    lint_python_scripts
+    lint_python_package
+    # The page's scripts are one module.
+    cat transport/runtime/src/http/page/*.js systems/*/src/*.js >"$scratch/page.mjs"
+    cp scenarios/runner/src/explain/incident.js "$scratch/incident.mjs"
+    cp examples/maelstrom/broadcast.js "$scratch"
+    env --chdir "$scratch" npx --yes oxlint@1.99.0 --deny-warnings page.mjs incident.mjs broadcast.js
+}
+
+# Those in benches/peers are found by their ending or their first line.
+lint_python_scripts() {
+    local folder
+    local found=$scratch/scripts
+    local config=benches/peers/pyproject.toml
+    local mypy=("$python_bin/mypy" --config-file "$config" --cache-dir "$scratch/mypy")
+    local others=(benches/builds/compare benches/flood benches/programs docs/pictures/renew examples/maelstrom/*.py)
+    find benches/peers -type f -exec awk 'FNR == 1 && (/^#!.*python/ || FILENAME ~ /\.py$/) { print FILENAME }' {} + >"$found"
+    [ -s "$found" ] || fail "there is no script in benches/peers"
+    xargs "$python_bin/ruff" check --no-cache <"$found"
+    "$python_bin/ruff" check --no-cache --config $config tests "${others[@]}"
+    "${mypy[@]}" "${others[@]}"
+    # Modules of two folders may have the same name, so each folder is checked by itself.
+    for folder in $(xargs dirname <"$found" | sort -u); do
+        grep "^$folder/[^/]*$" "$found" | MYPYPATH=python xargs "${mypy[@]}"
+    done
+}
+
+# Lints of the Python package, its tests, its examples and its template, and the types of all but the tests.
+lint_python_package() {
+    local config=python/pyproject.toml
+    local all=(python examples/python framework/template/python docs/tutorial/python.ipynb)
+    "$python_bin/ruff" format --check --no-cache --config $config "${all[@]}"
+    "$python_bin/ruff" check --no-cache --config $config "${all[@]}"
+    "$python_bin/mypy" --config-file $config --cache-dir "$scratch/mypy" python/seedbed examples/python/*.py framework/template/python/*.py
+}
+
+step readme "the README's blocks of commands: the first report, the quick tests and the example"
+step_readme() {
+    local command
+    local commands
+    mapfile -t commands < <(awk '/^```/ { inside = $0 == "```sh"; next } inside' README.md)
+    [ "${#commands[@]}" -ge 2 ] || fail "README.md lacks the commands of its quick start"
+    for command in "${commands[@]}"; do
+        echo "\$ $command"
+        time bash -c "$command"
+    done
+}
+
+step programs "build all libraries and programs"
+step_programs() {
+    need_programs
+}
+
+step build "build all tests"
+step_build() {
+    cargo test --workspace --no-run
+}
+
+step tests "cargo test --workspace"
+step_tests() {
+    # Many tests wait for real clusters, so one more thread than cores keeps these busy.
+    RUST_TEST_THREADS=$(($(nproc) + 1)) cargo test --workspace
+    count_document_cases
+}
+
+# How many cases the properties of replicated documents have, as their files say: each runs in the tests, from a fixed seed.
+count_document_cases() {
+    find core/documents/src -name '*.rs' -exec cat {} + | awk '
+        /proptest_config\(cases\(/ { gsub(/[^0-9]/, ""); each = $0 }
+        /^ *#\[test\]/ { is_test = 1; next }
+        is_test && /^ *fn / { is_test = 0; if (/^ *fn [a-z_]+\(\)/) next; cases += each; properties++ }
+        END { printf "%d cases of %d properties\n", cases, properties; exit cases < 10000 }'
+}
+
+step data "the tests that compare with published data in ../shared/data"
+step_data() {
+    if [ -d ../shared/data ]; then
+        # The other ignored tests are child processes, which do nothing by themselves.
+        cargo test --workspace --tests -- --ignored
+    else
+        echo "NOT RUN, because ../shared/data is missing:" >"$scratch/not-run"
+        git grep --after-context 1 '#\[ignore = .*shared/data' -- '*.rs' |
+            sed -nE 's/^(.*\.rs)-.*fn (\w+).*/  \1: \2/p' >>"$scratch/not-run"
+    fi
+}
+
+step python "the wheel, with its tests, its notebook and its tutorial"
+step_python() {
+    need_wheel
+    "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 2 python/tests
+    python3 tests/tutorial/follow.py "$python_bin/seedbed" python.md
+}
+
+step release "the framework and the cores in release, and the kernel's digests there"
+step_release() {
+    need_small_release
+    cargo test "${small_release[@]}" golden:: | tee "$scratch/golden"
+    grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
+}
+
+step scenarios "every built-in scenario, small; release and debug builds write the same bytes"
+step_scenarios() {
+    need_programs
+    need_small_release
+    local file name library
+    local optimised=$target/release/seedbed-elections
+    local debug_runs=()
+    local compared=()
+    [ "$profile" = debug ] || optimised=$seedbed
+    # The folder is also that of a crate.
+    mapfile -t library < <(find scenarios -maxdepth 1 -name '*.toml' ! -name Cargo.toml | sort)
+    "$seedbed" check "${library[@]}"
+    for file in "${library[@]}" tests/golden/*.toml; do
+        name=$(basename "$(dirname "$file")")-$(basename "$file" .toml)
+        debug_runs+=("$file" --out "$scratch/debug/$name")
+        # seedbed-elections refuses the scenarios of other protocols.
+        if [ "$profile" = release ] || "$optimised" check "$file" >/dev/null 2>&1; then
+            # A report has commands with the name of its program, so both builds are called by one name.
+            (exec -a seedbed "$optimised" run "$file" --quick --jobs 2 --out "$scratch/release/$name")
+            compared+=("$name")
+        fi
+    done
+    # Each of these takes one core, so two run at a time.
+    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run --quick --jobs 1 >/dev/null
+    for name in "${compared[@]}"; do
+        diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
+    done
+    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also in release"
+    [ "${#compared[@]}" -gt 0 ]
+}
+
+step bugs "the hunt finds the planted bugs"
+step_bugs() {
+    need_programs
+    # A search is seeded, and ends at its bug within seconds. The time limit only ends one that would never find it.
+    "$seedbed" score scenarios/bugs/{cache,files,liveness,raft,scheduler}.toml --tries 1 --for 10min --plain-for 100ms
+}
+
+step languages "programs for Maelstrom in other languages than Rust, and their tutorial"
+step_languages() {
+    need_programs
+    need_conda go go-nocgo=1.26.3
+    "$tools/go/bin/gofmt" examples/maelstrom/broadcast.go | diff examples/maelstrom/broadcast.go -
+    python3 tests/programs/languages.py "$target/debug" "$tools/go/bin/go"
+    python3 tests/tutorial/follow.py "$seedbed" maelstrom.md
+}
+
+step cloud "clouds on several loopback addresses, with the clients of S3"
+step_cloud() {
+    need_programs
+    need_python_tools
+    need_pip --requirement tests/cloud/tools.txt
+    need_conda s3 awscli=2.36.47 rclone=1.73.3 restic=0.18.1
+    # The tests mostly wait, so several run at a time.
+    SEEDBED=$seedbed PATH=$PATH:$tools/s3/bin \
+        "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 4 --basetemp "$scratch/clouds" tests/cloud
+}
+
+step pages "the pages of a cloud and of an incident in a browser, and the exports of an incident"
+step_pages() {
+    need_programs
+    need_python_tools
+    need_debian chromium chromium
+    need_debian tshark tshark
+    env --chdir "$scratch" npm pack --silent mermaid@13.0.0
+    tar -xf "$scratch/mermaid-13.0.0.tgz" --directory "$scratch" package/dist/mermaid.min.js
+    "$python_bin/python" tests/page/incident.py "$seedbed" "$scratch/package/dist/mermaid.min.js"
+    "$python_bin/python" tests/page/drive.py "$seedbed"
+}
+
+step caching "the conformance of the HTTP cache"
+step_caching() {
+    need_programs
+    python3 benches/peers/cache/conformance --built "$target/$profile"
+}
+
+step examples "a protocol in its own crate, the textbook, the small examples and the kernel's harness"
+step_examples() {
+    need_programs
+    local program scenario workload
+    "$target/debug/rumour" list rumour
+    "$target/debug/rumour" run examples/rumour/rumour.toml --quick --out "$scratch/rumour"
+    for scenario in examples/textbook/*.toml; do
+        [ "$(basename "$scenario")" != Cargo.toml ] || continue
+        "$target/debug/textbook" run "$scenario" --quick --out "$scratch/textbook/$(basename "$scenario" .toml)"
+    done
+    for program in examples/*.rs; do
+        "$target/debug/examples/$(basename "$program" .rs)"
+    done
+    for workload in pingpong phold gossip idle; do
+        "$target/debug/examples/kernel_harness" "$workload" 100 10000
+    done
+}
+
+step raft-rs "the hunt finds the known bug of a published library, and each saved run still shows its own"
+step_raft_rs() {
+    need_debian protoc protobuf-compiler
+    local file
+    local folder=examples/raft-rs
+    local program=$target/raft-rs/debug/raft-rs
+    # With clippy as the compiler of the example alone, one build lints it and makes the program.
+    RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) CLIPPY_ARGS=-Dwarnings \
+        cargo build --locked --manifest-path $folder/Cargo.toml --target-dir "$target/raft-rs"
+    expect_violation "$program" hunt $folder/raft-rs.toml --runs 400 --no-shrink --out "$scratch/raft-rs"
+    [ -s "$scratch/raft-rs/raft-rs-next-above-matched.toml" ] || fail "the hunt has missed the known bug"
+    for file in "$folder"/bugs/0.7.0-*.toml; do
+        expect_violation "$program" replay "$file" --seed 0 >"$scratch/replay"
+        grep "^✗" "$scratch/replay"
+    done
+}
+
+expect_violation() {
+    local code=0
+    "$@" || code=$?
+    [ $code = 1 ] || fail "'$*' has ended with $code, and not with 1"
+}
+
+step tutorial "its three chapters, as a reader follows them"
+step_tutorial() {
+    need_programs
+    python3 tests/tutorial/follow.py "$seedbed"
+}

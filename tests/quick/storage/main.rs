@@ -1,3 +1,8 @@
 //! Chunked storage in simulated worlds.
 
+#[path = "../ground.rs"]
+mod ground;
+mod properties;
+#[path = "../trial.rs"]
+mod trial;
 mod worlds;

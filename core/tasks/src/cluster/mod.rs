@@ -41,8 +41,8 @@ mod worker;
 
 use std::sync::Arc;
 
-use seedbed_contract::{Context, InputOf, NodeId, Occasion, Protocol};
-use seedbed_core_log::{self as replication, Embedded, EmbedsLog, MessageOf};
+use seedbed_contract::{Context, Embeds, InputOf, Never, NodeId, Occasion, Protocol, Tag};
+use seedbed_core_log::{self as replication, Embedded, EmbedsLog, Group, MessageOf};
 use serde::Serialize;
 
 pub use byzantine::Byzantine;
@@ -174,5 +174,30 @@ impl EmbedsLog for Cluster {
 
     fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
         if let Notice::Log(notice) = notice { Some(notice) } else { None }
+    }
+}
+
+/// For programs that call `Context::embed` with this protocol. The node itself uses [`EmbedsLog`].
+impl Embeds<Group<ReplicatedHub>> for Cluster {
+    type Slot = ();
+
+    fn message((): (), message: MessageOf<ReplicatedHub>) -> Message {
+        Self::wrap_message(message)
+    }
+
+    fn timer((): (), timer: replication::Timer) -> Timer {
+        Self::wrap_timer(timer)
+    }
+
+    fn record((): (), record: <Group<ReplicatedHub> as Protocol>::Record) -> Self::Record {
+        Self::wrap_record(record)
+    }
+
+    fn job((): (), job: Never) -> Self::Job {
+        match job {}
+    }
+
+    fn tag((): (), tag: Tag) -> Tag {
+        Tag(Self::LAST_TAG.0 + tag.0)
     }
 }

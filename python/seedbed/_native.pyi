@@ -250,7 +250,7 @@ def clock(is_wall: bool) -> int | None:
 def has_dice() -> bool:
     """Whether the code that runs on this thread has dice."""
 
-def randrange(start: int, stop: int | None = None, step: int = 1) -> int:
+def randrange(start: int, stop: int | None = None, step: int | None = None) -> int:
     """`random.randrange` with the draws of the step that is under way."""
 
 def stuck_threads(looks_max: int) -> list[int]:

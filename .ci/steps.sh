@@ -91,6 +91,7 @@ lint_python_scripts() {
     xargs "$python_bin/ruff" check --no-cache <"$found"
     "$python_bin/ruff" check --no-cache --config $config tests "${others[@]}"
     "${mypy[@]}" "${others[@]}"
+    "${mypy[@]}" tests/released/*.py
     # Modules of two folders may have the same name, so each folder is checked by itself.
     for folder in $(xargs dirname <"$found" | sort -u); do
         grep "^$folder/[^/]*$" "$found" | MYPYPATH=python xargs "${mypy[@]}"

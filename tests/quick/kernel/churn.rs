@@ -1,7 +1,5 @@
 //! Nodes that come and go: by published profiles, and as recorded.
 
-#![expect(clippy::disallowed_methods, reason = "files stand beside the project, not in a scenario's folder")]
-
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Read;

@@ -1,7 +1,5 @@
 //! The topologies that scenarios use, and published ones as strangers bring them.
 
-#![expect(clippy::disallowed_methods, reason = "files stand beside the project, not in a scenario's folder")]
-
 use std::fs;
 use std::path::Path;
 

@@ -118,7 +118,7 @@ fn a_planted_flaw_is_told_by_up_the_log_and_status() {
         ("protocol = 'kv'\nparams.flaw = 'unsynced'", "unsynced"),
         ("service.kv.flaw = 'none'\nservice.files = { copies = 1, log.flaw = 'repeats' }", "log.repeats"),
     ] {
-        fixture.write("cloud.toml", &format!("nodes = 1\n{file}"));
+        fixture.write_cluster("cloud.toml", &format!("nodes = 1\n{file}"));
         let warnings = starts(&fixture, &[]);
         let status = Client::of(&fixture, 0, ADMIN).done("status");
         for text in [warnings, fixture.read("cloud/n0/log"), status] {

@@ -8,11 +8,14 @@ use crate::fixture::{FIVE, Fixture, within};
 fn what_is_up_is_not_started_twice_and_what_is_down_stays_so() {
     let fixture = Fixture::up("twice", &[]);
     let before = fixture.leader(&[0, 1, 2, 3, 4], |_, _| true);
+    let processes = fixture.home().running().unwrap();
     let again = fixture.seedbed(["up", "five.toml", "--dir", "five", "--detach"]);
     assert_eq!(again.code, Some(2), "{again:?}");
     assert!(again.err.contains("is running already: node 0 is process"), "{again:?}");
     assert!(again.err.contains("seedbed down --dir five"), "{again:?}");
-    assert_eq!(fixture.leader(&[0, 1, 2, 3, 4], |_, _| true), before);
+    // A busy machine may cause an election at any time, so the leader need not be the same.
+    assert_eq!(fixture.home().running().unwrap(), processes);
+    fixture.leader(&[0, 1, 2, 3, 4], |_, _| true);
 
     let down = fixture.seedbed(["down", "--dir", "five"]);
     assert_eq!((down.code, down.out.contains("5 nodes stopped")), (Some(0), true), "{down:?}");
@@ -48,7 +51,7 @@ fn up_starts_the_nodes_that_have_ended_and_down_stops_all() {
 #[test]
 fn the_addresses_of_another_cluster_are_refused() {
     let fixture = Fixture::up("taken", &["--set", "api_port=27810"]);
-    fixture.write("other.toml", &FIVE.replace("name = \"five\"", "name = \"other\""));
+    fixture.write_cluster("other.toml", &FIVE.replace("name = \"five\"", "name = \"other\""));
     let up = fixture.seedbed(["up", "other.toml", "--dir", "other", "--detach", "--set", "api_port=27810"]);
     assert_eq!((up.code, up.err.contains("Address already in use")), (Some(2), true), "{up:?}");
 }
@@ -76,7 +79,7 @@ fn who_votes_changes_with_a_new_epoch_only() {
 #[test]
 fn a_cluster_in_the_foreground_is_shown_and_stops_with_ctrl_c() {
     let mut fixture = Fixture::new("foreground");
-    fixture.write("five.toml", FIVE);
+    fixture.write_cluster("five.toml", FIVE);
     let up = fixture.spawn(["up", "five.toml", "--dir", "five"], "shown");
     within("a leader to be shown", || fixture.read("shown").contains("  leader, ").then_some(()));
     fixture.kill(3);
@@ -92,7 +95,7 @@ fn a_cluster_in_the_foreground_is_shown_and_stops_with_ctrl_c() {
 #[test]
 fn a_node_that_dies_is_started_again_if_asked() {
     let mut fixture = Fixture::new("restarts");
-    fixture.write("five.toml", FIVE);
+    fixture.write_cluster("five.toml", FIVE);
     let up = fixture.spawn(["up", "five.toml", "--dir", "five", "--restart", "--set", "nodes=3"], "shown");
     within("a leader to be shown", || fixture.read("shown").contains("  leader, ").then_some(()));
     fixture.kill(1);

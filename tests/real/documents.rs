@@ -3,15 +3,15 @@
 //! `SEEDBED_STORM_SECONDS=60 cargo test --release --test real documents -- --nocapture` lets the storm last a minute.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use ureq::Agent;
 use ureq::http::Request;
 
 use crate::fixture::{CommandOutput, Fixture, within};
+use crate::load::{Load, rounds, storm};
 
 const THREE: &str = r#"
 name = "three"
@@ -25,6 +25,14 @@ collections = []
 "#;
 
 const NODES: u32 = 3;
+/// Mishaps in a storm.
+const ROUNDS: u32 = 12;
+/// Acknowledged writes between two mishaps, at least.
+const BURST: u64 = 100;
+/// From this length on, a storm has long cuts, too.
+const LONG_STORM: Duration = Duration::from_secs(30);
+/// Writes before each measurement of memory, at least.
+const STEADY_WRITES: u64 = 3_000;
 /// Clients of each replica.
 const CLIENTS: u32 = 2;
 /// Documents that a client has for itself.
@@ -124,8 +132,9 @@ impl Client {
         }
     }
 
-    fn run(&mut self, is_over: &AtomicBool) {
-        while !is_over.load(Ordering::Relaxed) {
+    fn run(&mut self, load: &Load) {
+        while load.goes_on() {
+            let unanswered = self.unanswered;
             self.round += 1;
             let round = self.round;
             // Numbers that are no multiples of each other, so that everything meets everything.
@@ -142,21 +151,19 @@ impl Client {
                     self.write(format!("{shared} {field}"), Some(round), "PATCH", &path, &patch);
                 }
             }
+            load.count(self.unanswered == unanswered);
         }
     }
 }
 
 /// Lets clients write until this is done.
-fn meanwhile<T>(clients: &mut [Client], doing: impl FnOnce() -> T) -> T {
-    let is_over = AtomicBool::new(false);
+fn meanwhile<T>(clients: &mut [Client], doing: impl FnOnce(&Load) -> T) -> T {
+    let load = Load::default();
     thread::scope(|scope| {
         for client in clients {
-            scope.spawn(|| client.run(&is_over));
+            scope.spawn(|| client.run(&load));
         }
-        // Ends the clients, whatever becomes of it.
-        let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(doing));
-        is_over.store(true, Ordering::Relaxed);
-        done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        load.end_after(|| doing(&load))
     })
 }
 
@@ -191,26 +198,25 @@ struct Storm {
 }
 
 impl Storm {
-    fn rage(&mut self, fixture: &mut Fixture, seconds: u64) {
-        let end = Instant::now() + Duration::from_secs(seconds);
-        for round in 0u32.. {
-            if Instant::now() >= end && self.kills >= NODES {
-                return;
-            }
+    fn rage(&mut self, fixture: &mut Fixture, load: &Load) {
+        for round in rounds(ROUNDS, storm()) {
+            load.burst(BURST);
             let victim = round % NODES;
             if round % 2 == 0 {
                 self.look(fixture, victim);
                 fixture.kill(victim);
                 self.kills += 1;
-                thread::sleep(Duration::from_millis(100));
+                load.wait_for_failure();
+                load.burst(BURST);
                 fixture.restart(victim);
                 within("the next life", || fixture.status(victim).filter(|status| status["up"] == true));
             } else {
                 let others: Vec<u32> = (0..NODES).filter(|other| *other != victim).collect();
                 fixture.cut(victim, if round % 4 == 1 { &others } else { &others[..1] });
                 self.cuts += 1;
+                load.burst(BURST);
                 // In a storm that has the time for it, some are longer than sessions wait for each other.
-                let is_long = seconds >= 30 && self.cuts.is_multiple_of(5);
+                let is_long = storm() >= LONG_STORM && self.cuts.is_multiple_of(5);
                 thread::sleep(Duration::from_millis(if is_long { 3_000 } else { 400 }));
                 fixture.cut(victim, &[]);
             }
@@ -223,6 +229,12 @@ impl Storm {
         let sent =
             metrics.lines().find_map(|line| line.strip_prefix("seedbed_link_total{what=\"bytes_sent\"} "));
         self.bytes_sent += sent.expect("links count").parse::<u64>().expect("a number");
+    }
+}
+
+fn write_steadily(load: &Load) {
+    for _ in rounds(1, storm() / 4) {
+        load.burst(STEADY_WRITES);
     }
 }
 
@@ -251,7 +263,6 @@ fn check(fixture: &Fixture, clients: &[Client]) -> usize {
 
 #[test]
 fn what_was_acknowledged_is_on_every_replica_after_kills_and_cuts() {
-    let seconds = std::env::var("SEEDBED_STORM_SECONDS").ok().and_then(|text| text.parse().ok()).unwrap_or(4);
     let mut fixture = Fixture::up_with("documents", "three", THREE, &[]);
     let first = Client::new(&fixture, 0, NOBODY);
     assert_eq!(first.ask("PUT", "", &Value::Null), Some(201));
@@ -268,7 +279,7 @@ fn what_was_acknowledged_is_on_every_replica_after_kills_and_cuts() {
     let mut storm = Storm::default();
     let mut clients: Vec<Client> =
         (0..NODES * CLIENTS).map(|number| Client::new(&fixture, number % NODES, number)).collect();
-    meanwhile(&mut clients, || storm.rage(&mut fixture, seconds));
+    meanwhile(&mut clients, |load| storm.rage(&mut fixture, load));
     let checked = check(&fixture, &clients);
     let count = |of: fn(&Client) -> u64| clients.iter().map(of).sum::<u64>();
     let (written, unanswered) = (count(|client| client.written), count(|client| client.unanswered));
@@ -279,11 +290,10 @@ fn what_was_acknowledged_is_on_every_replica_after_kills_and_cuts() {
     assert!(written > 100 && unanswered > 0, "{written} written, {unanswered} not answered");
     assert!(storm.bytes_sent > 0, "{storm:?}");
 
-    // A process that is never killed: half the time to come to its size, and half to keep it.
-    let half = Duration::from_millis(seconds * 250);
-    meanwhile(&mut clients, || thread::sleep(half));
+    // A process that is never killed: half the writes to come to its size, and half to keep it.
+    meanwhile(&mut clients, write_steadily);
     let before: Vec<u64> = (0..NODES).map(|node| memory(&fixture, node)).collect();
-    meanwhile(&mut clients, || thread::sleep(half));
+    meanwhile(&mut clients, write_steadily);
     let after: Vec<u64> = (0..NODES).map(|node| memory(&fixture, node)).collect();
     check(&fixture, &clients);
     let more = clients.iter().map(|client| client.written).sum::<u64>() - written;

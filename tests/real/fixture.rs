@@ -1,8 +1,10 @@
-//! A cluster in a folder of its own. Whatever becomes of a test, no process outlives it.
+//! A cluster with a folder and a loopback address of its own. Whatever becomes of a test, no process outlives it.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::{self, File, TryLockError};
+use std::hash::{BuildHasher, RandomState};
 use std::io::Read;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread;
@@ -13,10 +15,16 @@ use seedbed::scenarios::run::Registry;
 use serde_json::{Value, json};
 use ureq::Agent;
 
-/// Longer than anything here takes, on a machine that has much else to do.
-pub(crate) const LIMIT: Duration = Duration::from_secs(30);
-/// Between two looks.
+/// Only guards against hangs: far longer than anything here takes, on a machine that has much else to do.
+pub(crate) const LIMIT: Duration = Duration::from_secs(120);
+/// The same for one request. It leaves time to ask again.
+const REQUEST_LIMIT: Duration = Duration::from_secs(30);
+/// Between the first two looks.
 const LOOK: Duration = Duration::from_millis(5);
+/// Between two looks of a long wait. Each look costs the nodes CPU time, too.
+const LOOK_MAX: Duration = Duration::from_millis(100);
+/// How many clusters run at a time. They mostly wait, but their heartbeats add up.
+const TURNS: u8 = 3;
 
 /// Five voters with time-outs that a busy machine keeps to.
 pub(crate) const FIVE: &str = r#"
@@ -42,8 +50,12 @@ pub(crate) struct Fixture {
     registry: Registry,
     /// Started by the test itself.
     children: Vec<Child>,
-    /// One test at a time: they measure no time, but they are in a hurry.
-    _turn: File,
+    /// The address at which its nodes listen.
+    host: Ipv4Addr,
+    /// The locked files of the turns that it holds.
+    turns: Vec<File>,
+    /// Keeps another run of the same test out of the folder.
+    _folder_lock: File,
 }
 
 /// What a command came to.
@@ -62,13 +74,35 @@ impl Fixture {
     /// For a cluster that the test sets up itself.
     pub(crate) fn of(name: &str, cluster: &'static str, registry: Registry) -> Self {
         let base = Path::new(env!("CARGO_TARGET_TMPDIR"));
-        let turn = File::create(base.join("real.turn")).expect("a file to wait at");
-        turn.lock().expect("a turn");
+        let folder_lock = lock_file(&format!("real-{name}.lock"));
+        folder_lock.lock().expect("the lock of the folder");
+        let (number, turn) = take_turn();
         let folder = base.join(format!("real-{name}"));
         end_all(&folder);
         let _ = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).expect("a folder for the test");
-        Self { folder, cluster, registry, children: Vec::new(), _turn: turn }
+        Self {
+            folder,
+            cluster,
+            registry,
+            children: Vec::new(),
+            host: loopback(number),
+            turns: vec![turn],
+            _folder_lock: folder_lock,
+        }
+    }
+
+    /// For nodes that listen on all addresses, and could take a port of any other cluster: no other one runs meanwhile.
+    pub(crate) fn alone(name: &str) -> Self {
+        let mut fixture = Self::new(name);
+        // Turns that are taken in order cannot deadlock.
+        fixture.turns.clear();
+        for number in 0..TURNS {
+            let turn = turn_file(number);
+            turn.lock().expect("a turn");
+            fixture.turns.push(turn);
+        }
+        fixture
     }
 
     /// With five voters, running.
@@ -80,7 +114,7 @@ impl Fixture {
     pub(crate) fn up_with(name: &str, cluster: &'static str, file: &str, more: &[&str]) -> Self {
         let fixture = Self::of(name, cluster, Registry::ours());
         let path = format!("{cluster}.toml");
-        fixture.write(&path, file);
+        fixture.write_cluster(&path, file);
         let told = fixture.seedbed(["up", &path, "--dir", cluster, "--detach"].iter().chain(more));
         assert_eq!(told.code, Some(0), "{told:?}");
         fixture
@@ -92,6 +126,15 @@ impl Fixture {
 
     pub(crate) fn write(&self, name: &str, text: &str) {
         fs::write(self.path(name), text).expect("a file of the test");
+    }
+
+    /// Writes the file of a cluster that listens at the address of this test.
+    pub(crate) fn write_cluster(&self, name: &str, text: &str) {
+        self.write(name, &format!("host = \"{}\"\n{text}", self.host));
+    }
+
+    pub(crate) fn host(&self) -> Ipv4Addr {
+        self.host
     }
 
     pub(crate) fn read(&self, name: &str) -> String {
@@ -216,8 +259,11 @@ impl Fixture {
     }
 
     pub(crate) fn api(&self, node: u32) -> Option<String> {
-        let plan = NodePlan::load(&self.seat(node, "NODE.toml"), &self.registry).ok()?;
-        plan.file.api.listen.map(|api| api.to_string())
+        // Every look at a node needs this, and loading the whole plan is costly.
+        let file = fs::read_to_string(self.seat(node, "NODE.toml")).ok()?;
+        let mut table = file.lines().skip_while(|line| *line != "[api]");
+        let address = table.find_map(|line| line.strip_prefix("listen = "))?;
+        Some(address.trim_matches('"').to_owned())
     }
 
     pub(crate) fn status(&self, node: u32) -> Option<Value> {
@@ -287,6 +333,40 @@ impl Drop for Fixture {
     }
 }
 
+fn lock_file(name: &str) -> File {
+    File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name)).expect("a file to lock")
+}
+
+fn turn_file(number: u8) -> File {
+    lock_file(&format!("real.turn-{number}"))
+}
+
+/// Waits for a free turn, and returns its number and its locked file. Files also work between processes.
+fn take_turn() -> (u8, File) {
+    loop {
+        for number in 0..TURNS {
+            let turn = turn_file(number);
+            match turn.try_lock() {
+                Ok(()) => return (number, turn),
+                Err(TryLockError::WouldBlock) => {}
+                Err(TryLockError::Error(error)) => panic!("cannot take a turn: {error}"),
+            }
+        }
+        thread::sleep(LOOK_MAX);
+    }
+}
+
+/// An address for one cluster, so that no other one takes the ports of a node that is down. The random part keeps the tests
+/// of several work trees apart.
+fn loopback(turn: u8) -> Ipv4Addr {
+    // Other systems have only one such address by default.
+    if !cfg!(target_os = "linux") {
+        return Ipv4Addr::LOCALHOST;
+    }
+    let random = RandomState::new().hash_one(turn).to_le_bytes();
+    Ipv4Addr::new(127, random[0].max(1), random[1], turn + 1)
+}
+
 /// Ends whatever was started with a file of this folder: its name stands in the arguments.
 fn end_all(folder: &Path) {
     let Ok(processes) = fs::read_dir("/proc") else { return };
@@ -309,12 +389,14 @@ fn end_all(folder: &Path) {
 #[track_caller]
 pub(crate) fn within<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let end = Instant::now() + LIMIT;
+    let mut pause = LOOK;
     loop {
         if let Some(found) = look() {
             return found;
         }
         assert!(Instant::now() < end, "waited in vain for {what}");
-        thread::sleep(LOOK);
+        thread::sleep(pause);
+        pause = LOOK_MAX.min(pause * 2);
     }
 }
 
@@ -348,5 +430,5 @@ fn read(api: &str, path: &str) -> Option<String> {
 }
 
 pub(crate) fn agent() -> Agent {
-    Agent::config_builder().proxy(None).timeout_global(Some(Duration::from_secs(2))).build().into()
+    Agent::config_builder().proxy(None).timeout_global(Some(REQUEST_LIMIT)).build().into()
 }

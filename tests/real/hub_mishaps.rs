@@ -3,14 +3,13 @@
 //! Clients repeat a submission with the same key until it is accepted, so its number of tasks is known to the last one.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use crate::fixture::{Fixture, agent, within};
-use crate::mishaps::storm;
+use crate::load::{Load, rounds, storm};
 
 const FILE: &str = r#"
 name = "hub"
@@ -31,15 +30,19 @@ worker = [{ cores = 2, ram = "1GiB" }]
 const HUB: u32 = 0;
 const WORKERS: u32 = 3;
 const CLIENTS: u32 = 4;
+/// Mishaps in a storm.
+const ROUNDS: u32 = 12;
+/// Accepted submissions between two mishaps, at least.
+const BURST: u64 = 20;
 const BATCH: u64 = 5;
 const HOUR_MS: i64 = 3_600_000;
 
 /// Submits tasks to these hubs in turn until it is over. Returns the first number of each accepted submission.
-fn submit(client: u32, apis: &[String], token: &str, is_over: &AtomicBool) -> Vec<u64> {
+fn submit(client: u32, apis: &[String], token: &str, load: &Load) -> Vec<u64> {
     let task = json!({ "service": "primes", "argument": "100", "retries": 100 });
     let body = Value::from(vec![task; BATCH as usize]).to_string();
     let (mut accepted, mut turns) = (Vec::new(), apis.iter().cycle());
-    while !is_over.load(Ordering::Relaxed) {
+    while load.goes_on() {
         let key = format!("{client}-{}", accepted.len());
         let first = within("the hub to accept tasks", || {
             let api = turns.next()?;
@@ -49,6 +52,7 @@ fn submit(client: u32, apis: &[String], token: &str, is_over: &AtomicBool) -> Ve
             serde_json::from_str::<Value>(&answer).ok()?["first"].as_u64()
         });
         accepted.push(first);
+        load.count(true);
     }
     accepted
 }
@@ -107,27 +111,23 @@ fn a_hub_computes_what_it_accepted_once() {
 /// Lets clients submit tasks during mishaps. Whatever the hubs accepted must be computed, once.
 pub(crate) fn submit_during(fixture: &mut Fixture, hubs: &[u32], mishap: fn(&mut Fixture, u32)) {
     let apis: Vec<String> = hubs.iter().filter_map(|hub| fixture.api(*hub)).collect();
-    let (token, is_over) = (format!("Bearer {}", fixture.token()), AtomicBool::new(false));
+    let token = format!("Bearer {}", fixture.token());
+    let load = Load::default();
     let accepted: Vec<u64> = thread::scope(|scope| {
         let clients: Vec<_> = (0..CLIENTS)
             .map(|client| {
                 scope.spawn({
-                    let (apis, token, is_over) = (&apis, &token, &is_over);
-                    move || submit(client, apis, token, is_over)
+                    let (apis, token, load) = (&apis, &token, &load);
+                    move || submit(client, apis, token, load)
                 })
             })
             .collect();
-        let end = Instant::now() + storm();
-        let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-            for round in 0.. {
+        load.end_after(|| {
+            for round in rounds(ROUNDS, storm()) {
+                load.burst(BURST);
                 mishap(fixture, round);
-                if round >= 5 && Instant::now() >= end {
-                    return;
-                }
             }
-        }));
-        is_over.store(true, Ordering::Relaxed);
-        done.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        });
         clients.into_iter().flat_map(|client| client.join().expect("a client")).collect()
     });
     let tasks = accepted.len() as u64 * BATCH;

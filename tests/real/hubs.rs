@@ -47,7 +47,8 @@ fn start_twelve_tasks(fixture: &Fixture, hub: u32) {
     let request = request.header("Authorization", format!("Bearer {}", fixture.token()));
     let taken = request.header("Content-Type", "application/json").send(tasks.to_string());
     assert_eq!(taken.expect("the tasks are accepted").status(), 201);
-    within("all cores to be busy", || summary(fixture).filter(|it| it["free_cores"] == 0));
+    // A late look may find that they have ended already.
+    within("all tasks to begin", || summary(fixture).filter(|it| it["free_cores"] == 0 || it["open"] == 0));
 }
 
 #[test]
@@ -80,7 +81,8 @@ fn an_operator_lets_another_hub_lead_but_cannot_remove_one() {
 
 #[test]
 fn running_tasks_go_on_when_the_leading_hub_is_killed() {
-    let mut fixture = Fixture::up_with("hubs", "hubs", FILE, &[]);
+    // A slow worker must not pass for dead: its tasks would rightly be assigned again.
+    let mut fixture = Fixture::up_with("hubs", "hubs", FILE, &["--set", "params.silence=60s"]);
     let first = leader(&fixture);
     // Any hub takes them.
     start_twelve_tasks(&fixture, (first + 1) % 3);
@@ -97,9 +99,9 @@ fn running_tasks_go_on_when_the_leading_hub_is_killed() {
 }
 
 fn leader_of_two(fixture: &Fixture, killed: u32) -> u32 {
-    let mut left = HUBS.into_iter().filter(|hub| *hub != killed);
+    let left = HUBS.into_iter().filter(|hub| *hub != killed);
     let leads = |hub: &u32| fixture.status(*hub).is_some_and(|status| status["role"] == "hub");
-    left.find(leads).expect("a hub that leads")
+    within("a hub that leads", || left.clone().find(leads))
 }
 
 fn kill_a_hub(fixture: &mut Fixture, round: u32) {

@@ -20,10 +20,12 @@ fn status(fixture: &Fixture, folder: &str) -> Option<Value> {
     fixture.ask_at(&plan.file.api.listen?.to_string(), "/api/v1/status")
 }
 
-/// Once it follows this leader.
-fn follows(fixture: &Fixture, folder: &str, (leader, term): (u32, u64)) -> Value {
-    let (leader, term) = (format!("n{leader}"), term.to_string());
+/// Once it follows the leader of these voters. A busy machine may cause an election at any time, so each look asks them anew.
+fn follows(fixture: &Fixture, folder: &str, voters: &[u32]) -> Value {
     within("the new member to follow", || {
+        let (leader, term) = fixture.leader(voters, |_, _| true);
+        let leader = format!("n{leader}");
+        let term = term.to_string();
         let status = status(fixture, folder)?;
         let facts = &status["facts"];
         (facts["leader"] == leader && facts["term"] == term).then_some(status)
@@ -33,10 +35,10 @@ fn follows(fixture: &Fixture, folder: &str, (leader, term): (u32, u64)) -> Value
 #[test]
 fn a_machine_joins_follows_and_is_remembered() {
     let mut fixture = Fixture::up("join", &[]);
-    let leader = fixture.leader(ALL, |_, _| true);
+    fixture.leader(ALL, |_, _| true);
     let token = token(&fixture, 0);
     let joined = fixture.spawn(["join", &token, "--dir", "new"], "log");
-    let seen = follows(&fixture, "new", leader);
+    let seen = follows(&fixture, "new", ALL);
     assert_eq!(seen["role"], "follower");
     assert!(seen["node"].as_u64() >= Some(1 << 16), "{seen}");
 
@@ -44,10 +46,11 @@ fn a_machine_joins_follows_and_is_remembered() {
     assert_eq!((again.code, again.err.contains("the token has been used")), (Some(2), true), "{again:?}");
 
     // Without the one that let it in, and with another leader.
+    let leader = fixture.leader(ALL, |_, _| true);
     fixture.kill(leader.0);
     let rest: Vec<u32> = ALL.iter().copied().filter(|node| *node != leader.0).collect();
     let next = fixture.leader(&rest, |_, term| term > leader.1);
-    follows(&fixture, "new", next);
+    follows(&fixture, "new", &rest);
 
     // Everybody remembers it, and it remembers everybody.
     fixture.child(joined).ask_to_stop();
@@ -57,17 +60,17 @@ fn a_machine_joins_follows_and_is_remembered() {
     assert_eq!(up.code, Some(0), "{up:?}");
     let file = fixture.path("new/NODE.toml").display().to_string();
     fixture.spawn(["node", &file], "log");
-    let leader = fixture.leader(ALL, |_, term| term > next.1);
-    follows(&fixture, "new", leader);
+    fixture.leader(ALL, |_, term| term > next.1);
+    follows(&fixture, "new", ALL);
 }
 
 #[test]
 fn a_member_that_joined_follows_a_new_configuration() {
     let mut fixture = Fixture::up("join-epoch", &[]);
-    let leader = fixture.leader(ALL, |_, _| true);
+    fixture.leader(ALL, |_, _| true);
     let token = token(&fixture, 0);
     fixture.spawn(["join", &token, "--dir", "new"], "log");
-    follows(&fixture, "new", leader);
+    follows(&fixture, "new", ALL);
 
     // Three voters instead of five: another epoch, whose members talk to none of the old one.
     fixture.seedbed(["down", "--dir", "five"]);
@@ -75,7 +78,6 @@ fn a_member_that_joined_follows_a_new_configuration() {
     fixture.write("five.toml", &file);
     let up = fixture.seedbed(["up", "five.toml", "--dir", "five", "--detach"]);
     assert_eq!(up.code, Some(0), "{up:?}");
-    let leader = fixture.leader(&[0, 1, 2], |_, _| true);
-    follows(&fixture, "new", leader);
+    follows(&fixture, "new", &[0, 1, 2]);
     assert!(fixture.read("log").contains("new configuration"), "{}", fixture.read("log"));
 }

@@ -1,8 +1,5 @@
 //! Three replicas of keys and values: any two are enough, whatever command asks any of them.
 
-use std::thread;
-use std::time::Duration;
-
 use serde_json::Value;
 
 use crate::fixture::{CommandOutput, Fixture, within};
@@ -84,7 +81,7 @@ fn a_lock_has_one_holder_and_its_number_rises() {
             "--token-file",
             "kv/token",
             "--ttl",
-            "2s",
+            "5s",
             "job",
             "--",
             "sh",
@@ -94,8 +91,9 @@ fn a_lock_has_one_holder_and_its_number_rises() {
         .map(str::to_owned)
         .to_vec()
     };
+    // The command outlasts the lease, which must be renewed. The lease is long enough for several elections.
     let holder =
-        fixture.spawn(lock("echo $SEEDBED_LOCK > first; sleep 3; echo $SEEDBED_LOCK >> order"), "holder");
+        fixture.spawn(lock("echo $SEEDBED_LOCK > first; sleep 6; echo $SEEDBED_LOCK >> order"), "holder");
     within("the lock to be held", || Some(()).filter(|()| !fixture.read("first").is_empty()));
     let next = fixture.seedbed(lock("echo $SEEDBED_LOCK >> order; exit 7"));
     assert_eq!(next.code, Some(7), "{next:?}");
@@ -137,7 +135,6 @@ fn voters_come_and_go_while_the_cluster_runs() {
     });
     assert_eq!(members.len(), 3);
     fixture.kill(1);
-    thread::sleep(Duration::from_millis(10));
     assert_eq!(done(&fixture, &[3, 2], &["kv", "get", "a"]), "1");
 }
 

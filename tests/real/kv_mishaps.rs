@@ -4,15 +4,14 @@
 use std::fmt::Write as _;
 use std::process::Command;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use ureq::Agent;
 
 use crate::fixture::{Fixture, within};
-use crate::mishaps::storm;
+use crate::load::{Load, rounds, storm};
 
 const FILE: &str = r#"
 name = "kv"
@@ -26,6 +25,10 @@ checkpoint = "64KiB"
 
 const NODES: u32 = 3;
 const CLIENTS: u32 = 6;
+/// Mishaps in a storm.
+const ROUNDS: u32 = 9;
+/// Answers between two mishaps, at least.
+const BURST: u64 = 300;
 const KEYS: u64 = 5;
 
 /// What clients asked and were told, in order.
@@ -67,7 +70,7 @@ impl Client<'_> {
     }
 
     /// Asks one of the nodes, and records what came of it.
-    fn ask(&mut self, round: u64) {
+    fn ask(&mut self, round: u64, load: &Load) {
         let key = (round.wrapping_mul(0x9E37_79B9) >> 7) % KEYS;
         let Operation { method, value, expected } = self.operation(round, key as usize);
         let f = match method {
@@ -116,6 +119,7 @@ impl Client<'_> {
             503 => event("fail", &told, None),
             _ => event("info", &told, None),
         });
+        load.count((200..300).contains(&status));
         match status {
             200..=299 => self.versions[key as usize] = version.unwrap_or_default(),
             404 | 412 => {}
@@ -164,7 +168,8 @@ fn mishap(fixture: &mut Fixture, round: u32) -> &'static str {
 fn every_answer_fits_one_order_whatever_happens_to_the_nodes() {
     let mut fixture = Fixture::up_with("kv-mishaps", "kv", FILE, &[]);
     let apis: Vec<String> = (0..NODES).filter_map(|node| fixture.api(node)).collect();
-    let (history, is_over) = (History::default(), AtomicBool::new(false));
+    let history = History::default();
+    let load = Load::default();
     let mut mishaps = std::collections::BTreeMap::new();
     thread::scope(|scope| {
         for number in 0..CLIENTS {
@@ -179,24 +184,19 @@ fn every_answer_fits_one_order_whatever_happens_to_the_nodes() {
                 name: 0,
                 versions: [0; KEYS as usize],
             };
-            let is_over = &is_over;
+            let load = &load;
             scope.spawn(move || {
-                (0..).take_while(|_| !is_over.load(Ordering::Relaxed)).for_each(|round| client.ask(round))
+                (0..).take_while(|_| load.goes_on()).for_each(|round| client.ask(round, load))
             });
         }
-        let end = Instant::now() + storm();
-        let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-            for round in 0.. {
+        load.end_after(|| {
+            load.burst(BURST);
+            for round in rounds(ROUNDS, storm()) {
                 *mishaps.entry(mishap(&mut fixture, round)).or_insert(0) += 1;
                 // Otherwise, the nodes would do nothing but elect.
-                thread::sleep(Duration::from_millis(400));
-                if round >= 8 && Instant::now() >= end {
-                    return;
-                }
+                load.burst(BURST);
             }
-        }));
-        is_over.store(true, Ordering::Relaxed);
-        done.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        });
     });
     let history = history.into_inner().expect("nobody panicked with it");
     let answered = history.lines().filter(|line| line.contains(r#""type":"ok""#)).count();

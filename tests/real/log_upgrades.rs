@@ -96,6 +96,15 @@ impl Client {
         serde_json::from_str(&answer.body_mut().read_to_string().ok()?).ok()
     }
 
+    /// Whether a change is refused as too new, and not made. Other answers, as during an election, decide nothing.
+    fn is_too_new(&self, entry: &Value, key: u64) -> bool {
+        within("a decision on a change", || {
+            let answer = self.change(0, entry, key)?;
+            let is_too_new = answer["Refused"] == "TooNew";
+            (is_too_new || answer.get("Done").is_some()).then_some(is_too_new)
+        })
+    }
+
     /// Repeats a change until it is made, and returns the sum.
     fn add(&self, entry: &Value, key: u64) -> u64 {
         let mut nodes = key as usize..;
@@ -116,7 +125,7 @@ fn a_log_is_upgraded_node_by_node_under_load() {
         });
         fixture.leader(&[0, 1, 2], |_, _| true);
         if node < 2 {
-            assert_eq!(client.change(0, &many, 1000), Some(json!({ "Refused": "TooNew" })));
+            assert!(client.is_too_new(&many, 1000));
         }
     }
     assert_eq!(client.add(&many, 1000), 331);
@@ -131,7 +140,7 @@ fn each_service_of_a_cloud_agrees_on_its_own_version() {
         within("all nodes", || (0..3).all(|node| fixture.text(node, "/readyz").is_some()).then_some(()));
         client.add(&json!({ "One": 1 }), u64::from(node) + 1);
         if node > 0 {
-            assert_eq!(client.change(0, &many, 9), Some(json!({ "Refused": "TooNew" })));
+            assert!(client.is_too_new(&many, 9));
         }
         upgrade(&mut fixture, &mut children, node);
     }

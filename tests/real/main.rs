@@ -15,6 +15,7 @@ mod join;
 mod keys;
 mod kv;
 mod kv_mishaps;
+mod load;
 mod log_upgrades;
 mod lost_disks;
 mod mishaps;

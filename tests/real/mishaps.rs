@@ -7,14 +7,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use ureq::Agent;
 
 use crate::fixture::{Fixture, within};
+use crate::load::{Load, rounds, storm};
 
 const FILE: &str = r#"
 name = "mishaps"
@@ -29,6 +29,10 @@ collections = []
 
 const NODES: u32 = 3;
 const CLIENTS: u32 = 6;
+/// Mishaps in a storm.
+const ROUNDS: u32 = 10;
+/// Acknowledged increments between two mishaps, at least.
+const BURST: u64 = 30;
 const COUNTER: &str = "counter";
 const HOUR_MS: i64 = 3_600_000;
 
@@ -79,9 +83,9 @@ impl Client {
         (200..300).contains(&status)
     }
 
-    fn run(&mut self, is_over: &AtomicBool) {
+    fn run(&mut self, load: &Load) {
         for round in 1_u64.. {
-            if is_over.load(Ordering::Relaxed) {
+            if !load.goes_on() {
                 return;
             }
             let name = format!("{}/{}", self.number, round % 20);
@@ -95,6 +99,7 @@ impl Client {
             let element = format!("{}-{round}", self.number);
             let change = json!({ "count": { "$add": 1 }, "set": { "$add": [element] } });
             let is_done = self.write("PATCH", &format!("/documents/{COUNTER}?copies=2"), &change);
+            load.count(is_done);
             self.log.counted[usize::from(!is_done)] += 1;
             if is_done {
                 self.log.elements.insert(element);
@@ -103,17 +108,12 @@ impl Client {
     }
 }
 
-/// The time in which mishaps happen.
-pub(crate) fn storm() -> Duration {
-    let seconds = std::env::var("SEEDBED_STORM_SECONDS").ok().and_then(|text| text.parse().ok());
-    Duration::from_secs(seconds.unwrap_or(4))
-}
-
 /// One mishap after the other, each healed before the next.
-fn mishaps(fixture: &mut Fixture, storm: Duration) -> BTreeMap<&'static str, u32> {
-    let (end, mut count) = (Instant::now() + storm, BTreeMap::new());
+fn mishaps(fixture: &mut Fixture, load: &Load) -> BTreeMap<&'static str, u32> {
+    let mut count = BTreeMap::new();
     let pause = |millis| thread::sleep(Duration::from_millis(millis));
-    for round in 0_u32.. {
+    for round in rounds(ROUNDS, storm()) {
+        load.burst(BURST);
         let (victim, kind) = (round % NODES, round % 5);
         let what = ["kill", "old copy", "wrong clock", "full disk", "cut"][kind as usize];
         match what {
@@ -121,7 +121,7 @@ fn mishaps(fixture: &mut Fixture, storm: Duration) -> BTreeMap<&'static str, u32
                 fixture.kill(victim);
                 fixture.restart(victim);
             }
-            "old copy" => restore(fixture, victim, || pause(300)),
+            "old copy" => restore(fixture, victim, || load.burst(BURST)),
             "wrong clock" => {
                 fixture.fault(victim, &json!({ "clock_jump_ms": 2 * HOUR_MS }));
                 pause(500);
@@ -144,9 +144,6 @@ fn mishaps(fixture: &mut Fixture, storm: Duration) -> BTreeMap<&'static str, u32
         within("the replica to be ready", || {
             fixture.status(victim).filter(|status| status["up"] == true && status["unready"].is_null())
         });
-        if Instant::now() >= end && round >= 4 {
-            return count;
-        }
     }
     count
 }
@@ -211,14 +208,12 @@ fn nothing_acknowledged_is_lost_in_the_life_of_a_cluster() {
 
     let mut clients: Vec<Client> =
         (0..CLIENTS).map(|number| Client::new(&fixture, number % NODES, number)).collect();
-    let is_over = AtomicBool::new(false);
+    let load = Load::default();
     let count = thread::scope(|scope| {
         for client in &mut clients {
-            scope.spawn(|| client.run(&is_over));
+            scope.spawn(|| client.run(&load));
         }
-        let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| mishaps(&mut fixture, storm())));
-        is_over.store(true, Ordering::Relaxed);
-        done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        load.end_after(|| mishaps(&mut fixture, &load))
     });
     check(&fixture, &clients);
     let mut answers = BTreeMap::new();

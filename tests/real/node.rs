@@ -97,9 +97,11 @@ fn a_key_that_others_can_read_or_that_is_anothers_is_refused() {
 fn a_wrong_file_is_shown_where_it_is_wrong() {
     let fixture = rested("files");
     let right = fixture.read("five/n0/NODE.toml");
+    let listen = format!("listen = \"{}:", fixture.host());
+    let wrong_listen = listen.replace(':', ";");
     for (from, to, told) in [
         ("epoch = 1", "epohc = 1", "did you mean `epoch`?"),
-        ("listen = \"127.0.0.1:", "listen = \"127.0.0.1;", "an address such as"),
+        (listen.as_str(), wrong_listen.as_str(), "an address such as"),
         ("[params]", "[[params]]", "wrong type"),
     ] {
         fixture.write("five/n0/NODE.toml", &right.replacen(from, to, 1));

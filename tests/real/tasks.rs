@@ -1,12 +1,10 @@
 //! A hub and workers as processes: tasks are computed, and none is lost or done twice, whoever is killed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use serde_json::{Value, json};
-use ureq::Agent;
 
-use crate::fixture::{CommandOutput, Fixture, within};
+use crate::fixture::{CommandOutput, Fixture, agent, within};
 
 const COMPUTE: &str = r#"
 name = "compute"
@@ -25,12 +23,13 @@ worker = [{ cores = 2, ram = "1GiB" }]
 "#;
 
 const TASKS: usize = 2_000;
+/// So many of them are submitted at the start, and the others before the last kill.
+const EARLY_TASKS: usize = 1_900;
 const HUB: u32 = 0;
+const WORKERS: usize = 4;
 
 fn post(fixture: &Fixture, body: &Value) -> Value {
-    let limit = Some(Duration::from_secs(20));
-    let agent: Agent = Agent::config_builder().proxy(None).timeout_global(limit).build().into();
-    let answer = agent
+    let answer = agent()
         .post(format!("http://{}/api/v1/tasks", fixture.api(HUB).expect("an HTTP API")))
         .header("Authorization", format!("Bearer {}", fixture.token()))
         .header("Content-Type", "application/json")
@@ -41,6 +40,13 @@ fn post(fixture: &Fixture, body: &Value) -> Value {
 
 fn summary(fixture: &Fixture) -> Option<Value> {
     fixture.ask(HUB, "/api/v1/summary")
+}
+
+fn wait_for_workers(fixture: &Fixture) {
+    within("all workers", || {
+        let known = fixture.ask(HUB, "/api/v1/workers")?;
+        (known["workers"].as_array()?.len() == WORKERS).then_some(())
+    });
 }
 
 /// Waits until so many tasks are validated.
@@ -69,10 +75,9 @@ fn every_task_is_validated_once_whoever_is_killed() {
         _ => json!({ "service": "stand-in", "argument": n.to_string(), "work": "5ms", "retries": 100 }),
     };
     let tasks: Vec<Value> = (0..TASKS).map(task).collect();
-    let taken = post(&fixture, &tasks.into());
-    assert_eq!(taken, json!({ "first": 0, "count": TASKS }));
+    let taken = post(&fixture, &tasks[..EARLY_TASKS].into());
+    assert_eq!(taken, json!({ "first": 0, "count": EARLY_TASKS }));
 
-    // Whoever is killed, it is in the middle of them: by far not all can be done by then.
     validated(&fixture, 100);
     fixture.kill(1);
     fixture.restart(1);
@@ -80,13 +85,14 @@ fn every_task_is_validated_once_whoever_is_killed() {
     fixture.kill(HUB);
     fixture.restart(HUB);
     validated(&fixture, 500);
-    fixture.kill(2);
-    fixture.kill(3);
+    // One worker alone validates nothing, so tasks are open at the last kill, however fast the nodes are.
+    (2..5).for_each(|node| fixture.kill(node));
+    post(&fixture, &tasks[EARLY_TASKS..].into());
     fixture.kill(HUB);
-    (2..4).for_each(|node| fixture.restart(node));
     fixture.restart(HUB);
     let open = within("the hub", || summary(&fixture))["open"].as_u64().expect("a number");
     assert!(open > 0, "all is done before the last kill");
+    (2..5).for_each(|node| fixture.restart(node));
     validated(&fixture, TASKS as u64);
 
     let summary = summary(&fixture).expect("the hub");
@@ -121,6 +127,8 @@ fn a_saboteur_is_found_out_and_a_killed_workers_tasks_go_to_others() {
     let file = COMPUTE.replace("m-first", "credibility")
         + "spot_checks = 0.3\nsaboteur = [{ kind = \"independent\", rate = 1.0, nodes = [4] }]\n";
     let mut fixture = Fixture::up_with("saboteur", "compute", &file, &[]);
+    // Otherwise, all tasks could be done before the saboteur has come.
+    wait_for_workers(&fixture);
     let tasks: Vec<Value> =
         (0..300).map(|n| json!({ "argument": n.to_string(), "work": "2ms", "retries": 100 })).collect();
     post(&fixture, &tasks.into());
@@ -150,7 +158,9 @@ fn tasks(fixture: &Fixture, node: u32, arguments: &[&str]) -> CommandOutput {
 
 #[test]
 fn the_command_gives_tasks_and_reads_what_came_of_them() {
-    let mut fixture = Fixture::up_with("task", "compute", COMPUTE, &[]);
+    // These tasks would fail if the workers came late, or passed for dead.
+    let mut fixture = Fixture::up_with("task", "compute", COMPUTE, &["--set", "params.silence=60s"]);
+    wait_for_workers(&fixture);
     let done = |told: CommandOutput| {
         assert_eq!(told.code, Some(0), "{told:?}");
         told.out

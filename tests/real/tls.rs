@@ -5,11 +5,15 @@ use crate::fixture::{Fixture, within};
 #[test]
 fn the_api_speaks_tls_and_takes_a_renewed_certificate() {
     let fixture = Fixture::new("tls");
-    let [first, second] = [(); 2].map(|()| rcgen::generate_simple_self_signed(["127.0.0.1".into()]).unwrap());
+    let [first, second] =
+        [(); 2].map(|()| rcgen::generate_simple_self_signed([fixture.host().to_string()]).unwrap());
     fixture.write("first.pem", &first.cert.pem());
     fixture.write("cert.pem", &first.cert.pem());
     fixture.write("key.pem", &first.signing_key.serialize_pem());
-    fixture.write("five.toml", "protocol = 'kv'\nnodes = 1\napi_cert = 'cert.pem'\napi_key = 'key.pem'\n");
+    fixture.write_cluster(
+        "five.toml",
+        "protocol = 'kv'\nnodes = 1\napi_cert = 'cert.pem'\napi_key = 'key.pem'\n",
+    );
     assert!(fixture.succeed(&["up", "five.toml", "--dir", "five", "--detach"]).contains("https://"));
     let api = fixture.api(0).expect("an HTTP API");
     let ask = |scheme, trusted| {
@@ -27,7 +31,7 @@ fn the_api_speaks_tls_and_takes_a_renewed_certificate() {
 
 #[test]
 fn users_need_tls_beyond_loopback() {
-    let fixture = Fixture::new("tls-plain");
+    let fixture = Fixture::alone("tls-plain");
     let up = |name: &str, file: &str| {
         fixture.write("open.toml", &format!("nodes = 1\nhost = '0.0.0.0'\n{file}"));
         let code = fixture.seedbed(["up", "open.toml", "--dir", name, "--detach"]).code;

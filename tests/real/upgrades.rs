@@ -5,7 +5,6 @@ use std::fmt::Debug;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use seedbed::contract::*;
@@ -16,10 +15,13 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::fixture::{Fixture, agent, within};
+use crate::load::Load;
 use crate::log_upgrades::Sum;
 
 const FILE: &str = "name = \"numbers\"\nprotocol = \"numbers\"\nnodes = 3\n";
 const NODES: u32 = 3;
+/// Acknowledged writes before and after each upgrade, at least.
+const BURST: u64 = 20;
 /// Environment variables: the file of a node, and the version that it is to run.
 const NODE: &str = "SEEDBED_TEST_NODE";
 const VERSION: &str = "SEEDBED_TEST_VERSION";
@@ -177,7 +179,7 @@ fn start(fixture: &mut Fixture, node: u32, version: &str) -> usize {
 /// A cluster of version 1, and its processes.
 pub(crate) fn first_version(protocol: &str, file: &str) -> (Fixture, Vec<usize>) {
     let mut fixture = Fixture::of(&format!("upgrades-{protocol}"), "numbers", registry("2"));
-    fixture.write("numbers.toml", file);
+    fixture.write_cluster("numbers.toml", file);
     let plan = ClusterPlan::load(&fixture.path("numbers.toml"), &[], &registry("1")).expect("a cluster");
     let _lock = fixture.home().lock().expect("nobody else starts nodes here");
     fixture.home().settle(&plan, &registry("1")).expect("the folders of its nodes");
@@ -198,17 +200,18 @@ pub(crate) fn fact(fixture: &Fixture, node: u32, name: &str) -> Option<u64> {
 }
 
 /// Gives numbers to one node after the other, until it is over. Returns those that were acknowledged.
-fn write(apis: &[String], token: &str, is_over: &AtomicBool) -> BTreeSet<u64> {
+fn write(apis: &[String], token: &str, load: &Load) -> BTreeSet<u64> {
     let mut acknowledged = BTreeSet::new();
     for (number, api) in (0..).zip(apis.iter().cycle()) {
-        if is_over.load(Ordering::Relaxed) {
+        if !load.goes_on() {
             break;
         }
         let request = agent().post(format!("http://{api}/api/v1/commands")).header("Authorization", token);
-        if request.header("Content-Type", "application/json").send(number.to_string()).is_ok() {
+        let answer = request.header("Content-Type", "application/json").send(number.to_string());
+        if answer.is_ok() {
             acknowledged.insert(number);
         }
-        thread::sleep(std::time::Duration::from_millis(2));
+        load.count(answer.is_ok());
     }
     acknowledged
 }
@@ -224,17 +227,19 @@ fn a_cluster_is_upgraded_node_by_node_under_load() {
     all(&fixture, "version", 1);
 
     let apis: Vec<String> = (0..NODES).map(|node| fixture.api(node).expect("an HTTP API")).collect();
-    let (token, is_over) = (format!("Bearer {}", fixture.token()), AtomicBool::new(false));
+    let token = format!("Bearer {}", fixture.token());
+    let load = Load::default();
     let acknowledged = thread::scope(|scope| {
-        let writer = scope.spawn(|| write(&apis, &token, &is_over));
-        for node in 0..NODES {
-            thread::sleep(std::time::Duration::from_millis(200));
-            upgrade(&mut fixture, &mut children, node);
-            within("the new version to run", || fact(&fixture, node, "version"));
-        }
-        all(&fixture, "version", 2);
-        thread::sleep(std::time::Duration::from_millis(200));
-        is_over.store(true, Ordering::Relaxed);
+        let writer = scope.spawn(|| write(&apis, &token, &load));
+        load.end_after(|| {
+            for node in 0..NODES {
+                load.burst(BURST);
+                upgrade(&mut fixture, &mut children, node);
+                within("the new version to run", || fact(&fixture, node, "version"));
+            }
+            all(&fixture, "version", 2);
+            load.burst(BURST);
+        });
         writer.join().expect("the client")
     });
     assert!(acknowledged.len() > 50, "{}", acknowledged.len());

@@ -76,6 +76,14 @@ async fn greeted(address: &str, lane: Lane) -> TcpStream {
     stream
 }
 
+/// Connects without yielding. The victim runs on the same thread, so none of its time limits begins before the test waits.
+fn connect_at_once(address: &str, first_bytes: &[u8]) -> TcpStream {
+    let mut stream = std::net::TcpStream::connect(address).unwrap();
+    std::io::Write::write_all(&mut stream, first_bytes).unwrap();
+    stream.set_nonblocking(true).unwrap();
+    TcpStream::from_std(stream).unwrap()
+}
+
 /// Waits until the other end closes; what it says before that is of no interest.
 async fn closes(stream: &mut TcpStream) {
     let closed = async {
@@ -200,8 +208,7 @@ async fn no_hello_or_a_senseless_one_is_refused() {
         other_version,
     ];
     for (round, bytes) in senseless.iter().enumerate() {
-        let mut stream = TcpStream::connect(&address).await.unwrap();
-        stream.write_all(bytes).await.unwrap();
+        let mut stream = connect_at_once(&address, bytes);
         closes(&mut stream).await;
         counted(&link, Count::Refused, round as u64 + 1).await;
     }
@@ -289,7 +296,7 @@ async fn more_handshakes_than_the_limit_are_turned_away() {
     let (mut link, address) = victim(few).await;
     let mut strangers = Vec::new();
     for _ in 0..12 {
-        strangers.push(TcpStream::connect(&address).await.unwrap());
+        strangers.push(connect_at_once(&address, &[]));
     }
     counted(&link, Count::TurnedAway, 8).await;
     for stranger in &mut strangers {
@@ -312,10 +319,9 @@ async fn half_open_tls_handshakes_end_in_time_and_number() {
     let link = StreamLink::start(few, tls, Arc::new(()));
     let mut strangers = Vec::new();
     for round in 0..12_u8 {
-        let mut stranger = TcpStream::connect(&address).await.unwrap();
         // The beginning of a hello of TLS, or nothing.
-        let _ = stranger.write_all(&[22, 3, 1, 2, 0, 1][..usize::from(round % 2) * 6]).await;
-        strangers.push(stranger);
+        let first_bytes = &[22, 3, 1, 2, 0, 1][..usize::from(round % 2) * 6];
+        strangers.push(connect_at_once(&address, first_bytes));
     }
     counted(&link, Count::TurnedAway, 8).await;
     for stranger in &mut strangers {
@@ -341,7 +347,11 @@ async fn a_peer_that_never_reads_costs_an_outbox_and_then_its_connection() {
     let mut refused = 0;
     while link.counters().of(Count::Stalled) == 0 {
         match link.send(ATTACKER, Lane::Control, &mut |out| out.extend_from_slice(&body)) {
-            Ok(()) => link.flush(),
+            Ok(()) => {
+                link.flush();
+                // The outbox must be full before the connection gets a chance to time out.
+                continue;
+            }
             Err(SendError::Full) => {
                 refused += 1;
                 tokio::time::sleep(Duration::from_millis(5)).await;

@@ -12,7 +12,7 @@ use seedbed_runtime::link::memory::Net;
 use seedbed_runtime::recording::{About, Recorder, replay};
 use seedbed_runtime::store::log::{Log, Options};
 
-use crate::fixture::{Scratch, soon};
+use crate::fixture::{LOOK, Scratch, soon};
 
 const NODES: u32 = 5;
 
@@ -52,7 +52,7 @@ async fn upload(gateway: &Handle<Chunks>, name: &str, seed: u64, length: u64) ->
         let command = Command::Upload { name: name.into(), seed, length };
         match soon(gateway.command(command)).await.unwrap() {
             Reply::Uploaded { chunks } => return chunks,
-            Reply::Refused(Refusal::NoNodes) => tokio::task::yield_now().await,
+            Reply::Refused(Refusal::NoNodes) => tokio::time::sleep(LOOK).await,
             // A disk that all tests sync at once may stand still for longer than a gateway waits.
             Reply::Refused(Refusal::TimedOut) if late < 5 => late += 1,
             other => panic!("{other:?}"),
@@ -63,7 +63,7 @@ async fn upload(gateway: &Handle<Chunks>, name: &str, seed: u64, length: u64) ->
 async fn online(gateway: &Handle<Chunks>, nodes: usize) {
     while !matches!(soon(gateway.command(Command::Nodes)).await.unwrap(), Reply::Nodes(seen) if seen.len() == nodes)
     {
-        tokio::task::yield_now().await;
+        tokio::time::sleep(LOOK).await;
     }
 }
 

@@ -11,7 +11,7 @@ use seedbed_runtime::host::{ExitReason, Handle, Moment, Setup, Watch, start};
 use seedbed_runtime::recording::{About, Recorder};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use crate::fixture::{Net, Shelf, soon};
+use crate::fixture::{Net, Shelf, soon, until};
 
 type Config = <Raft as seedbed_contract::Protocol>::Config;
 
@@ -122,13 +122,27 @@ impl Cluster {
         seen
     }
 
-    /// The next one to lead.
-    pub(crate) async fn leader(&mut self) -> (NodeId, u64) {
+    /// The latest leader and its term, once that is above this one. A busy machine may cause elections at any time, so it
+    /// may have been seen already.
+    pub(crate) async fn leader_after(&mut self, term: u64) -> (NodeId, u64) {
         loop {
-            if let Seen::Leads(node, term) = self.look().await {
-                return (node, term);
+            if let Some((&latest, &node)) = self.leaders.last_key_value()
+                && latest > term
+            {
+                return (node, latest);
             }
+            self.look().await;
         }
+    }
+
+    /// The last term in which a node was seen to lead.
+    fn last_term_of(&self, node: NodeId) -> u64 {
+        *self.leaders.iter().rfind(|(_, leader)| **leader == node).expect("it has led").0
+    }
+
+    /// Waits until each node has received a message in its present life.
+    pub(crate) async fn until_all_have_heard(&self) {
+        until(|| self.handles.iter().all(|handle| handle.counters().received > 0)).await;
     }
 
     async fn down(&mut self) -> (NodeId, Life) {
@@ -144,15 +158,18 @@ impl Cluster {
 async fn three_and_five_nodes_elect_a_leader_and_another_one_when_it_is_killed() {
     for nodes in [3, 5] {
         let mut cluster = Cluster::new(nodes);
+        let mut ended_term = 0;
         for _ in 0..4 {
-            let (leader, term) = cluster.leader().await;
+            let (leader, term) = cluster.leader_after(ended_term).await;
             cluster.handles[leader.0 as usize].kill();
             while cluster.down().await.0 != leader {}
-            let (next, later) = cluster.leader().await;
+            let (next, later) = cluster.leader_after(cluster.last_term_of(leader)).await;
             assert!(next != leader && later > term);
             // It takes the lead from nobody.
             cluster.restart(leader).await;
             cluster.restart(next).await;
+            while cluster.down().await.0 != next {}
+            ended_term = cluster.last_term_of(next);
         }
         cluster.stop().await;
     }

@@ -21,6 +21,19 @@ pub(crate) async fn soon<T>(what: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(60), what).await.expect("it should have happened by now")
 }
 
+/// Between two looks at something that tells nobody when it changes.
+pub(crate) const LOOK: Duration = Duration::from_millis(2);
+
+/// Waits until this holds.
+pub(crate) async fn until(holds: impl Fn() -> bool) {
+    soon(async {
+        while !holds() {
+            tokio::time::sleep(LOOK).await;
+        }
+    })
+    .await;
+}
+
 /// Connects nodes of one process.
 #[derive(Clone, Default)]
 pub(crate) struct Net(Arc<Mutex<BTreeMap<NodeId, UnboundedSender<Incoming>>>>);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use seedbed_contract::{Blob, BlobInput, Input, Tag};
 use seedbed_runtime::host::{ExitReason, JobRunner, Setup};
 
-use crate::fixture::{Net, Shelf, soon};
+use crate::fixture::{Net, Shelf, soon, until};
 use crate::puppet::{Act, Lived, Puppet, setup};
 
 /// Jobs that stand still until a test lets them go on.
@@ -98,12 +98,24 @@ async fn a_job_that_takes_too_long_is_given_up_and_keeps_its_place_until_it_ends
     (setup.limits.jobs_max, setup.limits.job) = (1, Duration::from_millis(20).into());
     let mut node = Lived::new(setup, &net, &shelf);
     node.ask([Act::Run(0), Act::Run(1), Act::ReplyNow(0)]).await;
-    while node.handle.counters().jobs_timed_out == 0 {
-        tokio::task::yield_now().await;
-    }
+    let handle = node.handle.clone();
+    until(|| handle.counters().jobs_timed_out > 0).await;
     brake.release();
+    // On a busy machine, the second one may take too long as well.
+    let ask_again = async {
+        let mut given_up = 1;
+        loop {
+            until(|| handle.counters().jobs_timed_out > given_up).await;
+            given_up += 1;
+            Lived::tell(&net, [Act::Run(1)]);
+        }
+    };
+    let first_outcome = tokio::select! {
+        outcome = soon(node.input(|_, input| ran(input))) => outcome,
+        never = ask_again => never,
+    };
     // The first one's outcome came too late; the second could begin only then.
-    assert_eq!(node.input(|_, input| ran(input)).await, (1, 1));
+    assert_eq!(first_outcome, (1, 1));
     soon(node.handle.stop()).await;
     // A node ends although a job would run for ever.
     let stuck = Brake::default();

@@ -24,9 +24,10 @@ fn configured(parameters: Parameters) -> impl Fn(&About) -> Result<<Raft as Prot
 /// Three nodes elect a leader twice; all their lives are recorded.
 async fn record(dir: &Path) {
     let mut cluster = Cluster::recorded(3, dir, raft());
-    let (leader, _) = cluster.leader().await;
+    let (leader, term) = cluster.leader_after(0).await;
     cluster.restart(leader).await;
-    cluster.leader().await;
+    cluster.leader_after(term).await;
+    cluster.until_all_have_heard().await;
     cluster.stop().await;
 }
 

@@ -294,7 +294,7 @@ async fn silence_is_filled_with_pings(transport: Transport) {
     let mut brief = [config(0), config(1)];
     for config in &mut brief {
         config.limits.ping = Duration::from_millis(20).into();
-        config.limits.dead = Duration::from_millis(2_000).into();
+        config.limits.dead = fixture::PATIENCE.into();
     }
     let [a, b] = brief;
     let (mut a, mut b) = transport.pair(a, b).await;

@@ -205,10 +205,18 @@ fn files_are_bounded_and_one_predecessor_is_kept() {
 
 #[test]
 fn a_file_that_cannot_be_written_stops_nobody() {
-    let log = EventLog::open(std::path::Path::new("/dev/full"), 1 << 20).unwrap();
-    assert_eq!((log.append(details(1)), log.append(details(2))), (1, 2));
-    assert_eq!((log.unwritten(), log.last(9).len()), (2, 2));
-    assert!(EventLog::open(std::path::Path::new("/nowhere/events.jsonl"), 1 << 20).is_err());
+    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("unwritable-events");
+    fs::create_dir_all(&folder).unwrap();
+    let path = folder.join("events.jsonl");
+    // With a limit of one byte, each further event needs a new file, which cannot be made without the folder.
+    let log = EventLog::open(&path, 1).unwrap();
+    assert_eq!(log.append(details(1)), 1);
+    fs::remove_dir_all(&folder).unwrap();
+    assert_eq!(log.append(details(2)), 2);
+    assert_eq!(log.append(details(3)), 3);
+    assert_eq!(log.unwritten(), 2);
+    assert_eq!(log.last(9).len(), 3);
+    assert!(EventLog::open(&path, 1).is_err());
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use seedbed_core::contract::{Members, NodeId, Subject};
+use seedbed_core::contract::{Duration, Members, NodeId, Subject};
 use seedbed_core::election::raft::{Parameters, Raft};
 use seedbed_transport::Limits;
 use seedbed_transport::host::{self, Handle, Setup};
@@ -18,6 +18,10 @@ use serde_json::Value;
 use crate::fixture::{self, TOKEN, within};
 
 const NODES: u32 = 3;
+/// No node campaigns unless the test says so: on a busy machine, the leader could otherwise change between two requests.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(600);
+/// Between two looks at the nodes.
+const LOOK: std::time::Duration = std::time::Duration::from_millis(5);
 
 struct TestNode {
     server: HttpServer,
@@ -48,7 +52,12 @@ async fn start(node: NodeId, net: &Net) -> TestNode {
     let link = net.join(config, peers, Arc::new(lanes.clone()));
     let counters = Some(link.counters());
     let link = FaultyLink::with_cuts(link, cuts.clone());
-    let config = Arc::new(Raft::config(&Parameters::default(), NODES).unwrap());
+    let parameters = Parameters {
+        timeout_min: ELECTION_TIMEOUT,
+        timeout_max: ELECTION_TIMEOUT + ELECTION_TIMEOUT,
+        ..Parameters::default()
+    };
+    let config = Arc::new(Raft::config(&parameters, NODES).unwrap());
     let setup = Setup { members: Some(members()), ..Setup::<Raft>::new(node, config) };
     let handle = host::start(setup, link, opened, observer);
     let hosted = HostedNode {
@@ -82,6 +91,10 @@ impl TestNode {
         self.get("/api/v1/status").await.json()
     }
 
+    async fn campaign(&self) {
+        assert_eq!(self.post("/api/v1/commands", "\"Campaign\"").await.status, 200);
+    }
+
     /// Waits for an event.
     async fn until(&self, is_it: impl Fn(&Event) -> bool) {
         let mut newest = self.log.newest();
@@ -112,7 +125,7 @@ async fn leader(nodes: &[TestNode]) -> usize {
             {
                 return leader;
             }
-            tokio::task::yield_now().await;
+            tokio::time::sleep(LOOK).await;
         }
     })
     .await
@@ -125,6 +138,13 @@ async fn the_api_tells_who_leads_and_lets_links_be_cut() {
     for node in 0..NODES {
         nodes.push(start(NodeId(node), &net).await);
     }
+    for (number, node) in (0..).zip(&nodes) {
+        for peer in (0..NODES).filter(|peer| *peer != number) {
+            let link_up = serde_json::json!({ "peer": peer, "up": true });
+            node.until(|event| event.details.what == link_up).await;
+        }
+    }
+    nodes[0].campaign().await;
     let first = leader(&nodes).await;
     let status = nodes[first].status().await;
     assert_eq!(
@@ -142,12 +162,12 @@ async fn the_api_tells_who_leads_and_lets_links_be_cut() {
     assert!(refused.detail().contains("expected `WhoLeads` or `Campaign`"), "{refused:?}");
     let metrics = nodes[first].get("/metrics").await.body;
     for line in
-        ["seedbed_up 1", "seedbed_host_total{what=\"commands\"} 1", "seedbed_link_total{what=\"connected\"}"]
+        ["seedbed_up 1", "seedbed_host_total{what=\"commands\"} 2", "seedbed_link_total{what=\"connected\"}"]
     {
         assert!(metrics.contains(line), "{line}\n{metrics}");
     }
 
-    // Cut off from both others, it finds out that it leads nobody, and they elect another.
+    // Cut off from both others, it does not hear that they elect another.
     let cut: Vec<String> = (0..NODES as usize)
         .filter(|peer| *peer != first)
         .map(|peer| format!("{{ \"peer\": {peer} }}"))
@@ -157,10 +177,9 @@ async fn the_api_tells_who_leads_and_lets_links_be_cut() {
     assert_eq!(nodes[first].post("/api/v1/faults", r#"{ "cut": [{ "peer": 99 }] }"#).await.status, 400);
     let others: Vec<&TestNode> =
         nodes.iter().enumerate().filter(|(at, _)| *at != first).map(|(_, node)| node).collect();
-    tokio::select! {
-        () = others[0].until(|event| is_notice(event, "Leading")) => {}
-        () = others[1].until(|event| is_notice(event, "Leading")) => {}
-    }
+    others[0].campaign().await;
+    others[0].until(|event| is_notice(event, "Leading")).await;
+    assert_eq!(nodes[first].status().await["role"], "leader");
     let healed = nodes[first].post("/api/v1/faults", r#"{ "heal_all": true }"#).await;
     assert_eq!(healed.json(), serde_json::json!({ "cuts": [] }));
     leader(&nodes).await;

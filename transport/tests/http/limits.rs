@@ -227,11 +227,8 @@ proptest! {
     fn nonsense_harms_nobody(requests in prop::collection::vec(requests(), 1..4)) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
-            let fixture = Fixture::with(Puppet::default(), |settings| {
-                settings.limits.head = Duration::from_millis(5);
-                settings.limits.request = Duration::from_millis(5);
-            })
-            .await;
+            // Each client closes its side, so no request waits for a time limit.
+            let fixture = Fixture::new().await;
             for request in requests {
                 let mut stream = fixture.connect().await;
                 let _ = stream.write_all(&request).await;

@@ -98,8 +98,18 @@ async fn messages_come_when_they_are_due_twice_or_never() {
         _ => after(30),
     });
     let batch = [framed(1, "late"), framed(2, "lost"), framed(3, "twice"), framed(4, "soon")].concat();
-    let all = vec![frames(batch), Incoming::Up(PEER), Incoming::Down(PEER)];
-    assert_eq!(passed(policy, Cuts::default(), all).await, ["twice", "n1 up", "soon", "late", "twice"]);
+    let all = vec![Incoming::Up(PEER), frames(batch), Incoming::Down(PEER)];
+    assert_eq!(passed(policy, Cuts::default(), all).await, ["n1 up", "twice", "soon", "late", "twice"]);
+}
+
+#[tokio::test]
+async fn a_hint_overtakes_a_message_that_is_not_due() {
+    const MINUTE_MS: u64 = 60_000;
+    let (sender, receiver) = mpsc::unbounded_channel();
+    sender.send(frames(framed(1, "late"))).unwrap();
+    sender.send(Incoming::Up(PEER)).unwrap();
+    let mut link = FaultyLink::new(Pipe(receiver), By(|_| after(MINUTE_MS)), Cuts::default()).unwrap();
+    assert!(matches!(link.receive().await, Some(Incoming::Up(PEER))));
 }
 
 #[tokio::test]
@@ -108,24 +118,18 @@ async fn a_cut_stops_what_is_sent_and_what_is_under_way() {
     let cuts = Cuts::default();
     let mut link = FaultyLink::new(Pipe(receiver), By(|_| after(20)), cuts.clone()).unwrap();
     let send = |ordinal, word| sender.send(frames(framed(ordinal, word))).unwrap();
-    send(1, "under way");
-    // Taken in, and not due yet.
-    tokio::select! {
-        biased;
-        _ = link.receive() => panic!("nothing is due yet"),
-        () = std::future::ready(()) => {}
-    }
+    // The test says what time it is, so that nothing becomes due by accident.
+    let began = Instant::now();
+    link.take(frames(framed(1, "under way")), began);
+    assert!(link.due(began).is_none(), "nothing is due yet");
     cuts.cut(PEER, Way::From);
     let mut written = 0;
     link.send(PEER, Lane::Control, &mut |_| written += 1).unwrap();
     cuts.cut(PEER, Way::To);
     link.send(PEER, Lane::Control, &mut |_| written += 1).unwrap();
     assert_eq!((written, cuts.list()), (1, vec![(PEER, Way::Both)]));
-    send(2, "cut");
-    tokio::select! {
-        _ = link.receive() => panic!("everything is cut"),
-        () = tokio::time::sleep(Duration::from_millis(40)) => {}
-    }
+    link.take(frames(framed(2, "cut")), began);
+    assert!(link.due(began + Duration::from_millis(40)).is_none(), "everything is cut");
     cuts.heal(PEER, Way::From);
     send(3, "healed");
     let Some(Incoming::Frames(came)) = link.receive().await else { panic!("it is healed") };

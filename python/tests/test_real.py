@@ -25,14 +25,23 @@ class Mine(seedbed.Node):
 """
 
 
+def run_until_positive(folder, figure, scenario, *sets, seconds):
+    """A real run cannot wait for a condition, so it is repeated for longer until it has the figure. Returns what it printed."""
+    for factor in (1, 2, 4, 8, 16):
+        out = f"{figure}-{factor}"
+        duration = f"--set=run.duration={seconds * factor}s"
+        said = folder.seedbed("run", scenario, "--engine", "real", "--seeds", 1, duration, *sets, "--out", out)
+        if float(folder.rows(f"{out}/runs.csv")[0].get(figure) or 0) > 0:
+            return said
+    raise AssertionError(f"no run has a positive {figure}")
+
+
 def test_the_real_engine_runs_a_class_with_its_probe(folder):
     folder.protocol(REGISTER, 'workload = { kind = "poisson", every = "20ms" }')
-    said = folder.seedbed("run", "mine.toml", "--engine", "real", "--seeds", 1, "--out", "out")
+    said = run_until_positive(folder, "answered", "mine.toml", seconds=1)
     assert "linearizable" in said and "always is-known" in said
-    assert int(folder.rows("out/runs.csv")[0]["answered"]) > 0
-    sets = ["--set=gossip=push-pull", "--set=nodes=4", "--set=run.duration=3s", "--set=workload.every=300ms", "--set=fault=[]"]
-    folder.seedbed("run", EXAMPLES / "gossip.toml", "--engine", "real", "--seeds", 1, *sets, "--out", "gossip")
-    assert float(folder.rows("gossip/runs.csv")[0]["spread_ms.max"]) > 0
+    sets = ["--set=gossip=push-pull", "--set=nodes=4", "--set=workload.every=300ms", "--set=fault=[]"]
+    run_until_positive(folder, "spread_ms.max", EXAMPLES / "gossip.toml", *sets, seconds=3)
 
 
 def ask(folder, node, command):

@@ -5,7 +5,7 @@ import subprocess
 import tarfile
 import time
 
-from clouds import Cloud, run
+from clouds import Cloud, run, wait_for
 from work import Stock, Writer
 
 
@@ -42,7 +42,8 @@ def test_a_slow_backup_from_a_machine_without_votes_restores_onto_fewer_machines
         # Clients go on with the token and the certificate that they have.
         new.token, new.authority = old.token, old.authority
         new["alpha"].kill()
-        time.sleep(3)
+        wait_for("the warning", lambda: "next failure stops the cloud" in str(new.status(new["gamma"]).get("verdict")))
+        wait_for("a hub", lambda: new.seedbed("task", "status", "0", at=new["gamma"], status=None).returncode == 0)
         stock.check(new, new["gamma"])
         assert all(number >= before[key] for key, number in writer.read(new).items())
         assert new.s3().get_object(Bucket="parts", Key="large")["Body"].read() == bytes(30 << 20)

@@ -146,9 +146,16 @@ def test_links_and_uploads_end_with_what_they_rest_on(plain, admin, bucket, end)
         for link in refusals:
             assert plain.request("GET", link) == (200, b"old")
         end(plain, bucket)
+        # Only a request that begins after the deadline must be refused, however long its answer takes.
         deadline = time.monotonic() + REVOCATION_SECONDS
-        for link, status in refusals.items():
-            wait_for(f"the end of {link}", lambda link=link, status=status: plain.request("GET", link)[0] == status,
-                     seconds=deadline - time.monotonic())
+
+        def has_ended(link):
+            is_due = time.monotonic() > deadline
+            status = plain.request("GET", link)[0]
+            assert not (is_due and status == 200), f"{link} still works"
+            return status == refusals[link]
+
+        for link in refusals:
+            wait_for(f"the end of {link}", lambda link=link: has_ended(link))
         assert request.finish(connection, b"new").status == 403
     assert admin.do("GET", f"/{bucket}/key").body == b"old"

@@ -1,6 +1,9 @@
 //! The real engine: short runs of every protocol, and what it refuses.
 #![cfg(feature = "real")]
 
+#[path = "../../tests/support/slow_motion.rs"]
+mod slow_motion;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -34,6 +37,27 @@ fn run(name: &str, text: &str) -> (Experiment, RunOutcome) {
     let left: Vec<_> = std::fs::read_dir(scratch.path()).unwrap().collect();
     assert!(left.is_empty(), "{left:?}");
     (experiment, outcome)
+}
+
+/// Gives a run more time until it has come far enough, and what must hold eventually holds. A violated check is final.
+fn run_until(
+    name: &str,
+    text: &str,
+    is_far_enough: impl Fn(&RunOutcome) -> bool,
+) -> (Experiment, RunOutcome) {
+    slow_motion::run_until(
+        text,
+        |text| run(name, text),
+        |(_, outcome)| {
+            let is_violated = !outcome.findings.violations.is_empty();
+            is_violated || (outcome.broken.is_empty() && is_far_enough(outcome))
+        },
+    )
+}
+
+/// A figure of a run, or zero if the run has not come far enough to have it.
+fn number(outcome: &RunOutcome, name: &str) -> f64 {
+    outcome.findings.numbers.get(name).copied().unwrap_or_default()
 }
 
 fn kinds(outcome: &RunOutcome) -> Vec<&'static str> {
@@ -79,7 +103,12 @@ fn raft_replaces_a_leader_that_was_killed() {
     let text = format!(
         "protocol = \"raft\"\n[run]\nduration = \"3s\"\nheal = \"2s\"\n{FAULTS}\n[[check]]\ncheck = \"one-vote-per-term\"\n"
     );
-    let (experiment, outcome) = run("raft", &text);
+    let expected_kinds = ["crash", "restart", "cut", "calm", "pause", "resume", "clock-drift"];
+    let (experiment, outcome) = run_until("raft", &text, |outcome| {
+        expected_kinds.iter().all(|kind| kinds(outcome).contains(kind))
+            && number(outcome, "leader_changes") >= 1.0
+            && number(outcome, "delivered") > 100.0
+    });
     let judged = experiment.judge(&experiment.points[0], &outcome);
     assert!(judged.holds(), "{judged}");
     assert!(!judged.to_string().contains("digest"), "{judged}");
@@ -89,7 +118,7 @@ fn raft_replaces_a_leader_that_was_killed() {
     assert!(numbers["delivered"] > 100.0 && numbers["dropped"] > 0.0, "{numbers:?}");
     assert!(!numbers.contains_key("records_lost"), "nobody has counted them");
     let kinds = kinds(&outcome);
-    for kind in ["crash", "restart", "cut", "calm", "pause", "resume", "clock-drift"] {
+    for kind in expected_kinds {
         assert!(kinds.contains(&kind), "{kind} is missing: {kinds:?}");
     }
     assert!(!outcome.findings.spans.is_empty() && outcome.healed.is_some());
@@ -101,7 +130,8 @@ fn bully_and_ring_elect_a_leader() {
         let text = format!(
             "protocol = \"{protocol}\"\n[run]\nduration = \"2s\"\nheal = \"3s\"\n[[check]]\neventually = \"one-leader\"\n"
         );
-        let (experiment, outcome) = run(protocol, &text);
+        let (experiment, outcome) =
+            run_until(protocol, &text, |outcome| number(outcome, "first_leader_ms") > 0.0);
         let judged = experiment.judge(&experiment.points[0], &outcome);
         assert!(judged.holds(), "{protocol}: {judged}");
         assert!(outcome.findings.numbers["first_leader_ms"] > 0.0);
@@ -130,10 +160,15 @@ fn jobs_are_done_by_the_services_that_were_registered_as_many_at_once_as_there_a
     };
     for cores in [1, 4] {
         most.store(0, Ordering::SeqCst);
-        let experiment = load_from(&registry, &format!("cores-{cores}"), &text(cores)).unwrap();
-        let scratch = Scratch::new().unwrap();
-        let outcome = experiment.points[0].ready.run_real(3, &scratch);
-        assert_eq!(outcome.failure, None);
+        let run = |text: &str| {
+            let experiment = load_from(&registry, &format!("cores-{cores}"), text).unwrap();
+            let outcome = experiment.points[0].ready.run_real(3, &Scratch::new().unwrap());
+            assert_eq!(outcome.failure, None);
+            outcome
+        };
+        let outcome = slow_motion::run_until(&text(cores), run, |outcome| {
+            number(outcome, "answered") >= 1.0 && most.load(Ordering::SeqCst) > 0
+        });
         assert!(outcome.findings.numbers["answered"] >= 1.0);
         let most = most.load(Ordering::SeqCst);
         assert!((1..=2 * cores).contains(&most), "{most} jobs at once at two nodes of {cores} cores");
@@ -156,7 +191,9 @@ to = "0"
 timeout = "2s"
 command = { sizes = ["3kB", "40KiB"] }
 "#;
-    let (_, outcome) = run("chunks", text);
+    let (_, outcome) = run_until("chunks", text, |outcome| {
+        number(outcome, "answered") >= 5.0 && number(outcome, "failed") == 0.0
+    });
     let numbers = &outcome.findings.numbers;
     assert!(numbers["answered"] >= 5.0, "{numbers:?}");
     assert_eq!(outcome.findings.samples["latency_ms"].len() as f64, numbers["answered"]);
@@ -195,14 +232,18 @@ disk = "torn"
 [[check]]
 eventually = "one-leader"
 "#;
-    let (experiment, outcome) = run("disks", text);
+    let has_lost_a_disk = |outcome: &RunOutcome| {
+        outcome
+            .faults
+            .iter()
+            .any(|timed| matches!(timed.action, Action::Crash { loss: seedbed_sim::Loss::Everything, .. }))
+    };
+    let (experiment, outcome) =
+        run_until("disks", text, |outcome| has_lost_a_disk(outcome) && number(outcome, "crashes") >= 3.0);
     let judged = experiment.judge(&experiment.points[0], &outcome);
     assert!(judged.holds(), "{judged}");
-    let everything = outcome
-        .faults
-        .iter()
-        .any(|timed| matches!(timed.action, Action::Crash { loss: seedbed_sim::Loss::Everything, .. }));
-    assert!(everything && outcome.findings.numbers["crashes"] >= 3.0);
+    assert!(has_lost_a_disk(&outcome));
+    assert!(outcome.findings.numbers["crashes"] >= 3.0);
 }
 
 #[test]
@@ -246,6 +287,7 @@ fn single_messages_are_lost_and_staggered_dice_choose_the_leader() {
     let lost = |to| format!("[[message]]\nfrom = 0\nto = {to}\nkind = 'RequestVote'\nfate = 'lose'\n");
     // Node 0 campaigns after 2.5 s, and node 1 after 3.5 s unless it has heard of that.
     let text = "protocol = 'raft'\ncluster.nodes = 3\nrun = { duration = '4400ms', dice = 'staggered' }\nparams = { timeout_min = '2s', timeout_max = '5s' }\n";
-    let (_, outcome) = run("message", &[text, &lost(1), &lost(2)].concat());
+    let text = [text, &lost(1), &lost(2)].concat();
+    let (_, outcome) = run_until("message", &text, |outcome| number(outcome, "elections") == 2.0);
     assert_eq!(outcome.findings.numbers["elections"], 2.0);
 }

@@ -175,7 +175,7 @@ fn a_real_run_says_how_long_it_takes_and_cleans_up_when_it_is_ended() {
         assert_eq!(said, "long: 1 run in real time: about 5 min\n");
         while !has_nodes() {
             assert!(child.try_wait().expect("a child").is_none(), "it ended by itself");
-            std::thread::yield_now();
+            std::thread::sleep(std::time::Duration::from_millis(5));
         }
         kill_process(Pid::from_raw(child.id() as i32).expect("a number"), signal).expect("it runs");
         assert_eq!(child.wait().expect("it ends").code(), Some(code));

@@ -24,5 +24,8 @@ mod recorded;
 mod results;
 mod scheduling;
 #[cfg(feature = "real")]
+#[path = "../support/slow_motion.rs"]
+mod slow_motion;
+#[cfg(feature = "real")]
 mod whatif;
 mod wrong_input;

@@ -118,15 +118,19 @@ fn warnings_are_those_of_all_runs_after_shards_and_more_seeds() {
 #[cfg(feature = "real")]
 fn the_real_engine_counts_open_commands_and_warns_too() {
     let fixture = Fixture::new("no-effect-real");
-    fixture.write(
-        "a.toml",
-        "protocol = 'raft'\nrun = { duration = '300ms', seeds = 1 }\ncluster.nodes = 2\n\
+    let scenario = "protocol = 'raft'\nrun = { duration = '300ms', seeds = 1 }\ncluster.nodes = 2\n\
          workload = [{ kind = 'constant', every = '1ms', count = 3, to = '0', loss = 1, timeout = '1ms' }, \
          { kind = 'constant', every = '1ms', count = 2, to = '0', loss = 1, timeout = '1h' }]\n\
          fault = [{ kind = 'crash', target = 'leader', at = '0s' }]\n\
-         message = [{ from = 0, to = 1, kind = 'Nothing', fate = 'lose' }]",
-    );
-    let told = fixture.run("a.toml", "out", &["--engine", "real"]);
+         message = [{ from = 0, to = 1, kind = 'Nothing', fate = 'lose' }]";
+    let run = |text: &str| {
+        let _ = std::fs::remove_dir_all(fixture.path("out"));
+        fixture.write("a.toml", text);
+        fixture.run("a.toml", "out", &["--engine", "real"])
+    };
+    let told = crate::slow_motion::run_until(scenario, run, |_| {
+        fixture.table("out/runs.csv")[0].get("failed") == "3"
+    });
     assert_eq!(warnings(&told.out).len(), 2, "{}", told.out);
     let run = &fixture.table("out/runs.csv")[0];
     assert_eq!(

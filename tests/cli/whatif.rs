@@ -112,12 +112,17 @@ fn damaged_and_mixed_recordings_are_refused() {
 #[test]
 fn diverge_compares_a_simulation_with_real_nodes() {
     let fixture = Fixture::new("whatif-engines");
-    fixture.write(
-        "one.toml",
-        "protocol = 'raft'\ncluster.nodes = 1\nrun = { duration = '2s', dice = 'staggered' }",
-    );
-    printed(&fixture, 0, "replay one.toml --seed 0 --engine real --record real");
-    assert_eq!(printed(&fixture, 0, "diverge one.toml real"), "equal in all 3 events\n");
+    let scenario = "protocol = 'raft'\ncluster.nodes = 1\nrun = { duration = '2s', dice = 'staggered' }";
+    let record_and_compare = |text: &str| {
+        let _ = std::fs::remove_dir_all(fixture.path("real"));
+        fixture.write("one.toml", text);
+        printed(&fixture, 0, "replay one.toml --seed 0 --engine real --record real");
+        fixture.seedbed(["diverge", "one.toml", "real"])
+    };
+    let equal = "equal in all 3 events\n";
+    let compared = crate::slow_motion::run_until(scenario, record_and_compare, |told| told.out == equal);
+    assert_eq!(compared.out, equal);
+    assert_eq!(compared.code, 0);
     let other = printed(&fixture, 1, "diverge one.toml real --set params.timeout_max=350ms");
     assert!(other.contains("set Election to 250ms") && other.contains("set Election to 225ms"), "{other}");
 }

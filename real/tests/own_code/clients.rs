@@ -5,10 +5,10 @@ use std::sync::Arc;
 use seedbed::Registration;
 use seedbed::contract::ready::{self, Claim};
 use seedbed::contract::*;
-use seedbed::scenarios::run::{Engine, Registry};
+use seedbed::scenarios::run::{Engine, Registry, RunOutcome};
 use serde::{Deserialize, Serialize};
 
-use crate::fixture::{Setting, violations};
+use crate::fixture::{Setting, run_until, violations};
 
 seedbed::choice! {
     /// What a node does with a command.
@@ -158,18 +158,21 @@ pub(crate) fn registry() -> Registry {
 }
 
 /// Five operations in a cluster of three nodes, with these further keys of the workload.
-fn five(habit: &str, keys: &str, more: &str) -> Result<Setting, String> {
+fn five(habit: &str, keys: &str, more: &str) -> String {
     let workload = format!(
         "workload = {{ kind = 'constant', every = '10ms', start = '300ms', count = 5, timeout = '700ms', {keys} }}"
     );
-    Setting::try_new(
-        registry(),
-        &format!("cluster.nodes = 3\nrun.duration = '1200ms'\nparams.habit = '{habit}'\n{workload}\n{more}"),
-    )
+    format!("cluster.nodes = 3\nrun.duration = '1200ms'\nparams.habit = '{habit}'\n{workload}\n{more}")
+}
+
+fn run_five(engine: Engine, habit: &str, keys: &str, more: &str) -> RunOutcome {
+    run_until(engine, registry, &five(habit, keys, more), |outcome| {
+        outcome.findings.numbers["answered"] >= 5.0
+    })
 }
 
 fn answered(engine: Engine, habit: &str, keys: &str, more: &str) -> f64 {
-    five(habit, keys, more).unwrap().run(engine).findings.numbers["answered"]
+    run_five(engine, habit, keys, more).findings.numbers["answered"]
 }
 
 #[test]
@@ -197,7 +200,7 @@ fn a_quorum_needs_equal_replies_of_different_nodes() {
         0.0
     );
     for keys in ["quorum = 2", "to = 'all', quorum = 4"] {
-        assert!(five("disagree", keys, "").err().unwrap().contains("quorum"));
+        assert!(Setting::try_new(registry(), &five("disagree", keys, "")).err().unwrap().contains("quorum"));
     }
 }
 
@@ -205,7 +208,7 @@ fn a_quorum_needs_equal_replies_of_different_nodes() {
 fn a_client_reads_a_stream_and_its_gap_is_a_violation() {
     for engine in [Engine::Sim, Engine::Real] {
         for (habit, gaps) in [("stream", 0), ("skip", 5)] {
-            let outcome = five(habit, "command.reads = true", "").unwrap().run(engine);
+            let outcome = run_five(engine, habit, "command.reads = true", "");
             assert_eq!(
                 (outcome.findings.numbers["answered"], violations(&outcome).len()),
                 (5.0, gaps),

@@ -3,7 +3,7 @@
 use seedbed::library::*;
 use seedbed::scenarios::run::Engine;
 
-use crate::fixture::{Setting, violations};
+use crate::fixture::{run_until, violations, with_library};
 
 /// Follows a plan in its first life. In later ones, it tells how many records it has found.
 struct Writer;
@@ -56,7 +56,11 @@ fn told(engine: Engine, plan: &[&str], faults: &[(u64, &str)]) -> Vec<(u64, Stri
     let scenario = format!(
         "cluster.nodes = 1\nrun.duration = '900ms'\ndisk.sync = '300ms'\nparams.plan = {plan:?}\nfault = [{faults}]"
     );
-    let violations = Setting::of::<Writer>(&scenario).run(engine).findings.violations;
+    // A node that cancels its timer has nothing to tell, so there is nothing to wait for.
+    let outcome = run_until(engine, with_library::<Writer>, &scenario, |outcome| {
+        plan.contains(&"cancel") || !violations(outcome).is_empty()
+    });
+    let violations = outcome.findings.violations;
     violations.iter().map(|it| (it.at.0 / 100_000_000, it.message.replace("n0: ", ""))).collect()
 }
 
@@ -93,7 +97,8 @@ fn a_halt_ends_the_step_drops_its_promises_and_lasts_until_healing() {
     let scenario = "cluster.nodes = 1\nrun = { duration = '600ms', heal = '900ms' }\ndisk.sync = '50ms'
         params.plan = ['persist', 'send', 'halt', 'persist']";
     for engine in [Engine::Sim, Engine::Real] {
-        let outcome = Setting::of::<Writer>(scenario).run(engine);
+        let outcome =
+            run_until(engine, with_library::<Writer>, scenario, |outcome| !violations(outcome).is_empty());
         assert_eq!(violations(&outcome), ["n0: 1 records"], "{engine:?}");
         assert_eq!((outcome.findings.numbers["halts"], outcome.findings.numbers["crashes"]), (1.0, 0.0));
     }

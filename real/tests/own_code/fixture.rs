@@ -57,6 +57,20 @@ impl Setting {
     }
 }
 
+/// Runs a scenario. On the real engine, it gets more time until it has come far enough.
+pub(crate) fn run_until(
+    engine: Engine,
+    registry: fn() -> Registry,
+    scenario: &str,
+    is_far_enough: impl Fn(&RunOutcome) -> bool,
+) -> RunOutcome {
+    let run = |text: &str| Setting::new(registry(), text).run(engine);
+    match engine {
+        Engine::Sim => run(scenario),
+        Engine::Real => crate::slow_motion::run_until(scenario, run, is_far_enough),
+    }
+}
+
 /// The messages of all violations of a run.
 pub(crate) fn violations(outcome: &RunOutcome) -> Vec<&str> {
     let of_checks = outcome.findings.violations.iter().map(|it| it.message.as_str());

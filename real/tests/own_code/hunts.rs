@@ -5,10 +5,10 @@ use std::sync::Arc;
 use seedbed::contract::*;
 use seedbed::scenarios::explain::Side;
 use seedbed::scenarios::hunt::shrink;
-use seedbed::scenarios::run::{Engine, Registry};
+use seedbed::scenarios::run::{Engine, Registry, RunOutcome};
 
 use crate::clients::registry;
-use crate::fixture::{Setting, violations};
+use crate::fixture::{Setting, run_until, violations};
 
 const NEEDS_ALL: &str =
     "cluster.nodes = 3\nparams.habit = 'need-all'\nworkload = { kind = 'constant', every = '150ms' }
@@ -20,9 +20,12 @@ fn conditions_are_judged_without_the_nodes_that_stay_down() {
         "{NEEDS_ALL}check = [{{ eventually = 'progress' }}]\nfault = [{{ kind = 'crash', target = '2', at = '500ms' }}]\n"
     );
     assert_eq!(violations(&Setting::new(registry(), &scenario).run(Engine::Sim)), [""; 0]);
+    let scenario = format!("{scenario}run.leave_down = '2'");
+    let lacks_a_reply =
+        |outcome: &RunOutcome| violations(outcome).concat().contains("has not replied to the command");
     for engine in [Engine::Sim, Engine::Real] {
-        let outcome = Setting::new(registry(), &format!("{scenario}run.leave_down = '2'")).run(engine);
-        assert!(violations(&outcome).concat().contains("has not replied to the command"), "{outcome:?}");
+        let outcome = run_until(engine, registry, &scenario, lacks_a_reply);
+        assert!(lacks_a_reply(&outcome), "{outcome:?}");
     }
 }
 

@@ -9,7 +9,7 @@ use seedbed::scenarios::explain::Side;
 use seedbed::scenarios::hunt::{crashpoints, shrink};
 use seedbed::scenarios::run::{Engine, Registry};
 
-use crate::fixture::{Setting, violations, with_library};
+use crate::fixture::{Setting, run_until, violations, with_library};
 use crate::glue::Node;
 
 const CRASHES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(1));
@@ -36,7 +36,9 @@ fn the_template_holds_and_its_bug_is_found_shrunk_and_explained_at_the_stale_rea
 fn the_template_runs_on_real_sockets() {
     let scenario = "cluster.nodes = 3\nrun = { duration = '1s', heal = '1s' }\nworkload = { kind = 'poisson', every = '20ms' }
         fault = [{ kind = 'crash', target = '1', at = '300ms', lasts = '200ms' }]";
-    let outcome = Setting::of::<Node>(scenario).run(Engine::Real);
+    let outcome = run_until(Engine::Real, with_library::<Node>, scenario, |outcome| {
+        outcome.findings.numbers["answered"] > 10.0 || !violations(outcome).is_empty()
+    });
     assert!(outcome.findings.numbers["answered"] > 10.0 && violations(&outcome).is_empty(), "{outcome:?}");
 }
 

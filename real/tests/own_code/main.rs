@@ -15,4 +15,6 @@ mod overlays;
 mod populations;
 #[path = "../../../framework/template/library/replica.rs"]
 mod replica;
+#[path = "../../../tests/support/slow_motion.rs"]
+mod slow_motion;
 mod voting;

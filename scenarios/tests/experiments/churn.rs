@@ -123,14 +123,19 @@ fn the_real_engine_takes_churn() {
     let text = "protocol = \"raft\"\n[run]\nduration = \"2500ms\"\n\
                 [[fault]]\nkind = \"churn\"\ntarget = \"1\"\nup = \"500ms\"\ndown = \"500ms\"\n\
                 [[fault]]\nkind = \"churn-trace\"\nfile = \"real.csv\"\nscale = \"1s\"\n";
-    let path = file("real.toml", text);
-    let request = Request { engine: Engine::Real, seeds: Some(Seeds(0..1)), ..Request::default() };
-    let experiment =
-        Experiment::load(&path, &Registry::ours(), request).unwrap_or_else(|report| panic!("{report}"));
-    let outcome = experiment.points[0].ready.run_real(0, &Scratch::new().unwrap());
-    assert_eq!(outcome.failure, None);
-    let kinds: Vec<_> = struck(&outcome).into_iter().map(|(_, kind, node)| (kind, node)).collect();
-    for meant in [("crash", 1), ("restart", 1), ("crash", 0), ("restart", 0)] {
+    let run = |text: &str| {
+        let path = file("real.toml", text);
+        let request = Request { engine: Engine::Real, seeds: Some(Seeds(0..1)), ..Request::default() };
+        let experiment =
+            Experiment::load(&path, &Registry::ours(), request).unwrap_or_else(|report| panic!("{report}"));
+        let outcome = experiment.points[0].ready.run_real(0, &Scratch::new().unwrap());
+        assert_eq!(outcome.failure, None);
+        struck(&outcome).into_iter().map(|(_, kind, node)| (kind, node)).collect::<Vec<_>>()
+    };
+    let expected = [("crash", 1), ("restart", 1), ("crash", 0), ("restart", 0)];
+    let kinds =
+        crate::slow_motion::run_until(text, run, |kinds| expected.iter().all(|meant| kinds.contains(meant)));
+    for meant in expected {
         assert!(kinds.contains(&meant), "{kinds:?}");
     }
 }

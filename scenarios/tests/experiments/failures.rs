@@ -265,10 +265,13 @@ fn a_known_flaw_names_a_run_that_shows_it_and_where_it_is() {
 fn a_real_run_is_as_strict_with_names() {
     use seedbed_scenarios::{real::Scratch, run::run_all_real};
 
-    let path = scenario("real-slips", ASKED);
     let scratch = Scratch::new().expect("a folder for stores");
     for (slip, told) in SLIPS {
-        let results = run_all_real(&load(&path, &[("params.slip", slip)], 4..5), &scratch, &|_| {});
+        let run = |text: &str| {
+            let path = scenario("real-slips", text);
+            run_all_real(&load(&path, &[("params.slip", slip)], 4..5), &scratch, &|_| {})
+        };
+        let results = crate::slow_motion::run_until(ASKED, run, |results| results.tally.broken_runs > 0);
         let told_of = &results.tables.violations[0].message;
         assert!(results.tally.broken_runs == 1 && told_of.contains(told), "{told_of}");
     }

@@ -154,16 +154,18 @@ fn recording_changes_nothing_in_a_run() {
 #[cfg(feature = "real")]
 #[test]
 fn the_real_engine_judges_what_clients_see() {
-    let run = |copy: &str| {
-        let text = format!(
+    let scenario = |copy: &str| {
+        format!(
             "protocol = \"register\"\ncluster.nodes = 1\nrun.duration = \"2s\"\nparams.copy = \"{copy}\"\n{CLIENTS}"
-        );
-        let name = format!("real-{copy}");
-        let experiment = load(&name, &text, Engine::Real).unwrap_or_else(|report| panic!("{report}"));
+        )
+    };
+    let run = |text: &str| {
+        let experiment = load("real", text, Engine::Real).unwrap_or_else(|report| panic!("{report}"));
         let scratch = seedbed_scenarios::real::Scratch::new().expect("a folder for stores");
         violations(&experiment.points[0].ready.run_real(0, &scratch)).len()
     };
-    assert_eq!((run("0s"), run("300ms")), (0, 1));
+    assert_eq!(run(&scenario("0s")), 0);
+    assert_eq!(crate::slow_motion::run_until(&scenario("300ms"), run, |found| *found > 0), 1);
 }
 
 #[test]

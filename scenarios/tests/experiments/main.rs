@@ -11,3 +11,6 @@ mod linearizable;
 mod phases;
 mod reports;
 mod rules;
+#[cfg(feature = "real")]
+#[path = "../../../tests/support/slow_motion.rs"]
+mod slow_motion;

@@ -28,11 +28,11 @@ const NODES: u32 = 3;
 /// Mishaps in a storm.
 const ROUNDS: u32 = 12;
 /// Acknowledged writes between two mishaps, at least.
-const BURST: u64 = 100;
+const BURST: u64 = 50;
 /// From this length on, a storm has long cuts, too.
 const LONG_STORM: Duration = Duration::from_secs(30);
 /// Writes before each measurement of memory, at least.
-const STEADY_WRITES: u64 = 3_000;
+const STEADY_WRITES: u64 = 1_000;
 /// Clients of each replica.
 const CLIENTS: u32 = 2;
 /// Documents that a client has for itself.

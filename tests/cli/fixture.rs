@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::{TcpListener, TcpStream};
 use std::os::fd::OwnedFd;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
@@ -123,6 +124,8 @@ impl Fixture {
     /// The same, not started yet.
     pub(crate) fn command<'a>(&self, arguments: impl IntoIterator<Item = &'a str>) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_seedbed"));
+        // As if it were installed: the commands that it suggests begin with this word.
+        command.arg0("seedbed");
         command.args(arguments).current_dir(&self.folder).env_remove("COLUMNS");
         command
     }

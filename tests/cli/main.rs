@@ -26,6 +26,7 @@ mod scheduling;
 #[cfg(feature = "real")]
 #[path = "../support/slow_motion.rs"]
 mod slow_motion;
+mod suggestions;
 #[cfg(feature = "real")]
 mod whatif;
 mod wrong_input;

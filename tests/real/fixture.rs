@@ -5,6 +5,7 @@ use std::fs::{self, File, TryLockError};
 use std::hash::{BuildHasher, RandomState};
 use std::io::Read;
 use std::net::Ipv4Addr;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread;
@@ -148,6 +149,8 @@ impl Fixture {
     /// The command, not started yet.
     pub(crate) fn command<S: AsRef<str>>(&self, arguments: impl IntoIterator<Item = S>) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_seedbed"));
+        // As if it were installed: the commands that it suggests begin with this word.
+        command.arg0("seedbed");
         for argument in arguments {
             command.arg(argument.as_ref());
         }

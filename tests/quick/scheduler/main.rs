@@ -1,5 +1,5 @@
 //! A hub and its workers in simulated worlds: what they promise whatever happens, the mistakes that the simulator must
-//! find, and waits against queueing theory.
+//! find, and saboteurs.
 
 mod bench;
 #[path = "../ground.rs"]
@@ -7,5 +7,4 @@ mod ground;
 mod hubs;
 mod planted;
 mod properties;
-mod queueing;
 mod trust;

@@ -64,7 +64,10 @@ need_wheel() {
     need_programs
     need_python_tools
     "$python_bin/maturin" build --manifest-path python/Cargo.toml --interpreter "$python_bin/python" --profile dev --strip \
-        --features extension,as-in-tests --out "$scratch/wheel"
+        --features extension,as-in-tests --out "$scratch/wheel" 2>&1 | tee "$scratch/wheel.log"
+    if grep 'Compiling seedbed-runner' "$scratch/wheel.log"; then
+        fail "a dependency has other features in the tests: add them to as-in-tests in python/Cargo.toml"
+    fi
     # The wheel of an earlier run has the same version.
     need_pip --force-reinstall --no-deps "$scratch"/wheel/*.whl
 }

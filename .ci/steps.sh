@@ -55,7 +55,11 @@ features_of() {
 
 step released "programs that were written against a release still compile"
 step_released() {
-    cargo clippy -p seedbed-released --features guard -- -D warnings
+    if [[ $(rustc --print host-tuple) == *64*-linux-gnu ]]; then
+        cargo clippy -p seedbed-released --features guard -- -D warnings
+    else
+        not_run "the guard needs 64-bit Linux with glibc."
+    fi
 }
 
 step docs "the documentation of all crates"
@@ -113,6 +117,8 @@ step_readme() {
     local commands
     mapfile -t commands < <(awk '/^```/ { inside = $0 == "```sh"; next } inside' README.md)
     [ "${#commands[@]}" -ge 2 ] || fail "README.md lacks the commands of its quick start"
+    # The commands write to results/, as they do for a reader.
+    [ -e results ] || leftovers+=(results)
     for command in "${commands[@]}"; do
         echo "\$ $command"
         time bash -c "$command"
@@ -151,7 +157,7 @@ step_data() {
         # The other ignored tests are child processes, which do nothing by themselves.
         cargo test --workspace --tests -- --ignored
     else
-        echo "NOT RUN, because ../shared/data is missing:" >"$scratch/not-run"
+        not_run "../shared/data is missing. Its tests are:"
         git grep --after-context 1 '#\[ignore = .*shared/data' -- '*.rs' |
             sed -nE 's/^(.*\.rs)-.*fn (\w+).*/  \1: \2/p' >>"$scratch/not-run"
     fi
@@ -200,6 +206,23 @@ step_scenarios() {
     done
     echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also in release"
     [ "${#compared[@]}" -gt 0 ]
+}
+
+step cores "the eight commands of the README's table, with small experiments and on free ports"
+step_cores() {
+    need_programs
+    local command commands verb name
+    mapfile -t commands < <(grep '^|' README.md | grep -oP 'cargo run --release -- \K[^`]+')
+    [ "${#commands[@]}" = 8 ] || fail "the README's table has ${#commands[@]} commands"
+    for command in "${commands[@]}"; do
+        read -r verb name <<<"$command"
+        if [ "$verb" = up ]; then
+            "$seedbed" up "$name" --dir "$scratch/$name" --detach --set port=0 --set api_port=0
+            "$seedbed" down --dir "$scratch/$name"
+        else
+            "$seedbed" "$verb" "$name" --quick --out "$scratch/$name"
+        fi
+    done
 }
 
 step bugs "the hunt finds the planted bugs"

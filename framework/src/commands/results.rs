@@ -87,7 +87,7 @@ impl Filling {
         };
         if !is_ours {
             bail!(
-                "{} holds results of another scenario, setting or version of the program, which are not replaced: \
+                "{} holds results of another scenario, setting or build of the program, which are not replaced: \
                  choose another folder with --out, or remove this one",
                 dir.display()
             );

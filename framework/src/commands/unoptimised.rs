@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use crate::embedding::Embedding;
 
-const NOTE: &str = "note: this is a debug build. Long experiments are faster, with the same results, if you give cargo \
-                    `--release` (in place of any `--profile`)";
+const NOTE: &str = "note: this is a debug build. Long experiments are faster if you give cargo `--release` (in place of any \
+                    `--profile`). That build starts the experiment anew.";
 /// An experiment is long from this time on.
 const LONG: Duration = Duration::from_secs(10);
 /// The time between two estimates, and before the first.

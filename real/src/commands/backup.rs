@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use seedbed_contract as contract;
-use seedbed_runner::run::Registry;
+use seedbed_runner::run::{Registry, quoted};
 use seedbed_runtime::http::Cloud;
 
 use super::{Done, Verdict, print};
@@ -76,6 +76,7 @@ impl Restore {
         let (info, dir) = (restored.info, self.dir.display());
         let mut text = format!("{dir}: {} of {}, as of {}\n", info.cluster, info.protocol, info.made);
         let program = super::program();
+        let dir = quoted(&self.dir.to_string_lossy());
         text += &match (info.nodes == ["."], restored.has_new_keys) {
             (true, _) => format!("To start the node: {program} node {dir}/NODE.toml\n"),
             (false, false) => {

@@ -49,7 +49,7 @@ impl Join {
         let dir = dir.unwrap_or_else(|| folder_of(&token.grant.cluster));
         let joiner = Joiner { dir, listen: self.listen.clone(), api: self.api.clone() };
         let joined = joiner.join(&token)?;
-        let mut command = format!("{} node {}", super::program(), joined.file.display());
+        let mut command = format!("{} node {}", super::program(), quoted(&joined.file.to_string_lossy()));
         command.extend(self.code.classes.iter().map(|class| format!(" --code {}", quoted(class))));
         print(&format!("joined `{}` as {}: {command}\n", token.grant.cluster, joined.node))?;
         if self.only {

@@ -65,7 +65,7 @@ pub enum HomeError {
     #[error(
         "the cluster is running already: node {index} is process {pid}; `{} down --dir {}` stops it",
         seedbed_framework::commands::program(),
-        home.display()
+        seedbed_runner::run::quoted(&home.to_string_lossy())
     )]
     Running {
         /// Which.

@@ -6,11 +6,11 @@ use anyhow::{Context, Error, anyhow};
 use clap::Args;
 use seedbed_runner::explain::{Side, Trace, diverge, why};
 use seedbed_runner::input;
-use seedbed_runner::run::{Registry, replay_command};
+use seedbed_runner::run::{Registry, quoted, replay_command};
 
 use super::Chosen;
 use crate::Cli;
-use crate::commands::{Done, Verdict, assignment, print};
+use crate::commands::{Done, Verdict, assignment, print, program};
 
 const TRACE_MAX: u64 = 512 << 20;
 
@@ -101,7 +101,7 @@ fn side<'a>(chosen: &Chosen, cli: &'a Cli) -> anyhow::Result<(Side<'a>, String)>
     let registry = cli.registry();
     if chosen.file.is_dir() {
         let run = cli.recording_tools()?.open(&chosen.file, registry)?;
-        let command = format!("{} replay {}", crate::commands::program(), chosen.file.display());
+        let command = format!("{} replay {}", program(), quoted(&chosen.file.to_string_lossy()));
         return Ok((Side::Recorded(run), command));
     }
     // No scenario begins with a brace.

@@ -12,7 +12,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use seedbed_contract::settings::nearest;
 use seedbed_runner::library::{self, Builtin, Library};
-use seedbed_runner::run::Registry;
+use seedbed_runner::run::{Registry, quoted};
 
 use self::own_crate::Example;
 use self::textbook::Chapter;
@@ -95,7 +95,8 @@ impl New {
             .collect();
         write(&files)?;
         let file = path.display();
-        print(&format!("wrote {file}. Edit it, then run: {} {verb} {file}\n", program()))?;
+        let argument = quoted(&path.to_string_lossy());
+        print(&format!("wrote {file}. Edit it, then run: {} {verb} {argument}\n", program()))?;
         Ok(Verdict::Holds)
     }
 }

@@ -146,11 +146,7 @@ fn sync_folders(folder: &Path) -> std::io::Result<()> {
 impl FirstMachine {
     fn prepare(&self) -> Result<Addresses> {
         let (file, data) = (self.machine.node_file(), self.machine.dir.join("data"));
-        ensure!(
-            !file.exists(),
-            "{0} exists already: run that node with `seedbed node {0}`, or choose another --dir",
-            file.display()
-        );
+        ensure!(!file.exists(), self.machine.exists_already());
         ensure!(!data.exists(), "{} exists already: remove it, or choose another --dir", data.display());
         // Whether the cloud can sign a certificate shows only in its services.
         self.machine.check(&self.host, &Protection::Plain)

@@ -77,10 +77,7 @@ impl Join {
         // A file without a name is that of an interrupted attempt, which has used the invitation up.
         let earlier = path.exists().then(|| NodePlan::load(&path, registry)).transpose()?;
         if earlier.as_ref().is_some_and(|plan| plan.file.name.is_some() || !plan.path(SEEKS_VOTE).exists()) {
-            bail!(
-                "{0} exists already: run that node with `seedbed node {0}`, or choose another --dir",
-                path.display()
-            );
+            bail!(machine.exists_already());
         }
         let host = self.host.clone().map_or_else(|| way_to(&token.address), Ok)?;
         let addresses = machine.check(&host, &protection)?;

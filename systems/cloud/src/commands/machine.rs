@@ -80,6 +80,15 @@ impl Machine {
         self.dir.join(NODE_FILE)
     }
 
+    /// The refusal to set up a node in a folder that has one.
+    pub(super) fn exists_already(&self) -> String {
+        let file = quoted(&self.node_file().to_string_lossy());
+        format!(
+            "{file} exists already: run that node with `{} node {file}`, or choose another --dir",
+            program()
+        )
+    }
+
     pub(super) const fn wants_authority(&self) -> bool {
         self.cert.is_none() && !self.plain
     }

@@ -6,7 +6,7 @@ use seedbed_contract::settings::Bytes;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Endpoint, plain, words};
 use seedbed_real::commands::status::aligned;
-use seedbed_real::commands::{Done, Verdict, print};
+use seedbed_real::commands::{Done, Verdict, print, program};
 use seedbed_runtime::http::rest::escaped;
 use serde_json::{Value, json};
 
@@ -182,7 +182,7 @@ fn described(health: &Value) -> String {
         );
     }
     if health["state"] == "unavailable" && health["damaged_files"].is_null() {
-        text += "`seedbed files health --damaged` lists the files that cannot be read\n";
+        text += &format!("`{} files health --damaged` lists the files that cannot be read\n", program());
     }
     if health["missing_bytes"] != 0 || health["misplaced"] != 0 {
         let left = health["remaining_s"]

@@ -288,6 +288,6 @@ fn single_messages_are_lost_and_staggered_dice_choose_the_leader() {
     // Node 0 campaigns after 2.5 s, and node 1 after 3.5 s unless it has heard of that.
     let text = "protocol = 'raft'\ncluster.nodes = 3\nrun = { duration = '4400ms', dice = 'staggered' }\nparams = { timeout_min = '2s', timeout_max = '5s' }\n";
     let text = [text, &lost(1), &lost(2)].concat();
-    let (_, outcome) = run_until("message", &text, |outcome| number(outcome, "elections") == 2.0);
+    let (_, outcome) = run_until("message", &text, |outcome| number(outcome, "elections") >= 2.0);
     assert_eq!(outcome.findings.numbers["elections"], 2.0);
 }

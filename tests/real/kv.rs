@@ -110,7 +110,7 @@ fn a_command_ends_when_its_lock_can_no_longer_be_renewed() {
     let api = fixture.api(node).expect("an address");
     let script =
         "trap 'echo ended > ended; exit' TERM; echo $SEEDBED_LOCK > first; while :; do sleep 0.1; done";
-    let arguments = ["kv", "lock", "--api", &api, "--token-file", "kv/token", "--ttl", "2s", "job", "--"];
+    let arguments = ["kv", "lock", "--api", &api, "--token-file", "kv/token", "--ttl", "10s", "job", "--"];
     let holder = fixture.spawn(arguments.iter().copied().chain(["sh", "-c", script]), "holder");
     within("the lock to be held", || Some(()).filter(|()| !fixture.read("first").is_empty()));
     (0..3).for_each(|node| fixture.kill(node));

@@ -47,22 +47,29 @@ fn waits(servers: u32, share: f64) -> Vec<f64> {
 }
 
 #[test]
+fn first_come_first_served_waits_as_m_m_1_says() {
+    assert_mean_wait(1, 0.5);
+}
+
+#[test]
 fn first_come_first_served_waits_as_m_m_c_says() {
-    for (servers, share) in [(1, 0.5), (4, 0.8)] {
-        let gap = (1_000.0 / share / f64::from(servers)).round() / 1_000.0;
-        let load = 1.0 / gap;
-        let expected = erlang_c(servers, load) / (f64::from(servers) - load);
-        let waits = waits(servers, share);
-        let count = waits.len() as f64;
-        let mean = waits.iter().sum::<f64>() / count;
-        let variance = waits.iter().map(|wait| (wait - mean) * (wait - mean)).sum::<f64>() / (count - 1.0);
-        let error = (variance / count).sqrt();
-        // Four standard errors, and a thousandth for messages that are under way.
-        assert!(
-            (mean - expected).abs() < 4.0 * error + 0.001,
-            "{servers}: {mean} +- {error}, expected {expected}"
-        );
-    }
+    assert_mean_wait(4, 0.8);
+}
+
+fn assert_mean_wait(servers: u32, share: f64) {
+    let gap = (1_000.0 / share / f64::from(servers)).round() / 1_000.0;
+    let load = 1.0 / gap;
+    let expected = erlang_c(servers, load) / (f64::from(servers) - load);
+    let waits = waits(servers, share);
+    let count = waits.len() as f64;
+    let mean = waits.iter().sum::<f64>() / count;
+    let variance = waits.iter().map(|wait| (wait - mean) * (wait - mean)).sum::<f64>() / (count - 1.0);
+    let error = (variance / count).sqrt();
+    // Four standard errors, and a thousandth for messages that are under way.
+    assert!(
+        (mean - expected).abs() < 4.0 * error + 0.001,
+        "{servers}: {mean} +- {error}, expected {expected}"
+    );
 }
 
 /// Erlang C of 4 servers at 0.8 is 0.5964 (any table).

@@ -59,7 +59,10 @@ impl Load {
     pub(crate) fn burst(&self, successes: u64) {
         let goal = self.progress().successes + successes;
         self.progress().burst_end = goal + successes;
-        self.wait_for("requests to succeed", |progress| progress.successes >= goal);
+        // Each success has the whole time limit, so that only a cluster that stands still fails.
+        for next in goal - successes + 1..=goal {
+            self.wait_for("a request to succeed", |progress| progress.successes >= next);
+        }
     }
 
     /// Waits until one more request has failed.

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use ureq::Agent;
@@ -33,6 +33,8 @@ const CLIENTS: u32 = 6;
 const ROUNDS: u32 = 10;
 /// Acknowledged increments between two mishaps, at least.
 const BURST: u64 = 30;
+/// After a failure, a client waits so many times as long as its request took.
+const BACKOFF: u32 = 3;
 const COUNTER: &str = "counter";
 const HOUR_MS: i64 = 3_600_000;
 
@@ -71,6 +73,7 @@ impl Client {
             .uri(format!("{}{path}", self.base))
             .header("Authorization", &self.token)
             .header("Content-Type", "application/json");
+        let began = Instant::now();
         let sent = self.agent.run(request.body(body.to_string()).expect("a request"));
         let status = sent.map_or(0, |mut answer| {
             let _ = answer.body_mut().read_to_string();
@@ -78,7 +81,8 @@ impl Client {
         });
         *self.log.answers.entry(status).or_default() += 1;
         if status == 0 || status >= 500 {
-            thread::sleep(Duration::from_millis(20));
+            // Replicas repeat a write until it times out. On a busy machine, their queues drain only if the clients back off.
+            thread::sleep(Duration::from_millis(20) + began.elapsed() * BACKOFF);
         }
         (200..300).contains(&status)
     }

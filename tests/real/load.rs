@@ -57,10 +57,11 @@ impl Load {
     /// meets requests under way.
     #[track_caller]
     pub(crate) fn burst(&self, successes: u64) {
-        let goal = self.progress().successes + successes;
+        let before = self.progress().successes;
+        let goal = before + successes;
         self.progress().burst_end = goal + successes;
         // Each success has the whole time limit, so that only a cluster that stands still fails.
-        for next in goal - successes + 1..=goal {
+        for next in before + 1..=goal {
             self.wait_for("a request to succeed", |progress| progress.successes >= next);
         }
     }

@@ -81,7 +81,7 @@ impl Client {
         });
         *self.log.answers.entry(status).or_default() += 1;
         if status == 0 || status >= 500 {
-            // Replicas repeat a write until it times out. On a busy machine, their queues drain only if the clients back off.
+            // Replicas repeat a write until it times out. Backing off lets their queues drain on a busy machine.
             thread::sleep(Duration::from_millis(20) + began.elapsed() * BACKOFF);
         }
         (200..300).contains(&status)

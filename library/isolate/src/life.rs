@@ -15,8 +15,8 @@ const STACK_SIZE: usize = 8 << 20;
 pub(crate) struct Thread {
     /// The thread ends when this is dropped.
     calls: Option<Sender<(Call, Box<Io>)>>,
-    /// The end of each step, or the words of its panic.
-    results: Receiver<Result<Box<Io>, String>>,
+    /// The end of each step, or its panic.
+    results: Receiver<Result<Box<Io>, panics::Panic>>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -30,9 +30,9 @@ impl Thread {
                 let mut returned = None;
                 // Tokio catches the panics of its tasks, and they must count all the same.
                 let result =
-                    panics::caught_even_if_handled(|| returned = Some(instance.call(call, io, &mut ())));
+                    panics::catch_even_if_handled(|| returned = Some(instance.call(call, io, &mut ())));
                 returned.iter_mut().for_each(|io| ambient::end_step(io));
-                let _ = ended.send(result.and_then(|()| returned.ok_or_else(String::new)));
+                let _ = ended.send(result.and_then(|()| returned.ok_or_else(|| panics::Panic::new(""))));
             }
             // A real crash runs no destructors, so their panics say nothing.
             let _ = panics::caught(|| drop(instance));
@@ -54,7 +54,7 @@ impl Instance for Thread {
         self.results
             .recv()
             .expect("the thread of a life outlives its node")
-            .unwrap_or_else(|words| panics::resume(words))
+            .unwrap_or_else(|panic| panic.raise())
     }
 }
 

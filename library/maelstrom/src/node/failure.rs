@@ -1,7 +1,8 @@
 //! Ends a run with a message that says what a program has got, and what it has said last.
 
 use seedbed_contract::NodeId;
-use seedbed_runner::run::panics::{INTERRUPTED, resume};
+use seedbed_runner::run::RunGuarantee;
+use seedbed_runner::run::panics::Panic;
 
 use crate::process::{Fault, FaultKind};
 
@@ -49,9 +50,15 @@ impl Witness {
                     .map(|line| format!("  {}\n", shown(line))),
             );
         }
-        // A hunt tells failures apart by what stands behind the last ", at ".
-        message += &format!("The run ends here, at {}", fault.kind.place());
-        resume(if fault.kind == FaultKind::Hang { format!("{INTERRUPTED}{message}") } else { message })
+        let owed = match fault.kind {
+            FaultKind::CannotRun => RunGuarantee::Machine,
+            FaultKind::Hang => RunGuarantee::NoHang,
+            _ => RunGuarantee::NoPanic,
+        };
+        if owed != RunGuarantee::Machine {
+            message += &format!("The run ends here, at {}", fault.kind.place());
+        }
+        Panic::new(message.trim_end()).at(fault.kind.place()).violating(owed).raise()
     }
 }
 

@@ -16,7 +16,7 @@ use super::failure::{RunFailure, RunGuarantee};
 use super::log::{EventLog, Logger};
 use super::monitor::Monitor;
 use super::observer::Observer;
-use super::panics::caught;
+use super::panics::catch;
 use super::past::{Past, Prefix};
 use super::play::Run;
 use super::prepare::Plan;
@@ -288,7 +288,7 @@ impl<P: Subject> PreparedRun<P> {
         monitor: &Arc<Monitor>,
     ) -> Examined {
         let panicked = |at, words| Some(RunFailure::of_panic(at, words));
-        let mut run = match caught(|| self.begin(seed, encoding, &mut options, trial)) {
+        let mut run = match catch(|| self.begin(seed, encoding, &mut options, trial)) {
             Ok(run) => run,
             Err(message) => {
                 return RunOutcome { failure: panicked(None, message), ..RunOutcome::default() }.into();
@@ -296,7 +296,7 @@ impl<P: Subject> PreparedRun<P> {
         };
         run.observer.monitor = Arc::clone(monitor);
         let (mut branches, mut copies) = (Vec::new(), Vec::new());
-        let played = caught(|| {
+        let played = catch(|| {
             run.start(&mut watch);
             match trial.map_or(&Branches::None, |trial| &trial.branches) {
                 Branches::None => {}

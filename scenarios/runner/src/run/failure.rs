@@ -3,6 +3,8 @@
 use seedbed_contract::Time;
 use serde::{Deserialize, Serialize};
 
+use super::panics::Panic;
+
 /// A run that came to no proper end: it violates a check that every run owes.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct RunFailure {
@@ -15,12 +17,8 @@ pub struct RunFailure {
 }
 
 impl RunFailure {
-    /// The failure for the words of a panic.
-    pub(super) fn of_panic(at: Option<Time>, words: String) -> Self {
-        match words.strip_prefix(super::panics::INTERRUPTED) {
-            Some(message) => Self { owed: RunGuarantee::NoHang, at, message: message.into() },
-            None => Self { owed: RunGuarantee::NoPanic, at, message: words },
-        }
+    pub(super) fn of_panic(at: Option<Time>, panic: Panic) -> Self {
+        Self { owed: panic.owed, at, message: panic.message }
     }
 }
 
@@ -31,7 +29,7 @@ pub enum RunGuarantee {
     NoPanic,
     /// It ends, and fits in memory.
     BoundedRun,
-    /// The machine gives a real run what it needs.
+    /// The machine gives a run what it needs.
     Machine,
     /// Every step returns.
     NoHang,
@@ -68,7 +66,7 @@ impl RunGuarantee {
             Self::NoPanic => "every run ends without a panic",
             Self::BoundedRun => "every run ends within `run.events_max` events and in bounded memory",
             Self::Machine => {
-                "the machine provides the sockets, threads and disk space for every node of a real run"
+                "the machine gives a run the CPU time, sockets, threads and disk space that it needs"
             }
             Self::NoHang => "every step of a node returns within seconds",
             Self::Deterministic => "the same scenario and seed give the same digest when a run is repeated",

@@ -6,9 +6,12 @@ use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, resume_unwind, s
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, Once, PoisonError};
 
+use super::failure::RunGuarantee;
+
 /// What a panic says to end a run on purpose.
 pub(super) const ON_PURPOSE: &str = "the run is to end here";
 /// Begins the words for [`resume`] if somebody has ended a step that would not return. The run then violates `no-hang`.
+/// New code uses [`Panic::violating`].
 pub const INTERRUPTED: &str = "\0interrupted";
 /// The functions of these crates are not the user's code. The built-in protocols are, for those who work on them.
 const FRAMEWORK: [&str; 9] = [
@@ -25,41 +28,111 @@ const FRAMEWORK: [&str; 9] = [
 
 thread_local! {
     static IS_CATCHING: Cell<bool> = const { Cell::new(false) };
-    static FIRST_WORDS: RefCell<Option<String>> = const { RefCell::new(None) };
-    static LAST_WORDS: RefCell<Option<String>> = const { RefCell::new(None) };
+    static FIRST: RefCell<Option<Panic>> = const { RefCell::new(None) };
+    static LAST: RefCell<Option<Panic>> = const { RefCell::new(None) };
 }
 
 static KEEPS_BACKTRACE: AtomicBool = AtomicBool::new(false);
 static BACKTRACE: Mutex<Option<String>> = Mutex::new(None);
 
-/// Does something. Of a panic, it returns what it said and where, so that it is reported with the run, and not in the midst of a
+/// What has ended a run from within a step: a panic, the exception of a guest, or the failure of a program.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct Panic {
+    /// What the run violates.
+    pub owed: RunGuarantee,
+    /// Where it has happened, such as `src/main.rs:4:9`. A hunt keeps one finding for each place.
+    pub place: Option<String>,
+    /// The whole text for people, which should name the place, too.
+    pub message: String,
+}
+
+impl Panic {
+    /// A violation of `no-panic` at an unknown place.
+    #[must_use]
+    pub fn new(message: impl Into<String>) -> Self {
+        Self { owed: RunGuarantee::NoPanic, place: None, message: message.into() }
+    }
+
+    /// The same at this place.
+    #[must_use]
+    pub fn at(self, place: impl Into<String>) -> Self {
+        Self { place: Some(place.into()), ..self }
+    }
+
+    /// The same as a violation of another guarantee.
+    #[must_use]
+    pub fn violating(self, owed: RunGuarantee) -> Self {
+        Self { owed, ..self }
+    }
+
+    /// Ends the run on this thread.
+    pub fn raise(self) -> ! {
+        let payload = Box::new(self.message.clone());
+        LAST.set(Some(self));
+        resume_unwind(payload)
+    }
+
+    /// Reads the text that released programs give to [`resume`].
+    fn of_words(words: &str) -> Self {
+        match words.strip_prefix(INTERRUPTED) {
+            Some(message) => Self::new(message).violating(RunGuarantee::NoHang),
+            None => Self::new(words).at(words.rsplit(", at ").next().unwrap_or_default()),
+        }
+    }
+
+    fn into_words(self) -> String {
+        if self.owed == RunGuarantee::NoHang {
+            format!("{INTERRUPTED}{}", self.message)
+        } else {
+            self.message
+        }
+    }
+}
+
+/// Does something. It returns a panic instead of printing it, so that it is reported with the run, and not in the midst of a
 /// progress bar.
 ///
 /// # Errors
-/// The words of the panic.
-pub fn caught<T>(act: impl FnOnce() -> T) -> Result<T, String> {
+/// The panic.
+pub fn catch<T>(act: impl FnOnce() -> T) -> Result<T, Panic> {
     listen();
     let was_catching = IS_CATCHING.replace(true);
     let done = catch_unwind(AssertUnwindSafe(act));
     IS_CATCHING.set(was_catching);
-    done.map_err(|_| LAST_WORDS.take().unwrap_or_default())
+    done.map_err(|_| LAST.take().unwrap_or_else(|| Panic::new("")))
 }
 
-/// Like [`caught`], but a panic also counts if the code has caught it itself, as an executor does for its tasks.
+/// Like [`catch`], but a panic also counts if the code has caught it itself, as an executor does for its tasks.
+///
+/// # Errors
+/// The first panic.
+pub fn catch_even_if_handled(act: impl FnOnce()) -> Result<(), Panic> {
+    FIRST.take();
+    let done = catch(act);
+    // A later panic is mostly a consequence of the first, such as a poisoned lock.
+    FIRST.take().map_or(done, Err)
+}
+
+/// [`catch`] for a caller that needs only a text.
+///
+/// # Errors
+/// The words of the panic.
+pub fn caught<T>(act: impl FnOnce() -> T) -> Result<T, String> {
+    catch(act).map_err(Panic::into_words)
+}
+
+/// [`catch_even_if_handled`] for a caller that needs only a text.
 ///
 /// # Errors
 /// The words of the first panic.
 pub fn caught_even_if_handled(act: impl FnOnce()) -> Result<(), String> {
-    FIRST_WORDS.take();
-    let done = caught(act);
-    // A later panic is mostly a consequence of the first, such as a poisoned lock.
-    FIRST_WORDS.take().map_or(done, Err)
+    catch_even_if_handled(act).map_err(Panic::into_words)
 }
 
-/// Goes on with a panic that another thread has caught.
+/// Continues a panic of which only the text is known. It must guess the place, so prefer [`Panic::raise`].
 pub fn resume(words: String) -> ! {
-    LAST_WORDS.set(Some(words.clone()));
-    resume_unwind(Box::new(words))
+    Panic::of_words(&words).raise()
 }
 
 /// From now on, the first panic that is caught in any thread leaves its backtrace for [`take_backtrace`].
@@ -82,9 +155,9 @@ fn listen() {
 
 fn note(info: &PanicHookInfo<'_>) {
     let said = info.payload_as_str().unwrap_or("a panic without a message");
-    let mut words = said.to_owned();
+    let mut panic = Panic::new(said);
     if let Some(place) = info.location().filter(|_| said != ON_PURPOSE) {
-        words += &format!(", at {}", from_package(&place.to_string()));
+        let mut whole_place = from_package(&place.to_string()).to_owned();
         let keeps_backtrace = KEEPS_BACKTRACE.load(Ordering::Relaxed);
         // A backtrace takes milliseconds, so a panic whose place is in the user's own files goes without one.
         let is_elsewhere = is_foreign(place.file()) || std::path::Path::new(place.file()).is_absolute();
@@ -93,15 +166,16 @@ fn note(info: &PanicHookInfo<'_>) {
             let caller =
                 frames.iter().find(|frame| frame.is_users()).and_then(|frame| frame.place.as_deref());
             if let Some(caller) = caller.filter(|caller| is_elsewhere && !caller.contains(place.file())) {
-                words += &format!(", called from {caller}");
+                whole_place += &format!(", called from {caller}");
             }
             if keeps_backtrace {
                 BACKTRACE.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_with(|| show(&frames));
             }
         }
+        panic = Panic::new(format!("{said}, at {whole_place}")).at(whole_place);
     }
-    FIRST_WORDS.with_borrow_mut(|first| _ = first.get_or_insert_with(|| words.clone()));
-    LAST_WORDS.set(Some(words));
+    FIRST.with_borrow_mut(|first| _ = first.get_or_insert_with(|| panic.clone()));
+    LAST.set(Some(panic));
 }
 
 /// Shortens a place in a package from a registry to `raft-0.6.0/src/log.rs:1:1`, which is the same on every machine.
@@ -189,6 +263,18 @@ mod tests {
         let words = caught_even_if_handled(handle).unwrap_err();
         assert!(words.starts_with("in a task, at "), "{words}");
         assert_eq!(caught(|| resume(words.clone())), Err::<(), _>(words));
+    }
+
+    #[test]
+    fn a_raised_panic_keeps_its_fields_whatever_its_message_says() {
+        let panic = Panic::new("late, at noon").at("main.py:3").violating(RunGuarantee::Machine);
+        assert_eq!(catch(|| panic.clone().raise()), Err::<(), _>(panic));
+    }
+
+    #[test]
+    fn the_released_text_for_a_hang_still_means_a_hang() {
+        let hang = Panic::new("stuck").violating(RunGuarantee::NoHang);
+        assert_eq!(catch(|| resume(format!("{INTERRUPTED}stuck"))), Err::<(), _>(hang));
     }
 
     #[test]

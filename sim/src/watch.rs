@@ -67,6 +67,9 @@ pub trait Watch<P: Protocol> {
     /// A fault began or ended.
     #[inline]
     fn fault(&mut self, world: &World<P>, action: &Action) {}
+    /// The world heals: the faults of links, disks and clocks end. Restarts and the ends of pauses follow as faults.
+    #[inline]
+    fn heals(&mut self, world: &World<P>) {}
 }
 
 /// Observes nothing.
@@ -125,6 +128,9 @@ macro_rules! forward {
         }
         fn fault(&mut $self, world: &World<P>, action: &Action) {
             $($to.fault(world, action);)+
+        }
+        fn heals(&mut $self, world: &World<P>) {
+            $($to.heals(world);)+
         }
     };
 }

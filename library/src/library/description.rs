@@ -11,6 +11,7 @@ pub struct Description {
     pub(crate) checks: &'static [Check],
     pub(crate) acts: &'static [&'static str],
     pub(crate) faults: &'static [FaultKind],
+    pub(crate) crash_stop: Option<fn(u32) -> u32>,
 }
 
 /// The usual faults of a protocol, but without full disks, and with a minority that stays down.
@@ -33,7 +34,7 @@ const FAULTS: &[FaultKind] = &[
 impl Description {
     /// A library with this line for `seedbed list`.
     pub const fn new(about: &'static str) -> Self {
-        Self { about, roles: &[], checks: &[], acts: &[], faults: FAULTS }
+        Self { about, roles: &[], checks: &[], acts: &[], faults: FAULTS, crash_stop: None }
     }
 
     /// All that [`Io::role`](super::Io::role) may say. Faults and clients can select nodes by these.
@@ -54,5 +55,11 @@ impl Description {
     /// The faults that the library claims to bear, which `seedbed hunt` adds. By default, all but full and lost disks.
     pub const fn bears(self, faults: &'static [FaultKind]) -> Self {
         Self { faults, ..self }
+    }
+
+    /// The library is made for the fault model crash-stop, in which no node restarts. The function gets the number of nodes, and
+    /// returns how many of them may crash: `|nodes| (nodes - 1) / 2`.
+    pub const fn crash_stop(self, crashes_max: fn(u32) -> u32) -> Self {
+        Self { crash_stop: Some(crashes_max), ..self }
     }
 }

@@ -1,10 +1,13 @@
 //! What a step of a library may use, and what it can ask for.
 
 use std::fmt;
+use std::hash::Hash;
 use std::ops::Range;
 use std::sync::Arc;
 
-use seedbed_contract::ready::{AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES, fingerprint};
+use seedbed_contract::ready::{
+    AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES, ValueText, fingerprint,
+};
 use seedbed_contract::settings::{Problem, Span};
 use seedbed_contract::{CommandId, Dice, Duration, NodeId, Time, expect_role, no_overlay};
 use serde::{Deserialize, Serialize};
@@ -221,13 +224,20 @@ impl Io {
 
 /// Statements for the checks and the tools. A check sees a statement at once, whatever the disk has.
 impl Io {
-    /// The entry at a position of the log is decided for good. [`fingerprint`] makes a number of any entry.
+    /// The entry at a position of the log is decided for good. [`decide_value`](Self::decide_value) takes any entry.
     ///
     /// # Panics
     /// Unless the library's checks include [`SAME_ENTRIES`].
     #[track_caller]
     pub fn decide(&mut self, position: u64, value: u64) {
         self.state(SAME_ENTRIES.name, Notice::Decided { position, value });
+    }
+
+    /// Like [`decide`](Self::decide) with the [`fingerprint`] of the value, but violations and the incident page show the value.
+    #[track_caller]
+    pub fn decide_value(&mut self, position: u64, value: &(impl fmt::Debug + Hash + ?Sized)) {
+        self.expect(SAME_ENTRIES.name);
+        self.with_text(|io| io.decide(position, fingerprint(value)), || ValueText::of(&value));
     }
 
     /// This node leads in a term. It may say so in each step.
@@ -248,6 +258,13 @@ impl Io {
     #[track_caller]
     pub fn agree(&mut self, topic: &'static str, key: u64, value: u64) {
         self.state(AGREEMENT.name, Notice::Agrees { topic: Name(topic), key, value });
+    }
+
+    /// Like [`agree`](Self::agree) with the [`fingerprint`] of the value, but violations and the incident page show the value.
+    #[track_caller]
+    pub fn agree_value(&mut self, topic: &'static str, key: u64, value: &(impl fmt::Debug + Hash + ?Sized)) {
+        self.expect(AGREEMENT.name);
+        self.with_text(|io| io.agree(topic, key, fingerprint(value)), || ValueText::of(&value));
     }
 
     /// The reader with this number gets the item at a position of a feed.
@@ -271,10 +288,35 @@ impl Io {
         }
     }
 
+    /// This run cannot judge the check of this name. Unless it is violated, it ends as "not judged", with the first such reason.
+    ///
+    /// # Panics
+    /// Unless the library has a check of this name.
+    #[track_caller]
+    pub fn not_judged(&mut self, check: &'static str, reason: impl Into<String>) {
+        self.state(check, Notice::NotJudged { check: Name(check), reason: reason.into() });
+    }
+
     /// This is the node's view from now on. The condition `converged` holds if all nodes have the same one.
     pub fn view(&mut self, view: u64) {
         if self.shown.view.replace(view) != Some(view) {
             self.requests.push(Request::Notify(Notice::View(view)));
+        }
+    }
+
+    /// Like [`view`](Self::view) with the [`fingerprint`] of the value, but violations and the incident page show the value.
+    pub fn view_value(&mut self, view: &(impl fmt::Debug + Hash + ?Sized)) {
+        self.with_text(|io| io.view(fingerprint(view)), || ValueText::of(&view));
+    }
+
+    /// Makes one statement with `decide`, `agree` or `view`, and gives its value a text. This is for [guests](crate::opaque).
+    #[doc(hidden)]
+    pub fn with_text(&mut self, statement: impl FnOnce(&mut Self), text: impl FnOnce() -> ValueText) {
+        let before = self.requests.len();
+        statement(self);
+        // A view that has not changed makes no notice.
+        if let Some(Request::Notify(notice)) = self.requests.get_mut(before) {
+            *notice = Notice::WithText { notice: notice.clone().into(), text: text() };
         }
     }
 

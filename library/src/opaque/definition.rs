@@ -92,6 +92,12 @@ pub trait Configured: Send + Sync {
         Nature::default()
     }
 
+    /// The most crashes among so many nodes, if a guest is made for the fault model crash-stop.
+    fn crash_stop(&self, nodes: u32) -> Option<u32> {
+        let _ = nodes;
+        None
+    }
+
     /// Makes the probe of a run.
     fn onlooker(&self, nodes: u32) -> Option<Box<dyn Onlooker>> {
         let _ = nodes;

@@ -28,7 +28,7 @@ pub use program::Program;
 pub use questions::{Oracle, Question};
 pub use request::{Parcel, Request};
 pub use tree::Tree;
-pub use values::{Bytes, Job, Name, Notice};
+pub use values::{Bytes, Job, Name, Notice, Timing};
 
 static HAS_PREDICTABLE_KEYS: AtomicBool = AtomicBool::new(false);
 

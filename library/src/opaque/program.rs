@@ -152,6 +152,10 @@ impl run::Description<Opaque> for Registered {
     fn bears(&self, _: &Config) -> Vec<FaultKind> {
         self.definition.description().faults.into()
     }
+    fn crash_stop(&self, config: &Config, nodes: u32) -> Option<u32> {
+        let of_library = config.program.description.crash_stop.map(|crashes_max| crashes_max(nodes));
+        of_library.or_else(|| config.program.configured.crash_stop(nodes))
+    }
     fn lies(&self) -> &'static [&'static str] {
         self.definition.lies()
     }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-use seedbed_contract::ready::Claim;
+use seedbed_contract::ready::{Claim, ValueText};
 use seedbed_contract::{Duration, Lane, Wire};
-use serde::{Deserialize, Deserializer, Serialize, de};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::Measure;
 
@@ -18,6 +18,14 @@ const NAME_MAX: usize = 200;
 #[derive(Clone, Copy, Eq, Hash, PartialEq, Serialize)]
 #[serde(transparent)]
 pub struct Name(pub(crate) &'static str);
+
+impl Name {
+    /// Its text.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        self.0
+    }
+}
 
 impl From<&'static str> for Name {
     fn from(name: &'static str) -> Self {
@@ -119,29 +127,99 @@ impl fmt::Debug for Bytes {
     }
 }
 
-/// What an opaque node reports. The methods of [`Io`](crate::library::Io) describe each, except the last three: the values
+/// What a guest does with a duration. Each variant stands for the method of `Stopwatch` with its name.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[expect(missing_docs, reason = "`Stopwatch` describes each")]
+#[non_exhaustive]
+pub enum Timing {
+    Begin,
+    End,
+    GiveUp,
+    Cancel,
+}
+
+/// What an opaque node reports. The methods of [`Io`](crate::library::Io) describe each, except the values
 /// and the measurements of guests, and their requests to services.
 #[derive(Clone, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[expect(missing_docs, reason = "the fields are the arguments of those methods")]
+#[serde(remote = "Self")]
 #[non_exhaustive]
 pub enum Notice {
-    Event { name: Name, number: u64 },
-    Decided { position: u64, value: u64 },
-    Leads { term: u64 },
-    Agrees { topic: Name, key: u64, value: u64 },
-    Feeds { reader: u64, position: u64 },
+    Event {
+        name: Name,
+        number: u64,
+    },
+    Decided {
+        position: u64,
+        value: u64,
+    },
+    Leads {
+        term: u64,
+    },
+    Agrees {
+        topic: Name,
+        key: u64,
+        value: u64,
+    },
+    Feeds {
+        reader: u64,
+        position: u64,
+    },
     View(u64),
-    Violates { check: Name, why: String },
+    Violates {
+        check: Name,
+        why: String,
+    },
     Data(Bytes),
-    Measures { metric: Name, measure: Measure },
+    Measures {
+        metric: Name,
+        measure: Measure,
+    },
     AsksService(String),
     Initialised,
+    Times {
+        metric: Name,
+        timing: Timing,
+        key: u64,
+    },
+    NotJudged {
+        check: Name,
+        reason: String,
+    },
+    // This one must stay the last: serde numbers the variants after a skipped one differently for reading and writing.
+    #[serde(skip)]
+    WithText {
+        notice: Box<Notice>,
+        text: ValueText,
+    },
+}
+
+/// Digests and recordings get a notice without the text of its value, which is only for people.
+impl Serialize for Notice {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::WithText { notice, .. } => Serialize::serialize(&**notice, to),
+            // This is the derived function, which `remote = "Self"` makes an inherent one.
+            plain => Self::serialize(plain, to),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Notice {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Self::deserialize(from)
+    }
 }
 
 impl Notice {
     pub(super) fn claim(&self) -> Option<Claim> {
         Some(match *self {
-            Self::Event { .. } | Self::Data(_) | Self::Measures { .. } => return None,
+            Self::Event { .. }
+            | Self::Data(_)
+            | Self::Measures { .. }
+            | Self::Times { .. }
+            | Self::NotJudged { .. } => return None,
+            Self::WithText { ref notice, ref text } => notice.claim()?.with_text(text.clone()),
             Self::Decided { position, value } => Claim::Entry { position, value },
             Self::Leads { term } => Claim::Leader { term },
             Self::Agrees { topic, key, value } => Claim::Agree { topic: topic.0, key, value },
@@ -169,6 +247,14 @@ impl fmt::Debug for Notice {
             Self::Measures { metric, measure } => write!(f, "{metric:?} {measure}"),
             Self::AsksService(request) => write!(f, "request {request}"),
             Self::Initialised => f.write_str("init_ok"),
+            Self::Times { metric, timing, key } => write!(f, "{metric:?} {timing:?} {key}"),
+            Self::NotJudged { check, reason } => write!(f, "{check:?} is not judged: {reason}"),
+            Self::WithText { notice, text } => match &**notice {
+                Self::Decided { position, .. } => write!(f, "entry {position} is {text}"),
+                Self::Agrees { topic, key, .. } => write!(f, "{topic:?} {key} is {text}"),
+                Self::View(_) => write!(f, "view {text}"),
+                other => other.fmt(f),
+            },
         }
     }
 }

@@ -301,6 +301,7 @@ impl<P: Protocol> World<P> {
         self.faults.clear();
         self.crash_points.clear();
         self.lasting = Lasting::healed_except(down);
+        watch.heals(self);
         fault::heal_except(&mut Healing { world: self, watch }, down);
     }
 

@@ -4,11 +4,14 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+use super::text::{Claimed, ValueText};
 use super::{AGREEMENT, ANSWERED, CONVERGED, Claim, NO_GAPS, ONE_LEADER_PER_TERM, PROGRESS, SAME_ENTRIES};
 use crate::{Answer, Check, CommandId, Findings, NodeId, Time};
 
 /// The most keys of a run whose values are compared. They take about 100 bytes each.
 const KEYS_MAX: usize = 5_000_000;
+/// So many of them keep the text of their first value.
+const TEXTS_MAX: usize = 500_000;
 
 /// What the ready checks remember of a run. Seedbed keeps one beside each probe.
 #[derive(Clone, Debug, Default)]
@@ -21,7 +24,7 @@ pub struct Judge {
     /// The highest position that each reader has got.
     feeds: BTreeMap<u64, u64>,
     /// The view of each node that has claimed one in its present life.
-    views: BTreeMap<NodeId, u64>,
+    views: BTreeMap<NodeId, Claimed>,
     open: BTreeMap<CommandId, OpenCommand>,
     is_healed: bool,
     is_asked_after_healing: bool,
@@ -37,9 +40,9 @@ enum Key {
 }
 
 /// The first claim about a key.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Decided {
-    value: u64,
+    value: Claimed,
     by: Claimant,
 }
 
@@ -81,17 +84,30 @@ impl Judge {
     /// # Panics
     /// If the protocol does not declare the check that judges the claim, or the run has too many keys.
     pub fn claim(&mut self, node: Option<NodeId>, claim: Claim, now: Time, findings: &mut Findings) {
+        self.judge(node, claim, None, now, findings);
+    }
+
+    fn judge(
+        &mut self,
+        node: Option<NodeId>,
+        claim: Claim,
+        text: Option<ValueText>,
+        now: Time,
+        findings: &mut Findings,
+    ) {
         let by = Claimant(node);
+        let claimed = |number| Claimed { number, text };
         match claim {
+            Claim::WithText { claim, text } => self.judge(node, *claim, Some(text), now, findings),
             Claim::Entry { position, value } => {
-                self.decide(Key::Position(position), Decided { value, by }, now, findings)
+                self.decide(Key::Position(position), Decided { value: claimed(value), by }, now, findings)
             }
             Claim::Leader { term } => {
                 let value = node.map_or(u64::MAX, |node| node.0.into());
-                self.decide(Key::Term(term), Decided { value, by }, now, findings);
+                self.decide(Key::Term(term), Decided { value: claimed(value), by }, now, findings);
             }
             Claim::Agree { topic, key, value } => {
-                self.decide(Key::Other { key, topic }, Decided { value, by }, now, findings)
+                self.decide(Key::Other { key, topic }, Decided { value: claimed(value), by }, now, findings)
             }
             Claim::Feed { reader, position } => {
                 let highest = self.feeds.entry(reader).or_insert(position);
@@ -102,7 +118,7 @@ impl Judge {
                 }
                 *highest = position.max(*highest);
             }
-            Claim::View(view) => self.views.extend(node.map(|node| (node, view))),
+            Claim::View(view) => self.views.extend(node.map(|node| (node, claimed(view)))),
             Claim::AsksService(_) | Claim::Initialised => {}
             Claim::Violated { check, why } => findings.violation(check, now, || format!("{by}: {why}")),
         }
@@ -113,11 +129,19 @@ impl Judge {
             self.decided.len() < KEYS_MAX,
             "the ready checks compare at most {KEYS_MAX} keys: shorten the run"
         );
-        let first = *self.decided.entry(key).or_insert(new);
+        let keeps_text = self.decided.len() < TEXTS_MAX;
+        let first = &*self.decided.entry(key).or_insert_with(|| {
+            let text = if keeps_text { new.value.text.clone() } else { None };
+            Decided { value: Claimed { number: new.value.number, text }, by: new.by }
+        });
         if first.value == new.value {
             return;
         }
-        let values = || format!("is {} at {}, but was {} at {}", new.value, new.by, first.value, first.by);
+        let values = || {
+            let is = new.value.beside(Some(&first.value));
+            let was = first.value.beside(Some(&new.value));
+            format!("is {is} at {}, but was {was} at {}", new.by, first.by)
+        };
         match key {
             Key::Position(position) => {
                 findings.violation(SAME_ENTRIES.name, now, || format!("entry {position} {}", values()))
@@ -193,15 +217,19 @@ impl Judge {
     ) -> Option<String> {
         if self.has_converged && condition == CONVERGED.name {
             let first = judged.next()?;
-            let has = |node| match self.views.get(&node) {
-                Some(view) => format!("{node} has the view {view}"),
+            let has = |node, other: Option<NodeId>| match self.views.get(&node) {
+                Some(view) => format!(
+                    "{node} has the view {}",
+                    view.beside(other.and_then(|other| self.views.get(&other)))
+                ),
                 None => format!("{node} has no view"),
             };
             let mut others = judged.skip_while(|node| self.views.get(node) == self.views.get(&first));
             let other = others.next();
-            return Some(
-                other.map_or_else(|| has(first), |other| format!("{}, and {}", has(first), has(other))),
-            );
+            return Some(other.map_or_else(
+                || has(first, None),
+                |other| format!("{}, and {}", has(first, Some(other)), has(other, Some(first))),
+            ));
         }
         let declared = [(ANSWERED, self.has_answered), (PROGRESS, self.has_progress)];
         let (check, _) =
@@ -224,9 +252,9 @@ impl Judge {
 
     /// Hashes what later verdicts of `seedbed explore` depend on.
     pub fn memory(&self, mut hasher: &mut dyn Hasher) {
-        self.decided.iter().for_each(|(key, decided)| (key, decided.value).hash(&mut hasher));
+        self.decided.iter().for_each(|(key, decided)| (key, decided.value.number).hash(&mut hasher));
         self.feeds.iter().for_each(|feed| feed.hash(&mut hasher));
-        self.views.iter().for_each(|view| view.hash(&mut hasher));
+        self.views.iter().for_each(|(node, view)| (node, view.number).hash(&mut hasher));
         self.open.keys().for_each(|id| id.hash(&mut hasher));
     }
 }

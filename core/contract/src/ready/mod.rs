@@ -7,10 +7,13 @@
 mod judge;
 #[cfg(test)]
 mod tests;
+mod text;
 
+use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
 
 pub use judge::Judge;
+pub use text::ValueText;
 
 use crate::Check;
 
@@ -42,7 +45,8 @@ pub const ANSWERED: Check =
 pub const PROGRESS: Check =
     Check { name: "progress", about: "a command that has reached a node after the healing has succeeded" };
 
-/// What a node or a client states. Values are numbers: [`fingerprint`] makes one of any data.
+/// What a node or a client states. The variants hold values as numbers. [`entry`](Self::entry), [`agree`](Self::agree) and
+/// [`view`](Self::view) take any data, and a violation then shows that data.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 #[non_exhaustive]
 pub enum Claim {
@@ -88,6 +92,36 @@ pub enum Claim {
     AsksService(String),
     /// A program has answered `init`. The clients of `[maelstrom]` wait for that.
     Initialised,
+    /// Another claim, whose value is a [`fingerprint`].
+    WithText {
+        /// That claim.
+        claim: Box<Claim>,
+        /// What a violation shows instead of the fingerprint.
+        text: ValueText,
+    },
+}
+
+impl Claim {
+    /// A [`Claim::Entry`] of any data.
+    pub fn entry(position: u64, value: &(impl Debug + Hash + ?Sized)) -> Self {
+        Self::Entry { position, value: fingerprint(value) }.with_text(ValueText::of(&value))
+    }
+
+    /// A [`Claim::Agree`] of any data.
+    pub fn agree(topic: &'static str, key: u64, value: &(impl Debug + Hash + ?Sized)) -> Self {
+        Self::Agree { topic, key, value: fingerprint(value) }.with_text(ValueText::of(&value))
+    }
+
+    /// A [`Claim::View`] of any data.
+    pub fn view(view: &(impl Debug + Hash + ?Sized)) -> Self {
+        Self::View(fingerprint(view)).with_text(ValueText::of(&view))
+    }
+
+    /// The same claim, with a text for its value.
+    #[must_use]
+    pub fn with_text(self, text: ValueText) -> Self {
+        Self::WithText { claim: self.into(), text }
+    }
 }
 
 /// A number that stands for a value in a [`Claim`]. Equal values have equal numbers in every run.

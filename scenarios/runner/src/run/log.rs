@@ -168,6 +168,9 @@ impl<P: Subject> Watch<P> for Logger<'_> {
     fn down(&mut self, world: &World<P>, node: NodeId, why: Down) {
         self.write(world.now(), Some(node), "down", None, format_args!("{why:?}"));
     }
+    fn heals(&mut self, world: &World<P>) {
+        self.write(world.now(), None, "heal", None, format_args!("the faults end"));
+    }
     fn fault(&mut self, world: &World<P>, action: &Action) {
         self.write(world.now(), action.node(), "fault", None, format_args!("{action}"));
     }

@@ -14,7 +14,8 @@ const STEPS_MAX: usize = 200_000;
 const SHOWN_MAX: usize = 150;
 
 const ADVICE: &str = "Look for `id()`, for `hash()` of objects, for a set that holds None or objects without a `__hash__` of \
-                      their own, for `datetime.now()`, for state in globals, and for files and threads.";
+                      their own, for a library with a generator or a clock in native code, for state in globals, and for files \
+                      and threads.";
 
 /// How much of a run is compared.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

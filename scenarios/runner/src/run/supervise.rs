@@ -16,13 +16,14 @@ use super::log::EventLog;
 use super::monitor::{FirstPart, Monitor};
 use super::plan::Point;
 use super::trial::{Examined, Listener, Trial};
+use super::watchdog::{MONITOR, REAL_TIME_MAX, StepTime, Thread};
 
-/// How often a run is looked at, and how often it may be seen in one and the same step: some ten seconds,
-/// where a step takes microseconds. Looks are counted, not seconds: a busy machine delays both.
+/// How often a run is looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-const LOOKS_MAX: u32 = if cfg!(test) { 2 } else { 40 };
-/// How many looks it may take to find the input of a step that does not return.
-const RETRACE_MAX: u32 = 240;
+/// How long a step may compute or be blocked. Most take microseconds.
+const STEP_TIME_MAX: Duration = Duration::from_millis(if cfg!(test) { 500 } else { 10_000 });
+/// The same for the repetition that finds the input of a step that does not return.
+const RETRACE_TIME_MAX: Duration = Duration::from_secs(60);
 /// The longest input that is told, in bytes.
 const INPUT_MAX: usize = 500;
 
@@ -30,7 +31,7 @@ type Job = Box<dyn FnOnce() + Send>;
 
 thread_local! {
     /// Carries out the runs of this thread, one after the other.
-    static RUNNER: Cell<Option<Sender<Job>>> = const { Cell::new(None) };
+    static RUNNER: Cell<Option<Runner>> = const { Cell::new(None) };
 }
 
 static WAITS_FOR_DEBUGGER: AtomicBool = AtomicBool::new(false);
@@ -60,40 +61,96 @@ fn hang_of_guest() -> Option<RunOutcome> {
     Some(RunOutcome { failure, ..RunOutcome::default() })
 }
 
-fn runner() -> Sender<Job> {
-    let (give, jobs) = channel::<Job>();
-    std::thread::spawn(move || jobs.into_iter().for_each(|job| job()));
-    give
+/// A thread for runs.
+struct Runner {
+    jobs: Sender<Job>,
+    thread: Thread,
 }
 
-/// Does something on another thread. None if a step does not return there, or if it takes more than so many
-/// looks.
+impl Runner {
+    fn start() -> Self {
+        let (jobs, queue) = channel::<Job>();
+        let (introduce, introduction) = channel();
+        std::thread::spawn(move || {
+            let _ = introduce.send(Thread::current());
+            queue.into_iter().for_each(|job| job());
+        });
+        Self { jobs, thread: introduction.recv().expect("a new thread tells its number") }
+    }
+}
+
+/// What has a limited time.
+#[derive(Clone, Copy)]
+enum Limit {
+    EachStep,
+    WholeRetrace,
+}
+
+/// Why a thread was left alone in its step.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Abandoned {
+    Hangs,
+    /// The machine has given it too little time to tell.
+    Starved,
+}
+
+impl Abandoned {
+    /// The end of its run. `of_hang` gives that of a step that hangs, unless a guest knows better.
+    fn outcome(self, of_hang: impl FnOnce() -> RunOutcome) -> RunOutcome {
+        if self == Self::Hangs {
+            return hang_of_guest().unwrap_or_else(of_hang);
+        }
+        let message = format!(
+            "the machine is too busy for a verdict: a step got less than {} s of CPU time in {} s",
+            STEP_TIME_MAX.as_secs(),
+            REAL_TIME_MAX.as_secs()
+        );
+        let failure = Some(RunFailure { owed: RunGuarantee::Machine, at: None, message });
+        RunOutcome { failure, ..RunOutcome::default() }
+    }
+}
+
+/// Does something on another thread, unless it takes too long there.
 fn apart<T: Send + 'static>(
-    monitor: &Monitor,
-    looks_max: u32,
+    monitor: &Arc<Monitor>,
+    limit: Limit,
     act: impl FnOnce() -> T + Send + 'static,
-) -> Option<T> {
+) -> Result<T, Abandoned> {
     let (tell, told) = channel();
-    let runner = RUNNER.take().unwrap_or_else(runner);
+    let runner = RUNNER.take().unwrap_or_else(Runner::start);
+    let shared = Arc::clone(monitor);
     // If it has ended, nobody tells anything, either.
-    let _ = runner.send(Box::new(move || drop(tell.send(act()))));
-    let (mut looks, mut still, mut last) = (0, 0, None);
+    let _ = runner.jobs.send(Box::new(move || {
+        MONITOR.set(Some(shared));
+        drop(tell.send(act()));
+    }));
+    let mut last_step = None;
+    let mut step_time = None;
     loop {
         match told.recv_timeout(LOOK_EVERY) {
             Ok(done) => {
                 RUNNER.set(Some(runner));
-                return Some(done);
+                return Ok(done);
             }
             Err(RecvTimeoutError::Disconnected) => panic!("the thread of a run has ended"),
-            Err(RecvTimeoutError::Timeout) => {
-                let step = monitor.under_way().filter(|_| !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed));
-                still = if step.is_some() && step == last { still + 1 } else { 0 };
-                (looks, last) = (looks + 1, step);
-                if still >= LOOKS_MAX || looks >= looks_max {
-                    HAS_GIVEN_UP.store(true, Ordering::Relaxed);
-                    return None;
-                }
+            Err(RecvTimeoutError::Timeout) => {}
+        }
+        let step = monitor.under_way();
+        let is_still = std::mem::replace(&mut last_step, step) == step && step.is_some();
+        let time_max = match limit {
+            Limit::WholeRetrace => RETRACE_TIME_MAX,
+            Limit::EachStep if is_still && !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed) => STEP_TIME_MAX,
+            Limit::EachStep => {
+                step_time = None;
+                continue;
             }
+        };
+        let time = step_time.get_or_insert_with(|| StepTime::new(runner.thread));
+        time.look(LOOK_EVERY);
+        let hangs = time.charged() >= time_max;
+        if hangs || time.is_starved() {
+            HAS_GIVEN_UP.store(true, Ordering::Relaxed);
+            return Err(if hangs { Abandoned::Hangs } else { Abandoned::Starved });
         }
     }
 }
@@ -103,8 +160,8 @@ fn apart<T: Send + 'static>(
 pub(super) fn run(ready: &Arc<dyn Ready>, seed: u64, first_part: FirstPart) -> (RunOutcome, Option<u64>) {
     let monitor = Arc::new(Monitor::new(first_part, u64::MAX));
     let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
-    let ran = apart(&monitor, u32::MAX, move || there.run_watched(seed, Options::default(), &seen));
-    let outcome = ran.unwrap_or_else(|| stuck(ready, seed, None, &monitor));
+    let ran = apart(&monitor, Limit::EachStep, move || there.run_watched(seed, Options::default(), &seen));
+    let outcome = ran.unwrap_or_else(|why| why.outcome(|| stuck(ready, seed, None, &monitor)));
     let digest = monitor.digest().or(outcome.digest);
     (outcome, digest)
 }
@@ -113,10 +170,10 @@ pub(super) fn run(ready: &Arc<dyn Ready>, seed: u64, first_part: FirstPart) -> (
 pub(super) fn audit(ready: &Arc<dyn Ready>, seed: u64) -> Option<u64> {
     let monitor = Arc::new(Monitor::new(FirstPart::Alone, u64::MAX));
     let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
-    let ran = apart(&monitor, u32::MAX, move || {
+    let ran = apart(&monitor, Limit::EachStep, move || {
         there.run_watched(seed, Options { audit: true, ..Options::default() }, &seen)
     });
-    monitor.digest().or(ran?.digest)
+    monitor.digest().or(ran.ok()?.digest)
 }
 
 /// Runs a trial, unless a step hangs: then the listener is lost.
@@ -147,16 +204,16 @@ fn examine_with<L: Listener + Send + 'static>(
     monitor: &Arc<Monitor>,
 ) -> (Examined, Option<L>) {
     let (ready, seen) = (Arc::clone(ready), Arc::clone(monitor));
-    let ran = apart(monitor, u32::MAX, move || {
+    let ran = apart(monitor, Limit::EachStep, move || {
         (ready.examine(&trial, listener.as_mut().map(|it| it as _), &seen), listener)
     });
-    ran.unwrap_or_else(|| {
+    ran.unwrap_or_else(|why| {
         let failure = Some(RunFailure {
             owed: RunGuarantee::NoHang,
             at: None,
             message: "a step does not return".into(),
         });
-        (hang_of_guest().unwrap_or(RunOutcome { failure, ..RunOutcome::default() }).into(), None)
+        (why.outcome(|| RunOutcome { failure, ..RunOutcome::default() }).into(), None)
     })
 }
 
@@ -188,14 +245,14 @@ pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<
     let Replay { faults, audit, log } = how;
     let log = log.map(|log| Shared { out: Arc::new(Mutex::new(log)), monitor: Arc::clone(&monitor) });
     let (there, struck) = (log.clone(), faults.clone());
-    let ran = apart(&monitor, u32::MAX, move || {
+    let ran = apart(&monitor, Limit::EachStep, move || {
         let mut log = there.map(|log| EventLog::new(Box::new(log)));
         let outcome = ready.run_watched(seed, Options { faults: struck, log: log.as_mut(), audit }, &seen);
         (outcome, log.map_or(Ok(()), |log| log.finish().map(drop)))
     });
-    ran.unwrap_or_else(|| {
+    ran.unwrap_or_else(|why| {
         let written = log.map_or(Ok(()), |mut log| log.flush());
-        (stuck(&point.ready, seed, faults, &monitor), written)
+        (why.outcome(|| stuck(&point.ready, seed, faults, &monitor)), written)
     })
 }
 
@@ -219,13 +276,10 @@ impl Write for Shared {
 /// What a run came to whose step does not return. The same run comes to the same step: it is repeated up to
 /// there, to tell the input.
 fn stuck(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, seen: &Monitor) -> RunOutcome {
-    if let Some(outcome) = hang_of_guest() {
-        return outcome;
-    }
     let step = seen.under_way().unwrap_or(u64::MAX);
     let monitor = Arc::new(Monitor::new(FirstPart::Ignored, step));
     let (there, told) = (Arc::clone(ready), Arc::clone(&monitor));
-    apart(&monitor, RETRACE_MAX, move || {
+    let _ = apart(&monitor, Limit::WholeRetrace, move || {
         drop(there.run_watched(seed, Options { faults, ..Options::default() }, &told));
     });
     let (at, mut input) = match monitor.input() {
@@ -237,7 +291,7 @@ fn stuck(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, seen: &M
     // It may still be on its way there.
     monitor.end();
     input.truncate(input.floor_char_boundary(INPUT_MAX));
-    let seconds = (LOOK_EVERY * LOOKS_MAX).as_secs();
+    let seconds = STEP_TIME_MAX.as_secs();
     let message = format!("a step did not return within {seconds} s: {input}");
     RunOutcome {
         failure: Some(RunFailure { owed: RunGuarantee::NoHang, at, message }),

@@ -1,7 +1,7 @@
 //! Where results go: `results/SCENARIO/TIME` with a link `latest` beside it, or exactly where the user says.
 
-use std::fs::File;
-use std::io::IsTerminal;
+use std::fs::{File, TryLockError};
+use std::io::{ErrorKind, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -18,7 +18,10 @@ pub(super) const NOTE: &str = "run.json";
 pub const RESULTS: &str = "results";
 
 /// The version of the tables in a result folder, in `run.json`. A change of their columns raises it.
-const RESULTS_VERSION: u64 = 3;
+const RESULTS_VERSION: u64 = 4;
+
+/// Names a file that gets the path of the result folder, for a program that has started the command.
+const PATH_FILE_VARIABLE: &str = "SEEDBED_RESULTS_PATH_FILE";
 
 /// What `run.json` of a folder says.
 fn note_of(dir: &Path) -> serde_json::Value {
@@ -62,6 +65,8 @@ pub(super) struct Folder {
     /// The link that leads to it, if there is one.
     latest: Option<PathBuf>,
     began: SystemTime,
+    /// Keeps other commands out until tables and report are written, too.
+    _lock: Option<File>,
 }
 
 impl Folder {
@@ -69,36 +74,65 @@ impl Folder {
     pub(super) fn create(scenario: &str, out: Option<&Path>) -> Result<Self> {
         match out {
             Some(out) => Self::at(out.to_path_buf()),
-            None => {
-                let home = Path::new(RESULTS).join(scenario);
-                Self::again(free(&home, SystemTime::now()), &home)
+            None => Self::new_in(&Path::new(RESULTS).join(scenario)),
+        }
+    }
+
+    /// A new folder below that of its scenario. Of the commands that begin in the same second, only one can create each name.
+    fn new_in(home: &Path) -> Result<Self> {
+        std::fs::create_dir_all(home).with_context(|| format!("cannot create {}", home.display()))?;
+        loop {
+            let path = free(home, SystemTime::now());
+            match std::fs::create_dir(&path) {
+                Ok(()) => return Ok(Self::at(path)?.linked_in(home)),
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+                Err(error) => return Err(error).with_context(|| format!("cannot create {}", path.display())),
             }
         }
     }
 
-    /// A folder below that of its scenario, to which the link leads from now on.
+    /// The folder of an interrupted experiment, or a new one if another command turns out to be at work in it.
     pub(super) fn again(path: PathBuf, home: &Path) -> Result<Self> {
-        let folder = Self::at(path)?;
-        let latest = Some(home.join("latest")).filter(|latest| link(&folder.path, latest).is_ok());
-        Ok(Self { latest, ..folder })
+        match Self::unless_busy(&path)? {
+            // That command may also have finished since the caller has looked.
+            Some(folder) if super::results::check_whole(&path).is_err() => Ok(folder.linked_in(home)),
+            _ => Self::new_in(home),
+        }
+    }
+
+    fn linked_in(self, home: &Path) -> Self {
+        let latest = Some(home.join("latest")).filter(|latest| link(&self.path, latest).is_ok());
+        Self { latest, ..self }
     }
 
     /// Exactly this folder. What it holds stays.
     pub(super) fn at(path: PathBuf) -> Result<Self> {
-        std::fs::create_dir_all(&path).with_context(|| format!("cannot create {}", path.display()))?;
+        Self::unless_busy(&path)?.with_context(|| {
+            format!("another process runs this experiment in {}: wait for it, or use --out", path.display())
+        })
+    }
+
+    fn unless_busy(path: &Path) -> Result<Option<Self>> {
+        std::fs::create_dir_all(path).with_context(|| format!("cannot create {}", path.display()))?;
+        // Not every system can lock a folder.
+        let lock = File::open(path).ok();
+        if let Some(Err(TryLockError::WouldBlock)) = lock.as_ref().map(File::try_lock) {
+            return Ok(None);
+        }
         // Better now than after an hour of runs.
         let note = File::options().append(true).create(true).open(path.join(NOTE));
         note.with_context(|| format!("cannot write to {}", path.display()))?;
-        Ok(Self { path, latest: None, began: SystemTime::now() })
+        Ok(Some(Self { path: path.into(), latest: None, began: SystemTime::now(), _lock: lock }))
     }
 
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The path to show: the link where there is one.
+    /// The path to show: the link, unless a later command has moved it.
     pub(super) fn shown(&self) -> &Path {
-        self.latest.as_deref().unwrap_or(&self.path)
+        let leads_here = |link: &&Path| link.read_link().is_ok_and(|name| self.path.ends_with(name));
+        self.latest.as_deref().filter(leads_here).unwrap_or(&self.path)
     }
 
     /// Writes `run.json`: what differs when a run is repeated.
@@ -130,6 +164,10 @@ impl Folder {
         });
         if let Some(embedding) = Embedding::installed() {
             note["interpreter"] = embedding.interpreter.as_str().into();
+        }
+        if let Some(file) = std::env::var_os(PATH_FILE_VARIABLE) {
+            std::fs::write(&file, std::path::absolute(&self.path)?.as_os_str().as_encoded_bytes())
+                .with_context(|| format!("cannot write {}", file.display()))?;
         }
         self.note(note)
     }

@@ -14,6 +14,7 @@ use seedbed_sim::distribution::Files;
 use super::Registry;
 pub use super::log::print_to_log;
 pub use super::supervise::{describe_hangs_with, wait_for_debugger};
+pub use super::workers::data::DataFile;
 pub use super::workers::{Parent, serve};
 
 /// What a program without a [`Loader`] says of a guest.

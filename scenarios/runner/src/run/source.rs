@@ -47,11 +47,11 @@ impl Source {
     /// it.
     #[must_use]
     pub fn of(document: Document, path: &Path) -> Self {
-        Self {
-            path: path.into(),
-            document: Some(document),
-            files: Beside::new(path.parent().unwrap_or(Path::new("")), false),
+        let folder = path.parent().unwrap_or(Path::new(""));
+        if document.find(super::copy::KEY).is_some() {
+            super::workers::data::note_result_folder(folder);
         }
+        Self { path: path.into(), document: Some(document), files: Beside::new(folder, false) }
     }
 
     /// A document whose files have been read, too.

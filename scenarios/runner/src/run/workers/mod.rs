@@ -6,6 +6,7 @@
 //! Each worker reads the experiment again, from the texts that its parent has read. Then it gets one [`Order`] at a time on its
 //! standard input, and answers on its standard output. It ends as soon as its input ends, so it never outlives its parent.
 
+pub(super) mod data;
 mod pipe;
 mod serve;
 
@@ -13,9 +14,11 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::BufReader;
 use std::ops::Range;
+use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use data::{DataFile, DataStore};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 pub use serve::{Parent, serve};
@@ -37,6 +40,14 @@ pub(super) struct SentExperiment {
     pub(super) sets: Vec<Set>,
     pub(super) is_quick: bool,
     pub(super) program: String,
+}
+
+/// The first thing that a worker gets.
+#[derive(Deserialize, Serialize)]
+struct Greeting<E> {
+    experiment: E,
+    /// Whether the scenario is the copy in a result folder.
+    is_copy: bool,
 }
 
 /// What a worker is to do.
@@ -70,6 +81,7 @@ pub(crate) enum AuditedRun {
 struct Answer<T> {
     result: Result<T, String>,
     warnings: Vec<String>,
+    data_files: Vec<DataFile>,
     /// A step has not returned, and still occupies the interpreter.
     is_spoilt: bool,
 }
@@ -79,11 +91,18 @@ pub(crate) struct Workers {
     loader: Arc<dyn Loader>,
     experiment: SentExperiment,
     idle: Mutex<Vec<Worker>>,
+    /// `None` unless the runs go into a result folder.
+    data: Mutex<Option<DataStore>>,
 }
 
 impl Workers {
     pub(super) const fn new(loader: Arc<dyn Loader>, experiment: SentExperiment) -> Self {
-        Self { loader, experiment, idle: Mutex::new(Vec::new()) }
+        Self { loader, experiment, idle: Mutex::new(Vec::new()), data: Mutex::new(None) }
+    }
+
+    /// The folder of the scenario.
+    fn folder(&self) -> &Path {
+        Path::new(&self.experiment.folder)
     }
 
     /// Lets any worker carry out an order.
@@ -93,6 +112,9 @@ impl Workers {
     pub(crate) fn ask<T: DeserializeOwned>(&self, order: &Order) -> Result<T, String> {
         let mut worker = self.take()?;
         let answer = worker.ask(order);
+        if let Some(store) = &mut *self.data.lock().unwrap_or_else(PoisonError::into_inner) {
+            store.add(worker.data_files.drain(..), None);
+        }
         self.put_back(worker);
         answer
     }
@@ -114,7 +136,11 @@ impl Workers {
             let [first, second] = answers.ok()?;
             first.zip(second)
         };
-        audit(false).filter(|(first, second)| first.digest != second.digest)?;
+        let (first, second) = audit(false)?;
+        // A run that the machine did not let finish has no digest, and proves no difference.
+        if first.digest? == second.digest? {
+            return None;
+        }
         // The steps take much longer to note, so only a run that differs has them.
         let (first, second) = audit(true).unwrap_or_default();
         Some(first.difference(&second))
@@ -138,6 +164,8 @@ struct Worker {
     orders: ChildStdin,
     answers: BufReader<ChildStdout>,
     is_usable: bool,
+    /// Those that it has reported, until a result folder takes them.
+    data_files: Vec<DataFile>,
 }
 
 impl Worker {
@@ -149,18 +177,26 @@ impl Worker {
         let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
         let mut process = started.map_err(|error| format!("cannot start a process for this run: {error}"))?;
         let (orders, answers) = process.stdin.take().zip(process.stdout.take()).expect("both are pipes");
-        let mut worker = Self { process, orders, answers: BufReader::new(answers), is_usable: true };
-        worker.ask::<()>(experiment)?;
+        let mut worker = Self {
+            process,
+            orders,
+            answers: BufReader::new(answers),
+            is_usable: true,
+            data_files: Vec::new(),
+        };
+        let is_copy = data::is_result_folder(Path::new(&experiment.folder));
+        worker.ask::<()>(&Greeting { experiment, is_copy })?;
         Ok(worker)
     }
 
     fn ask<T: DeserializeOwned>(&mut self, question: &impl Serialize) -> Result<T, String> {
         let answered = pipe::send(&mut self.orders, question).and_then(|()| pipe::receive(&mut self.answers));
-        let Ok(Answer { result, warnings, is_spoilt }) = answered else {
+        let Ok(Answer { result, warnings, data_files, is_spoilt }) = answered else {
             self.is_usable = false;
             return Err(format!("the process of this run has ended before the run ({})", self.end()));
         };
         self.is_usable = !is_spoilt;
+        self.data_files.extend(data_files);
         warnings.into_iter().for_each(guests::warn);
         result
     }

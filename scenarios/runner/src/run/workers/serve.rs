@@ -7,7 +7,7 @@ use std::sync::mpsc::channel;
 
 use serde::Serialize;
 
-use super::{Answer, AuditedRun, Order, SentExperiment, pipe};
+use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data, pipe};
 use crate::format::Document;
 use crate::hunt::{CaseReceiver, Target};
 use crate::run::transcript::{Extent, Transcript};
@@ -48,7 +48,10 @@ pub fn serve(registry: &Registry, Parent { orders, mut answers }: Parent) -> io:
     // A worker prints no warnings.
     guests::take_warnings();
     let mut orders = BufReader::new(orders);
-    let sent: SentExperiment = pipe::receive(&mut orders)?;
+    let Greeting::<SentExperiment> { experiment: sent, is_copy } = pipe::receive(&mut orders)?;
+    if is_copy {
+        data::note_result_folder(Path::new(&sent.folder));
+    }
     let (give, given) = channel::<Order>();
     std::thread::Builder::new().name("orders".into()).spawn(move || {
         while pipe::receive(&mut orders).is_ok_and(|order| give.send(order).is_ok()) {}
@@ -99,6 +102,11 @@ fn read(sent: SentExperiment, registry: &Registry) -> Result<Experiment, String>
 fn answer<T: Serialize>(to: &mut File, result: Result<T, String>) -> io::Result<()> {
     pipe::send(
         to,
-        &Answer { result, warnings: guests::take_warnings(), is_spoilt: supervise::has_given_up() },
+        &Answer {
+            result,
+            warnings: guests::take_warnings(),
+            data_files: data::take_read(),
+            is_spoilt: supervise::has_given_up(),
+        },
     )
 }

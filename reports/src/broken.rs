@@ -1,6 +1,7 @@
 //! Where a check was broken: in which runs, and at which points of the sweep alone.
 
 use crate::rows::Check;
+use crate::{CheckRole, CheckVerdict, Verdicts};
 use std::collections::BTreeSet;
 
 /// So many values of one key are listed.
@@ -49,17 +50,7 @@ impl Check {
 
     /// Whether it fails its experiment: it was violated, or it is a known flaw that no run showed.
     pub fn is_unexpected(&self) -> bool {
-        matches!(self.result(), CheckResult::Violated | CheckResult::NotBroken)
-    }
-
-    pub(crate) fn result(&self) -> CheckResult {
-        match (self.flaw().is_some(), self.holds > 0, self.violated > 0) {
-            (_, false, false) => CheckResult::NeverChecked,
-            (false, _, true) => CheckResult::Violated,
-            (false, true, false) => CheckResult::Held,
-            (true, _, true) => CheckResult::BrokenAsExpected,
-            (true, true, false) => CheckResult::NotBroken,
-        }
+        self.flaw().is_some() != (self.violated > 0)
     }
 
     /// Gives a known flaw its true counts. The formats 1 and 2 count the runs that showed it under `holds`, and all runs
@@ -86,20 +77,62 @@ pub(crate) enum CheckResult {
     Violated,
     /// A known flaw that no run showed.
     NotBroken,
-    NeverChecked,
+    /// It has held in some runs, and the others have not judged it.
+    PartlyJudged,
+    NotJudged,
+    Unchecked,
 }
 
-/// How many checks came to each result: `7 held, 2 broken as expected`.
-pub(crate) fn results(checks: &[Check]) -> String {
+impl CheckResult {
+    /// Whether it is as it should be. `None` if nobody can say.
+    pub(crate) fn is_right(self) -> Option<bool> {
+        match self {
+            Self::Held | Self::BrokenAsExpected => Some(true),
+            Self::Violated | Self::NotBroken => Some(false),
+            Self::PartlyJudged | Self::NotJudged | Self::Unchecked => None,
+        }
+    }
+}
+
+impl CheckVerdict {
+    pub(crate) fn result(&self) -> CheckResult {
+        match self.role {
+            CheckRole::Unchecked => CheckResult::Unchecked,
+            CheckRole::Expected if self.violated > 0 => CheckResult::BrokenAsExpected,
+            CheckRole::Expected => CheckResult::NotBroken,
+            _ if self.violated > 0 => CheckResult::Violated,
+            _ if self.held == 0 => CheckResult::NotJudged,
+            _ if self.not_judged > 0 => CheckResult::PartlyJudged,
+            _ => CheckResult::Held,
+        }
+    }
+}
+
+/// How many checks came to each result: `7 held, 2 broken as expected`. Other safety checks follow unless all have held.
+pub(crate) fn results(checks: &[Check], verdicts: &Verdicts) -> String {
+    let named: Vec<CheckResult> = checks.iter().map(|check| verdicts.of(check).result()).collect();
+    let others: Vec<CheckResult> = verdicts.others().map(CheckVerdict::result).collect();
+    if named.is_empty() {
+        counted(&others)
+    } else if others.iter().all(|result| *result == CheckResult::Held) {
+        counted(&named)
+    } else {
+        format!("{}; other safety checks: {}", counted(&named), counted(&others))
+    }
+}
+
+fn counted(results: &[CheckResult]) -> String {
     let names = [
         (CheckResult::Held, "held"),
         (CheckResult::BrokenAsExpected, "broken as expected"),
         (CheckResult::Violated, "violated"),
         (CheckResult::NotBroken, "expected to break but unbroken"),
-        (CheckResult::NeverChecked, "never checked"),
+        (CheckResult::PartlyJudged, "not judged in some runs"),
+        (CheckResult::NotJudged, "not judged"),
+        (CheckResult::Unchecked, "left out"),
     ];
     let counted = names.into_iter().filter_map(|(result, name)| {
-        let count = checks.iter().filter(|check| check.result() == result).count();
+        let count = results.iter().filter(|other| **other == result).count();
         (count > 0).then(|| format!("{count} {name}"))
     });
     counted.collect::<Vec<_>>().join(", ")

@@ -26,7 +26,7 @@ const META: [(&str, &str); 5] = [
     ("digest", "digest of every event, notice and final state of the run"),
     (
         "verdict",
-        "`violated` if a check broke that must hold, else `holds`; flaws.csv has the checks that broke as expected",
+        "`violated` if a named check broke that must hold, else `holds`, also if checks were not judged; flaws.csv has the checks that broke as expected",
     ),
     ("violated", "names of the checks that must hold and did not, separated by `;`"),
 ];
@@ -100,6 +100,11 @@ impl Experiment {
     /// What the reader must know before trusting the figures, such as a fault that found no target.
     pub fn warnings(&self) -> impl Iterator<Item = &str> {
         self.about.iter().filter(|row| row.is_warning()).map(|row| row.value.as_str())
+    }
+
+    /// How each input file was read.
+    pub fn inputs(&self) -> impl Iterator<Item = &str> {
+        self.about.iter().filter(|row| row.is_input()).map(|row| row.value.as_str())
     }
 
     /// Whether a check did not come out as expected.
@@ -395,7 +400,7 @@ fn check_periods(file: &str, periods: impl Iterator<Item = (f64, f64)>) -> Resul
     Ok(())
 }
 
-fn write_rows<R: Row>(dir: &Path, rows: &[R]) -> Result<()> {
+pub(crate) fn write_rows<R: Row>(dir: &Path, rows: &[R]) -> Result<()> {
     let path = dir.join(R::FILE);
     let mut writer = writer(&path)?;
     let header = writer.write_record(R::COLUMNS);
@@ -424,7 +429,7 @@ fn writer(path: &Path) -> Result<csv::Writer<File>> {
     Ok(csv::WriterBuilder::new().has_headers(false).from_writer(file))
 }
 
-fn read_rows<R: Row>(dir: &Path) -> Result<Vec<R>> {
+pub(crate) fn read_rows<R: Row>(dir: &Path) -> Result<Vec<R>> {
     let path = dir.join(R::FILE);
     if !path.exists() {
         return Ok(Vec::new());
@@ -454,7 +459,8 @@ fn read_records(
     };
     let opened = File::open(&path).map_err(Error::io(&path))?;
     let size = opened.metadata().map_err(Error::io(&path))?.len();
-    let is_data = ["runs.csv", Sample::FILE, Series::FILE, Span::FILE, Bar::FILE].contains(&file);
+    let is_data = ["runs.csv", Sample::FILE, Series::FILE, Span::FILE, Bar::FILE, crate::RunVerdict::FILE]
+        .contains(&file);
     let size_max = if is_data { DATA_BYTES_MAX } else { DESCRIPTION_BYTES_MAX };
     if size > size_max || header.len() > COLUMNS_MAX {
         return Err(at(1, format!("expected at most {size_max} bytes and {COLUMNS_MAX} columns")));

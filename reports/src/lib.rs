@@ -32,15 +32,17 @@ mod summary;
 mod tables;
 mod terminal;
 mod terms;
+mod verdicts;
 
 pub use broken::{Flaw, only_at};
 pub use chart::Drawing;
 pub use compare::{Center, Comparison, Difference, Row as Compared, compare};
 pub use error::{Error, Result};
 pub use folder::{Experiment, sample_columns, sample_values};
-pub use formula::{Formula, Place, Relation, Sign, Unit};
+pub use formula::{Extent, Formula, Place, Relation, Sign, Unit};
 pub use quantity::{Dimension, Quantity, natural_order};
 pub use render::{Rendered, draw, render};
 pub use rows::*;
 pub use summary::{Summary, summarise};
 pub use terms::BROKEN;
+pub use verdicts::{CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, Verdicts};

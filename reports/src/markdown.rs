@@ -1,5 +1,6 @@
 //! `report.md`: the opening, the charts and the tables of the page, in the same order.
 
+use crate::CheckRole;
 use crate::chart::Figure;
 use crate::grid::{Grid, markdown_text};
 use crate::render::Report;
@@ -16,10 +17,14 @@ pub(crate) fn report(report: &Report<'_, '_>) -> String {
     blocks.push(prose(&opening.caveats.join(" ")));
     blocks.push(prose(&opening.verdict));
     blocks.extend(experiment.warnings().map(|warning| format!("**Warning:** {}.", prose(warning))));
+    for check in report.verdicts.others().filter(|check| check.role == CheckRole::Unchecked) {
+        blocks.push(format!("**Left out:** {}. {}", markdown_text(&check.check), prose(&check.reason)));
+    }
+    blocks.extend(experiment.inputs().map(|input| format!("**Input:** {}.", prose(input))));
     blocks.extend(report.main_chart().map(figure));
     for note in experiment.about.iter().filter(|row| row.section == Section::Note) {
         match note.key.as_str() {
-            _ if note.is_warning() || note.is_caveat() => {}
+            _ if note.is_warning() || note.is_caveat() || note.is_input() => {}
             "" => blocks.push(prose(&note.value)),
             key => blocks.push(format!("{}: {}", prose(key), prose(&note.value))),
         }

@@ -7,7 +7,7 @@ use crate::broken::{self, CheckResult};
 use crate::chart::{Figure, Finding, finding, grouped, with_unit};
 use crate::data::Data;
 use crate::rows::{About, Chart, ChartKind, Column, Run, Section, Verdict};
-use crate::{Experiment, Quantity, Relation, Result, answer};
+use crate::{Experiment, Quantity, Relation, Result, Verdicts, answer};
 use seedbed_sort::ColdSort;
 
 /// The name of the chart of a scenario that has none.
@@ -32,7 +32,7 @@ pub(crate) struct Opening {
 }
 
 impl Opening {
-    pub(crate) fn new(data: &Data<'_>, figures: &[Figure]) -> Result<Opening> {
+    pub(crate) fn new(data: &Data<'_>, verdicts: &Verdicts, figures: &[Figure]) -> Result<Opening> {
         let experiment = data.experiment;
         let head = |key: &str| {
             let is_it =
@@ -61,7 +61,7 @@ impl Opening {
             question: question.unwrap_or_else(|| "Do the checks hold?".into()),
             answer,
             caveats,
-            verdict: verdict(experiment, data.points().len()),
+            verdict: verdict(experiment, verdicts, data.points().len()),
             main: figures.iter().position(|figure| !figure.is_empty),
         })
     }
@@ -112,15 +112,17 @@ pub(crate) fn overview(data: &Data<'_>) -> Option<Chart> {
     })
 }
 
-fn verdict(experiment: &Experiment, points: usize) -> String {
+fn verdict(experiment: &Experiment, verdicts: &Verdicts, points: usize) -> String {
     let count = |number: usize, what: &str| {
         format!("{} {what}{}", grouped(&number.to_string()), if number == 1 { "" } else { "s" })
     };
     let size = format!("{} at {}", count(experiment.runs.len(), "run"), count(points, "point"));
-    let results = broken::results(&experiment.checks);
-    let has_all_held = experiment.checks.iter().all(|check| check.result() == CheckResult::Held);
+    let results = broken::results(&experiment.checks, verdicts);
+    let named = experiment.checks.iter().map(|check| verdicts.of(check));
+    let checks: Vec<_> = named.chain(verdicts.others().cloned()).collect();
+    let has_all_held = checks.iter().all(|check| check.result() == CheckResult::Held);
     let violated = experiment.runs.iter().filter(|run| run.verdict == Verdict::Violated).count();
-    match (experiment.checks.len(), violated) {
+    match (checks.len(), violated) {
         (0, 0) => format!("{size}; the scenario has no checks."),
         (_, 0) if has_all_held => format!("{size}; every check held."),
         (_, 0) => format!("{size}; checks: {results}."),

@@ -1,8 +1,6 @@
 //! `report.html`: the question, the answer and the main chart; then what broke, all results, and how to repeat them. Long
 //! tables come last.
 
-use crate::Experiment;
-use crate::broken::CheckResult;
 use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
@@ -12,6 +10,7 @@ use crate::markup::{Markup, put};
 use crate::render::Report;
 use crate::rows::{About, Check, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Violation};
 use crate::summary::Summary;
+use crate::{CheckRole, CheckVerdict, Experiment, Verdicts};
 use std::collections::{BTreeMap, BTreeSet};
 
 const VIOLATIONS_MAX: usize = 30;
@@ -25,11 +24,20 @@ pub(crate) fn page(report: &Report<'_, '_>) -> String {
     let mut long = tables(report, true);
     put!(long, "{}", folded(&details(report.data, report.summary)));
     let parts = [
-        Part { id: "violations", name: "Violations", body: violations(experiment) },
+        Part {
+            id: "violations",
+            name: "Violations",
+            body: violations(experiment, &experiment.violations, "violations.csv"),
+        },
+        Part {
+            id: "other-violations",
+            name: "Violations of other safety checks",
+            body: violations(experiment, &report.verdicts.violations(), "run_verdicts.csv"),
+        },
         Part { id: "results", name: "Results", body: tables(report, false) },
         Part { id: "charts", name: "Charts", body: charts(report.other_charts()) },
         Part { id: "overlay", name: "Overlay", body: overlay(report) },
-        Part { id: "checks", name: "Checks", body: checks(&experiment.checks) },
+        Part { id: "checks", name: "Checks", body: checks(&experiment.checks, report.verdicts) },
         Part { id: "setup", name: "Set-up", body: setup(experiment) },
         Part { id: "reproduce", name: "How to reproduce", body: reproduce(experiment) },
         Part { id: "tables", name: "Long tables", body: long },
@@ -41,17 +49,18 @@ fn about(experiment: &Experiment, section: Section) -> impl Iterator<Item = &Abo
     experiment.about.iter().filter(move |row| row.section == section)
 }
 
-/// The question, the answer and the main chart, with the notes beside it.
+/// The question, the answer and the main chart, with the notes below it.
 fn head(report: &Report<'_, '_>) -> Markup {
     let (experiment, opening) = (report.data.experiment, &report.opening);
     let mut head = Markup::default();
     put!(head, "<p class=\"question\">{}</p>\n", prose(&opening.question));
-    let class = if experiment.has_failed() { "answer bad" } else { "answer" };
+    let is_bad = experiment.has_failed() || report.verdicts.others().any(|check| check.violated > 0);
+    let class = if is_bad { "answer bad" } else { "answer" };
     put!(head, "<div class=\"{}\" id=\"answer\">\n", class);
     for part in &opening.answer {
         put!(head, "<p>{}</p>\n", prose(part));
     }
-    match experiment.has_failed() {
+    match is_bad {
         true => put!(head, "<p class=\"verdict bad\">{}</p>\n", opening.verdict),
         false => put!(head, "<p class=\"verdict\">{}</p>\n", opening.verdict),
     }
@@ -61,6 +70,9 @@ fn head(report: &Report<'_, '_>) -> Markup {
     put!(head, "</div>\n");
     for warning in experiment.warnings() {
         put!(head, "<p class=\"warning\"><strong>Warning:</strong> {}.</p>\n", prose(warning));
+    }
+    for input in experiment.inputs() {
+        put!(head, "<p class=\"small\"><strong>Input:</strong> {}.</p>\n", prose(input));
     }
     put!(head, "<div class=\"main\">\n{}", charts(report.main_chart()));
     let notes = notes(experiment);
@@ -116,8 +128,10 @@ fn details(data: &Data<'_>, summary: &[Summary]) -> Grid {
         let (_, censored) = data.censored(&row.metric, &points[&row.point]);
         let rest = [row.metric.clone(), row.unit.clone(), count, censored.marked(mean), number(row.sd)];
         cells.extend(rest.map(Cell::from));
-        cells.extend([within(quantile(1), 0), within(quantile(2), 1)].map(Cell::from));
-        cells.extend([number(quantile(0)), number(quantile(4))].map(Cell::from));
+        cells.extend(
+            [within(quantile(1), 0), within(quantile(2), 1)].map(|it| Cell::from(censored.marked(it))),
+        );
+        cells.extend([number(quantile(0)), censored.marked(number(quantile(4)))].map(Cell::from));
         cells
     };
     let all: Vec<&Run> = experiment.runs.iter().collect();
@@ -140,36 +154,56 @@ fn details(data: &Data<'_>, summary: &[Summary]) -> Grid {
     }
 }
 
-fn checks(checks: &[Check]) -> Markup {
+fn checks(checks: &[Check], verdicts: &Verdicts) -> Markup {
     let mut list = Markup::default();
+    let named = checks.iter().map(|check| CheckVerdict { check: check.name.clone(), ..verdicts.of(check) });
+    let checks: Vec<CheckVerdict> = named.chain(verdicts.others().cloned()).collect();
     if checks.is_empty() {
         return list;
     }
+    // An older folder does not know which runs have judged a check.
+    let outcomes = &["held", "violated", "not judged"][..if verdicts.checks.is_empty() { 2 } else { 3 }];
     put!(list, "<table class=\"checks\">\n<thead><tr><th></th><th scope=\"col\">check</th>");
-    put!(
-        list,
-        "<th class=\"n\" scope=\"col\">held</th><th class=\"n\" scope=\"col\">violated</th></tr></thead>\n"
-    );
-    put!(list, "<tbody>\n");
-    for check in checks {
-        let Check { name, about, holds, violated } = check;
-        let is_right = (check.result() != CheckResult::NeverChecked).then_some(!check.is_unexpected());
-        put!(list, "<tr><td>{}</td><th scope=\"row\"><code>{}</code>", mark(is_right), name);
+    for outcome in outcomes {
+        put!(list, "<th class=\"n\" scope=\"col\">{}</th>", *outcome);
+    }
+    put!(list, "</tr></thead>\n<tbody>\n");
+    for check in &checks {
+        let sign = match check.result().is_right() {
+            None => Markup::constant(" <span role=\"img\" aria-label=\"not judged\">?</span>"),
+            is_right => mark(is_right),
+        };
         put!(
             list,
-            "<p>{}</p></th><td class=\"n\">{}</td><td class=\"n\">{}</td></tr>\n",
-            about,
-            holds,
-            violated
+            "<tr><td>{}</td><th scope=\"row\"><code>{}</code><p>{}</p>",
+            sign,
+            check.check,
+            check.about
         );
+        if check.role == CheckRole::Unnamed {
+            put!(list, "<p>A safety check that the scenario does not name.</p>");
+        }
+        if check.role == CheckRole::Unchecked {
+            put!(list, "<p>Left out by <code>[[unchecked]]</code>. {}</p>", prose(&check.reason));
+        } else if check.not_judged > 0 {
+            put!(list, "<p>Not judged: {}.</p>", prose(&check.reason));
+        }
+        if let Some(operations) = check.operations {
+            put!(list, "<p>The histories have {} successful operations.</p>", operations);
+        }
+        put!(list, "</th>");
+        for count in &[check.held, check.violated, check.not_judged][..outcomes.len()] {
+            put!(list, "<td class=\"n\">{}</td>", count);
+        }
+        put!(list, "</tr>\n");
     }
     put!(list, "</tbody></table>\n");
     list
 }
 
-fn violations(experiment: &Experiment) -> Markup {
+fn violations(experiment: &Experiment, all: &[Violation], file: &str) -> Markup {
     let mut list = Markup::default();
-    let listed = listed(&experiment.violations);
+    let listed = listed(all);
     for Violation { check, point, seed, at_s, message, command: text } in &listed {
         put!(list, "<div class=\"violation\"><p><strong><code>{}</code></strong>: {}</p>\n", check, message);
         put!(list, "<p class=\"small\">{}, seed {}", place(experiment, *point), seed);
@@ -178,9 +212,9 @@ fn violations(experiment: &Experiment) -> Markup {
         }
         put!(list, "</p>\n{}</div>\n", command(text));
     }
-    match experiment.violations.len() - listed.len() {
+    match all.len() - listed.len() {
         0 => {}
-        more => put!(list, "<p class=\"small\">{} more are in violations.csv.</p>\n", more),
+        more => put!(list, "<p class=\"small\">{} more are in {}.</p>\n", more, file),
     }
     list
 }
@@ -291,8 +325,8 @@ fn assignments(parameters: &[&Parameter]) -> Markup {
 fn notes(experiment: &Experiment) -> Markup {
     let mut notes = Markup::default();
     let mut last = "";
-    for About { key, value, .. } in
-        about(experiment, Section::Note).filter(|row| !row.is_warning() && !row.is_caveat())
+    for About { key, value, .. } in about(experiment, Section::Note)
+        .filter(|row| !row.is_warning() && !row.is_caveat() && !row.is_input())
     {
         if key != last {
             put!(notes, "<h3>{}</h3>\n", key);

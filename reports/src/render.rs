@@ -6,7 +6,7 @@ use crate::grid::Grid;
 use crate::opening::{self, Opening};
 use crate::rows::Chart;
 use crate::summary::{self, Summary, summarise};
-use crate::{Error, Experiment, Result, chart, latex, markdown, overlay, page, tables, terminal};
+use crate::{Error, Experiment, Result, Verdicts, chart, latex, markdown, overlay, page, tables, terminal};
 use std::path::{Path, PathBuf};
 
 /// Rows of the results table that a page still wants to see.
@@ -23,6 +23,8 @@ pub struct Rendered {
     pub page: PathBuf,
     /// Every file that was written.
     pub files: Vec<PathBuf>,
+    /// What its checks came to.
+    pub verdicts: Verdicts,
     results: Grid,
     matrices: Vec<Grid>,
 }
@@ -31,6 +33,7 @@ pub struct Rendered {
 pub(crate) struct Report<'d, 'e> {
     pub(crate) data: &'d Data<'e>,
     pub(crate) summary: &'d [Summary],
+    pub(crate) verdicts: &'d Verdicts,
     pub(crate) opening: Opening,
     /// The results, and then the tables of the scenario.
     pub(crate) grids: Vec<Grid>,
@@ -57,7 +60,7 @@ impl Report<'_, '_> {
 impl Rendered {
     /// The results as text for a terminal of `width` columns: tables, then each check with a tick or a cross.
     pub fn terminal(&self, width: usize) -> String {
-        terminal::print(&self.experiment, &self.results, &self.matrices, width)
+        terminal::print(&self.experiment, &self.verdicts, &self.results, &self.matrices, width)
     }
 }
 
@@ -67,6 +70,7 @@ impl Rendered {
 /// Fails if a table is damaged, a chart refers to what is not there, or a file cannot be written.
 pub fn render(dir: &Path) -> Result<Rendered> {
     let experiment = Experiment::read(dir)?;
+    let verdicts = Verdicts::read(dir)?;
     let summary = summarise(&experiment);
     let data = Data::new(&experiment);
     let results = tables::results(&data, &summary);
@@ -103,13 +107,22 @@ pub fn render(dir: &Path) -> Result<Rendered> {
     write("tables.tex", latex::tables(&experiment, &grids))?;
     write("figures.tex", latex::figures(&experiment, &rows, &figures))?;
     write("tables.md", grids.iter().map(Grid::markdown).collect::<Vec<_>>().join("\n"))?;
-    let opening = Opening::new(&data, &figures)?;
+    let opening = Opening::new(&data, &verdicts, &figures)?;
     let overlay = overlay::table(&data).map(|grid| grid.limited(RESULT_ROWS_MAX, "summary.csv"));
-    let report = Report { data: &data, summary: &summary, opening, grids, figures, overlay, graphs };
+    let report = Report {
+        data: &data,
+        summary: &summary,
+        verdicts: &verdicts,
+        opening,
+        grids,
+        figures,
+        overlay,
+        graphs,
+    };
     write("report.md", markdown::report(&report))?;
     write("report.html", page::page(&report))?;
     drop(data);
-    Ok(Rendered { experiment, summary, page: dir.join("report.html"), files, results, matrices })
+    Ok(Rendered { experiment, summary, page: dir.join("report.html"), files, verdicts, results, matrices })
 }
 
 /// Draws one chart of an experiment that need not be in a folder.

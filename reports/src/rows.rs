@@ -23,6 +23,7 @@ macro_rules! row {
         }
     };
 }
+pub(crate) use row;
 
 /// The part of the page in which an [`About`] line stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,8 +57,19 @@ row!(About, "about.csv", "section", "key", "value");
 const WARNING: &str = "warning";
 /// The key of a note that qualifies the answer.
 const CAVEAT: &str = "caveat";
+/// The key of a note on an input file.
+const INPUT: &str = "input";
 
 impl About {
+    /// A line that says how an input file was read, for the terminal and the top of the page.
+    pub fn input(text: String) -> About {
+        About { section: Section::Note, key: INPUT.into(), value: text }
+    }
+
+    pub(crate) fn is_input(&self) -> bool {
+        self.section == Section::Note && self.key == INPUT
+    }
+
     /// A note that the terminal and the top of the page show as a warning.
     pub fn warning(text: String) -> About {
         About { section: Section::Note, key: WARNING.into(), value: text }
@@ -609,10 +621,10 @@ mod finite {
 }
 
 /// As [`finite`], or an empty field.
-mod finite_option {
+pub(crate) mod finite_option {
     use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
 
-    pub(super) fn serialize<S: Serializer>(value: &Option<f64>, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(value: &Option<f64>, to: S) -> Result<S::Ok, S::Error> {
         match value {
             _ if !to.is_human_readable() => value.serialize(to),
             Some(value) => to.collect_str(value),
@@ -620,7 +632,7 @@ mod finite_option {
         }
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>, D::Error> {
         match Option::<f64>::deserialize(from)? {
             Some(value) if !value.is_finite() => Err(D::Error::custom("expected a finite number")),
             value => Ok(value),

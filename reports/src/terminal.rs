@@ -2,31 +2,26 @@
 
 use crate::broken::{self, only_at};
 use crate::grid::{Grid, terminal_line};
-use crate::{Check, Experiment, Role, Violation};
+use crate::{CheckRole, CheckVerdict, Experiment, Role, Run, Value, Verdicts, Violation};
 
 const POINTS_MAX: usize = 40;
 const VIOLATIONS_MAX: usize = 3;
 
-pub(crate) fn print(experiment: &Experiment, results: &Grid, matrices: &[Grid], width: usize) -> String {
+pub(crate) fn print(
+    experiment: &Experiment,
+    verdicts: &Verdicts,
+    results: &Grid,
+    matrices: &[Grid],
+    width: usize,
+) -> String {
     let mut text = results.clone().limited(POINTS_MAX, "summary.csv").columns(width);
     for matrix in matrices {
         text += &format!("\n{}", matrix.clone().limited(POINTS_MAX, "runs.csv").columns(width));
     }
-    if !experiment.checks.is_empty() {
-        text += "\nChecks\n\n";
-    }
-    let name = |check: &Check| terminal_line(check.flaw().map_or(&check.name, |flaw| flaw.name));
-    let wide = experiment.checks.iter().map(|check| name(check).chars().count()).max().unwrap_or(0);
-    for check in &experiment.checks {
-        let (sign, said) = judged(experiment, check);
-        text += &format!("{sign}  {:wide$}  {}\n", name(check), terminal_line(&said));
-        if let Some(command) = check.flaw().and_then(|flaw| flaw.command) {
-            text += &format!("     {}\n", terminal_line(command));
-        }
-        text += &violations(experiment, check);
-    }
-    if !experiment.checks.is_empty() {
-        text += &format!("\n{}\n", broken::results(&experiment.checks));
+    text += &checks(experiment, verdicts);
+    let inputs: String = experiment.inputs().map(|it| format!("input: {}\n", terminal_line(it))).collect();
+    if !inputs.is_empty() {
+        text += &format!("\n{inputs}");
     }
     let warnings: String =
         experiment.warnings().map(|it| format!("warning: {}\n", terminal_line(it))).collect();
@@ -36,32 +31,93 @@ pub(crate) fn print(experiment: &Experiment, results: &Grid, matrices: &[Grid], 
     text
 }
 
-/// Whether a check came out as it should, and how often.
-fn judged(experiment: &Experiment, check: &Check) -> (char, String) {
-    let count = check.holds + check.violated;
-    let runs = if count == 1 { "run" } else { "runs" };
-    match (check.flaw(), check.violated, count) {
-        (Some(flaw), ..) => (if check.is_unexpected() { '✗' } else { '✓' }, flaw.seen.into()),
-        (None, 0, 0) => ('–', "never checked".into()),
-        (None, 0, _) => ('✓', format!("held in {count} {runs}")),
-        (None, violated, _) => {
-            let names: Vec<&str> = experiment.columns_of(&[Role::Key]).map(|key| key.name.as_str()).collect();
-            let runs_of = experiment.runs.iter();
-            let only = only_at(
-                &names,
-                runs_of.map(|run| {
-                    (run.keys.iter().map(String::as_str).collect(), run.violated.contains(&check.name))
-                }),
-            );
-            ('✗', format!("violated in {violated} of {count} {runs}{only}"))
+/// The named checks, the other safety checks, and how many came to each result.
+fn checks(experiment: &Experiment, verdicts: &Verdicts) -> String {
+    let named: Vec<CheckVerdict> = experiment.checks.iter().map(|check| verdicts.of(check)).collect();
+    let widths =
+        named.iter().chain(verdicts.others()).map(|check| terminal_line(&check.check).chars().count());
+    let Some(wide) = widths.max() else { return String::new() };
+    let line = |check: &CheckVerdict, said: &str| {
+        let sign = check.result().is_right().map_or('?', |is_right| if is_right { '✓' } else { '✗' });
+        format!("{sign}  {:wide$}  {}\n", terminal_line(&check.check), terminal_line(said))
+    };
+    let mut text = String::new();
+    if !named.is_empty() {
+        text += "\nChecks\n\n";
+    }
+    for (check, verdict) in experiment.checks.iter().zip(&named) {
+        let Some(flaw) = check.flaw() else {
+            text += &line(verdict, &counts(experiment, verdict));
+            text += &violations(&experiment.violations, &check.name, "violations.csv");
+            continue;
+        };
+        text += &match verdict.not_judged {
+            0 => line(verdict, flaw.seen),
+            count => line(verdict, &format!("not judged in {}; {}", runs(count), flaw.seen)),
+        };
+        if let Some(command) = flaw.command {
+            text += &format!("     {}\n", terminal_line(command));
         }
     }
+    if verdicts.others().next().is_some() {
+        text += "\nOther safety checks\n\n";
+    }
+    let unnamed = verdicts.violations();
+    for verdict in verdicts.others() {
+        text += &line(verdict, &counts(experiment, verdict));
+        if verdict.violated > 0 {
+            text += &violations(&unnamed, &verdict.check, "run_verdicts.csv");
+        }
+    }
+    text + &format!("\n{}\n", broken::results(&experiment.checks, verdicts))
+}
+
+fn runs(count: u64) -> String {
+    format!("{count} run{}", if count == 1 { "" } else { "s" })
+}
+
+/// How often a check came to each outcome, and where.
+fn counts(experiment: &Experiment, check: &CheckVerdict) -> String {
+    if check.role == CheckRole::Unchecked {
+        let colon = if check.reason.is_empty() { "" } else { ": " };
+        return format!("left out of {} by `[[unchecked]]`{colon}{}", runs(check.not_judged), check.reason);
+    }
+    let keys: Vec<&str> = experiment.columns_of(&[Role::Key]).map(|key| key.name.as_str()).collect();
+    let only = |has: &dyn Fn(&Run) -> bool| {
+        only_at(
+            &keys,
+            experiment.runs.iter().map(|run| (run.keys.iter().map(String::as_str).collect(), has(run))),
+        )
+    };
+    let only_listed = |column: &str| {
+        let place = experiment.columns_of(&[Role::Metric, Role::Text]).position(|it| it.name == column);
+        only(
+            &|run| matches!(place.map(|place| &run.values[place]), Some(Value::Text(list)) if list.split(';').any(|name| name == check.check)),
+        )
+    };
+    let mut parts = Vec::new();
+    if check.violated > 0 {
+        let only = match check.role {
+            CheckRole::Unnamed => only_listed("also_violated"),
+            _ => only(&|run| run.violated.contains(&check.check)),
+        };
+        parts.push(format!("violated in {} of {}{only}", check.violated, runs(check.runs())));
+    } else if check.held > 0 {
+        let basis = check
+            .operations
+            .map_or_else(String::new, |count| format!(", with {count} successful operations"));
+        parts.push(format!("held in {}{basis}", runs(check.held)));
+    }
+    if check.not_judged > 0 {
+        parts.push(format!("not judged in {}{}", runs(check.not_judged), only_listed("not_judged")));
+    }
+    if parts.is_empty() { "not judged".into() } else { parts.join("; ") }
 }
 
 /// What was seen against a check: the first few runs, each in a line with the command that shows it.
-fn violations(experiment: &Experiment, check: &Check) -> String {
+fn violations(all: &[Violation], check: &str, file: &str) -> String {
     let mut runs: Vec<(&Violation, usize)> = Vec::new();
-    for violation in experiment.violations.iter().filter(|violation| violation.check == check.name) {
+    for violation in all.iter().filter(|violation| violation.check == check) {
         match runs.last_mut() {
             Some((first, more)) if (first.point, first.seed) == (violation.point, violation.seed) => {
                 *more += 1
@@ -77,7 +133,7 @@ fn violations(experiment: &Experiment, check: &Check) -> String {
         text += &format!("     {}\n", terminal_line(&violation.command));
     }
     if runs.len() > VIOLATIONS_MAX {
-        text += &format!("   {} more in violations.csv\n", runs.len() - VIOLATIONS_MAX);
+        text += &format!("   {} more in {file}\n", runs.len() - VIOLATIONS_MAX);
     }
     text
 }
@@ -85,7 +141,7 @@ fn violations(experiment: &Experiment, check: &Check) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Column, Run, Verdict};
+    use crate::{Check, Column, Verdict};
 
     #[test]
     fn a_run_that_breaks_a_check_is_one_line_and_the_place_is_told() {
@@ -115,7 +171,7 @@ mod tests {
             checks: vec![check],
             ..Experiment::default()
         };
-        let text = print(&experiment, &Grid::default(), &[], 100);
+        let text = print(&experiment, &Verdicts::default(), &Grid::default(), &[], 100);
         let (_, checks) = text.split_once("Checks\n\n").expect("the checks");
         assert_eq!(
             checks,

@@ -46,6 +46,7 @@ pub mod rendezvous;
 pub mod reserved;
 pub mod settings;
 mod speed;
+mod stopwatch;
 mod subject;
 pub mod table;
 pub mod testing;
@@ -72,6 +73,7 @@ pub use overlay::{Overlay, no_overlay};
 pub use population::Population;
 pub use protocol::{Data, LAZY_DELAY, Lane, Never, Protocol, Wire};
 pub use speed::Speed;
+pub use stopwatch::Stopwatch;
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};
 pub use time::{Duration, Time};
 

@@ -155,6 +155,12 @@ pub trait Probe<P: Protocol>: Clone + Send {
     /// [`View::is_byzantine`] before it judges a node.
     const SEES_LIARS: bool = false;
 
+    /// Whether the probe gets this notice of a Byzantine node even without [`SEES_LIARS`](Self::SEES_LIARS), because it only measures.
+    fn is_measurement(notice: &P::Notice) -> bool {
+        let _ = notice;
+        false
+    }
+
     /// Makes the probe of a new run with this number of nodes.
     fn new(config: &P::Config, nodes: u32) -> Self;
 
@@ -171,6 +177,15 @@ pub trait Probe<P: Protocol>: Clone + Send {
     fn holds(&self, condition: &str, view: &dyn View<P>) -> bool {
         let _ = view;
         unknown_condition(condition)
+    }
+
+    /// Says why the run could not judge a check or a condition, such as "no write was acknowledged". Seedbed asks for each of
+    /// them after [`Observation::End`]. A check with a reason has not held: it is *not judged*, unless it was violated.
+    ///
+    /// A probe that wraps another one must pass the question on.
+    fn not_judged(&self, check: &str, view: &dyn View<P>) -> Option<String> {
+        let _ = (check, view);
+        None
     }
 
     /// Hashes what the probe remembers and later verdicts depend on, such as who has voted for whom. `seedbed explore` merges
@@ -286,7 +301,8 @@ impl Findings {
             value.into();
     }
 
-    /// Adds one value to a metric that is declared with `Metric::samples`.
+    /// Adds one value to a metric that is declared with `Metric::samples`. For durations, use a
+    /// [`Stopwatch`](super::Stopwatch), which also counts those that never end.
     #[track_caller]
     pub fn sample(&mut self, metric: &'static str, value: f64) {
         entry(&mut self.samples, metric, Usage::Metric(MetricKind::Samples), self.declared.as_ref())
@@ -294,9 +310,8 @@ impl Findings {
     }
 
     /// Adds a duration whose end the probe did not see, such as the time without a leader if none follows, or that of
-    /// a request that timed out: the true value is at least as large (right-censored). The metric is declared with
-    /// `Metric::samples`, or with `Metric::number` if the run has no other value for it. Call it when the wait ends,
-    /// at the latest at [`Observation::End`].
+    /// a request that timed out: the true value is at least as large (right-censored). A [`Stopwatch`](super::Stopwatch)
+    /// does that by itself. For a metric of `Metric::number`, it says that the run's number, if it has one, is only a lower bound.
     #[track_caller]
     pub fn unfinished(&mut self, metric: &'static str, value: f64) {
         let declared = self.declared.as_ref().and_then(|declared| declared.kind(metric));

@@ -61,6 +61,37 @@ pub trait Subject: Protocol {
         None
     }
 
+    /// Makes the configuration for `--engine real`, if it differs: for example, if simulated data has no bytes.
+    fn config_for_real_engine(config: &Self::Config) -> Option<Self::Config> {
+        let _ = config;
+        None
+    }
+
+    /// For `whatif`: the numbers that a reply hands out, and by which later commands name something, such as an upload.
+    fn issued_numbers(reply: &Self::Reply) -> Vec<u64> {
+        let _ = reply;
+        Vec::new()
+    }
+
+    /// For `whatif`: shows each of the [`issued_numbers`](Self::issued_numbers) in a command to `visit`. A future may hand out
+    /// other numbers than the recorded cluster did, so `visit` may change them.
+    fn visit_numbers(command: &mut Self::Command, visit: &mut dyn FnMut(&mut u64)) {
+        let _ = (command, visit);
+    }
+
+    /// For `whatif`: whether a reply has the result of the recorded one, apart from times and issued numbers. Seedbed itself
+    /// compares their [`answer`](Self::answer) and their [`operation`](Self::operation). By default, that is enough.
+    fn is_same_result(recorded: &Self::Reply, reply: &Self::Reply) -> bool {
+        let _ = (recorded, reply);
+        true
+    }
+
+    /// For `whatif`: a recorded node has done this job in this time. If the simulator cannot do such jobs, keep the outcome in
+    /// the configuration, for [`cost`](Self::cost) and [`perform`](Self::perform).
+    fn recall_job(config: &mut Self::Config, job: &Self::Job, outcome: &Self::Outcome, took: Duration) {
+        let _ = (config, job, outcome, took);
+    }
+
     /// Adapts the parameters to the place where a real node runs, for example a limit to the memory of its machine.
     fn adapt(settings: &mut Self::Settings, place: &Place) {
         let _ = (settings, place);
@@ -98,6 +129,13 @@ pub trait Subject: Protocol {
     fn bears(config: &Self::Config) -> Vec<FaultKind> {
         let _ = config;
         FaultKind::USUAL.into()
+    }
+
+    /// Names the fault model *crash-stop* for `seedbed hunt`: at most so many of the nodes crash, and none restarts. By default,
+    /// any node may crash and restart.
+    fn crash_stop(config: &Self::Config, nodes: u32) -> Option<u32> {
+        let _ = (config, nodes);
+        None
     }
 
     /// All roles that [`Protocol::role`] can return, such as `["leader", "follower"]`. Faults and
@@ -237,6 +275,13 @@ pub trait Subject: Protocol {
     fn operation(command: &Self::Command, reply: Option<&Self::Reply>) -> Option<Operation> {
         let _ = (command, reply);
         None
+    }
+
+    /// Whether the protocol promises that these commands are linearizable in this configuration. Each run then judges the
+    /// check `linearizable`. A protocol that always promises it can list it in [`checks`](Self::checks) instead.
+    fn promises_linearizability(config: &Self::Config, load: &Self::Load) -> bool {
+        let _ = (config, load);
+        false
     }
 
     /// The CPU time that a job takes on a simulated core of speed 1. By default, no time.

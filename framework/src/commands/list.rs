@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{anyhow, bail};
 use clap::Args;
+use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Fields, Setting, Shape, nearest};
 use seedbed_contract::{Check, Metric, MetricKind};
 use seedbed_runner::format::listing;
@@ -99,7 +100,11 @@ fn protocol(name: &str, entry: &dyn Entry) -> String {
     section("roles", line(entry.roles()));
     section("lies: [[fault]] kind = \"byzantine\", behaviour = \"lie\", lie = ...", line(entry.lies()));
     section("metrics", metrics(&entry.metrics()));
-    section("checks: [[check]] check = ...", checks(&entry.checks()));
+    let mut promises = entry.checks();
+    if promises.iter().all(|check| check.name != LINEARIZABLE.name) && entry.names_operations() {
+        promises.push(LINEARIZABLE);
+    }
+    section("checks: [[check]] check = ...", checks(&promises));
     section("conditions: [[check]] always = ... or eventually = ...", checks(&entry.conditions()));
     section("invariants: [[check]] check = ...", checks(&entry.invariants()));
     section("limitations", entry.caveats().iter().map(|caveat| format!("{caveat}\n")).collect());

@@ -47,12 +47,16 @@ impl Merge {
         for (dir, part) in self.dirs.iter().zip(&parts) {
             check_alike(dir, part, &whole)?;
             let tables = reports::Experiment::read(dir)?;
-            let found = Runs::of_tables(&tables, &whole).map_err(anyhow::Error::msg);
+            let found = Runs::of_judged_tables(&tables, &reports::Verdicts::read(dir)?, &whole)
+                .map_err(anyhow::Error::msg);
             let found = found.with_context(|| format!("cannot merge {}", dir.display()))?;
             runs.add(found.into_runs()).map_err(anyhow::Error::msg)?;
         }
         check_complete(&runs, &whole)?;
         let mut filling = Filling::new(&whole, self.out.as_deref())?;
+        for dir in &self.dirs {
+            whole.merge_data_of(dir).map_err(anyhow::Error::msg)?;
+        }
         filling.add(runs.into_runs())?;
         filling.finish(&whole, 0, began.elapsed().max(Duration::from_nanos(1)))
     }

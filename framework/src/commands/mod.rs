@@ -179,6 +179,12 @@ pub enum Verdict {
 /// The result of a command. An error is printed, and gives exit code 2.
 pub type Done = anyhow::Result<Verdict>;
 
+/// The assignments of `--set`, and the one that `--strict` stands for.
+#[must_use]
+pub fn with_strict(sets: &[(String, String)], is_strict: bool) -> Vec<(String, String)> {
+    sets.iter().cloned().chain(is_strict.then(|| ("strict".into(), "true".into()))).collect()
+}
+
 /// Prints an error to standard error, where nobody may be listening.
 pub fn tell(error: &anyhow::Error) {
     let _ = std::io::stderr().write_all(told(error).as_bytes());
@@ -238,6 +244,7 @@ pub fn marked(text: &str) -> String {
     let mark = |line: &str| match line.chars().next() {
         Some(tick @ '\u{2713}') => line.replacen(tick, &console::style(tick).green().to_string(), 1),
         Some(cross @ '\u{2717}') => line.replacen(cross, &console::style(cross).red().to_string(), 1),
+        Some(open @ '?') => line.replacen(open, &console::style(open).yellow().to_string(), 1),
         _ => line.to_owned(),
     };
     text.split_inclusive('\n').map(mark).collect()

@@ -46,6 +46,9 @@ pub(super) struct Replay {
     /// Apply the file's [quick] table, which makes runs shorter or fewer.
     #[arg(long)]
     quick: bool,
+    /// Also fail on a violation of a safety check that the scenario does not name.
+    #[arg(long, requires = "seed")]
+    strict: bool,
     /// Apply exactly the faults in this file, one per line in JSON, instead of those of the scenario.
     #[arg(long, value_name = "FILE")]
     faults: Option<PathBuf>,
@@ -107,7 +110,7 @@ impl Replay {
 
     fn run(&self, seed: u64, registry: &Registry) -> Done {
         let seeds = Some(Seeds(seed..seed.saturating_add(1)));
-        let (sets, is_quick) = (self.set.clone(), self.quick);
+        let (sets, is_quick) = (super::with_strict(&self.set, self.strict), self.quick);
         let engine = self.engine.map_or(Engine::Sim, Engine::from);
         let request = Request { sets, is_quick, seeds, engine, program: program(), file: None };
         let experiment = Experiment::load(&self.file, registry, request)?;
@@ -157,6 +160,9 @@ impl Replay {
             outcome.failure.as_ref().is_some_and(|failure| failure.owed == RunGuarantee::NoPanic);
         if let Some(backtrace) = panics::take_backtrace().filter(|_| has_panicked) {
             print(&format!("backtrace of the panic:\n{backtrace}"))?;
+        }
+        if judged.lacks_verdict() {
+            bail!("the machine has kept the run from ending, so there is no verdict");
         }
         let is_repeated = !is_same_run || is_repeated(&experiment, point, seed, &outcome)?;
         Ok(if judged.holds() && is_repeated { Verdict::Holds } else { Verdict::Violated })

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
-use seedbed_runner::run::{Experiment, FinishedRun, Journal, Results, Runs, Shard, Tally};
+use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
 
 use super::folder::{self, Folder, RESULTS};
 use super::repeated::{EXPERIMENT, experiment_name};
@@ -47,9 +47,10 @@ impl Filling {
         let part = shard.map(|part| home.join(format!("shard-{}-of-{}", part.index, part.count)));
         let folder = match (out.map(PathBuf::from).or(part), interrupted(&home, &asked(experiment, &name))) {
             (Some(path), _) => Folder::at(path)?,
-            (None, Some(path)) => Folder::again(path, &home)?,
-            (None, None) => Folder::create(&experiment.name(), None)?,
+            (None, Some(path)) if experiment.check_data_of(&path).is_ok() => Folder::again(path, &home)?,
+            (None, _) => Folder::create(&experiment.name(), None)?,
         };
+        experiment.keep_data_in(folder.path()).map_err(anyhow::Error::msg)?;
         let is_part = shard.is_some();
         let mut filling = Self::of(folder, is_part);
         filling.take_in(experiment, &name)?;
@@ -66,6 +67,7 @@ impl Filling {
             );
         }
         let folder = Folder::create(&experiment.name(), out)?;
+        experiment.keep_data_in(folder.path()).map_err(anyhow::Error::msg)?;
         Ok(Self::of(folder, false))
     }
 
@@ -103,8 +105,10 @@ impl Filling {
             return self.join_seeds(experiment);
         }
         let tables = reports::Experiment::read(&dir)?;
-        self.runs = Runs::of_tables(&tables, experiment).map_err(anyhow::Error::msg)?;
+        self.runs = Runs::of_judged_tables(&tables, &reports::Verdicts::read(&dir)?, experiment)
+            .map_err(anyhow::Error::msg)?;
         self.join_seeds(experiment)?;
+        self.runs.forget_stalled(experiment);
         if self.runs.missing(experiment, Shard::WHOLE).is_empty() {
             return Ok(());
         }
@@ -175,9 +179,15 @@ impl Filling {
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
         let kept = journal.map_or(Ok(()), Journal::finish);
-        let Results { tables, tally } = runs.results(experiment);
+        let JudgedResults { results: Results { mut tables, tally }, verdicts, stalled_runs, .. } =
+            runs.judged_results(experiment);
+        let data = experiment.finish_data().map_err(anyhow::Error::msg)?;
+        tables.about.extend(data.into_iter().map(reports::About::input));
         let path = folder.path();
-        tables.write(path).with_context(|| format!("cannot write the results to {}", path.display()))?;
+        tables
+            .write(path)
+            .and_then(|()| verdicts.write(path))
+            .with_context(|| format!("cannot write the results to {}", path.display()))?;
         write_copy(experiment, path)?;
         let rendered = reports::render(path)?;
         folder.note_run(experiment, jobs, ran, new)?;
@@ -207,6 +217,15 @@ impl Filling {
             shown.display(),
             shown.join("report.html").display()
         ))?;
+        // What the runs that have ended violate is a verdict, whatever the others would have shown.
+        if stalled_runs > 0 && (is_part || tally.broken_runs == 0) {
+            bail!(
+                "the machine has kept {stalled_runs} of {} runs from ending, so there is no verdict. To do these runs again, repeat the \
+                 command with `--out {}`",
+                tally.runs,
+                path.display()
+            );
+        }
         Ok(if is_part { Verdict::Holds } else { verdict(tally) })
     }
 }

@@ -57,6 +57,9 @@ pub struct Run {
     /// Apply the file's [quick] table, which makes runs shorter or fewer.
     #[arg(long)]
     quick: bool,
+    /// Also fail on a violation of a safety check that the scenario does not name, and on a named check that no run could judge.
+    #[arg(long)]
+    strict: bool,
 }
 
 /// The most runs at once: more threads than any machine has cores only cost memory.
@@ -93,6 +96,7 @@ impl Run {
             shard: None,
             engine: Chosen::Sim,
             quick: false,
+            strict: false,
         };
         let pool = rayon::ThreadPoolBuilder::new().num_threads(jobs.map_or(0, usize::from)).build()?;
         let running = Running::default();
@@ -102,7 +106,7 @@ impl Run {
 
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         let request = Request {
-            sets: self.set.clone(),
+            sets: super::with_strict(&self.set, self.strict),
             is_quick: self.quick,
             seeds: self.seeds.clone(),
             engine: self.engine.into(),
@@ -187,8 +191,8 @@ impl Run {
         running.begin(&name, filling.shown(), filling.kept(), all, is_sim);
         let progress = Progress::new(&name, jobs.len(), "runs", expected);
         let found = run_on(experiment, pool, &jobs, &|done| progress.at(done), &|run| {
-            // What a signal has ended is not finished.
-            if !running.is_interrupted() {
+            // What a signal or the machine has ended is not finished.
+            if !running.is_interrupted() && !run.is_stalled(experiment) {
                 filling.keep(run);
             }
         })?;

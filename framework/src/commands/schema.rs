@@ -4,7 +4,7 @@ use clap::Args;
 use seedbed_contract::settings::{Field, Fields, Setting, Shape};
 use seedbed_runner::format::json_schema;
 use seedbed_runner::run::Registry;
-use seedbed_runner::scenario::Scenario;
+use seedbed_runner::scenario::ScenarioFile;
 
 use super::{Done, Verdict, print};
 
@@ -24,7 +24,7 @@ impl Schema {
 
 /// The scenario's shape, with what only the protocols know.
 fn shape(registry: &Registry) -> Shape {
-    let mut shape = Scenario::shape();
+    let mut shape = ScenarioFile::shape();
     let Shape::Table(fields) = &mut shape else { return shape };
     if let Some(field) = fields.find_mut("params") {
         field.shape = Shape::Table(params(registry));

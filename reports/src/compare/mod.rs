@@ -145,7 +145,8 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     let labels = labels(dirs);
     let joined = joined::join(&data, &keys, &matches, &metrics, &rows, &labels);
     let sides = dirs.iter().zip(labels).zip(&experiments);
-    let sides = sides.map(|((dir, label), experiment)| Side::new(dir, label, experiment)).collect();
+    let sides =
+        sides.map(|((dir, label), experiment)| Side::new(dir, label, experiment)).collect::<Result<_>>()?;
     let mut counts = Vec::new();
     for (letter, data) in ('A'..).zip(&data) {
         notes.extend(data.experiment.warnings().map(|warning| format!("warning: in {letter}, {warning}")));
@@ -172,11 +173,12 @@ fn correct(rows: &mut [Row]) {
 }
 
 impl Side {
-    fn new(path: &Path, label: String, experiment: &Experiment) -> Side {
+    fn new(path: &Path, label: String, experiment: &Experiment) -> Result<Side> {
+        let checks = broken::results(&experiment.checks, &crate::Verdicts::read(path)?);
         let violated = experiment.runs.iter().filter(|run| run.verdict == Verdict::Violated).count();
         let (about, parameters) = (experiment.about.clone(), experiment.parameters.clone());
         let (path, runs) = (path.display().to_string(), experiment.runs.len());
-        Side { path, label, about, parameters, runs, violated, checks: broken::results(&experiment.checks) }
+        Ok(Side { path, label, about, parameters, runs, violated, checks })
     }
 
     fn letter(&self) -> &str {

@@ -3,10 +3,12 @@
 //! Values are computed in base units (seconds, bytes), so `1 s + 5 ms` is what it says. What cannot be added is
 //! refused. Transcendental functions come from `libm`, so every machine draws the same curve.
 
+mod extent;
 mod parse;
 mod relation;
 mod unit;
 
+pub use extent::Extent;
 pub use relation::{Relation, Sign};
 pub use unit::Unit;
 

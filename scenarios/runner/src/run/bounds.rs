@@ -5,15 +5,15 @@
 use std::collections::BTreeMap;
 
 use seedbed_reports as reports;
-use seedbed_reports::{Formula, Place, Quantity, Relation, Unit};
+use seedbed_reports::{Extent, Formula, Place, Quantity, Relation, Unit};
 
 use super::charts::parameter_at;
-use super::execute::RunOutcome;
-use super::metrics::figure;
+use super::execute::{RuleViolation, RunOutcome};
+use super::judgement::{CheckOutcome, excuse_of_failure};
+use super::metrics::Figure;
 use super::plan::{Experiment, Point};
 use super::runs::{FinishedRun, value_columns};
-use super::tables::replay_command;
-use crate::scenario::{Expect, Rule, Threshold};
+use crate::scenario::{Rule, Threshold};
 
 /// What a bound comes to in one run.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,95 +21,123 @@ pub(super) enum Kept {
     Yes,
     /// With what was seen.
     No(String),
-    /// A figure has no value, and so breaks no bound.
+    /// A figure has no value.
     Undefined,
+    /// It depends on how long censored values would have become.
+    Censored,
     /// It needs other runs.
     Later,
 }
 
+impl Kept {
+    /// Why the bound is not judged, if it is not.
+    pub(super) fn excuse(&self) -> Option<String> {
+        let excuse = match self {
+            Self::Yes | Self::No(_) => return None,
+            Self::Undefined => "its figure has no value",
+            Self::Censored => "it depends on censored values, which timed out or had not ended with the run",
+            Self::Later => "it needs the runs of other points",
+        };
+        Some(excuse.into())
+    }
+
+    fn of(holds: Option<bool>, message: String) -> Self {
+        match holds {
+            Some(true) => Self::Yes,
+            Some(false) => Self::No(message),
+            None => Self::Censored,
+        }
+    }
+}
+
 /// Judges a bound by one run alone.
 pub(super) fn judge(experiment: &Experiment, point: &Point, outcome: &RunOutcome, bound: &Threshold) -> Kept {
-    let of_run = |name: &str| figure(&experiment.columns, outcome, name);
-    match of_run(&bound.metric).filter(|_| bound.formula.is_none()) {
-        Some(seen) if bound.holds(seen) => Kept::Yes,
-        Some(seen) => Kept::No(format!("{} is {seen}", bound.metric)),
-        None if !bound.has_formula() => Kept::Undefined,
-        None if compares_points(bound) => Kept::Later,
-        None => {
+    let of_run = |name: &str| Figure::named(&experiment.columns, name)?.of_run(outcome);
+    match of_run(&bound.metric) {
+        Some(seen) if bound.formula.is_none() => {
+            let holds = match seen.is_exact() {
+                true => Some(bound.holds(seen.low)),
+                false => Relation::split(&bound.to_string())
+                    .and_then(|it| seen.compare(it.sign, Extent::exactly(bound.bound))),
+            };
+            Kept::of(holds, format!("{} is {}", bound.metric, shown(seen)))
+        }
+        _ if !bound.has_formula() => Kept::Undefined,
+        _ if compares_points(bound) => Kept::Later,
+        _ => {
             let names = Names::new(experiment);
             names.judge(point, bound, &|name, _| names.value(point, name, &of_run))
         }
     }
 }
 
-/// Judges the bounds that compare points of the sweep. Gives a warning for each that no run could be judged by.
-pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedRun]) -> Vec<String> {
+fn shown(extent: Extent) -> String {
+    match extent {
+        Extent { low, .. } if extent.is_exact() => low.to_string(),
+        Extent { low, high: f64::INFINITY, .. } => format!("at least {low}"),
+        Extent { low: f64::NEG_INFINITY, high, .. } => format!("at most {high}"),
+        Extent { low, high, .. } => format!("{low} to {high}"),
+    }
+}
+
+/// Judges the bounds that compare points of the sweep. That replaces the outcomes which runs have from an earlier folder.
+pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedRun]) {
     let names = Names::new(experiment);
     let columns = value_columns(experiment);
     let of_point = |point: &Point| {
         let rules = point.ready.rules().iter().zip(&point.checks).enumerate();
         let later = rules.filter_map(|(index, (rule, check))| match rule {
-            Rule::Metric(bound) if check.applies && compares_points(bound) => Some((index, bound.clone())),
+            Rule::Metric(bound) if compares_points(bound) => Some((index, check.role?, bound.clone())),
             _ => None,
         });
         later.collect::<Vec<_>>()
     };
     let bounds: Vec<_> = experiment.points.iter().map(of_point).collect();
     if bounds.iter().all(Vec::is_empty) {
-        return Vec::new();
+        return;
     }
     let index: BTreeMap<(u64, Vec<String>), usize> =
         runs.iter().enumerate().map(|(at, row)| ((row.run.seed, row.run.keys.clone()), at)).collect();
-    let mut unjudged: BTreeMap<&str, usize> = BTreeMap::new();
     for at in 0..runs.len() {
         let number = runs[at].run.point as usize;
         let point = &experiment.points[number];
-        for (rule, bound) in &bounds[number] {
+        for (rule, role, bound) in &bounds[number] {
             let value = |name: &str, places: &[Place]| {
                 let label = |(axis, own): &(String, String)| {
                     places.iter().find(|place| place.key == *axis).map_or(own, |place| &place.value).clone()
                 };
                 let other =
-                    &runs[*index.get(&(runs[at].run.seed, point.labels.iter().map(label).collect()))?].run;
-                let of_run =
-                    |name: &str| match other.values[columns.iter().position(|column| column == name)?] {
-                        reports::Value::Number(number) => Some(number),
-                        _ => None,
-                    };
-                names.value(&experiment.points[other.point as usize], name, &of_run)
+                    &runs[*index.get(&(runs[at].run.seed, point.labels.iter().map(label).collect()))?];
+                let of_run = |name: &str| figure_of(other, experiment, &columns, name);
+                names.value(&experiment.points[other.run.point as usize], name, &of_run)
             };
-            let kept = names.judge(point, bound, &value);
-            *unjudged.entry(&point.checks[*rule].label).or_default() += usize::from(kept == Kept::Undefined);
-            note(experiment, &mut runs[at], *rule, kept);
+            let outcome = match names.judge(point, bound, &value) {
+                Kept::No(message) => {
+                    CheckOutcome::Violated(vec![RuleViolation { rule: *rule, at: None, message }])
+                }
+                kept => runs[at]
+                    .failed
+                    .map(excuse_of_failure)
+                    .or(kept.excuse())
+                    .map_or(CheckOutcome::Held, CheckOutcome::NotJudged),
+            };
+            runs[at].forget(&point.checks[*rule].label, *role);
+            runs[at].note_rule(experiment, *rule, outcome);
         }
     }
-    let warning = |(label, count): (&str, usize)| {
-        let runs = if count == 1 { "run" } else { "runs" };
-        format!(
-            "the check `{label}` had no effect in {count} {runs}, in which a side is censored or has no value"
-        )
-    };
-    unjudged.into_iter().filter(|(_, count)| *count > 0).map(warning).collect()
 }
 
-/// Puts a judgement into a run. It replaces one that the run has from an earlier folder.
-fn note(experiment: &Experiment, row: &mut FinishedRun, rule: usize, kept: Kept) {
-    let point = &experiment.points[row.run.point as usize];
-    let check = &point.checks[rule];
-    row.held[rule] = (kept != Kept::Undefined).then_some(kept == Kept::Yes);
-    if check.expect == Expect::Violated {
-        return;
+/// A figure of a finished run, whose values belong to these columns. A run without a proper end has none to compare.
+fn figure_of(run: &FinishedRun, experiment: &Experiment, columns: &[String], name: &str) -> Option<Extent> {
+    if run.failed.is_some() {
+        return None;
     }
-    row.run.violated.retain(|label| *label != check.label);
-    row.violations.retain(|violation| violation.check != check.label);
-    if let Kept::No(message) = kept {
-        let reports::Run { point: number, seed, .. } = row.run;
-        let (check, command) = (check.label.clone(), replay_command(experiment, point, seed));
-        row.run.violated.push(check.clone());
-        row.violations.push(reports::Violation { check, point: number, seed, at_s: None, message, command });
-    }
-    row.run.verdict =
-        if row.run.violated.is_empty() { reports::Verdict::Holds } else { reports::Verdict::Violated };
+    let figure = Figure::named(&experiment.columns, name)?;
+    let [finished, censored] = [false, true].map(|censored| {
+        let samples = run.samples.iter().filter(|it| it.metric == figure.metric() && it.censored == censored);
+        samples.map(|sample| sample.value).collect::<Vec<f64>>()
+    });
+    figure.extent(&run.run.values[columns.iter().position(|column| column == name)?], &finished, &censored)
 }
 
 fn compares_points(bound: &Threshold) -> bool {
@@ -128,21 +156,28 @@ impl Names {
     }
 
     /// `value` gives a name's value at a place, in the base unit.
-    fn judge(&self, point: &Point, bound: &Threshold, value: &dyn Fn(&str, &[Place]) -> Option<f64>) -> Kept {
+    fn judge(
+        &self,
+        point: &Point,
+        bound: &Threshold,
+        value: &dyn Fn(&str, &[Place]) -> Option<Extent>,
+    ) -> Kept {
         let text = bound.to_string();
         let judged = || {
             let (left, sign) = (Formula::parse(&bound.metric).ok()?, Relation::split(&text)?.sign);
             let unit = left.unit(&|name| self.unit(point, name)).ok()?;
-            let seen = unit.shown(left.value_or_infinity(value)?);
-            let with_unit =
-                |number: f64| format!("{} {}", rounded(number), unit.name()).trim_end().to_owned();
+            let side = |formula: &Formula| Some(formula.extent(value)?.map(|base| unit.shown(base)));
+            let seen = side(&left)?;
+            let with_unit = |extent: Extent| {
+                format!("{} {}", shown(extent.map(rounded)), unit.name()).trim_end().to_owned()
+            };
             let mut message = format!("{} is {}", bound.metric, with_unit(seen));
-            let mut limit = bound.bound;
+            let mut limit = Extent::exactly(bound.bound);
             if let Some(right) = &bound.formula {
-                limit = unit.shown(Formula::parse(right).ok()?.value_or_infinity(value)?);
+                limit = side(&Formula::parse(right).ok()?)?;
                 message += &format!(", and {right} is {}", with_unit(limit));
             }
-            Some(if sign.holds(seen, limit) { Kept::Yes } else { Kept::No(message) })
+            Some(Kept::of(seen.compare(sign, limit), message))
         };
         judged().unwrap_or(Kept::Undefined)
     }
@@ -159,11 +194,13 @@ impl Names {
     }
 
     /// The value of a name in the base unit, where `of_run` gives the columns of a run. Of many values it is their mean.
-    fn value(&self, point: &Point, name: &str, of_run: &dyn Fn(&str) -> Option<f64>) -> Option<f64> {
-        let Some(column) = self.column(name) else { return setting(point, name).map(|it| Unit::base(&it)) };
+    fn value(&self, point: &Point, name: &str, of_run: &dyn Fn(&str) -> Option<Extent>) -> Option<Extent> {
+        let Some(column) = self.column(name) else {
+            return setting(point, name).map(|it| Extent::exactly(Unit::base(&it)));
+        };
         let shown =
             if column.role == reports::Role::Sample { of_run(&format!("{name}.mean")) } else { of_run(name) };
-        Some(Unit::named(&column.unit).in_base(shown?))
+        Some(shown?.map(|shown| Unit::named(&column.unit).in_base(shown)))
     }
 }
 

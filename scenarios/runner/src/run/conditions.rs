@@ -4,6 +4,7 @@
 use seedbed_contract::{Duration, Findings, Subject, Time, View};
 use seedbed_sort::ColdSort;
 
+use super::checks::Origin;
 use super::execute::RuleViolation;
 use super::prepare::Plan;
 use super::probes::Probes;
@@ -16,16 +17,52 @@ pub struct Conditions<'a> {
     always: Vec<(usize, &'a str, Time)>,
     /// The rule's index, the condition, and how long after healing it may take.
     eventually: Vec<(usize, &'a str, Duration)>,
+    staying: Vec<Staying<'a>>,
     healed: Option<Time>,
     /// What the ready checks say of the conditions that have not become true, by the index of the rule.
     reasons: Vec<(usize, String)>,
     broken: Vec<RuleViolation>,
 }
 
+/// A condition that must be true from some time after the healing to the end of the run.
+#[derive(Clone)]
+struct Staying<'a> {
+    rule: usize,
+    name: &'a str,
+    within: Duration,
+    /// Whether it was true after the last event.
+    is_true: bool,
+    violation: Option<RuleViolation>,
+}
+
+impl Staying<'_> {
+    fn look(&mut self, healed: Time, now: Time, is_true: bool) {
+        let Self { rule, name, within, .. } = *self;
+        let deadline = healed + within;
+        if now > deadline && !self.is_true {
+            // Nothing changes between events, so the state after the last one was that of the deadline.
+            let message =
+                format!("{name} is not true {within} after healing, from when on it must stay true");
+            self.violation = Some(RuleViolation { rule, at: Some(deadline), message });
+        } else if now > deadline && !is_true {
+            let message =
+                format!("{name} did not stay true: it is false {} after healing", now.since(healed));
+            self.violation = Some(RuleViolation { rule, at: Some(now), message });
+        }
+        self.is_true = is_true;
+    }
+}
+
 impl<'a> Conditions<'a> {
     /// The conditions among the rules of a plan.
     pub fn new(plan: &'a Plan) -> Self {
+        Self::healing_for(plan, plan.heal)
+    }
+
+    /// The same for a run that continues for this time after it has healed.
+    pub(super) fn healing_for(plan: &'a Plan, heal: Duration) -> Self {
         let mut conditions = Self {
+            staying: Vec::new(),
             always: Vec::new(),
             eventually: Vec::new(),
             healed: None,
@@ -35,6 +72,16 @@ impl<'a> Conditions<'a> {
         for (index, rule) in plan.rules.iter().enumerate() {
             match rule {
                 Rule::Always(name, from) => conditions.always.push((index, name, Time::ZERO + *from)),
+                Rule::Eventually(name, within) if plan.origins.get(index) == Some(&Origin::Staying) => {
+                    let within = within.unwrap_or(Duration::from_nanos(heal.as_nanos() / 2));
+                    conditions.staying.push(Staying {
+                        rule: index,
+                        name,
+                        within,
+                        is_true: false,
+                        violation: None,
+                    });
+                }
                 Rule::Eventually(name, within) => {
                     conditions.eventually.push((index, name, within.unwrap_or(plan.heal)));
                 }
@@ -59,7 +106,7 @@ impl<'a> Conditions<'a> {
     /// Whether any is undecided.
     #[inline]
     pub fn are_open(&self) -> bool {
-        !(self.always.is_empty() && self.eventually.is_empty())
+        !(self.always.is_empty() && self.eventually.is_empty() && self.staying.is_empty())
     }
 
     /// Whether a condition has failed so far.
@@ -83,10 +130,19 @@ impl<'a> Conditions<'a> {
             self.eventually
                 .retain(|(_, name, within)| now.since(healed) > *within || !probe.holds(name, view));
         }
+        self.look_at_staying(probe, view);
+    }
+
+    fn look_at_staying<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
+        let Some(healed) = self.healed else { return };
+        for staying in self.staying.iter_mut().filter(|staying| staying.violation.is_none()) {
+            staying.look(healed, view.now(), probe.holds(staying.name, view));
+        }
     }
 
     /// The run is over. Asks why the conditions that are left have not become true.
     pub fn end<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
+        self.look_at_staying(probe, view);
         for (rule, name, _) in &self.eventually {
             // One that has become true too late needs no other reason.
             if let Some(why) = probe.why_not(name, view, findings).filter(|_| !probe.holds(name, view)) {
@@ -98,6 +154,7 @@ impl<'a> Conditions<'a> {
     /// What was broken. In a run that ended before its time, what has yet to hold is not.
     pub fn finish(self, is_over: bool) -> Vec<RuleViolation> {
         let mut broken = self.broken;
+        broken.extend(self.staying.into_iter().filter_map(|staying| staying.violation));
         if let Some(healed) = self.healed.filter(|_| is_over) {
             broken.extend(self.eventually.into_iter().map(|(rule, name, within)| {
                 let reason = self.reasons.iter().find(|(other, _)| *other == rule);

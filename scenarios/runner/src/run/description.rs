@@ -53,6 +53,10 @@ pub trait Description<P: Subject>: Send + Sync {
     fn bears(&self, config: &P::Config) -> Vec<FaultKind> {
         P::bears(config)
     }
+    /// See [`Subject::crash_stop`].
+    fn crash_stop(&self, config: &P::Config, nodes: u32) -> Option<u32> {
+        P::crash_stop(config, nodes)
+    }
     /// See [`Protocol::LIES`](seedbed_contract::Protocol::LIES).
     fn lies(&self) -> &'static [&'static str] {
         P::LIES

@@ -23,7 +23,7 @@ use super::prepare::Plan;
 use super::scratch::Scratch;
 use super::trial::{Branches, Examined, Listener, Relay, Trial};
 use crate::explore::{Model, TypedModel};
-use crate::scenario::{CrashSpec, ExploreSpec, Rule};
+use crate::scenario::{Additions, CrashSpec, ExploreSpec, Rule};
 
 pub(super) const NO_REAL_ENGINE: &str =
     "this program can only simulate: it lacks the real engine, which also reads and writes recordings";
@@ -88,8 +88,28 @@ pub trait Ready: Send + Sync {
     fn run_watched(&self, seed: u64, options: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome;
     /// Runs it on real sockets, disks and clocks.
     fn run_real(&self, seed: u64, scratch: &Scratch) -> RunOutcome;
-    /// What must hold.
+    /// What must hold: the rules that the scenario names, and then the other safety checks of the protocol.
     fn rules(&self) -> &[Rule];
+    /// How many of its rules the scenario names.
+    fn named_rules(&self) -> usize {
+        self.rules().len()
+    }
+    /// Whether a rule is a safety check that the protocol promises with these settings.
+    fn is_safety_check(&self, rule: &Rule) -> bool {
+        matches!(rule, Rule::Promise(_))
+    }
+    /// Applies the keys that a [`Scenario`](crate::scenario::Scenario) does not have. Call it once, before any run.
+    fn amend(&mut self, additions: &Additions) {
+        let _ = additions;
+    }
+    /// What it has been amended with.
+    fn additions(&self) -> Additions {
+        Additions::default()
+    }
+    /// The most nodes that crash, if the scenario or else the protocol names the fault model crash-stop.
+    fn crash_stop(&self) -> Option<u32> {
+        None
+    }
     /// The protocol's parameters as they are in force, those left to their defaults included.
     fn parameters(&self) -> &str;
 
@@ -250,7 +270,7 @@ impl<P: Subject> PreparedRun<P> {
             world,
             graph,
             observer,
-            conditions: Conditions::new(plan),
+            conditions: Conditions::healing_for(plan, trial.map_or(plan.heal, |trial| trial.heal)),
             agenda,
             events: 0,
             healed: None,
@@ -274,6 +294,7 @@ impl<P: Subject> PreparedRun<P> {
         let seed_of_nodes = || self.plan.first_keys(trial.map_or(&self.plan.script, |it| &it.script), seed).0;
         self.description.around_run(&seed_of_nodes, &mut || examined = run.take().map(|run| run()));
         let mut examined = examined.expect("`around_run` does the run once");
+        super::remarks::collect_warnings(&mut examined.outcome.findings);
         examined.outcome.digest.take_if(|_| !self.nature().repeats());
         examined
     }
@@ -324,6 +345,29 @@ impl<P: Subject> PreparedRun<P> {
 impl<P: Subject> Ready for PreparedRun<P> {
     fn rules(&self) -> &[Rule] {
         &self.plan.rules
+    }
+
+    fn named_rules(&self) -> usize {
+        self.plan.named_rules()
+    }
+
+    fn is_safety_check(&self, rule: &Rule) -> bool {
+        self.plan.safety.contains(rule)
+    }
+
+    fn amend(&mut self, additions: &Additions) {
+        self.plan.amend(additions);
+    }
+
+    fn additions(&self) -> Additions {
+        self.plan.additions.clone()
+    }
+
+    fn crash_stop(&self) -> Option<u32> {
+        self.plan
+            .additions
+            .crash_stop
+            .or_else(|| self.description.crash_stop(&self.config, self.plan.setup.nodes))
     }
 
     fn parameters(&self) -> &str {

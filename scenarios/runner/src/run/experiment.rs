@@ -1,26 +1,25 @@
 //! All points with all seeds, over all cores; what they came to, as tables.
 
-use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rayon::prelude::*;
 use seedbed_contract::Time;
 use seedbed_reports as reports;
-use seedbed_sort::ColdSort;
 
 use super::bounds::{self, Kept};
-use super::execute::{RuleViolation, RunOutcome};
+use super::execute::RunOutcome;
 use super::failure::{RunFailure, RunGuarantee};
-use super::guests::DebuggerStop;
+use super::judgement::{self, CheckOutcome};
 use super::metrics::Column;
 use super::monitor::FirstPart;
 use super::no_effect::{Part, Reason, Unused};
 use super::plan::{Engine, Experiment, Point};
+use super::remarks::Remarks;
 use super::runs::{FinishedRun, Runs, Shard};
 use super::timeline::Timeline;
 use super::workers::{AuditedRun, Order, Workers};
 use super::{supervise, tables};
-use crate::scenario::{ChartSpec, Expect, Kind, Rule};
+use crate::scenario::{ChartSpec, Kind, Rule};
 
 /// The most values of one metric that are kept of one run: of more, every second, third, ... is kept. Fewer,
 /// where all runs together would come to more than the second number.
@@ -46,6 +45,18 @@ pub struct Results {
     pub tables: reports::Experiment,
     /// How many runs there were, and how many of them broke a check.
     pub tally: Tally,
+}
+
+/// What an experiment came to, with the outcomes of all its checks.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct JudgedResults {
+    /// The other tables.
+    pub results: Results,
+    /// For each check, the runs in which it held, was violated, or was not judged.
+    pub verdicts: reports::Verdicts,
+    /// The runs that the machine has kept from ending. They count as one broken check, so that the experiment does not pass.
+    pub stalled_runs: usize,
 }
 
 /// Counts over an experiment.
@@ -135,10 +146,17 @@ fn simulate(experiment: &Experiment, job: Job) -> RunOutcome {
     let (mut outcome, digest) = supervise::run(&point.ready, seed, FirstPart::Told);
     // The digest in the results leaves out the contents of messages, so two further repetitions compare those.
     let repeats = || {
-        supervise::run(&point.ready, seed, FirstPart::Alone).1 == digest
-            && supervise::audit(&point.ready, seed) == supervise::audit(&point.ready, seed)
+        let (again, first_part) = supervise::run(&point.ready, seed, FirstPart::Alone);
+        if again.failure.is_some_and(|failure| failure.owed == RunGuarantee::Machine) {
+            return None;
+        }
+        Some(
+            first_part == digest
+                && supervise::audit(&point.ready, seed)? == supervise::audit(&point.ready, seed)?,
+        )
     };
-    if outcome.failure.is_none() && !repeats() {
+    // A repetition that the machine has kept from ending shows nothing.
+    if outcome.failure.is_none() && repeats() == Some(false) {
         let message = format!("`{protocol}` gave another digest when this run was repeated. {ARBITRARY}");
         outcome.failure = Some(RunFailure { owed: RunGuarantee::Deterministic, at: None, message });
     }
@@ -148,7 +166,8 @@ fn simulate(experiment: &Experiment, job: Job) -> RunOutcome {
 /// What to look for in a protocol whose runs cannot be repeated.
 pub const ARBITRARY: &str = "This protocol is not deterministic: check whether it iterates over a HashMap, reads a \
                              clock, or has a random generator of its own. For a library, \
-                             `seedbed-isolate` simulates these. A program must not depend on files outside its folder.";
+                             `seedbed-isolate` simulates these. A program must not depend on files outside its folder, \
+                             or on the processor's own random bits (RDRAND and RDSEED, which `std::random_device` of C++ uses).";
 
 /// Runs everything for real, as many runs at once as the current thread pool has threads.
 #[must_use]
@@ -199,30 +218,26 @@ fn run_each(
 /// Judges a run, and makes its rows.
 fn finish(experiment: &Experiment, job: Job, mut outcome: RunOutcome) -> FinishedRun {
     let point = &experiment.points[job.point];
-    note_undefined_bounds(experiment, point, &mut outcome);
-    let (broken, held) = judge(experiment, point, &outcome);
-    row(experiment, job, outcome, broken, held)
-}
-
-/// Lists the bounds whose figures have no value in this run: they hold without saying anything.
-fn note_undefined_bounds(experiment: &Experiment, point: &Point, outcome: &mut RunOutcome) {
-    for (rule, check) in point.ready.rules().iter().zip(&point.checks) {
-        if let Rule::Metric(threshold) = rule
-            && check.applies
-            && bounds::judge(experiment, point, outcome, threshold) == Kept::Undefined
+    let outcomes = judgement::outcomes(experiment, point, &outcome);
+    for ((rule, check), judged) in point.ready.rules().iter().zip(&point.checks).zip(&outcomes) {
+        if let (Rule::Metric(bound), Some(index), Some(CheckOutcome::NotJudged(_))) =
+            (rule, check.index, judged)
+            && bounds::judge(experiment, point, &outcome, bound) == Kept::Undefined
         {
-            Unused { part: Part::Check(check.index), reason: Reason::Undefined }.note(&mut outcome.findings);
+            Unused { part: Part::Check(index), reason: Reason::Undefined }.note(&mut outcome.findings);
         }
     }
-}
-
-/// What one run came to, judged by the checks of its point.
-#[derive(Debug)]
-pub struct Judgement {
-    digest: Option<u64>,
-    figures: Vec<(String, String)>,
-    /// Each check with what was seen against it, and whether that is as expected.
-    checks: Vec<(String, Vec<RuleViolation>, bool)>,
+    let failure = outcome.failure.as_ref().map(|failure| experiment.judge_failure(point, failure));
+    let mut run = row(experiment, job, outcome);
+    for (rule, outcome) in outcomes.into_iter().enumerate() {
+        if let Some(outcome) = outcome {
+            run.note_rule(experiment, rule, outcome);
+        }
+    }
+    if let Some(failure) = failure {
+        run.note(experiment, failure);
+    }
+    run
 }
 
 impl Experiment {
@@ -259,157 +274,12 @@ impl Experiment {
         };
         reports::draw(&tables, &tables::gantt(self)).map(Some)
     }
-
-    /// The first violation of a run, as a debugger needs it.
-    #[must_use]
-    pub fn first_violation(&self, point: &Point, outcome: &RunOutcome) -> Option<DebuggerStop> {
-        let rules = point.ready.rules();
-        let of_rule = |RuleViolation { rule, at, message }| match &rules[rule] {
-            Rule::Promise(name) | Rule::Always(name, _) => DebuggerStop { check: name.clone(), at, message },
-            late => DebuggerStop { check: late.to_string(), at: None, message },
-        };
-        let of_failure =
-            |RunFailure { owed, at, message }| DebuggerStop { check: owed.name().into(), at, message };
-        let broken = judge(self, point, outcome).0.into_iter().map(of_rule);
-        broken.chain(outcome.failure.clone().map(of_failure)).min_by_key(|stop| stop.at.unwrap_or(Time::MAX))
-    }
-
-    /// Judges one run of one of its points.
-    #[must_use]
-    pub fn judge(&self, point: &Point, outcome: &RunOutcome) -> Judgement {
-        let (broken, held) = judge(self, point, outcome);
-        let names = self.columns.iter().flat_map(|column| column.rows());
-        let names = names.filter(|row| row.role != reports::Role::Sample).map(|row| row.name);
-        let values =
-            self.columns.iter().flat_map(|column| column.values(outcome)).map(|value| value.to_string());
-        let checks = point.checks.iter().zip(held).enumerate().filter_map(|(index, (check, held))| {
-            let seen = broken.iter().filter(|broken| broken.rule == index).cloned().collect();
-            // A flaw that must be seen need not be seen in every run.
-            Some((check.label.clone(), seen, held? || check.expect == Expect::Violated))
-        });
-        let mut checks: Vec<_> = checks.collect();
-        if let Some(RunFailure { owed, at, message }) = outcome.failure.clone() {
-            checks.push((
-                owed.name().into(),
-                vec![RuleViolation { rule: point.checks.len(), at, message }],
-                false,
-            ));
-        }
-        Judgement { digest: outcome.digest, figures: names.zip(values).collect(), checks }
-    }
 }
 
-impl Judgement {
-    /// Whether every check came out as expected.
-    #[must_use]
-    pub fn holds(&self) -> bool {
-        self.checks.iter().all(|(.., holds)| *holds)
-    }
-
-    /// The same without its digest and its figures, so that it shows only the checks.
-    #[must_use]
-    pub fn only_checks(self) -> Self {
-        Self { digest: None, figures: Vec::new(), ..self }
-    }
-}
-
-/// Digest, figures and checks, a line each.
-impl fmt::Display for Judgement {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(digest) = self.digest {
-            writeln!(f, "digest {digest:016x}")?;
-        }
-        let width = self.figures.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
-        for (name, value) in self.figures.iter().filter(|(_, value)| !value.is_empty()) {
-            writeln!(f, "{name:<width$}  {value}")?;
-        }
-        for (label, seen, holds) in &self.checks {
-            match (holds, seen.is_empty()) {
-                (true, true) => writeln!(f, "\u{2713} {label}")?,
-                (true, false) => writeln!(f, "\u{2713} {label}: broken, as expected")?,
-                (false, _) => writeln!(f, "\u{2717} {label}")?,
-            }
-            for broken in seen {
-                let at = broken.at.map_or_else(String::new, |at| format!("{at}: "));
-                writeln!(f, "    {at}{}", broken.message.replace('\n', "\n    "))?;
-            }
-        }
-        Ok(())
-    }
-}
-
-/// Which rules did not hold, with what was seen; and for each rule whether it held. Of a run that came to no
-/// proper end nobody can say that something held.
-fn judge(
-    experiment: &Experiment,
-    point: &Point,
-    outcome: &RunOutcome,
-) -> (Vec<RuleViolation>, Vec<Option<bool>>) {
-    let mut broken = outcome.broken.clone();
-    let mut later = Vec::new();
-    for (index, rule) in point.ready.rules().iter().enumerate() {
-        match rule {
-            Rule::Promise(name) => {
-                let seen = outcome.findings.violations.iter().filter(|violation| violation.check == name);
-                broken.extend(seen.map(|violation| RuleViolation {
-                    rule: index,
-                    at: Some(violation.at),
-                    message: violation.message.clone(),
-                }));
-            }
-            Rule::Metric(threshold) => match bounds::judge(experiment, point, outcome, threshold) {
-                Kept::No(message) => broken.push(RuleViolation { rule: index, at: None, message }),
-                Kept::Later => later.push(index),
-                // What is undefined breaks no bound: a run without an interval has no 95th percentile of it.
-                Kept::Yes | Kept::Undefined => {}
-            },
-            Rule::Always(..) | Rule::Eventually(..) => {}
-        }
-    }
-    let held = point.checks.iter().enumerate().map(|(index, check)| {
-        let holds = broken.iter().all(|broken| broken.rule != index);
-        (check.applies && !later.contains(&index) && !(holds && outcome.failure.is_some())).then_some(holds)
-    });
-    let held = held.collect();
-    broken.cold_sort_by_key(|broken| broken.rule);
-    broken.retain(|broken| point.checks.get(broken.rule).is_some_and(|check| check.applies));
-    (broken, held)
-}
-
-fn row(
-    experiment: &Experiment,
-    job: Job,
-    outcome: RunOutcome,
-    broken: Vec<RuleViolation>,
-    held: Vec<Option<bool>>,
-) -> FinishedRun {
+/// The rows of a run, without the outcomes of its checks.
+fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
     let point = &experiment.points[job.point];
     let (index, seed) = (job.point as u32, job.seed);
-    let must_hold = |broken: &&RuleViolation| point.checks[broken.rule].expect == Expect::Holds;
-    let mut violated: Vec<String> =
-        broken.iter().filter(must_hold).map(|broken| point.checks[broken.rule].label.clone()).collect();
-    violated.dedup();
-    violated.extend(outcome.failure.as_ref().map(|failure| failure.owed.name().to_owned()));
-    let command = tables::replay_command(experiment, point, seed);
-    let violation = |check: String, at: Option<Time>, message: String| reports::Violation {
-        check,
-        point: index,
-        seed,
-        at_s: at.map(seconds),
-        message,
-        command: command.clone(),
-    };
-    let mut violations: Vec<_> = broken
-        .iter()
-        .filter(must_hold)
-        .map(|broken| violation(point.checks[broken.rule].label.clone(), broken.at, broken.message.clone()))
-        .collect();
-    violations.extend(
-        outcome
-            .failure
-            .as_ref()
-            .map(|failure| violation(failure.owed.name().into(), failure.at, failure.message.clone())),
-    );
     // A timeline shows one run of each point: the first.
     let is_first = seed == experiment.seeds.start;
     let rows_max = if is_first { (ROWS_ALL_MAX / experiment.points.len()).clamp(1, ROWS_MAX) } else { 0 };
@@ -447,12 +317,14 @@ fn row(
                 (None, Engine::Sim) => String::new(),
                 (None, Engine::Real) => "real".into(),
             },
-            verdict: if violated.is_empty() { reports::Verdict::Holds } else { reports::Verdict::Violated },
-            violated,
+            verdict: reports::Verdict::Holds,
+            violated: Vec::new(),
             values: experiment.columns.iter().flat_map(|column| column.values(&outcome)).collect(),
         },
-        violations,
-        held,
+        violations: Vec::new(),
+        held: vec![None; point.checks.len()],
+        verdicts: Vec::new(),
+        warnings: Remarks::of(findings).warnings.into_iter().collect(),
         failed: outcome.failure.map(|failure| failure.owed),
     }
 }

@@ -235,7 +235,17 @@ impl Keys<'_> {
         for (index, draw) in script.draw.iter().enumerate() {
             self.key(&format!("draw.{index}"), draw.at >= end, &format!("the run ends at {end}"));
         }
-        for workload in workload.iter() {
+        for (index, workload) in workload.iter().enumerate() {
+            for key in ["patience", "backoff"] {
+                // A single workload is a table, and not a list.
+                for key in [format!("workload.{key}"), format!("workload.{index}.{key}")] {
+                    self.key(
+                        &key,
+                        workload.attempts == 1,
+                        "a client sends each command once without `attempts`",
+                    );
+                }
+            }
             let selected = match &workload.to.value {
                 Selector::Random(count) | Selector::RandomOf(count, _) => *count as usize,
                 to => fixed_without_map(self.scenario, to).map_or(1, |nodes| nodes.len()),
@@ -296,14 +306,18 @@ impl Keys<'_> {
     fn checks(&mut self, point: &Point) {
         let end = self.scenario.run.duration + self.scenario.run.heal;
         for (index, check) in self.scenario.check.iter().enumerate() {
-            self.key(&format!("check.{index}.from"), check.always.is_none(), "it works only with `always`");
+            self.key(
+                &format!("check.{index}.from"),
+                check.always.is_none() || check.stays(),
+                "it works only with `always`",
+            );
             let Some(written) = self.document.find(&format!("check.{index}")) else { continue };
             let name = format!("the check `{}`", check.label());
-            if point.checks.iter().any(|named| named.index == index && named.applies) {
+            if point.checks.iter().any(|named| named.index == Some(index)) {
                 let is_late = check.always.is_some() && check.from >= end;
                 let why = format!("`from` is not before the end of the run at {end}");
                 self.ignored.note(written.span, name, is_late, &why);
-            } else if !self.ignored.is_narrowed {
+            } else if !self.ignored.is_narrowed && point.unchecked.is_empty() {
                 self.ignored.note(written.span, name, true, "no point fits its `protocol` and `only`");
             }
         }

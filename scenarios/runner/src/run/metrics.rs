@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_contract::{Metric, MetricKind};
-use seedbed_reports as reports;
+use seedbed_reports::{self as reports, Extent};
 
 use super::execute::RunOutcome;
 use super::registry::Entry;
@@ -38,6 +38,25 @@ pub(super) const EVERY_RUN: [Metric; 6] = [
 pub(super) const NO_EFFECT: Metric = Metric::word(
     "no_effect",
     "the parts of the scenario that had no effect in this run, each with the reason, separated by `;`",
+);
+
+/// The checks that a run could not judge.
+pub(super) const NOT_JUDGED: Metric = Metric::word(
+    "not_judged",
+    "the checks that this run could not judge, separated by `;`; run_verdicts.csv has the reasons",
+);
+
+/// The unnamed checks that a run has violated.
+pub(super) const ALSO_VIOLATED: Metric = Metric::word(
+    "also_violated",
+    "the violated safety checks that the scenario does not name, separated by `;`",
+);
+
+/// What the check `linearizable` rests on.
+pub(super) const JUDGED_OPERATIONS: Metric = Metric::number(
+    "judged_operations",
+    "",
+    "successful operations in the history that `linearizable` has judged",
 );
 
 /// What a run with clients yields, if its protocol has these metrics.
@@ -172,30 +191,67 @@ impl Column {
     }
 }
 
-/// A figure of one run, by the name of its column, for a check: what had not ended counts with the time so far, so that
-/// it can break an upper bound.
-pub(super) fn figure(columns: &[Column], outcome: &RunOutcome, name: &str) -> Option<f64> {
-    columns.iter().find_map(|column| {
-        let names = column.rows().into_iter().filter(|row| row.role != reports::Role::Sample);
-        let place = names.map(|row| row.name).position(|own| own == name)?;
+/// A mean or a maximum is taken as known if less than one in so many values is censored, and none of these is the longest. Runs
+/// end in the middle of their clients' commands, so that no bound on these figures could hold otherwise.
+const NEGLIGIBLE_ONE_IN: usize = 100;
+
+/// A column of `runs.csv` that a bound names.
+pub(super) struct Figure<'a> {
+    column: &'a Column,
+    name: &'a str,
+    /// Its place among the columns of its metric.
+    place: usize,
+}
+
+impl<'a> Figure<'a> {
+    pub(super) fn named(columns: &'a [Column], name: &'a str) -> Option<Self> {
+        columns.iter().find_map(|column| {
+            let mut rows = column.rows().into_iter().filter(|row| row.role != reports::Role::Sample);
+            Some(Self { column, name, place: rows.position(|row| row.name == name)? })
+        })
+    }
+
+    pub(super) const fn metric(&self) -> &'static str {
+        self.column.metric().name
+    }
+
+    /// The values that it can have in a run.
+    pub(super) fn of_run(&self, outcome: &RunOutcome) -> Option<Extent> {
         let findings = &outcome.findings;
-        let unfinished = findings.unfinished.get(column.metric().name);
-        let so_far = match (column, unfinished) {
-            (Column::Samples(metric), Some(unfinished)) => {
-                let finished = findings.samples.get(metric.name).into_iter().flatten();
-                let all: Vec<f64> = finished.chain(unfinished).copied().collect();
-                reports::sample_values(&all, &[])[place].clone()
-            }
-            (Column::Number(_), Some(unfinished)) => {
-                unfinished.first().copied().map_or(reports::Value::Empty, reports::Value::number)
-            }
-            _ => reports::Value::Empty,
-        };
-        let number = |value| match value {
-            reports::Value::Number(number) => Some(number),
+        let [finished, censored] = [&findings.samples, &findings.unfinished]
+            .map(|all| all.get(self.metric()).map_or(&[][..], Vec::as_slice));
+        self.extent(&self.column.values(outcome)[self.place], finished, censored)
+    }
+
+    /// The same from what `runs.csv` shows, and from the values of its metric.
+    pub(super) fn extent(
+        &self,
+        shown: &reports::Value,
+        finished: &[f64],
+        censored: &[f64],
+    ) -> Option<Extent> {
+        let number = |value: &reports::Value| match value {
+            reports::Value::Number(number) => Some(*number),
             _ => None,
         };
-        // What began just before the end is short only so far, and must not lower the figure of the tables.
-        [so_far, column.values(outcome).swap_remove(place)].into_iter().filter_map(number).reduce(f64::max)
-    })
+        let shown = number(shown);
+        let Some(longest_censored) = censored.iter().copied().reduce(f64::max) else {
+            return shown.map(Extent::exactly);
+        };
+        if !matches!(self.column, Column::Samples(_)) {
+            return Some(Extent::at_least(shown.unwrap_or(longest_censored)));
+        }
+        let all = [finished, censored].concat();
+        // Each statistic can only grow from what it is with the censored values at their lengths so far.
+        let so_far = number(&reports::sample_values(&all, &[])[self.place])?;
+        let is_negligible = censored.len() * NEGLIGIBLE_ONE_IN < all.len()
+            && finished.iter().any(|value| *value >= longest_censored);
+        // The count includes censored values, and a quantile is shown only if the estimate of Kaplan and Meier reaches it.
+        let leaves_out_censored = self.name.ends_with(".mean") || self.name.ends_with(".max");
+        Some(match shown {
+            // What began just before the end is short only so far, and must not lower the figure of the tables.
+            Some(shown) if is_negligible || !leaves_out_censored => Extent::exactly(shown.max(so_far)),
+            _ => Extent::at_least(so_far),
+        })
+    }
 }

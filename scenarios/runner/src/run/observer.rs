@@ -22,6 +22,7 @@ use super::probes::Probes;
 use super::recorder::Recorder;
 use super::sessions::{News, Sessions};
 use super::target::ClientTarget;
+use super::unjudged;
 
 /// Looks on for one run.
 #[derive(Clone)]
@@ -29,6 +30,7 @@ pub struct Observer<P: Subject> {
     /// The protocol's own observer, and the ready checks.
     pub probe: Probes<P>,
     roles: &'static [&'static str],
+    checks_and_conditions: Arc<[&'static str]>,
     /// What has been measured and violated so far.
     pub findings: Findings,
     /// The clients, if the scenario has a workload.
@@ -75,10 +77,12 @@ impl<P: Subject> Observer<P> {
         let description = &*prepared.description;
         let maelstrom = prepared.plan.maelstrom.as_ref();
         let checks = checks_with(maelstrom.map(MaelstromPlan::spec), description.checks());
+        let conditions = description.conditions();
         Self {
-            probe: Probes::new(config, prepared.plan.setup.nodes, &description.conditions()),
+            probe: Probes::new(config, prepared.plan.setup.nodes, &conditions),
+            checks_and_conditions: checks.iter().chain(&conditions).map(|check| check.name).collect(),
             roles: description.roles(),
-            recorder: prepared.plan.is_recorded(&checks).then(Recorder::new),
+            recorder: prepared.plan.is_recorded(&checks).then(|| Recorder::new(&prepared.plan, &checks)),
             findings: Findings::of(Declared { metrics: description.metrics(), checks }),
             sessions: Sessions::new(),
             maelstrom: maelstrom.map(|plan| Test::new(plan, keys, description.nature(config)).into()),
@@ -116,6 +120,7 @@ impl<P: Subject> Observer<P> {
     /// What was found, with what every run counts; and what could not be found out.
     pub fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
         let Self { mut findings, clients, maelstrom, recorder, warm_up, .. } = self;
+        findings.censor_open_durations(end);
         // What every run counts is declared by no protocol.
         let declared = findings.declared.take();
         let metrics = declared.as_ref().map_or(&[][..], |declared| &declared.metrics);
@@ -214,7 +219,20 @@ impl<P: Subject> Observer<P> {
         if let Some(test) = &mut self.maelstrom {
             test.observe(&what, view.now());
         }
+        let is_end = matches!(what, Observation::End);
         self.probe.observe(what, view, &mut self.findings);
+        if is_end {
+            self.note_unjudged(view);
+        }
+    }
+
+    #[cold]
+    fn note_unjudged(&mut self, view: &dyn View<P>) {
+        for name in self.checks_and_conditions.iter() {
+            if let Some(reason) = self.probe.not_judged(name, view) {
+                unjudged::note(&mut self.findings, name, reason);
+            }
+        }
     }
 }
 

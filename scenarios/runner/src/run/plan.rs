@@ -6,23 +6,23 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Aliases, Problem, Problems, Setting, Spanned, Value};
 use seedbed_sim::distribution::Files;
 
+use super::checks::{self, NamedCheck};
 use super::copy::{self, Asked, Remembered};
 use super::execute::Ready;
 use super::guests::GuestName;
 use super::ignored::Ignored;
-use super::maelstrom::checks_with;
+use super::inputs::Readings;
 use super::metrics::{self, Column, Measured};
 use super::references::{self, Labels};
-use super::registry::{Entry, Registry};
+use super::registry::Registry;
 use super::sets::{Assigned, Set};
 use super::source::{STANDARD_INPUT, Source};
 use super::workers::{SentExperiment, Workers};
 use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
-use crate::scenario::{Expect, RunSpec, SEEDS_MAX, Scenario};
+use crate::scenario::{Additions, RunSpec, SEEDS_MAX, Scenario, ScenarioFile, Unchecked};
 
 /// Which seeds: `N` for 0 to N-1, or `A..B`.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -107,6 +107,8 @@ pub struct Experiment {
     /// The file of which the scenario is a copy, as the command named it then.
     pub copy_of: Option<PathBuf>,
     warnings: Vec<String>,
+    /// How it has read these files.
+    pub(super) readings: Readings,
     /// The processes for the runs of its guests, if it has any.
     pub(super) workers: Option<Arc<Workers>>,
 }
@@ -125,20 +127,10 @@ pub struct Point {
     pub ready: Arc<dyn Ready>,
     /// What its rules are called, in the order of [`Ready::rules`].
     pub(super) checks: Vec<NamedCheck>,
+    /// The safety checks that are left out here.
+    pub(super) unchecked: Vec<Unchecked>,
     /// What the protocol cannot keep.
     pub(super) caveats: &'static [&'static str],
-}
-
-/// A rule as reports name it.
-#[derive(Clone, Debug)]
-pub(super) struct NamedCheck {
-    /// Its index in `[[check]]`, or among the protocol's checks if the scenario has none.
-    pub(super) index: usize,
-    pub(super) label: String,
-    pub(super) about: String,
-    pub(super) expect: Expect,
-    /// Whether it is meant for this point.
-    pub(super) applies: bool,
 }
 
 impl std::fmt::Debug for Experiment {
@@ -208,15 +200,18 @@ impl Experiment {
         // They have been read: no point needs a copy.
         ["sweep", "quick"].iter().for_each(|key| document.remove(key));
         let (mut points, mut columns) = (Vec::new(), Vec::new());
+        let mut unchecked = None;
         let mut at = |point: &format::Point| {
             let document = assigned.at(&document, point)?;
-            let scenario = document.read::<Scenario>()?;
+            let file = document.read::<ScenarioFile>()?;
+            unchecked.get_or_insert_with(|| file.unchecked.clone());
+            let scenario = &file.scenario;
             load_guest(&scenario.protocol).map_err(|problem| document.report(problem.into()))?;
             if request.engine == Engine::Real {
-                super::refuse::refuse(&scenario, document.root(), registry)
+                super::refuse::refuse(scenario, document.root(), registry)
                     .map_err(|problems| document.report(problems))?;
             }
-            let made = make(scenario, point, &document, registry, &files, &mut columns)
+            let made = make(file, point, &document, registry, &files, &mut columns)
                 .map_err(|problems| document.report(problems))?;
             ignored.look_at_assignments(&assigned, point, &document);
             ignored.look(&made, &document, registry);
@@ -231,14 +226,24 @@ impl Experiment {
             });
             points.push(made?);
         }
+        add_columns(&mut columns, columns_of_verdicts(&points));
         let first: &Scenario = &points[0].scenario;
         add_columns(&mut measured, columns.iter().copied());
-        references::check(first, &assigned.axes, &labels, &points, &measured, registry)
-            .map_err(|problems| document.report(problems))?;
+        references::check(
+            first,
+            &unchecked.unwrap_or_default(),
+            &assigned.axes,
+            &labels,
+            &points,
+            &measured,
+            registry,
+        )
+        .map_err(|problems| document.report(problems))?;
         let seeds = seeds(&document, &request, &first.run, points.len())
             .map_err(|problem| document.report(problem.into()))?;
         let axes = assigned.axes.iter().map(|axis| axis.name().to_owned()).collect();
         let path = request.file.clone().unwrap_or_else(|| source.path.clone());
+        let readings = Readings::of(&files);
         let files = files.into_read();
         let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
         let workers = registry.loader().filter(|_| !guests.is_empty()).map(|loader| {
@@ -265,6 +270,7 @@ impl Experiment {
             files,
             copy_of,
             warnings,
+            readings,
             workers,
         })
     }
@@ -312,6 +318,12 @@ impl Experiment {
         self.files.iter().all(|(name, text)| other.files.get(name).is_none_or(|known| known == text))
     }
 
+    /// Whether it also fails on a violation of an unnamed safety check, and on a named check that no run could judge.
+    #[must_use]
+    pub fn is_strict(&self) -> bool {
+        self.points[0].ready.additions().strict
+    }
+
     /// The scenario at its first point.
     #[must_use]
     pub fn scenario(&self) -> &Scenario {
@@ -332,7 +344,7 @@ impl Experiment {
 /// The older names of the keys that a scenario may have, those of all protocols included.
 fn aliases(registry: &Registry) -> Aliases {
     let protocols = registry.entries().flat_map(|(_, entry)| [entry.params(), entry.load()]);
-    Aliases::of(protocols.chain([Scenario::shape()]))
+    Aliases::of(protocols.chain([ScenarioFile::shape()]))
 }
 
 /// Adds what the values of these axes are called: a file may name those that `--quick` or `--set` leave out.
@@ -365,6 +377,18 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
     }
 }
 
+/// The columns that say what the verdict of a run rests on. They come last, so that older columns keep their places.
+fn columns_of_verdicts(points: &[Point]) -> Vec<Column> {
+    let has_history = |point: &Point| {
+        point.scenario.maelstrom.is_none() && point.ready.rules().iter().any(super::recorder::is_asked)
+    };
+    let mut columns = vec![Column::Word(metrics::NOT_JUDGED), Column::Word(metrics::ALSO_VIOLATED)];
+    if points.iter().any(has_history) {
+        columns.push(Column::Number(metrics::JUDGED_OPERATIONS));
+    }
+    columns
+}
+
 fn add_columns(columns: &mut Vec<Column>, more: impl IntoIterator<Item = Column>) {
     for column in more {
         if columns.iter().all(|known| known.metric().name != column.metric().name) {
@@ -382,7 +406,8 @@ pub(super) fn part<T: Setting>(document: &Document, key: &str) -> Result<Option<
 }
 
 /// The top-level keys that say something about the whole experiment.
-const COMMON: [&str; 8] = ["title", "question", "answer", "notes", "chart", "table", "sweep", "quick"];
+const COMMON: [&str; 9] =
+    ["strict", "title", "question", "answer", "notes", "chart", "table", "sweep", "quick"];
 
 /// What is said about the whole experiment cannot vary from point to point.
 fn refuse_common(points: &[format::Point]) -> Result<(), Problems> {
@@ -418,7 +443,7 @@ fn seeds(
 pub const RUNS_MAX: u64 = 1_000_000;
 
 fn make(
-    mut scenario: Scenario,
+    ScenarioFile { mut scenario, strict, mut unchecked, crash_stop }: ScenarioFile,
     point: &format::Point,
     document: &Document,
     registry: &Registry,
@@ -440,7 +465,13 @@ fn make(
         *own = registry.params(protocol, Some(own));
     }
     super::invariants::add_to(&mut scenario, entry);
-    let ready = entry.prepare(&scenario, &params, files)?.into();
+    let mut ready = entry.prepare(&scenario, &params, files)?;
+    let mut left_out = BTreeSet::new();
+    unchecked.retain(|it| {
+        it.applies(&scenario.protocol, &point.labels) && left_out.insert(it.check.value.clone())
+    });
+    checks::refuse_unknown(&unchecked, &scenario, entry)?;
+    ready.amend(&Additions { strict, unchecked: left_out.into_iter().collect(), crash_stop });
     add_columns(columns, metrics::columns(entry, Measured::of(&scenario)));
     let (labels, arguments) = (point.labels.clone(), point.arguments.clone());
     // `--set` may have replaced what the sweep sets.
@@ -449,42 +480,15 @@ fn make(
         .iter()
         .filter_map(|(key, _)| Some((key.value.clone(), document.find(key)?.value.to_string())));
     let overlay = overlay.collect();
-    let checks = named(&scenario, entry, &labels);
-    Ok(Point { labels, arguments, overlay, ready, checks, caveats: entry.caveats(), scenario })
-}
-
-/// The names of a point's rules, in their order.
-fn named(scenario: &Scenario, entry: &dyn Entry, labels: &[(String, String)]) -> Vec<NamedCheck> {
-    let mut known = checks_with(scenario.maelstrom.as_ref(), entry.checks());
-    if scenario.check.is_empty() {
-        let promise = |(index, check): (usize, &seedbed_contract::Check)| NamedCheck {
-            index,
-            label: check.name.into(),
-            about: check.about.into(),
-            expect: Expect::Holds,
-            applies: true,
-        };
-        return known.iter().enumerate().map(promise).collect();
-    }
-    known.extend(entry.conditions());
-    known.push(LINEARIZABLE);
-    let about = |name: Option<&Spanned<String>>| {
-        let found = name.and_then(|name| known.iter().find(|check| check.name == name.value));
-        found.map_or_else(String::new, |check| check.about.into())
-    };
-    let checks = scenario.check.iter().enumerate().filter(|(_, check)| check.is_for(&scenario.protocol));
-    checks
-        .map(|(index, check)| NamedCheck {
-            index,
-            label: check.label(),
-            about: match &check.metric {
-                Some(threshold) => format!("{} in every run", threshold.value),
-                None => about(check.check.as_ref().or(check.always.as_ref()).or(check.eventually.as_ref())),
-            },
-            expect: check.expect,
-            applies: check.only.iter().all(|(axis, label)| {
-                labels.iter().any(|(name, value)| name == axis && *value == label.value)
-            }),
-        })
-        .collect()
+    let checks = checks::named(&scenario, entry, &*ready, &labels);
+    Ok(Point {
+        labels,
+        arguments,
+        overlay,
+        ready: ready.into(),
+        checks,
+        unchecked,
+        caveats: entry.caveats(),
+        scenario,
+    })
 }

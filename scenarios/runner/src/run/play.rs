@@ -83,7 +83,7 @@ impl<P: Subject> Run<'_, P> {
             self.observer.warm_up(&self.world, self.world.traffic(), self.world.tally());
             self.world.reset_meter();
         }
-        for from in after.into_iter().filter(|from| *from < healing) {
+        for &from in after.iter().filter(|from| **from < healing) {
             self.until(from + Duration::from_nanos(1), log);
             self.look();
         }
@@ -96,6 +96,10 @@ impl<P: Subject> Run<'_, P> {
             self.observer.observe(Observation::Healed, &self.world);
             self.conditions.heal(healing);
             self.look();
+            for &from in after.iter().filter(|from| (healing..healing + heal).contains(from)) {
+                self.until(from + Duration::from_nanos(1), log);
+                self.look();
+            }
             self.until(healing + heal, log);
         }
         if !self.is_cut_short {
@@ -233,7 +237,9 @@ impl<P: Subject> Run<'_, P> {
             network_metrics::note_overlay(&graph, &mut findings);
         }
         // After a panic the states of nodes may be anything. A run that ends after its first part has told their digest already.
-        let has_panicked = |it: &RunFailure| matches!(it.owed, RunGuarantee::NoPanic | RunGuarantee::NoHang);
+        let has_panicked = |it: &RunFailure| {
+            matches!(it.owed, RunGuarantee::NoPanic | RunGuarantee::NoHang | RunGuarantee::Machine)
+        };
         let is_sound = !self.failure.as_ref().is_some_and(has_panicked) && !ends_after_first_part;
         RunOutcome {
             digest: Some(if is_sound { self.world.digest() } else { self.world.history_digest() }),

@@ -17,6 +17,7 @@ use seedbed_sim::table::{self, ARRIVALS_MAX, Columns};
 use seedbed_sim::topology::{Map, TopologyError};
 use seedbed_sim::{Class, Classes, DiskModel, Setup};
 
+use super::checks::Origin;
 use super::layout::Layout;
 use super::liars;
 use super::maelstrom::{MaelstromPlan, checks_with};
@@ -25,8 +26,8 @@ use super::no_effect::Parts;
 use super::persistent::Persistence;
 use super::registry::Entry;
 use crate::scenario::{
-    Arrivals, ClassSpec, ConductSpec, Exception, Fault, NodeDice, OverlayPlan, Rule, Scenario, Script, Ties,
-    What, Workload, distribution, members,
+    Additions, Arrivals, ClassSpec, ConductSpec, Exception, Fault, NodeDice, OverlayPlan, Rule, Scenario,
+    Script, Ties, What, Workload, distribution, members,
 };
 
 /// A scenario at one point of its sweep, checked and ready.
@@ -58,6 +59,11 @@ pub struct Plan {
     pub events_max: u64,
     /// What must hold.
     pub rules: Vec<Rule>,
+    /// Where each rule comes from.
+    pub(super) origins: Vec<Origin>,
+    /// The safety checks of the protocol with these settings.
+    pub(super) safety: Vec<Rule>,
+    pub(super) additions: Additions,
     /// One for each workload.
     pub clients: Vec<ClientPlan>,
     /// The workload of `[maelstrom]`, which takes their place.
@@ -160,6 +166,9 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
         leave_down: scenario.run.leave_down.as_ref().map(|nodes| nodes.value.clone()),
         warmup: scenario.run.warmup,
         events_max: scenario.run.events_max,
+        origins: Vec::new(),
+        safety: Vec::new(),
+        additions: Additions::default(),
         rules,
         clients,
         maelstrom,
@@ -441,7 +450,7 @@ impl Builder<'_> {
                 let all = checks.iter().map(|check| check.name).collect();
                 known(&mut self.problems, name, "check of this protocol", all);
             }
-            for name in check.always.iter().chain(&check.eventually) {
+            if let Some(name) = check.always.as_ref().or(check.eventually.as_ref()) {
                 let all = entry.conditions().iter().map(|condition| condition.name).collect();
                 known(&mut self.problems, name, "condition of this protocol", all);
             }
@@ -454,6 +463,13 @@ impl Builder<'_> {
                 let problem =
                     Problem::new(within.span, format!("{} is longer than `run.heal`", within.value));
                 self.problems.push(problem.expected(format!("at most {}", scenario.run.heal)));
+            }
+            if let Some(within) = check.within.as_ref().filter(|within| within.value == scenario.run.heal)
+                && check.stays()
+            {
+                let problem =
+                    Problem::new(within.span, "this leaves no time in which the condition could stay true");
+                self.problems.push(problem.expected(format!("less than `run.heal` = {}", scenario.run.heal)));
             }
             // Formulas may name axes of the sweep, so they are checked together with those of charts.
             if let Some(threshold) = check.metric.as_ref().filter(|threshold| !threshold.has_formula()) {

@@ -58,7 +58,9 @@ impl<P: Subject> Probes<P> {
         let is_second_twin = node.0 >= view.nodes();
         node.0 %= view.nodes();
         // Correct nodes may carry out a command that only a liar has got, so each probe must know of it.
-        let is_seen = P::Probe::SEES_LIARS || matches!(what, Observation::Command { .. });
+        let is_seen = P::Probe::SEES_LIARS
+            || matches!(what, Observation::Command { .. })
+            || matches!(what, Observation::Notice { notice, .. } if P::Probe::is_measurement(notice));
         if is_seen && !(is_second_twin && is_of_life) {
             self.own.observe(what, shown, findings);
         }
@@ -89,6 +91,14 @@ impl<P: Subject> Probes<P> {
         let hides_liars = self.has_liars && !P::Probe::SEES_LIARS;
         let of_own = || self.own.holds(condition, if hides_liars { &without_liars } else { view });
         self.ready.holds(condition, &mut judged(view)).unwrap_or_else(of_own)
+    }
+
+    /// Why the run could not judge a check or a condition.
+    pub(crate) fn not_judged(&self, check: &str, view: &dyn View<P>) -> Option<String> {
+        match self.has_liars && !P::Probe::SEES_LIARS {
+            true => self.own.not_judged(check, &WithoutLiars(view)),
+            false => self.own.not_judged(check, view),
+        }
     }
 
     /// Why a condition does not hold, if it is a ready one.

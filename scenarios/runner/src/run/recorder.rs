@@ -6,8 +6,10 @@ use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Check, CommandId, Dice, Findings, Keys, Life, NodeId, Subject, Time, Turn};
 
 use super::failure::{RunFailure, RunGuarantee};
+use super::metrics::JUDGED_OPERATIONS;
 use super::prepare::Plan;
-use crate::scenario::Rule;
+use super::unjudged;
+use crate::scenario::{Rule, Scenario};
 
 /// The most operations of a run that are recorded, and the most memory for them.
 const OPERATIONS_MAX: usize = 1_000_000;
@@ -25,16 +27,36 @@ pub struct Recorder<P: Subject> {
     commands: Vec<(u32, CommandId)>,
     /// Whether there were more operations than are recorded.
     is_full: bool,
+    /// The operations that have read or written something.
+    succeeded: u64,
+    /// Whether the scenario names the check. A history that is too large for a verdict then fails its run.
+    is_named: bool,
+    /// Whether clients repeat commands, although the promise covers only commands that are sent once.
+    excuses_repeats: bool,
 }
 
 impl Plan {
     /// Whether the scenario asks for the check, and not for one of the protocol's own with the same name.
     pub(super) fn is_recorded(&self, checks: &[Check]) -> bool {
-        let is_asked = |rule: &Rule| matches!(rule, Rule::Promise(name) if name == LINEARIZABLE.name);
         self.maelstrom.is_none()
             && self.rules.iter().any(is_asked)
             && checks.iter().all(|check| *check == LINEARIZABLE || check.name != LINEARIZABLE.name)
     }
+}
+
+/// Whether a rule is the check `linearizable`.
+pub(super) fn is_asked(rule: &Rule) -> bool {
+    matches!(rule, Rule::Promise(name) if name == LINEARIZABLE.name)
+}
+
+/// Whether the runs of a scenario can have a history.
+pub(super) fn has_operations<P: Subject>(scenario: &Scenario, loads: &[P::Load]) -> bool {
+    let mut commands =
+        scenario.script.command.iter().filter_map(|spec| super::agenda::command::<P>(spec).ok());
+    scenario.past.is_some()
+        || commands.any(|command| P::operation(&command, None).is_some())
+        // If making a command panics, the runs will show that.
+        || super::caught(|| is_named::<P>(loads)).unwrap_or(true)
 }
 
 /// Whether the protocol names what these commands are.
@@ -58,8 +80,18 @@ fn commands_of(violation: &Violation, history: &History, commands: &[(u32, Comma
 }
 
 impl<P: Subject> Recorder<P> {
-    pub(super) fn new() -> Self {
-        Self { history: History::default(), waiting: OrderedMap::new(), commands: Vec::new(), is_full: false }
+    pub(super) fn new(plan: &Plan, checks: &[Check]) -> Self {
+        let is_named = plan.rules[..plan.named_rules()].iter().any(is_asked);
+        let has_repeats = plan.clients.iter().any(|clients| clients.persistence.needs_memory());
+        Self {
+            history: History::default(),
+            waiting: OrderedMap::new(),
+            commands: Vec::new(),
+            is_full: false,
+            succeeded: 0,
+            is_named,
+            excuses_repeats: has_repeats && !is_named && !checks.contains(&LINEARIZABLE),
+        }
     }
 
     /// A client sends a command.
@@ -83,6 +115,8 @@ impl<P: Subject> Recorder<P> {
         if let Some((number, command)) = self.waiting.remove(&id)
             && let Some(operation) = P::operation(&command, Some(reply))
         {
+            self.succeeded +=
+                u64::from(matches!(operation.outcome, Outcome::Value { .. } | Outcome::Done { .. }));
             self.history.answer(number, at, &operation);
         }
     }
@@ -104,19 +138,29 @@ impl<P: Subject> Recorder<P> {
     /// Judges what was recorded. A failure says why there is no verdict.
     pub(super) fn finish(self, findings: &mut Findings) -> Option<RunFailure> {
         let name = LINEARIZABLE.name;
+        findings.number(JUDGED_OPERATIONS.name, self.succeeded as f64);
         let why = match self.history.judge() {
+            Verdict::Violation(_) if self.excuses_repeats => {
+                "no order explains the history, but its clients repeat commands, which may then take effect twice. \
+                 Name the check to see the violation".into()
+            }
             Verdict::Violation(violation) => {
                 findings.violation(name, violation.at, || violation.line());
                 findings.evidence.insert(name, commands_of(&violation, &self.history, &self.commands));
+                return None;
+            }
+            _ if self.succeeded == 0 => {
+                unjudged::note(findings, name, "the history has no successful operation");
                 return None;
             }
             Verdict::Linearizable if !self.is_full => return None,
             Verdict::Linearizable => format!("the run has more than {} operations", self.history.len()),
             Verdict::Undecided { why } => why,
         };
+        unjudged::note(findings, name, why.as_str());
         let message = format!(
             "the check `{name}` has no verdict: {why}. Shorten the run, or use fewer clients for each key"
         );
-        Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message })
+        self.is_named.then_some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message })
     }
 }

@@ -11,7 +11,7 @@ use super::plan::Point;
 use super::prepare::figures;
 use super::registry::Registry;
 use crate::format::Axis;
-use crate::scenario::{Check, Scenario, TableSpec};
+use crate::scenario::{Check, Scenario, TableSpec, Unchecked};
 
 /// The axes of a sweep, each with the labels that can be named.
 pub(super) type Labels = BTreeMap<String, Vec<String>>;
@@ -38,6 +38,7 @@ pub(super) struct Names<'a> {
 /// Checks the names of axes, and everything that refers to axes, their labels, metrics and protocols.
 pub(super) fn check(
     scenario: &Scenario,
+    unchecked: &[Unchecked],
     axes: &[Axis],
     labels: &Labels,
     points: &[Point],
@@ -77,6 +78,11 @@ pub(super) fn check(
     scenario.chart.iter().for_each(|chart| names.chart(chart));
     scenario.table.iter().for_each(|table| names.table(table));
     scenario.check.iter().for_each(|check| names.check(check, registry));
+    let protocols: Vec<&str> = registry.names().collect();
+    for unchecked in unchecked {
+        unchecked.protocol.iter().for_each(|name| names.known(name, "protocol", &protocols));
+        unchecked.only.iter().for_each(|(axis, label)| names.label(axis, label));
+    }
     // A sweep can set other checks.
     let mut known = scenario.check.clone();
     for check in points.iter().flat_map(|point| &point.scenario.check) {

@@ -63,6 +63,11 @@ impl<P: Subject> Registration<P> {
         if is_asked && !has_commands && !recorder::is_named::<P>(&loads) {
             return Err(unnamed(scenario).into());
         }
+        let promises = |load: &P::Load| P::promises_linearizability(&config, load);
+        let is_promised = self.checks().contains(&LINEARIZABLE)
+            || if loads.is_empty() { promises(&P::Load::default()) } else { loads.iter().all(promises) };
+        let is_linearizable = is_promised && recorder::has_operations::<P>(scenario, &loads);
+        plan.add_safety_checks(scenario, self, is_linearizable);
         if let Some(workload) = scenario.workload.iter().zip(&loads).find_map(|(workload, load)| {
             ((workload.attempts > 1 || workload.quorum > 1) && P::client(load).is_some()).then_some(workload)
         }) {
@@ -140,6 +145,10 @@ impl<P: Subject> Entry for Registration<P> {
     }
     fn invariants(&self) -> Vec<Check> {
         self.description.invariants()
+    }
+    fn names_operations(&self) -> bool {
+        let is_named = |load| super::caught(|| recorder::is_named::<P>(&[load])).unwrap_or(false);
+        self.description.read_load(None).is_ok_and(is_named)
     }
     fn message_kinds(&self) -> &'static [&'static str] {
         seedbed_sim::network::kinds::<P::Message>()

@@ -176,6 +176,10 @@ pub trait Entry: Any + Send + Sync {
     fn metrics(&self) -> Vec<Metric>;
     /// What it promises.
     fn checks(&self) -> Vec<Check>;
+    /// Whether its usual commands are operations, which the check `linearizable` can judge.
+    fn names_operations(&self) -> bool {
+        false
+    }
     /// What can be asked to hold.
     fn conditions(&self) -> Vec<Check>;
     /// Those conditions that it promises to keep after every event.

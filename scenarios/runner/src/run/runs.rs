@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_reports as reports;
+use seedbed_reports::{self as reports, CheckRole};
 use serde::{Deserialize, Serialize};
 
-use super::experiment::{Job, Results, samples_max, thinned, thinned_alike};
+use super::checks::NamedCheck;
+use super::experiment::{Job, JudgedResults, Results, samples_max, thinned, thinned_alike};
 use super::failure::RunGuarantee;
-use super::plan::{Experiment, Point};
+use super::metrics::{ALSO_VIOLATED, NOT_JUDGED};
+use super::plan::Experiment;
 use super::tables;
-use crate::scenario::Expect;
 
 /// What one run adds to the tables.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -22,10 +23,12 @@ pub struct FinishedRun {
     pub(super) series: Vec<reports::Series>,
     pub(super) faults: Vec<reports::Fault>,
     pub(super) violations: Vec<reports::Violation>,
-    /// For each rule of the point whether it held; none if it is not meant for the point.
+    /// For each rule of the point whether it held; none if it was not judged, or is not meant for the point.
     pub(super) held: Vec<Option<bool>>,
     /// What it owed and did not keep.
     pub(super) failed: Option<RunGuarantee>,
+    pub(super) verdicts: Vec<reports::RunVerdict>,
+    pub(super) warnings: Vec<String>,
 }
 
 /// The finished runs of an experiment, by point and seed.
@@ -104,6 +107,17 @@ impl Runs {
     /// The tables of an experiment with these runs.
     #[must_use]
     pub fn results(self, experiment: &Experiment) -> Results {
+        self.judged_results(experiment).results
+    }
+
+    /// Drops the runs that the machine has kept from ending, so that they are missing.
+    pub fn forget_stalled(&mut self, experiment: &Experiment) {
+        self.0.retain(|_, run| !run.is_stalled(experiment));
+    }
+
+    /// The tables of an experiment with these runs, and those of its verdicts.
+    #[must_use]
+    pub fn judged_results(self, experiment: &Experiment) -> JudgedResults {
         let kept = samples_max(experiment);
         let runs = self.0.into_values().map(|run| run.fitted(experiment, kept)).collect();
         tables::assemble(experiment, runs)
@@ -138,6 +152,18 @@ impl Runs {
     /// # Errors
     /// If it has a point that the experiment does not have.
     pub fn of_tables(tables: &reports::Experiment, experiment: &Experiment) -> Result<Self, String> {
+        Self::of_judged_tables(tables, &reports::Verdicts::default(), experiment)
+    }
+
+    /// The same with the messages of the folder's verdicts.
+    ///
+    /// # Errors
+    /// If it has a point that the experiment does not have.
+    pub fn of_judged_tables(
+        tables: &reports::Experiment,
+        verdicts: &reports::Verdicts,
+        experiment: &Experiment,
+    ) -> Result<Self, String> {
         let own = tables.columns_of(&[reports::Role::Metric, reports::Role::Text]);
         let places: BTreeMap<&str, usize> = own.map(|column| column.name.as_str()).zip(0..).collect();
         let wanted: Vec<Option<usize>> =
@@ -164,14 +190,31 @@ impl Runs {
             };
             renamed.insert(run.point, point);
             let place = &experiment.points[point as usize];
-            let seen = |check: &str| flaws.contains(&(run.point, run.seed, check));
-            let failed = run.violated.iter().find_map(|name| RunGuarantee::named(name));
+            let lists = |column: &str, label: &str| {
+                let list = places.get(column).map(|place| format!(";{};", run.values[*place]));
+                list.is_some_and(|list| list.contains(&format!(";{label};")))
+            };
+            let stall = Some(RunGuarantee::Machine).filter(|owed| lists(NOT_JUDGED.name, owed.name()));
+            let failed = run.violated.iter().find_map(|name| RunGuarantee::named(name)).or(stall);
+            let held = |check: &NamedCheck| {
+                let is_violated = match check.role? {
+                    CheckRole::Named => run.violated.contains(&check.label),
+                    CheckRole::Expected => flaws.contains(&(run.point, run.seed, check.label.as_str())),
+                    // Older folders say nothing of unnamed checks.
+                    _ if !places.contains_key(ALSO_VIOLATED.name) => return None,
+                    _ => lists(ALSO_VIOLATED.name, &check.label),
+                };
+                let is_judged = is_violated || (failed.is_none() && !lists(NOT_JUDGED.name, &check.label));
+                is_judged.then_some(!is_violated)
+            };
             let values =
                 wanted.iter().map(|at| at.map_or(reports::Value::Empty, |at| run.values[at].clone()));
             runs.insert(
                 (point, run.seed),
                 FinishedRun {
-                    held: held(place, &run.violated, failed.is_some(), &seen),
+                    held: place.checks.iter().map(held).collect(),
+                    verdicts: Vec::new(),
+                    warnings: Vec::new(),
                     run: reports::Run {
                         point,
                         keys: place.labels.iter().map(|(_, label)| label.clone()).collect(),
@@ -218,6 +261,20 @@ impl Runs {
                 run.violations.push(reports::Violation { point, command, ..row.clone() });
             }
         }
+        for row in &verdicts.runs {
+            if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
+                let mut row = row.clone();
+                row.point = run.run.point;
+                row.command =
+                    tables::replay_command(experiment, &experiment.points[row.point as usize], row.seed);
+                run.verdicts.push(row);
+            }
+        }
+        for row in &verdicts.warnings {
+            if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
+                run.warnings.push(row.text.clone());
+            }
+        }
         Ok(runs)
     }
 }
@@ -227,6 +284,12 @@ impl FinishedRun {
     #[must_use]
     pub const fn seed(&self) -> u64 {
         self.run.seed
+    }
+
+    /// Whether the machine has kept the run from ending.
+    #[must_use]
+    pub fn is_stalled(&self, experiment: &Experiment) -> bool {
+        self.failed.is_some_and(|owed| experiment.is_stall(owed))
     }
 
     /// The same with as many values as there is room for in an experiment of this size.
@@ -279,23 +342,6 @@ pub(super) fn value_columns(experiment: &Experiment) -> Vec<String> {
     let columns = experiment.columns.iter().flat_map(|column| column.rows());
     let own = columns.filter(|row| [reports::Role::Metric, reports::Role::Text].contains(&row.role));
     own.map(|row| row.name).collect()
-}
-
-/// Whether each rule held: what [`judge`](super::experiment) found, from what the tables say of the run.
-fn held(
-    point: &Point,
-    violated: &[String],
-    has_failed: bool,
-    seen: &dyn Fn(&str) -> bool,
-) -> Vec<Option<bool>> {
-    let held = point.checks.iter().map(|check| {
-        let holds = match check.expect {
-            Expect::Holds => !violated.contains(&check.label),
-            Expect::Violated => !seen(&check.label),
-        };
-        (check.applies && !(holds && has_failed)).then_some(holds)
-    });
-    held.collect()
 }
 
 #[cfg(test)]

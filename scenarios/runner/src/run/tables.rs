@@ -3,28 +3,33 @@
 use std::collections::BTreeMap;
 
 use seedbed_reports as reports;
-use seedbed_reports::Section;
+use seedbed_reports::{CheckRole, CheckVerdict, Section, Verdicts};
 
-use super::experiment::{Results, Tally};
+use super::checks::NamedCheck;
+use super::experiment::{JudgedResults, Results, Tally};
 use super::failure::RunGuarantee;
 use super::metrics::{self, Column};
-use super::plan::{Engine, Experiment, NamedCheck, Point};
+use super::plan::{Engine, Experiment, Point};
 use super::runs::FinishedRun;
 use super::setup::{parameters, protocols, setup};
 use super::warnings::warnings;
-use super::{bounds, charts, graphs};
-use crate::scenario::{ChartSpec, Expect};
+use super::{bounds, charts, graphs, inputs, verdicts};
+use crate::scenario::ChartSpec;
 
 /// The most violations that are listed; all are counted.
 const VIOLATIONS_MAX: usize = 1_000;
 
-pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> Results {
-    let idle_checks = bounds::judge_across_points(experiment, &mut rows);
+pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> JudgedResults {
+    bounds::judge_across_points(experiment, &mut rows);
+    verdicts::fill_columns(experiment, &mut rows);
+    let verdicts = verdicts::count(experiment, &rows);
+    let strict_failure = verdicts::strict_failure(experiment, &rows, &verdicts);
+    let stalled_runs = rows.iter().filter(|row| row.is_stalled(experiment)).count();
     let mut tables = reports::Experiment {
         about: about(experiment),
         parameters: protocols(experiment).iter().flat_map(|name| parameters(experiment, name)).collect(),
         columns: columns(experiment),
-        checks: checks(experiment, &rows),
+        checks: checks(experiment, &rows, &verdicts),
         flaws: flaws(experiment, &rows),
         settings: settings(experiment),
         charts: charts::drawn(experiment).map(ChartSpec::chart).collect(),
@@ -32,9 +37,9 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> R
         answers: experiment.scenario().answer.0.iter().map(|part| part.answer()).collect(),
         ..reports::Experiment::default()
     };
-    tables
-        .about
-        .extend(warnings(experiment, &rows).into_iter().chain(idle_checks).map(reports::About::warning));
+    tables.about.extend(inputs::about(experiment, &rows));
+    let warnings = warnings(experiment, &rows).into_iter().chain(verdicts::warnings(experiment, &verdicts));
+    tables.about.extend(warnings.map(reports::About::warning));
     let mut tally = Tally { runs: rows.len(), ..Tally::default() };
     for row in rows {
         tally.broken_runs += usize::from(!row.run.violated.is_empty());
@@ -51,8 +56,13 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> R
     expected(experiment, &mut tables);
     idle(experiment, &mut tables);
     graphs::add(experiment, &mut tables);
-    tally.broken_checks = tables.checks.iter().filter(|check| check.is_unexpected()).count();
-    Results { tables, tally }
+    if let Some(failure) = strict_failure {
+        tables.checks.push(failure.check);
+        tables.violations.extend(failure.violations);
+    }
+    tally.broken_checks =
+        tables.checks.iter().filter(|check| check.is_unexpected()).count() + usize::from(stalled_runs > 0);
+    JudgedResults { results: Results { tables, tally }, verdicts, stalled_runs }
 }
 
 /// The axes of the sweep, as columns.
@@ -93,34 +103,20 @@ pub(super) fn is_measured(experiment: &Experiment, name: &str) -> bool {
     experiment.columns.iter().any(|column| column.metric().name == metric)
 }
 
-/// How often each check held and did not, over all points; in the order in which points first name them.
-fn checks(experiment: &Experiment, rows: &[FinishedRun]) -> Vec<reports::Check> {
-    let mut counts: Vec<(reports::Check, Expect)> = Vec::new();
+/// How often each named check held and was violated, over all points.
+fn checks(experiment: &Experiment, rows: &[FinishedRun], verdicts: &Verdicts) -> Vec<reports::Check> {
     let mut failures: BTreeMap<RunGuarantee, u64> = BTreeMap::new();
-    for row in rows {
-        row.failed.iter().for_each(|owed| *failures.entry(*owed).or_default() += 1);
-        let point = &experiment.points[row.run.point as usize];
-        for (check, held) in point.checks.iter().zip(&row.held) {
-            let Some(held) = held else { continue };
-            let is_same = |(count, expect): &(reports::Check, Expect)| {
-                count.name == check.label && *expect == check.expect
-            };
-            let place = counts.iter().position(is_same).unwrap_or_else(|| {
-                let (name, about) = (check.label.clone(), check.about.clone());
-                counts.push((reports::Check { name, about, holds: 0, violated: 0 }, check.expect));
-                counts.len() - 1
-            });
-            let (count, _) = &mut counts[place];
-            if *held {
-                count.holds += 1;
-            } else {
-                count.violated += 1;
-            }
-        }
+    for owed in rows.iter().filter_map(|row| row.failed).filter(|owed| !experiment.is_stall(*owed)) {
+        *failures.entry(owed).or_default() += 1;
     }
-    let checks = counts.into_iter().map(|(check, expect)| match expect {
-        Expect::Holds => check,
-        Expect::Violated => flaw(experiment, rows, &check),
+    let checks = verdicts.checks.iter().cloned().filter_map(|verdict| {
+        let CheckVerdict { check: name, about, held: holds, violated, role, .. } = verdict;
+        let check = reports::Check { name, about, holds, violated };
+        match role {
+            CheckRole::Named => Some(check),
+            CheckRole::Expected => Some(flaw(experiment, rows, &check)),
+            _ => None,
+        }
     });
     let failures = failures.into_iter().map(|(owed, violated)| reports::Check {
         name: owed.name().into(),
@@ -135,7 +131,8 @@ fn checks(experiment: &Experiment, rows: &[FinishedRun]) -> Vec<reports::Check> 
 fn flaw(experiment: &Experiment, rows: &[FinishedRun], check: &reports::Check) -> reports::Check {
     let looked_at = rows.iter().filter_map(|row| {
         let point = &experiment.points[row.run.point as usize];
-        let is_meant = |named: &NamedCheck| named.label == check.name && named.expect == Expect::Violated;
+        let is_meant =
+            |named: &NamedCheck| named.label == check.name && named.role == Some(CheckRole::Expected);
         let mut verdicts = point.checks.iter().zip(&row.held).filter(|(named, _)| is_meant(named));
         let has_held = verdicts.find_map(|(_, held)| *held)?;
         Some((point, row.run.seed, !has_held))
@@ -143,7 +140,10 @@ fn flaw(experiment: &Experiment, rows: &[FinishedRun], check: &reports::Check) -
     let looked_at: Vec<_> = looked_at.collect();
     let runs = check.holds + check.violated;
     let Some((point, seed, _)) = looked_at.iter().find(|(.., is_broken)| *is_broken) else {
-        let seen = format!("held in all {runs} runs, but was expected to be violated");
+        let seen = match runs {
+            0 => "expected to be violated".into(),
+            runs => format!("held in all {runs} runs, but was expected to be violated"),
+        };
         return reports::Flaw { name: &check.name, seen: &seen, command: None }.check(0, runs);
     };
     let axes: Vec<&str> = experiment.axes.iter().map(String::as_str).collect();
@@ -162,7 +162,8 @@ fn flaw(experiment: &Experiment, rows: &[FinishedRun], check: &reports::Check) -
 fn flaws(experiment: &Experiment, rows: &[FinishedRun]) -> Vec<reports::SeenFlaw> {
     let of_run = |row: &FinishedRun| {
         let checks = experiment.points[row.run.point as usize].checks.iter().zip(&row.held);
-        let seen = checks.filter(|(check, held)| check.expect == Expect::Violated && **held == Some(false));
+        let seen =
+            checks.filter(|(check, held)| check.role == Some(CheckRole::Expected) && **held == Some(false));
         let flaw = |check: &NamedCheck| reports::SeenFlaw {
             point: row.run.point,
             seed: row.run.seed,
@@ -412,7 +413,9 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
     add(Section::Reproduce, "the whole experiment", run);
     let first = &experiment.points[0];
     add(Section::Reproduce, "one run, event by event", replay_command(experiment, first, seeds.start));
-    let options = sets(experiment, &experiment.plain_sets, &[]);
+    // The strict mode changes no figure.
+    let changes: Vec<_> = experiment.plain_sets.iter().filter(|(key, _)| key != "strict").cloned().collect();
+    let options = sets(experiment, &changes, &[]);
     if !options.is_empty() {
         let caveat = format!(
             "The command changed the scenario with `{}`, so its notes and captions may not fit.",

@@ -109,10 +109,8 @@ fn text(part: Part, point: &Point) -> Option<String> {
         Part::Crash(index) => written(scenario.script.crash.get(index)?),
         Part::Workload(index) => written(scenario.workload.get(index)?),
         Part::Link(index) => written(scenario.network.link.get(index)?),
-        Part::Check(index) => {
-            point.checks.iter().find(|check| check.index == index && check.applies)?;
-            written(scenario.check.get(index)?)
-        }
+        // Such a check is not judged, which has a warning of its own.
+        Part::Check(_) => return None,
         Part::Network => written(&scenario.network),
         Part::Disk => written(&scenario.disk),
         Part::Cpu => written(&CpuSpec { step: None, ..scenario.cpu.clone() }),
@@ -127,7 +125,6 @@ fn name(part: Part, scenario: &Scenario, text: &str) -> String {
     let own = match part {
         Part::Fault(index) => named("fault", &scenario.fault[index].name),
         Part::Workload(index) => named("workload", &scenario.workload[index].name),
-        Part::Check(index) => Some(format!("the check `{}`", scenario.check[index].label())),
         _ => None,
     };
     own.unwrap_or_else(|| format!("`{part}` ({text})"))
@@ -167,6 +164,6 @@ fn why(part: Part, reason: Reason, scenario: &Scenario) -> String {
             "these keys apply to jobs, and no node ran a job that takes CPU time".into()
         }
         (_, Reason::NotUsed) => "no node used its disk".into(),
-        (_, Reason::Undefined) => "its figure had no value, so nothing could violate the bound".into(),
+        (_, Reason::Undefined) => "its figure had no value".into(),
     }
 }

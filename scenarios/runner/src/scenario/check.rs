@@ -81,7 +81,7 @@ impl Check {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
         let given: Vec<&'static str> = [
             ("check", self.check.is_some()),
-            ("always", self.always.is_some()),
+            ("always", self.always.is_some() && !self.stays()),
             ("eventually", self.eventually.is_some()),
             ("metric", self.metric.is_some()),
         ]
@@ -98,6 +98,17 @@ impl Check {
         }
     }
 
+    /// Whether its condition must become true and stay true. That is "eventually always", so both fields name the condition.
+    #[must_use]
+    pub fn stays(&self) -> bool {
+        self.eventually.is_some() && self.always == self.eventually
+    }
+
+    /// Whether `only` selects the point with these labels.
+    pub(crate) fn is_at(&self, labels: &[(String, String)]) -> bool {
+        selects(&self.only, labels)
+    }
+
     /// Whether it is meant for this protocol.
     #[must_use]
     pub fn is_for(&self, protocol: &str) -> bool {
@@ -110,8 +121,8 @@ impl Check {
         let text = |text: &Spanned<String>| text.value.clone();
         let within = self.within.as_ref().map(|within| within.value);
         (self.check.as_ref().map(|name| Rule::Promise(text(name))))
-            .or_else(|| self.always.as_ref().map(|name| Rule::Always(text(name), self.from)))
             .or_else(|| self.eventually.as_ref().map(|name| Rule::Eventually(text(name), within)))
+            .or_else(|| self.always.as_ref().map(|name| Rule::Always(text(name), self.from)))
             .or_else(|| self.metric.as_ref().map(|threshold| Rule::Metric(threshold.value.clone())))
     }
 
@@ -120,6 +131,11 @@ impl Check {
     pub fn label(&self) -> String {
         self.name.clone().or_else(|| self.rule().map(|rule| rule.to_string())).unwrap_or_default()
     }
+}
+
+/// Whether the point with these labels has all that `only` asks for.
+pub(super) fn selects(only: &BTreeMap<String, Spanned<String>>, labels: &[(String, String)]) -> bool {
+    only.iter().all(|(axis, label)| labels.iter().any(|(name, value)| name == axis && *value == label.value))
 }
 
 impl fmt::Display for Rule {

@@ -4,6 +4,7 @@
 //! Each section is a struct whose fields are its keys; messages, schema and listings come from the same
 //! declarations.
 
+mod additions;
 mod byzantine;
 mod check;
 mod class;
@@ -25,6 +26,8 @@ use seedbed_sim::distribution::{Distribution, DistributionSpec, DistributionSpec
 use seedbed_sim::fault::Selector;
 use seedbed_sort::ColdSort;
 
+pub(crate) use additions::Unchecked;
+pub use additions::{Additions, ScenarioFile};
 pub use byzantine::{Behaviour, ConductSpec};
 pub use check::{Check, Comparison, Expect, Rule, Threshold};
 pub(crate) use class::members;
@@ -59,7 +62,7 @@ settings! {
         pub question: String = String::new(), in 0..=4000;
         /// The answer, with figures in braces that the report computes. Default: a sentence about the first chart.
         pub answer: Several<Spanned<AnswerSpec>> = Several::default();
-        /// Paragraphs beside the main chart, such as assumptions and explanations.
+        /// Paragraphs below the main chart, such as assumptions and explanations.
         pub notes: Vec<String> = Vec::new(), in 0..=50;
         /// The protocol that runs: see `seedbed list`.
         pub protocol: Spanned<String>;
@@ -97,7 +100,7 @@ settings! {
         pub hunt: HuntSpec = HuntSpec::default();
         /// The bounds of `seedbed explore`.
         pub explore: ExploreSpec = ExploreSpec::default();
-        /// The checks. Without any, all checks of the protocol apply.
+        /// The checks that decide the exit code. Without any, all checks that the protocol declares do.
         pub check: Vec<Check> = Vec::new(), in 0..=100;
         /// The keys that vary.
         pub sweep: Vec<Axis> = Vec::new(), in 0..=16;

@@ -1,0 +1,198 @@
+//! The keys of a scenario file for which the frozen [`Scenario`] has no fields.
+
+use std::collections::BTreeMap;
+
+use seedbed_contract::settings;
+use seedbed_contract::settings::{Node, Problems, Setting, Shape, Span, Spanned, Table, Value};
+use serde::{Deserialize, Serialize};
+
+use super::{Check, HuntSpec, NODES_MAX, Rule, Scenario};
+
+/// What these keys say at one point of a sweep.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct Additions {
+    /// Whether a violation of an unnamed safety check fails the experiment, and so does a named check that no run could judge.
+    pub strict: bool,
+    /// The safety checks that are left out.
+    pub unchecked: Vec<String>,
+    /// The most nodes that a hunt crashes, if the scenario names the fault model crash-stop.
+    pub crash_stop: Option<u32>,
+}
+
+/// A whole scenario file.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct ScenarioFile {
+    /// Most of its keys.
+    pub scenario: Scenario,
+    pub(crate) strict: bool,
+    pub(crate) unchecked: Vec<Unchecked>,
+    pub(crate) crash_stop: Option<u32>,
+}
+
+settings! {
+    /// A safety check that runs do not judge. The results name it.
+    pub(crate) struct Unchecked {
+        /// A safety check of the protocol, or `linearizable`.
+        pub(crate) check: Spanned<String>;
+        /// Why it is left out, for the report.
+        pub(crate) reason: String = String::new(), in 0..=400;
+        /// The protocols for which it is left out. Default: all.
+        pub(crate) protocol: Vec<Spanned<String>> = Vec::new();
+        /// The points of the sweep at which it is left out, by their labels. Default: all.
+        pub(crate) only: BTreeMap<String, Spanned<String>> = BTreeMap::new();
+    }
+}
+
+settings! {
+    /// A scenario: one file, one experiment.
+    struct RootKeys {
+        /// The keys of the frozen type.
+        scenario: Scenario, flat;
+        /// Whether the experiment also fails on a violation of a safety check that it does not name, and on a named check that
+        /// no run could judge.
+        strict: bool = false;
+        /// The safety checks that are left out. Runs judge all others, also those that `check` does not name.
+        unchecked: Vec<Unchecked> = Vec::new(), in 0..=100;
+    }
+}
+
+settings! {
+    /// A check of every run.
+    struct CheckKeys {
+        /// The keys of the frozen type.
+        check: Check, flat;
+        /// With `eventually`: whether the condition must also stay true, from `within` to the end of the run. The default of
+        /// `within` is then half of `run.heal`.
+        stays: bool = false;
+    }
+    verify = CheckKeys::consistent;
+}
+
+settings! {
+    /// What `seedbed hunt` may vary.
+    struct HuntKeys {
+        /// The keys of the frozen type.
+        hunt: HuntSpec, flat;
+        /// Names the fault model crash-stop: at most so many nodes crash, and none restarts.
+        crash_stop: Option<u32> = None, in 0..=NODES_MAX;
+    }
+}
+
+settings! {
+    /// The tables that have more keys than their frozen types.
+    struct GrownTables {
+        /// As in [`Scenario`].
+        check: Vec<CheckKeys> = Vec::new(), in 0..=100;
+        /// As in [`Scenario`].
+        hunt: Option<HuntKeys> = None;
+    }
+}
+
+const GROWN_TABLES: [&str; 2] = ["check", "hunt"];
+
+impl CheckKeys {
+    fn consistent(&self) -> Result<(), (&'static str, String)> {
+        match self.stays && self.check.eventually.is_none() {
+            true => Err(("stays", "works only with `eventually`".into())),
+            false => Ok(()),
+        }
+    }
+
+    fn into_check(self) -> Check {
+        let mut check = self.check;
+        if self.stays || check.stays() {
+            check.always.clone_from(&check.eventually);
+            let label = format!("{}, and stays", check.label());
+            check.name.get_or_insert(label);
+        }
+        check
+    }
+}
+
+impl Setting for ScenarioFile {
+    fn shape() -> Shape {
+        let mut shape = RootKeys::shape();
+        if let (Shape::Table(root), Shape::Table(grown)) = (&mut shape, GrownTables::shape()) {
+            for table in grown.plain {
+                root.find_mut(&table.name).expect("a table of the scenario").shape = table.shape;
+            }
+        }
+        shape
+    }
+
+    fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
+        let mut rest = node.clone();
+        let mut grown = Table::default();
+        if let Value::Table(root) = &mut rest.value {
+            for key in GROWN_TABLES {
+                if let Some(table) = root.remove(key) {
+                    grown.insert(key, table.span, table);
+                }
+            }
+        }
+        let root = RootKeys::read(&rest, problems);
+        let grown = GrownTables::read(&Node { span: node.span, value: Value::Table(grown) }, problems)?;
+        let RootKeys { mut scenario, strict, unchecked } = root?;
+        scenario.check = grown.check.into_iter().map(CheckKeys::into_check).collect();
+        let crash_stop = grown.hunt.as_ref().and_then(|keys| keys.crash_stop);
+        scenario.hunt = grown.hunt.map(|keys| keys.hunt).unwrap_or_default();
+        Some(Self { scenario, strict, unchecked, crash_stop })
+    }
+
+    fn write(&self) -> Option<Value> {
+        let Self { scenario, strict, unchecked, crash_stop } = self.clone();
+        let Value::Table(mut root) = RootKeys { scenario, strict, unchecked }.write()? else { return None };
+        Additions { crash_stop, ..Additions::default() }.write_into(&mut root);
+        Some(Value::Table(root))
+    }
+}
+
+impl Unchecked {
+    /// Whether it is meant for the point with this protocol and these labels.
+    pub(crate) fn applies(&self, protocol: &str, labels: &[(String, String)]) -> bool {
+        (self.protocol.is_empty() || self.protocol.iter().any(|name| name.value == protocol))
+            && super::check::selects(&self.only, labels)
+    }
+}
+
+impl Additions {
+    /// Whether a rule asks for a check that is left out.
+    pub(crate) fn leaves_out(&self, rule: &Rule) -> bool {
+        matches!(rule, Rule::Promise(name) | Rule::Always(name, _) if self.unchecked.contains(name))
+    }
+
+    /// Adds its keys to a written [`Scenario`], so that it can be read as a [`ScenarioFile`].
+    pub fn write_into(&self, root: &mut Table) {
+        if self.strict {
+            put(root, "strict", Value::Bool(true));
+        }
+        if !self.unchecked.is_empty() {
+            let entry = |name: &String| {
+                let mut table = Table::default();
+                put(&mut table, "check", Value::Text(name.clone()));
+                Node::unwritten(Value::Table(table))
+            };
+            put(root, "unchecked", Value::List(self.unchecked.iter().map(entry).collect()));
+        }
+        if let Some(crashes) = self.crash_stop {
+            let mut hunt = root.find("hunt").and_then(Node::table).cloned().unwrap_or_default();
+            put(&mut hunt, "crash_stop", Value::Integer(crashes.into()));
+            put(root, "hunt", Value::Table(hunt));
+        }
+        let Some(Node { value: Value::List(checks), .. }) = root.find_mut("check") else { return };
+        for check in checks {
+            if let Value::Table(check) = &mut check.value
+                && check.find("eventually").is_some()
+                && check.remove("always").is_some()
+            {
+                put(check, "stays", Value::Bool(true));
+            }
+        }
+    }
+}
+
+fn put(table: &mut Table, key: &str, value: Value) {
+    table.insert(key, Span::default(), Node::unwritten(value));
+}

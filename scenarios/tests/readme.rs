@@ -12,7 +12,7 @@ use seedbed_scenarios::deploy::{
     Api, ClusterFile, ClusterPlan, Limits, Member, NodeFile, NodePlan, SecretKey,
 };
 use seedbed_scenarios::run::{Experiment, Registry, Request, Seeds, run_all};
-use seedbed_scenarios::scenario::{Scenario, Threshold};
+use seedbed_scenarios::scenario::{ScenarioFile, Threshold};
 use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::fault::Selector;
 
@@ -244,7 +244,7 @@ fn workshop(name: &str) -> PathBuf {
 /// Every table that a scenario may hold, by its path.
 fn sections() -> Vec<(String, Fields)> {
     let mut found = Vec::new();
-    collect("scenario", &Scenario::shape(), &mut found);
+    collect("scenario", &ScenarioFile::shape(), &mut found);
     if let Shape::Either(shapes) = DistributionSpec::shape() {
         shapes.iter().for_each(|shape| collect("distribution", shape, &mut found));
     }

@@ -27,6 +27,7 @@ mod scheduling;
 #[path = "../support/slow_motion.rs"]
 mod slow_motion;
 mod suggestions;
+mod verdicts;
 #[cfg(feature = "real")]
 mod whatif;
 mod wrong_input;

@@ -54,7 +54,10 @@ fn each_part_without_effect_gives_one_warning() {
         ("check = [{ check = 'bounded-messages', from = '1s' }]", "only with `always`"),
         ("check = [{ always = 'one-leader', from = '9s' }]", "`from` is not before the end"),
         ("check = [{ check = 'bounded-messages', protocol = ['ring'] }]", "no point fits"),
-        ("check = [{ metric = 'election_ms.max < 1' }]", "its figure had no value"),
+        (
+            "protocol = 'kv'\nworkload = { kind = 'constant', every = '100ms', patience = '1s' }",
+            "without `attempts`",
+        ),
         (
             "sweep = [{ key = 'network.loss', values = [0.1] }, \
              { name = 'b', cases = [{ label = 'c', set.network = { latency = '2ms' } }] }]",
@@ -69,7 +72,8 @@ fn each_part_without_effect_gives_one_warning() {
     for (number, (lines, expected)) in cases.into_iter().enumerate() {
         fixture.write("a.toml", scenario(lines));
         let told = fixture.run("a.toml", &number.to_string(), &[]);
-        let found = warnings(&told.out);
+        let mut found = warnings(&told.out);
+        found.retain(|warning| !warning.contains("not judged"));
         assert!(found.len() == 1 && found[0].contains(expected), "{lines}: {found:?}");
         assert!(fixture.read(&format!("{number}/report.html")).contains("class=\"warning\""), "{lines}");
     }

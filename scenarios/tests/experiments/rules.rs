@@ -129,6 +129,23 @@ fn always_is_looked_at_from_its_beginning_and_after_every_event() {
 }
 
 #[test]
+fn a_condition_that_must_stay_true_is_looked_at_to_the_end() {
+    // The run heals at 5.5 s, and ends at 8.5 s.
+    for (name, every, within, seen) in [
+        ("lit in time", "6s", "", None),
+        ("lit at the deadline", "7s", "", None),
+        ("lit too late", "7100ms", "", Some(7.0)),
+        ("given more time", "7100ms", "within = '2s'", None),
+        ("dark again", "1s", "", Some(8.0)),
+        ("lit only before the deadline", "1700ms", "", Some(7.0)),
+        ("never lit", "9s", "", Some(7.0)),
+    ] {
+        let text = format!("params.every = '{every}'\n[[check]]\neventually = 'lit'\nstays = true\n{within}");
+        assert_eq!(broken(name, &text), seen, "{name}");
+    }
+}
+
+#[test]
 fn eventually_is_looked_at_once_everything_is_healed() {
     let check = |within: &str| format!("[[check]]\neventually = \"lit\"\nwithin = \"{within}\"\n");
     let slow = "params.every = \"1900ms\"\n"; // lit from 1.9 to 3.8, and again from 5.7

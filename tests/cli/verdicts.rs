@@ -1,0 +1,124 @@
+//! A check is held, violated or not judged, and no safety check is left out in silence.
+
+use crate::fixture::{CommandOutput, Fixture, Record};
+
+/// A store that reads from any replica. The scenario names another check than the one which that violates.
+const STALE: &str = r#"
+protocol = "kv"
+params.flaw = "stale-reads"
+run = { duration = "4s", seeds = 4 }
+cluster.nodes = 3
+network.latency = { distribution = "uniform", from = "1ms", to = "9ms" }
+workload = { kind = "poisson", every = "20ms", command.keys = 1 }
+fault = [{ kind = "partition", sides = ["leader"], at = ["1s"], lasts = "2s" }]
+check = [{ metric = "commands > 0" }]
+"#;
+
+/// No command can succeed.
+const DEAD: &str = r#"
+protocol = "kv"
+run = { duration = "3s", seeds = 2 }
+cluster.nodes = 3
+network = { latency = "1ms", loss = 1.0 }
+workload = { kind = "constant", every = "100ms" }
+check = [{ check = "linearizable" }]
+"#;
+
+fn run(fixture: &Fixture, out: &str, more: &[&str]) -> CommandOutput {
+    fixture.seedbed(["run", "a.toml", "--out", out].into_iter().chain(more.iter().copied()))
+}
+
+fn verdict(fixture: &Fixture, out: &str, check: &str, role: &str) -> Record {
+    let mut rows = fixture.table(&format!("{out}/verdicts.csv")).into_iter();
+    rows.find(|row| row.get("check") == check && row.get("role") == role).expect("a row for the check")
+}
+
+#[test]
+fn an_unnamed_violation_is_shown_and_fails_only_in_strict_mode() {
+    let fixture = Fixture::new("unnamed");
+    fixture.write("a.toml", STALE);
+    let told = run(&fixture, "lax", &[]);
+    assert_eq!(told.code, 0, "{}", told.err);
+    assert!(told.out.contains("✗  linearizable"), "{}", told.out);
+    assert!(!fixture.read("lax/report.html").contains("every check held"));
+    let runs = fixture.table("lax/runs.csv");
+    let violating = runs.iter().find(|run| run.get("also_violated").contains("linearizable")).unwrap();
+    assert_eq!(violating.get("verdict"), "holds");
+
+    assert_eq!(run(&fixture, "strict", &["--strict"]).code, 1);
+    let replay = ["replay", "a.toml", "--seed", violating.get("seed")];
+    assert_eq!(fixture.seedbed(replay).code, 0);
+    assert_eq!(fixture.seedbed(replay.into_iter().chain(["--strict"])).code, 1);
+
+    run(&fixture, "grown", &["--seeds", "0..2"]);
+    run(&fixture, "grown", &["--seeds", "2..4"]);
+    assert!(fixture.files("grown") == fixture.files("lax"), "a folder keeps its verdicts when it grows");
+}
+
+#[test]
+fn each_point_names_a_check_or_leaves_it_out_or_judges_it_anyway() {
+    let fixture = Fixture::new("unchecked");
+    let more = r#"
+strict = true
+sweep = [{ key = "params.flaw", name = "flaw", values = ["none", "stale-reads"] }]
+"#;
+    fixture.write("a.toml", format!("{STALE}{more}"));
+    let expected = "check=[{check='linearizable', only.flaw='stale-reads', expect='violated'}]";
+    let told = run(&fixture, "expected", &["--set", expected]);
+    assert_eq!(told.code, 0, "{}{}", told.out, told.err);
+    assert_eq!(verdict(&fixture, "expected", "linearizable", "unnamed").get("held"), "4");
+
+    let told =
+        run(&fixture, "out", &["--set", "unchecked=[{check='linearizable', only.flaw='stale-reads'}]"]);
+    assert_eq!(told.code, 0, "{}{}", told.out, told.err);
+    assert!(told.out.contains("left out of 4 runs"), "{}", told.out);
+    assert_eq!(verdict(&fixture, "out", "linearizable", "unnamed").get("held"), "4");
+
+    for wrong in
+        ["unchecked=[{check='linearisable'}]", "unchecked=[{check='linearizable', only.flaw='stale'}]"]
+    {
+        assert_eq!(run(&fixture, "wrong", &["--set", wrong]).code, 2, "{wrong}");
+    }
+}
+
+#[test]
+fn a_history_without_a_success_is_not_judged() {
+    let fixture = Fixture::new("dead");
+    fixture.write("a.toml", DEAD);
+    let told = run(&fixture, "lax", &[]);
+    assert_eq!(told.code, 0, "{}", told.err);
+    assert!(told.out.contains("?  linearizable"), "{}", told.out);
+    assert_eq!(verdict(&fixture, "lax", "linearizable", "named").get("not_judged"), "2");
+    assert_eq!(fixture.table("lax/checks.csv")[0].get("holds"), "0");
+    assert!(fixture.read("lax/report.md").contains("the history has no successful operation"));
+    assert_eq!(run(&fixture, "strict", &["--strict"]).code, 1);
+}
+
+#[test]
+fn censored_values_decide_a_bound_only_if_their_ends_cannot_change_it() {
+    let fixture = Fixture::new("censored-bounds");
+    let never_led = r#"
+protocol = "raft"
+run = { duration = "3s", seeds = 1 }
+network.loss = 1.0
+sweep = [{ key = "cluster.nodes", name = "size", values = [3] }]
+"#;
+    let bounds = [
+        ("unavailable_ms.max < 2000", "violated"),
+        ("unavailable_ms.mean * 2 < 4 s", "violated"),
+        ("unavailable_ms.max[size = 3] < 2000", "violated"),
+        ("unavailable_ms.max < 4000", "not_judged"),
+        ("unavailable_ms.p50 > 4000", "not_judged"),
+        ("unavailable_ms.max[size = 3] < 4000", "not_judged"),
+        ("failover_ms.max < 1", "not_judged"),
+        ("unavailable_ms.p95 > 2000", "held"),
+        ("unavailable_ms.n == 1", "held"),
+    ];
+    let checks = bounds.map(|(bound, _)| format!("[[check]]\nmetric = '{bound}'\n"));
+    fixture.write("a.toml", never_led.to_owned() + &checks.concat());
+    let told = run(&fixture, "out", &[]);
+    assert_eq!(told.code, 1, "{}", told.err);
+    for (bound, outcome) in bounds {
+        assert_eq!(verdict(&fixture, "out", bound, "named").get(outcome), "1", "{bound}");
+    }
+}

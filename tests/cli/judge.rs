@@ -128,3 +128,10 @@ fn options_say_what_the_file_does_not() {
         );
     }
 }
+
+#[test]
+fn a_history_without_a_success_is_undecided() {
+    let fixture = Fixture::new("judge-no-success");
+    fixture.write("failed.edn", history("1").replace(":ok", ":fail"));
+    assert_eq!(fixture.seedbed(["judge", "failed.edn"]).code, 3);
+}

@@ -11,7 +11,7 @@ pub enum Verdict {
     Linearizable,
     /// There is none.
     Violation(Violation),
-    /// The search ended before it found the answer.
+    /// The search ended before it found the answer, or the operations tell too little.
     Undecided {
         /// Why, in a sentence without its full stop.
         why: String,
@@ -26,11 +26,13 @@ pub(super) struct Assessment {
     pub(super) is_proven: bool,
     /// See [`Judged::stable_latencies`](super::Judged::stable_latencies).
     pub(super) stable_latencies: Vec<Duration>,
+    /// See [`Judged::censored_latencies`](super::Judged::censored_latencies).
+    pub(super) censored_latencies: Vec<Duration>,
 }
 
 impl From<Verdict> for Assessment {
     fn from(verdict: Verdict) -> Self {
-        Self { verdict, is_proven: true, stable_latencies: Vec::new() }
+        Self { verdict, is_proven: true, stable_latencies: Vec::new(), censored_latencies: Vec::new() }
     }
 }
 

@@ -11,7 +11,7 @@ use super::event::{Event, Stage, Verb};
 use super::shape::Keys;
 
 /// Fields that say where, why or how long, and never what happened.
-const REMARKS: [&str; 29] = [
+const REMARKS: [&str; 30] = [
     "attempt",
     "attempts",
     "client",
@@ -28,6 +28,7 @@ const REMARKS: [&str; 29] = [
     "region",
     "request-id",
     "retries",
+    "seek-to-beginning",
     "seq",
     "server",
     "session",

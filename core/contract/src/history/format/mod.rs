@@ -200,8 +200,9 @@ impl Reader {
         let (built, doubts) = self.build()?;
         let Ruling { verdict, is_proven, initial } = built.recorded.judge_despite(doubts)?;
         Ok(Judged {
-            verdict,
+            verdict: built.reading.qualify(verdict),
             is_proven,
+            censored_latencies: Vec::new(),
             stable_latencies: Vec::new(),
             reading: Reading { initial, ..built.reading },
         })

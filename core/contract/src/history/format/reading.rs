@@ -17,6 +17,8 @@ pub struct Judged {
     /// For each element that the last read of a set has: the time from its acknowledgement, or its first sighting, to the call of
     /// the last read without it. All are zero if the events have no times.
     pub stable_latencies: Vec<Duration>,
+    /// The same for each known element that the last read lacks. These times have not ended, so they are lower bounds.
+    pub censored_latencies: Vec<Duration>,
     /// What it is a verdict on.
     pub reading: Reading,
 }
@@ -49,6 +51,16 @@ pub struct Reading {
     pub unused_fields: Vec<String>,
     /// All else that it does not depend on, such as "4 events of :nemesis".
     pub left_aside: Vec<String>,
+}
+
+impl Reading {
+    /// A history without a successful operation breaks no rule, and shows nothing.
+    pub(super) fn qualify(&self, verdict: Verdict) -> Verdict {
+        if verdict == Verdict::Linearizable && self.unanswered + self.failed == self.operations {
+            return Verdict::Undecided { why: "no operation has succeeded".into() };
+        }
+        verdict
+    }
 }
 
 /// Counts what the reader leaves aside.

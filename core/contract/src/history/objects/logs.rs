@@ -71,7 +71,74 @@ pub(super) fn check(all: &Operations) -> Result<(), Verdict> {
     }
     logs.iter().try_for_each(|(key, log)| log.refuse_lost_writes(all, *key))?;
     polls.iter().try_for_each(|poll| logs[&poll.key].check_poll(all, poll))?;
-    polls.iter().try_for_each(|poll| logs[&poll.key].check_final_poll(all, poll))
+    polls.iter().try_for_each(|poll| logs[&poll.key].check_final_poll(all, poll))?;
+    check_sends(all)?;
+    for (key, poll) in last_final_polls(all) {
+        logs.get(&key).map_or(Ok(()), |log| log.refuse_unseen(all, key, i64::MIN, poll))?;
+    }
+    if logs.values().all(|log| log.furthest.is_none()) {
+        let why = "no poll has returned a message, so nobody knows what the logs hold".into();
+        return Err(Verdict::Undecided { why });
+    }
+    Ok(())
+}
+
+pub(super) fn count_unpolled(all: &Operations) -> usize {
+    let mut sent = BTreeSet::new();
+    let mut polled = BTreeSet::new();
+    for step in all.rows.iter().flat_map(steps_of) {
+        match step {
+            LogStep::Send { key, offset, .. } => sent.extend(offset.map(|offset| (*key, offset))),
+            LogStep::Poll { key, messages, .. } => polled.extend(messages.iter().map(|it| (*key, it.offset))),
+        }
+    }
+    sent.difference(&polled).count()
+}
+
+fn in_order_of_calls(all: &Operations) -> Vec<&Row> {
+    let mut rows: Vec<&Row> = all.rows.iter().collect();
+    rows.cold_sort_by_key(|row| row.call);
+    rows
+}
+
+/// The acknowledged sends of one client to one log must get rising offsets.
+fn check_sends(all: &Operations) -> Result<(), Verdict> {
+    let mut last_sends = BTreeMap::new();
+    for row in in_order_of_calls(all) {
+        for step in steps_of(row) {
+            let LogStep::Send { key, offset: Some(offset), .. } = *step else { continue };
+            let Some((before, earlier)) = last_sends.insert((row.client, key), (offset, row)) else {
+                continue;
+            };
+            // Whole operations of one client may overlap, and then have no order.
+            if offset < before && (earlier.end < row.call || std::ptr::eq(earlier, row)) {
+                let key = all.texts.show(key);
+                let why = format!(
+                    "nonmonotonic-send: the sends of a client to log {key} go back from offset {before} to {offset}"
+                );
+                return Err(all.wrong(why, &[earlier, row]));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// For each log, the last final poll of a client to which it is assigned. Jepsen does not mark its final polls: they follow an
+/// `assign` that seeks to the beginning.
+fn last_final_polls(all: &Operations) -> BTreeMap<Id, &Row> {
+    let mut assignments: BTreeMap<Id, &Act> = BTreeMap::new();
+    let mut last = BTreeMap::new();
+    for row in in_order_of_calls(all).into_iter().filter(|row| row.fate == Fate::Done) {
+        if matches!(row.act, Act::Assign { .. } | Act::Subscribe) {
+            assignments.insert(row.client, &row.act);
+        } else if let Some(Act::Assign { keys, seeks_to_beginning }) = assignments.get(&row.client)
+            && row.has_poll
+            && (*seeks_to_beginning || row.is_final)
+        {
+            last.extend(keys.iter().map(|key| (*key, row)));
+        }
+    }
+    last
 }
 
 fn steps_of(row: &Row) -> &[LogStep] {
@@ -80,19 +147,20 @@ fn steps_of(row: &Row) -> &[LogStep] {
 
 /// All polls that have succeeded. One that names no offset goes on behind the last poll of its client.
 fn polls(all: &Operations) -> Vec<Poll<'_>> {
-    let mut rows: Vec<&Row> = all.rows.iter().collect();
-    rows.cold_sort_by_key(|row| row.call);
     let mut positions: BTreeMap<Id, BTreeMap<Id, (i64, &Row)>> = BTreeMap::new();
     let (mut polls, mut subscribers) = (Vec::new(), BTreeSet::new());
-    for row in rows {
-        match row.act {
+    for row in in_order_of_calls(all) {
+        let own = positions.entry(row.client).or_default();
+        match &row.act {
             Act::Subscribe => _ = subscribers.insert(row.client),
-            Act::Assign => _ = subscribers.remove(&row.client),
+            Act::Assign { keys, seeks_to_beginning } => {
+                let was_subscriber = subscribers.remove(&row.client);
+                own.retain(|key, _| keys.contains(key) && !seeks_to_beginning && !was_subscriber);
+            }
             _ => {}
         }
-        let own = positions.entry(row.client).or_default();
         // Nobody knows how far an operation without success has moved its client.
-        if row.fate != Fate::Done || row.act == Act::Assign || subscribers.contains(&row.client) {
+        if row.fate != Fate::Done || subscribers.contains(&row.client) {
             own.clear();
         }
         for step in steps_of(row).iter().filter(|_| row.fate == Fate::Done) {
@@ -188,16 +256,19 @@ impl<'a> Log<'a> {
         let Some(end) = poll.from.filter(|_| poll.row.is_final && poll.messages.is_empty()) else {
             return Ok(());
         };
-        let mut behind = self.entries.range(end..);
+        self.refuse_unseen(all, poll.key, end, poll.row)
+    }
+
+    /// From this offset on, some poll must have returned each message that was acknowledged before a final poll.
+    fn refuse_unseen(&self, all: &Operations, key: Id, from: i64, poll: &Row) -> Result<(), Verdict> {
+        let mut behind = self.entries.range(from..);
         let Some((offset, entry)) =
-            behind.find(|(_, entry)| !entry.is_polled && entry.shown_by.end < poll.row.call)
+            behind.find(|(_, entry)| !entry.is_polled && entry.shown_by.end < poll.call)
         else {
             return Ok(());
         };
-        let why = format!(
-            "missing: the final polls of log {} end before offset {offset}",
-            all.texts.show(poll.key)
-        );
-        Err(all.wrong(why, &[entry.shown_by, poll.row]))
+        let why =
+            format!("unseen: the final polls of log {} end before offset {offset}", all.texts.show(key));
+        Err(all.wrong(why, &[entry.shown_by, poll]))
     }
 }

@@ -52,6 +52,8 @@ pub(super) struct Row {
     pub(super) fate: Fate,
     /// Whether the test has let the system come to rest before it.
     pub(super) is_final: bool,
+    /// Whether it polls logs. A poll that names no log, and returns none, has no step.
+    pub(super) has_poll: bool,
     /// The set, the counter or the lock. Steps name their own keys.
     pub(super) key: Id,
     pub(super) act: Act,
@@ -70,8 +72,11 @@ pub(super) enum Act {
     Release,
     Transaction(Vec<Step>),
     Log(Vec<LogStep>),
-    /// A consumer of logs chooses its keys, or starts again.
-    Assign,
+    /// A consumer of logs chooses its keys, or starts again without any.
+    Assign {
+        keys: Vec<Id>,
+        seeks_to_beginning: bool,
+    },
     /// The server may move a consumer at any time from now on.
     Subscribe,
 }
@@ -125,6 +130,11 @@ impl Operations {
         }
     }
 
+    /// The number of acknowledged messages that no poll has returned.
+    pub(super) fn unpolled_messages(&self) -> usize {
+        logs::count_unpolled(self)
+    }
+
     /// The operations on each set or counter.
     fn by_key(&self) -> BTreeMap<Id, Vec<&Row>> {
         let mut all: BTreeMap<Id, Vec<&Row>> = BTreeMap::new();
@@ -166,8 +176,9 @@ impl Operations {
             Act::Acquire => "acquire".into(),
             Act::Release => "release".into(),
             Act::Transaction(steps) => steps.iter().map(of_step).collect::<Vec<_>>().join(", "),
+            Act::Log(steps) if steps.is_empty() && row.has_poll => "poll \u{2192} nothing".into(),
             Act::Log(steps) => listed(steps, ", ", |step| self.show_log_step(step)),
-            Act::Assign => "assign".into(),
+            Act::Assign { .. } => "assign".into(),
             Act::Subscribe => "subscribe".into(),
         };
         let of = if row.key == Id::ABSENT { String::new() } else { format!("{}: ", value(row.key)) };

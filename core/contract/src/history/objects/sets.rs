@@ -43,13 +43,14 @@ pub(super) fn assess(all: &Operations) -> Assessment {
     let unread = || {
         let (key, _) = by_key.keys().zip(&sets).find(|(_, set)| !set.was_read())?;
         let of = all.of_key(*key);
-        let why = format!("no read{of} has succeeded after an addition, so nobody knows what the set holds");
+        let why = format!("no read{of} has shown an element, so nobody knows whether the set keeps one");
         Some(Verdict::Undecided { why })
     };
     Assessment {
         verdict: lost().or_else(other).or_else(unread).unwrap_or(Verdict::Linearizable),
         is_proven: false,
         stable_latencies: sets.iter().flat_map(Set::stable_latencies).collect(),
+        censored_latencies: sets.iter().flat_map(Set::censored_latencies).collect(),
     }
 }
 
@@ -81,8 +82,7 @@ impl<'a> Set<'a> {
     }
 
     fn was_read(&self) -> bool {
-        let first_add = self.added.values().map(|add| add.call).min();
-        self.reads.iter().any(|read| first_add.is_none_or(|add| add < read.row.end))
+        self.reads.iter().any(|read| !read.elements.is_empty())
     }
 
     /// The elements that were known before a read began, and that it lacks.
@@ -127,20 +127,32 @@ impl<'a> Set<'a> {
         Some(self.all.wrong(why, &[read]))
     }
 
-    /// Goes through the reads from the last to the first, with the elements that all later ones have.
-    fn stable_latencies(&self) -> Vec<Duration> {
+    /// The time from the moment at which an element became known to the call of a read.
+    fn age(&self, element: Id, read: &Read<'a>) -> Duration {
         let nanos = |event: u64| match &self.all.clock {
             Clock::Timed(times) => times.get(event as usize).copied().unwrap_or(0),
             _ => 0,
         };
+        Duration::from_nanos(nanos(read.row.call).saturating_sub(nanos(self.known[&element].end)))
+    }
+
+    fn censored_latencies(&self) -> Vec<Duration> {
+        let known = self.known.keys().copied().filter(|element| self.added.contains_key(element));
+        match self.reads.last() {
+            Some(last) => known.filter(|it| !last.has(*it)).map(|it| self.age(it, last)).collect(),
+            None => known.map(|_| Duration::ZERO).collect(),
+        }
+    }
+
+    /// Goes through the reads from the last to the first, with the elements that all later ones have.
+    fn stable_latencies(&self) -> Vec<Duration> {
         let Some(last) = self.reads.last() else { return Vec::new() };
         let mut stable: Vec<Id> =
             last.elements.iter().copied().filter(|it| self.added.contains_key(it)).collect();
         let mut latencies = Vec::with_capacity(stable.len());
         for read in self.reads.iter().rev() {
             for element in stable.extract_if(.., |element| !read.has(*element)) {
-                let stale = nanos(read.row.call).saturating_sub(nanos(self.known[&element].end));
-                latencies.push(Duration::from_nanos(stale));
+                latencies.push(self.age(element, read));
             }
         }
         latencies.extend(stable.iter().map(|_| Duration::ZERO));

@@ -50,8 +50,10 @@ fn expect(cases: &[(&str, &str)]) {
 fn a_set_may_be_stale_and_may_lose_nothing() {
     expect(&[
         ("holds", "0 add 1 = 1; 1 read = #{}; 1 read = [1]"),
-        ("holds", "0 invoke add 1; 0 info add 1; 1 read = []"),
-        ("holds", "1 invoke read; 0 add 1 = 1; 1 ok read []"),
+        ("holds", "0 add 2 = 2; 0 invoke add 1; 0 info add 1; 1 read = [2]"),
+        ("holds", "0 add 2 = 2; 1 invoke read; 0 add 1 = 1; 1 ok read [2]"),
+        ("undecided", "0 invoke add 1; 0 info add 1; 1 read = []"),
+        ("undecided", "1 invoke read; 0 add 1 = 1; 1 ok read []"),
         (
             "lost: the last read lacks the element 1 (and 1 more)",
             "0 add 1 = 1; 0 add 2 = 2; 1 read = [1 2]; 1 read = []",
@@ -108,11 +110,20 @@ fn a_log_keeps_each_message_once_and_in_order() {
     let sent = "0 send [[:send :k :a]] = [[:send :k [1 :a]]]; 0 send [[:send :k :b]] = [[:send :k [5 :b]]]";
     let poll = |client, messages| format!("{client} poll [[:poll]] = [[:poll {{:k [{messages}]}}]]");
     let (first, second, both) = (poll(1, "[1 :a]"), poll(1, "[5 :b]"), poll(2, "[1 :a] [5 :b]"));
+    let seek = "1 assign [:k] :seek-to-beginning? true = [:k]";
     let third = "0 send [[:send :k :c]] = [[:send :k [7 :c]]]";
     for (expected, rest) in [
         ("holds", format!("{first}; {second}")),
         ("holds", first.clone()),
-        ("holds", format!("{first}; 1 assign [:k] = [:k]; {first}")),
+        ("nonmonotonic-poll", format!("{first}; 1 assign [:k :m] = [:k :m]; {first}")),
+        ("holds", format!("{first}; 1 assign [:m] = [:m]; 1 assign [:k] = [:k]; {first}")),
+        ("holds", format!("{first}; 1 crash = nil; {first}")),
+        ("holds", format!("{first}; {seek}; {first}; {second}")),
+        ("holds", format!("{both}; {seek}; {third}")),
+        ("unseen", format!("{seek}; 1 poll [[:poll]] = [[:poll {{}}]]")),
+        ("undecided", "1 poll [[:poll]] = [[:poll {}]]".into()),
+        ("nonmonotonic-send", "0 send [[:send :k :c]] = [[:send :k [3 :c]]]".into()),
+        ("holds", format!("3 send [[:send :k :c]] = [[:send :k [3 :c]]]; {first}")),
         ("holds", format!("1 subscribe [:k] = [:k]; {first}; {first}")),
         ("holds", format!("{first}; 1 debug-topic-partitions [:k] = nil")),
         ("lost-write", second.clone()),
@@ -124,7 +135,7 @@ fn a_log_keeps_each_message_once_and_in_order() {
         ("duplicate", poll(1, "[1 :a] [2 :a]")),
         ("unexpected", poll(1, "[0 :z]")),
         ("G1a", format!("0 invoke send [[:send :k :c]]; 0 fail send [[:send :k :c]]; {}", poll(1, "[0 :c]"))),
-        ("missing", format!("{first}; 1 !poll [[:poll {{:k 2}}]] = [[:poll {{}}]]")),
+        ("unseen", format!("{first}; 1 !poll [[:poll {{:k 2}}]] = [[:poll {{}}]]")),
     ] {
         expect(&[(expected, &format!("{sent}; {rest}"))]);
     }
@@ -142,5 +153,20 @@ fn a_key_that_nobody_has_judged_leaves_the_verdict_undecided() {
 
 #[test]
 fn transactions_alone_can_tell_that_a_history_is_of_logs() {
-    expect(&[("holds", "0 txn [[:send 1 5] [:poll]] = [[:send 1 [0 5]] [:poll {}]]")]);
+    expect(&[("holds", "0 txn [[:send 1 5] [:poll]] = [[:send 1 [0 5]] [:poll {1 [[0 5]]}]]")]);
+}
+
+#[test]
+fn the_latency_of_a_lost_element_is_censored() {
+    let judged = read("0 add 1 = 1; 0 add 2 = 2; 1 read = [2]").unwrap();
+    assert_eq!(judged.censored_latencies, [Duration::from_secs(3)]);
+}
+
+#[test]
+fn a_history_without_a_success_is_undecided() {
+    expect(&[
+        ("undecided", "0 invoke acquire; 0 fail acquire"),
+        ("undecided", "0 invoke txn [[:w 1 2] [:r 1 nil]]"),
+        ("undecided", "0 invoke send [[:send :k :a]]"),
+    ]);
 }

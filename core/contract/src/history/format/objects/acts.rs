@@ -23,6 +23,7 @@ pub(super) enum Name {
     Transaction,
     SendOrPoll,
     Assign,
+    Crash,
     Subscribe,
 }
 
@@ -36,7 +37,8 @@ impl Name {
             b"txn" | b"" if event.value.is_some_and(|value| value.kind() == Kind::List) => Self::Transaction,
             b"txn" => Self::Transaction,
             b"send" | b"poll" => Self::SendOrPoll,
-            b"assign" | b"crash" => Self::Assign,
+            b"assign" => Self::Assign,
+            b"crash" => Self::Crash,
             b"subscribe" => Self::Subscribe,
             other => {
                 return Err(format!(
@@ -101,7 +103,13 @@ pub(super) fn asked(
         }
         Name::Acquire => Act::Acquire,
         Name::Release => Act::Release,
-        Name::Assign => Act::Assign,
+        Name::Assign => {
+            let list = given.filter(|list| matches!(list.kind(), Kind::List | Kind::Set));
+            let keys =
+                list.iter().flat_map(Item::inner).map(|key| log_key(texts, key)).collect::<Result<_, _>>()?;
+            Act::Assign { keys, seeks_to_beginning: false }
+        }
+        Name::Crash => Act::Assign { keys: Vec::new(), seeks_to_beginning: false },
         Name::Subscribe => Act::Subscribe,
         Name::Transaction if !given.is_some_and(has_log_steps) => Act::Transaction(steps(texts, given)?),
         Name::Transaction | Name::SendOrPoll => Act::Log(asked_of_logs(texts, given, is_whole)?),
@@ -156,6 +164,10 @@ fn steps(texts: &mut Texts, list: Option<Item<'_>>) -> Result<Vec<Step>, String>
 
 pub(super) fn has_log_steps(list: Item<'_>) -> bool {
     list.inner().any(|step| step.inner().next().is_some_and(|verb| matches!(verb.name(), b"send" | b"poll")))
+}
+
+pub(super) fn has_poll(list: Item<'_>) -> bool {
+    list.inner().any(|step| step.inner().next().is_some_and(|verb| verb.name() == b"poll"))
 }
 
 /// A step on logs as a file has it.

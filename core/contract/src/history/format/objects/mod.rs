@@ -117,7 +117,8 @@ impl ObjectReader {
         let (clock, spans) = events.times.finish();
         operations.clock = clock;
         operations.rows.iter_mut().zip(spans).for_each(|(row, span)| [row.call, row.end] = span);
-        let Assessment { verdict, is_proven, stable_latencies } = operations.assess(object, isolation);
+        let Assessment { verdict, is_proven, stable_latencies, censored_latencies } =
+            operations.assess(object, isolation);
         if let Some(order) = other_order {
             let place = |event: u64| order.places.get(event as usize).copied().unwrap_or(NONE);
             operations
@@ -136,7 +137,13 @@ impl ObjectReader {
                 return Err(Problem::at(order.line, message));
             }
         }
-        Ok(Judged { verdict, is_proven, stable_latencies, reading })
+        Ok(Judged {
+            verdict: reading.qualify(verdict),
+            is_proven,
+            stable_latencies,
+            censored_latencies,
+            reading,
+        })
     }
 }
 
@@ -196,13 +203,24 @@ impl Events {
             );
         }
         let texts = &mut self.operations.texts;
-        let (key, act) =
-            (id(texts, place.key)?, acts::asked(texts, name, place.value, event.call.is_some())?);
+        let key = id(texts, place.key)?;
+        let mut act = acts::asked(texts, name, place.value, event.call.is_some())?;
+        note_seek(&mut act, event);
         if matches!(act, Act::Add(delta) if delta.as_number().is_none()) {
             self.odd_addition.get_or_insert(line);
         }
         self.note_object(&act)?;
-        let row = Row { client, call: at, end: NONE, fate: Fate::Open, is_final: is_final(event), key, act };
+        let has_poll = matches!(act, Act::Log(_)) && place.value.is_some_and(acts::has_poll);
+        let row = Row {
+            client,
+            call: at,
+            end: NONE,
+            fate: Fate::Open,
+            is_final: is_final(event),
+            has_poll,
+            key,
+            act,
+        };
         self.operations.rows.push(row);
         Ok(Call { row: self.operations.rows.len() - 1, name })
     }
@@ -227,6 +245,7 @@ impl Events {
             self.operations.rows[call.row].act = act;
         }
         let row = &mut self.operations.rows[call.row];
+        note_seek(&mut row.act, event);
         (row.end, row.fate, row.is_final) = (at, fate, row.is_final || is_final(event));
         Ok(())
     }
@@ -239,7 +258,7 @@ impl Events {
             Act::ReadCounter(_) => &[Object::Counter],
             Act::Acquire | Act::Release => &[Object::Lock],
             Act::Transaction(_) => &[Object::Registers],
-            Act::Log(_) | Act::Assign | Act::Subscribe => &[Object::Log],
+            Act::Log(_) | Act::Assign { .. } | Act::Subscribe => &[Object::Log],
         };
         let has_additions =
             self.operations.rows.first().is_some_and(|row| matches!(row.act, Act::Add(_) | Act::Read));
@@ -291,7 +310,7 @@ impl Events {
                 Act::Transaction(steps) => keys.extend(steps.iter().map(|step| step.key)),
                 Act::Log(steps) => keys
                     .extend(steps.iter().map(|(LogStep::Send { key, .. } | LogStep::Poll { key, .. })| key)),
-                Act::Assign | Act::Subscribe => {}
+                Act::Assign { .. } | Act::Subscribe => {}
                 _ => _ = keys.insert(row.key),
             }
         }
@@ -300,6 +319,11 @@ impl Events {
             let earlier = rows.iter().filter(|row| !row.is_final && matches!(row.act, Act::ReadCounter(_)));
             aside.add(earlier.count() as u64, "read", "before the final ones");
         }
+        aside.add(
+            self.operations.unpolled_messages() as u64,
+            "acknowledged message",
+            "that no poll has reached",
+        );
         Reading {
             format: if self.times.has_whole_operations() { "whole operations" } else { "events" }.into(),
             model: Model::Register,
@@ -326,7 +350,7 @@ impl Events {
                 .fields
                 .names()
                 .into_iter()
-                .filter(|name| !is_name_of_final(name.as_bytes()))
+                .filter(|name| !is_name_of_final(name.as_bytes()) && !is_name_of_seek(name.as_bytes()))
                 .collect(),
             left_aside: aside.phrases(),
         }
@@ -337,8 +361,22 @@ fn is_name_of_final(name: &[u8]) -> bool {
     matches!(name, b"final" | b"final?")
 }
 
+fn is_name_of_seek(name: &[u8]) -> bool {
+    matches!(name.strip_suffix(b"?").unwrap_or(name), b"seek-to-beginning" | b"seek_to_beginning")
+}
+
 fn is_final(event: &Event<'_>) -> bool {
+    has_flag(event, is_name_of_final)
+}
+
+fn note_seek(act: &mut Act, event: &Event<'_>) {
+    if let Act::Assign { seeks_to_beginning, .. } = act {
+        *seeks_to_beginning |= has_flag(event, is_name_of_seek);
+    }
+}
+
+fn has_flag(event: &Event<'_>, is_its_name: fn(&[u8]) -> bool) -> bool {
     event.others.iter().any(|(name, value)| {
-        is_name_of_final(name.name()) && value.kind() == Kind::Word && value.bytes() == b"true"
+        is_its_name(name.name()) && value.kind() == Kind::Word && value.bytes() == b"true"
     })
 }

@@ -22,6 +22,24 @@ pub enum Failure {
     TooManyThreads(usize),
     /// The system has refused a request of the tracer.
     System(io::Error),
+    /// Some thread has waited for so long in the kernel, where no other one gets a turn.
+    Blocked(Duration),
+    /// In so much real time, the machine has given it too little CPU time to tell whether it hangs.
+    Starved(Duration),
+}
+
+impl Failure {
+    /// The failure of a start at a system call, which a container may forbid, and an old kernel may lack.
+    pub(crate) fn at_start(call: &str, error: io::Error) -> Self {
+        if !matches!(error.raw_os_error(), Some(libc::EPERM | libc::ENOSYS)) {
+            return Self::NotStarted(error);
+        }
+        let message = format!(
+            "the system refuses the call {call}: {error}. Virtual time needs Linux 5.6 or later, and in a container of Docker \
+             or Podman the option `--security-opt seccomp=unconfined`"
+        );
+        Self::NotStarted(io::Error::new(io::ErrorKind::PermissionDenied, message))
+    }
 }
 
 impl From<io::Error> for Failure {
@@ -39,6 +57,10 @@ impl fmt::Display for Failure {
                 write!(f, "uses the system call {call}, which has no model in virtual time")
             }
             Self::Hangs(time) => write!(f, "has computed for {time:?} without waiting for anything"),
+            Self::Blocked(time) => write!(f, "has been blocked in a system call for {time:?}"),
+            Self::Starved(time) => {
+                write!(f, "has got too little CPU time in {time:?}: the machine is too busy for a verdict")
+            }
             Self::Floods(bytes) => {
                 write!(f, "has written more than {bytes} bytes without waiting for anything")
             }

@@ -23,11 +23,11 @@ const HARMLESS: &[Sysno] = &[
     signalfd4, timer_create, timer_delete, timerfd_create,
     // Files.
     access, chdir, chmod, copy_file_range, creat, faccessat, faccessat2, fadvise64, fallocate, fchdir, fchmod, fchmodat, fchown,
-    fdatasync, fgetxattr, flock, fstat, fstatfs, fsync, ftruncate, getcwd, getdents, getdents64, getxattr, lgetxattr, link, linkat,
+    fdatasync, fgetxattr, flock, fstat, fstatfs, fsync, ftruncate, getcwd, getdents, getdents64, getxattr, lgetxattr, linkat,
     listxattr, lseek, lstat, mkdir, mkdirat, newfstatat, open, openat, openat2, pread64, preadv, pwrite64, pwritev, readlink,
     readlinkat, rename, renameat, renameat2, rmdir, stat, statfs, statx, symlink, symlinkat, truncate, unlink, unlinkat, utimensat,
-    // Sockets that reach nobody else.
-    getpeername, getsockname, getsockopt, sendmsg, sendto, setsockopt, shutdown, socket, socketpair,
+    // Calls on sockets that name no address.
+    getpeername, getsockname, getsockopt, shutdown, socketpair,
 ];
 
 /// The places in the kernel's `seccomp_data`.

@@ -15,7 +15,8 @@
 //!
 //! A seccomp filter stops the program at each system call that waits, or that depends on time or chance, and ptrace lets the
 //! tracer answer it. One thread runs at a time, until it waits. Computing takes no time, and nothing preempts a thread, so data
-//! races stay hidden. **The tracer is no sandbox**: the program can use all files of its user.
+//! races stay hidden. **The tracer is no sandbox**: the program can use all files of its user. Its packets reach only its own
+//! sockets, and the Unix sockets in the working folder of its command.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod calls;
@@ -27,9 +28,11 @@ mod scheduler;
 #[expect(unsafe_code, reason = "ptrace, and the code between fork and exec, have no safe interface")]
 mod system;
 mod threads;
+mod usage;
 mod vdso;
 mod watchdog;
 
+use std::net::SocketAddr;
 use std::process::Command;
 use std::time::Duration;
 
@@ -52,7 +55,7 @@ pub struct Limits {
     pub threads_max: usize,
     /// The bytes that nobody has taken yet, for standard output and for standard error.
     pub output_bytes_max: usize,
-    /// The real time of one [`Traced::run`].
+    /// How long one [`Traced::run`] may compute or be blocked. With its waits for a core, it may take 75 times as long.
     pub run_time_max: Duration,
 }
 
@@ -69,6 +72,12 @@ pub struct Output {
     pub standard: Vec<u8>,
     /// To its standard error.
     pub errors: Vec<u8>,
+}
+
+/// Raises this process's soft limit on open files to the hard one, because each program takes several. Traced programs keep the old
+/// limit. [`Traced::start`] does this, too.
+pub fn raise_open_files_limit() {
+    system::raise_open_files_limit();
 }
 
 /// A program with all processes that it starts. They are killed when this is dropped, or when the thread that has started them
@@ -101,6 +110,12 @@ impl Traced {
     /// Returns what it has written since the last call.
     pub fn take_output(&mut self) -> Output {
         std::mem::take(&mut self.0.output)
+    }
+
+    /// The destination of the first datagram that it has sent to a socket outside itself. The tracer drops all such datagrams.
+    #[must_use]
+    pub const fn first_lost_datagram(&self) -> Option<SocketAddr> {
+        self.0.first_lost_datagram
     }
 
     /// The time of its steady clock at which it must run again, even without input.

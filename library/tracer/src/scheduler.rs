@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
+use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use syscalls::Sysno;
 
-use crate::calls::{Answer, FileId};
+use crate::calls::{Answer, FileId, Semaphore};
 use crate::clock::Clock;
 use crate::filter::FILTER;
 use crate::system::{self, Change, Id, Memory};
@@ -46,6 +48,10 @@ pub(crate) struct Tracer {
     pub(crate) output: Output,
     /// That of the last thread that has begun to wait at a futex.
     pub(crate) last_ticket: u64,
+    /// The working folder that its command names, without links.
+    pub(crate) folder: Option<PathBuf>,
+    pub(crate) first_lost_datagram: Option<SocketAddr>,
+    pub(crate) semaphores: Vec<Semaphore>,
     /// New threads that have stopped before their parents have reported them.
     newborn: Vec<Id>,
     last_virtual_id: Id,
@@ -66,7 +72,13 @@ impl Tracer {
         };
         // In a group of its own, it gets no Ctrl-C from the terminal.
         command.stdin(input_reader).stdout(standard_writer).stderr(errors_writer).process_group(0);
-        let root = system::start_traced(command, &FILTER).map_err(Failure::NotStarted)?;
+        let folder = command.get_current_dir().and_then(|folder| folder.canonicalize().ok());
+        let root = system::start_traced(command, &FILTER).map_err(|error| {
+            // The child can report only the number of its error.
+            let call =
+                if system::allows_fixed_addresses() { "`ptrace` or `seccomp`" } else { "`personality`" };
+            Failure::at_start(call, error)
+        })?;
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let virtual_id = VIRTUAL_IDS_FROM + (random.next_u32() % VIRTUAL_IDS) as Id;
         let mut tracer = Self {
@@ -80,6 +92,9 @@ impl Tracer {
             input: VecDeque::new(),
             output: Output::default(),
             last_ticket: 0,
+            folder,
+            first_lost_datagram: None,
+            semaphores: Vec::new(),
             newborn: Vec::new(),
             last_virtual_id: virtual_id,
             has_failed: false,
@@ -90,8 +105,14 @@ impl Tracer {
             return Err(Failure::Exited(status));
         }
         system::follow(root)?;
-        tracer.processes.insert(root, Process::new(root, virtual_id, None, 0).map_err(Failure::NotStarted)?);
-        tracer.loaded(root).map_err(Failure::NotStarted)?;
+        let process = Process::new(root, virtual_id, None, 0)
+            .map_err(|error| Failure::at_start("`pidfd_open`", error))?;
+        process
+            .descriptors
+            .copy(libc::STDIN_FILENO)
+            .map_err(|error| Failure::at_start("`pidfd_getfd`", error))?;
+        tracer.processes.insert(root, process);
+        tracer.loaded(root).map_err(|error| Failure::at_start("`process_vm_readv`", error))?;
         Ok(tracer)
     }
 
@@ -103,7 +124,7 @@ impl Tracer {
         self.watch.beat();
         let done = self.run_all();
         self.watch.beat();
-        let done = if self.watch.has_killed() { Err(Failure::Hangs(self.limits.run_time_max)) } else { done };
+        let done = self.watch.take_failure().map_or(done, Err);
         self.has_failed = done.is_err();
         done
     }
@@ -248,6 +269,7 @@ impl Tracer {
         self.let_joiners_look();
         // The kernel reports the first thread of a process after all others.
         let Some(process) = self.processes.remove(&id) else { return Ok(()) };
+        self.watch.remove(id);
         if id == self.root {
             return Err(Failure::Exited(status));
         }
@@ -287,6 +309,7 @@ impl Tracer {
         self.newborn.retain(|id| *id != child);
         let is_thread = system::signal_thread(process, child, 0).is_ok();
         if !is_thread {
+            self.watch.add(child);
             self.last_virtual_id += 1;
             let clock = self.processes[&process].clock;
             self.processes.insert(child, Process::new(child, self.last_virtual_id, Some(process), clock)?);

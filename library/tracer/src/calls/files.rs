@@ -7,7 +7,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 
 use syscalls::Sysno;
 
-use super::{Answer, Awaited, unmodelled};
+use super::{Answer, Awaited};
 use crate::Failure;
 use crate::scheduler::Tracer;
 use crate::system;
@@ -24,7 +24,7 @@ pub(crate) struct FileId {
 }
 
 impl FileId {
-    fn of(metadata: &Metadata) -> Self {
+    pub(super) fn of(metadata: &Metadata) -> Self {
         Self { device: metadata.dev(), inode: metadata.ino() }
     }
 
@@ -41,8 +41,12 @@ struct Buffer {
 
 /// The buffers of a call that has one, or a list of them.
 fn buffers(call: &Call) -> io::Result<Vec<Buffer>> {
-    let [_, address, length, ..] = call.arguments();
-    if matches!(call.name, Sysno::read | Sysno::write) {
+    let [_, mut address, mut length, ..] = call.arguments();
+    if call.name == Sysno::sendmsg {
+        [address, length] =
+            call.memory().words(address.wrapping_add(std::mem::offset_of!(libc::msghdr, msg_iov) as u64))?;
+    }
+    if matches!(call.name, Sysno::read | Sysno::write | Sysno::sendto) {
         return Ok(vec![Buffer { address, length }]);
     }
     if length > libc::UIO_MAXIOV as u64 {
@@ -51,6 +55,23 @@ fn buffers(call: &Call) -> io::Result<Vec<Buffer>> {
     let entries = (0..length)
         .map(|index| call.memory().words(address.wrapping_add(index * size_of::<libc::iovec>() as u64)));
     entries.map(|entry| entry.map(|[address, length]| Buffer { address, length })).collect()
+}
+
+/// The number of bytes in the buffers of a call.
+pub(super) fn length(call: &Call) -> io::Result<u64> {
+    Ok(buffers(call)?.iter().map(|buffer| buffer.length).fold(0, u64::saturating_add))
+}
+
+/// Whether a call waits until its file is ready.
+fn would_wait(call: &Call, file: &File) -> bool {
+    let [_, _, third, fourth, _, sixth] = call.arguments();
+    let refusal = match call.name {
+        Sysno::recvfrom => fourth as i32 & libc::MSG_DONTWAIT,
+        Sysno::recvmsg => third as i32 & libc::MSG_DONTWAIT,
+        Sysno::preadv2 | Sysno::pwritev2 => sixth as i32 & libc::RWF_NOWAIT,
+        _ => 0,
+    };
+    refusal == 0 && system::is_blocking(file)
 }
 
 /// The bytes of a write, or `None` if they are more than so many.
@@ -96,9 +117,9 @@ impl Writing {
 
 impl Tracer {
     pub(super) fn read(&mut self, call: &Call) -> io::Result<Answer> {
-        let [descriptor, _, third, fourth, ..] = call.arguments();
+        let [descriptor, _, third, ..] = call.arguments();
         let file = self.processes[&call.process].file(descriptor)?;
-        if matches!(call.name, Sysno::read | Sysno::readv) {
+        if matches!(call.name, Sysno::read | Sysno::readv | Sysno::preadv2) {
             let metadata = file.metadata()?;
             if metadata.is_file() || metadata.is_dir() || third == 0 {
                 return Ok(Answer::PROCEED);
@@ -108,13 +129,8 @@ impl Tracer {
                 return first.map_or(Ok(Answer::DONE), |it| self.give_random(call, it.address, it.length));
             }
         }
-        let flags = match call.name {
-            Sysno::recvfrom => fourth as i32,
-            Sysno::recvmsg => third as i32,
-            _ => 0,
-        };
         let is_ready = system::poll(&file, libc::POLLIN, 0) != 0;
-        if is_ready || (system::is_blocking(&file) && flags & libc::MSG_DONTWAIT == 0) {
+        if is_ready || would_wait(call, &file) {
             self.note_useful_call(call);
             return Ok(if is_ready {
                 Answer::PROCEED
@@ -145,7 +161,7 @@ impl Tracer {
             return Ok(Answer::value(bytes.len() as i64));
         }
         let kind = metadata.file_type();
-        if !(kind.is_fifo() || kind.is_socket()) || !system::is_blocking(&file) {
+        if !(kind.is_fifo() || kind.is_socket()) || !would_wait(call, &file) {
             return Ok(Answer::PROCEED);
         }
         let mut writing =
@@ -153,17 +169,5 @@ impl Tracer {
         Ok(writing
             .go_on()
             .map_or(Answer::Later { awaited: Awaited::Written(writing), deadline: None }, Answer::Now))
-    }
-}
-
-/// No server outside the program lives in virtual time. The C library asks a local one for names, and does without it.
-pub(super) fn connect(call: &Call) -> Result<Answer, Failure> {
-    let [_, socket_address, ..] = call.arguments();
-    // Each kind of socket address begins with its family.
-    let family = u16::from_le_bytes(call.memory().bytes(socket_address)?);
-    if i32::from(family) == libc::AF_UNIX {
-        Ok(Answer::error(libc::ECONNREFUSED))
-    } else {
-        Err(unmodelled(call, " for a network"))
     }
 }

@@ -9,8 +9,42 @@ use crate::scheduler::Tracer;
 use crate::system::Id;
 use crate::threads::{Call, Resume, State};
 
+/// A futex. One in shared memory may have another address in each process.
+#[derive(Clone, Debug, Eq, PartialEq)]
+enum Key {
+    Private { process: Id, address: u64 },
+    Shared { device: String, inode: u64, offset: u64 },
+}
+
+impl Key {
+    fn of(call: &Call, address: u64) -> io::Result<Self> {
+        let [_, operation, ..] = call.arguments();
+        let private = Self::Private { process: call.process, address };
+        if operation as i32 & libc::FUTEX_PRIVATE_FLAG != 0 {
+            return Ok(private);
+        }
+        let maps = std::fs::read(format!("/proc/{}/maps", call.thread))?;
+        let shared = String::from_utf8_lossy(&maps).lines().find_map(|line| Self::in_mapping(line, address));
+        Ok(shared.unwrap_or(private))
+    }
+
+    /// `None` unless this line of `proc_pid_maps(5)` is a shared mapping with the address. An anonymous one has an inode, too.
+    fn in_mapping(line: &str, address: u64) -> Option<Self> {
+        let hexadecimal = |text| u64::from_str_radix(text, 16).ok();
+        let mut fields = line.split(' ');
+        let (start, end) = fields.next()?.split_once('-')?;
+        let range = hexadecimal(start)?..hexadecimal(end)?;
+        if !range.contains(&address) || !fields.next()?.ends_with('s') {
+            return None;
+        }
+        let offset = hexadecimal(fields.next()?)? + (address - range.start);
+        Some(Self::Shared { offset, device: fields.next()?.into(), inode: fields.next()?.parse().ok()? })
+    }
+}
+
 /// A thread that waits at an address of its process.
 pub(crate) struct Waiter {
+    key: Key,
     address: u64,
     /// A wake counts if it has one of these bits.
     bits: u32,
@@ -39,12 +73,13 @@ impl Tracer {
         let [address, operation, value, fourth, other_address, sixth] = call.arguments();
         let (operation, value, memory) = (operation as i32, value as u32, call.memory());
         let word = || memory.bytes(address).map(u32::from_le_bytes);
+        let key = || Key::of(call, address);
         Ok(match operation & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET if word()? != value => Answer::error(libc::EAGAIN),
             libc::FUTEX_WAIT => {
                 let deadline =
                     read_time(memory, fourth, Unit::Nanos)?.map(|timeout| self.clock.deadline_after(timeout));
-                self.wait_at(call, u32::MAX, deadline)
+                self.wait_at(call, u32::MAX, deadline)?
             }
             libc::FUTEX_WAIT_BITSET => {
                 let clock = if operation & libc::FUTEX_CLOCK_REALTIME == 0 {
@@ -54,16 +89,21 @@ impl Tracer {
                 };
                 let deadline =
                     read_time(memory, fourth, Unit::Nanos)?.map(|time| self.clock.deadline_at(clock, time));
-                self.wait_at(call, sixth as u32, deadline)
+                self.wait_at(call, sixth as u32, deadline)?
             }
-            libc::FUTEX_WAKE => Answer::value(self.wake(call.process, address, u32::MAX, value)),
-            libc::FUTEX_WAKE_BITSET => Answer::value(self.wake(call.process, address, sixth as u32, value)),
+            libc::FUTEX_WAKE => Answer::value(self.wake(&key()?, u32::MAX, value)),
+            libc::FUTEX_WAKE_BITSET => Answer::value(self.wake(&key()?, sixth as u32, value)),
             libc::FUTEX_CMP_REQUEUE if word()? != sixth as u32 => Answer::error(libc::EAGAIN),
             libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
-                let woken = self.wake(call.process, address, u32::MAX, value);
-                let moved = self.for_waiters(call.process, address, u32::MAX, fourth as u32, |awaited, _| {
+                let woken = self.wake(&key()?, u32::MAX, value);
+                let other_key = Key::of(call, other_address)?;
+                let moved = self.for_waiters(&key()?, u32::MAX, fourth as u32, |awaited, _| {
                     if let Awaited::Futex(waiter) = awaited {
-                        waiter.address = other_address;
+                        waiter.key = other_key.clone();
+                        // The address of a shared futex is the caller's, which the waiter may not have.
+                        if matches!(other_key, Key::Private { .. }) {
+                            waiter.address = other_address;
+                        }
                     }
                 });
                 Answer::value(woken + moved)
@@ -72,35 +112,40 @@ impl Tracer {
         })
     }
 
-    fn wait_at(&mut self, call: &Call, bits: u32, deadline: Option<u64>) -> Answer {
+    fn wait_at(&mut self, call: &Call, bits: u32, deadline: Option<u64>) -> io::Result<Answer> {
         let [address, _, word, ..] = call.arguments();
         let deadline = self.deadline_or_pause(call, deadline);
         self.last_ticket += 1;
-        let waiter =
-            Waiter { address, bits, word: word as u32, ticket: self.last_ticket, must_look_again: false };
-        Answer::Later { awaited: Awaited::Futex(waiter), deadline }
+        let waiter = Waiter {
+            key: Key::of(call, address)?,
+            address,
+            bits,
+            word: word as u32,
+            ticket: self.last_ticket,
+            must_look_again: false,
+        };
+        Ok(Answer::Later { awaited: Awaited::Futex(waiter), deadline })
     }
 
-    fn wake(&mut self, process: Id, address: u64, bits: u32, count: u32) -> u32 {
-        self.for_waiters(process, address, bits, count, |awaited, deadline| {
+    fn wake(&mut self, key: &Key, bits: u32, count: u32) -> u32 {
+        self.for_waiters(key, bits, count, |awaited, deadline| {
             (*awaited, *deadline) = (Awaited::Turn(Resume::DONE), None)
         })
     }
 
-    /// Changes so many of the waiters at an address, those that have waited longest. Returns how many there were.
+    /// Changes so many of the waiters at a futex, those that have waited longest. Returns how many there were.
     fn for_waiters(
         &mut self,
-        process: Id,
-        address: u64,
+        key: &Key,
         bits: u32,
         count: u32,
         change: impl Fn(&mut Awaited, &mut Option<u64>),
     ) -> u32 {
         let mut found = Vec::new();
-        for thread in self.threads.iter_mut().filter(|thread| thread.process == process) {
+        for thread in &mut self.threads {
             if let State::Waiting(wait) = &mut thread.state
                 && let Awaited::Futex(waiter) = &wait.awaited
-                && waiter.address == address
+                && waiter.key == *key
                 && waiter.bits & bits != 0
             {
                 found.push((waiter.ticket, wait));

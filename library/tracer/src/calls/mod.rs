@@ -4,7 +4,9 @@ mod files;
 mod futex;
 mod polling;
 mod processes;
+mod semaphores;
 mod signals;
+mod sockets;
 mod time;
 
 use std::fs::File;
@@ -12,6 +14,7 @@ use std::io;
 
 pub(crate) use files::FileId;
 use rand_chacha::rand_core::Rng;
+pub(crate) use semaphores::Semaphore;
 use syscalls::Sysno;
 pub(crate) use time::Timer;
 
@@ -26,6 +29,9 @@ const VAIN_CALLS_MAX: u32 = 20;
 const BUSY_PAUSE: u64 = 1_000_000;
 /// `getrandom` and the random devices may return fewer bytes than a program asks for.
 const RANDOM_BYTES_MAX: u64 = 1 << 20;
+
+/// With this offset, `preadv2` is `readv`, and `pwritev2` is `writev`.
+const CURRENT_POSITION: u64 = u64::MAX;
 
 /// What becomes of a call.
 pub(crate) enum Answer {
@@ -82,7 +88,9 @@ impl Awaited {
 /// A wrong address or descriptor is the program's own mistake, of which the kernel would tell it.
 fn mistake(error: io::Error) -> Result<Resume, Failure> {
     match error.raw_os_error() {
-        Some(number @ (libc::EFAULT | libc::EBADF | libc::EINVAL)) => Ok(Resume::error(number)),
+        Some(number @ (libc::EFAULT | libc::EBADF | libc::EINVAL | libc::ENOTSOCK | libc::EOPNOTSUPP)) => {
+            Ok(Resume::error(number))
+        }
         _ => Err(error.into()),
     }
 }
@@ -101,11 +109,12 @@ impl Tracer {
 
     fn model(&mut self, call: &Call) -> Result<Answer, Failure> {
         use Sysno::*;
-        let [first, second, ..] = call.arguments();
+        let [first, second, _, fourth, ..] = call.arguments();
         Ok(match call.name {
             futex => self.futex(call)?,
-            read | readv | recvfrom | recvmsg => self.read(call)?,
-            write | writev => self.write(call)?,
+            preadv2 | pwritev2 if fourth != CURRENT_POSITION => Answer::PROCEED,
+            read | readv | preadv2 | recvfrom | recvmsg | accept | accept4 => self.read(call)?,
+            write | writev | pwritev2 => self.write(call)?,
             epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6 => self.poll(call)?,
             clock_gettime | gettimeofday | time => self.tell_time(call)?,
             nanosleep | clock_nanosleep => self.sleep(call)?,
@@ -122,7 +131,13 @@ impl Tracer {
             rt_sigsuspend => self.suspend(call)?,
             wait4 | waitid => self.wait_for_child(call)?,
             exit => self.exit_thread(call),
-            connect => files::connect(call)?,
+            socket => sockets::create(call),
+            setsockopt => sockets::set_option(call),
+            sendto | sendmsg => self.send(call)?,
+            connect => self.connect(call)?,
+            bind => self.bind(call)?,
+            listen => self.listen(call)?,
+            link => self.link(call)?,
             // Runtimes do without these. `splice` and `sendfile` would pass the standard streams by.
             io_uring_setup | rseq | pidfd_open | splice | sendfile => Answer::error(libc::ENOSYS),
             _ => self.tell_of_process(call)?.ok_or_else(|| unmodelled(call, ""))?,

@@ -61,7 +61,10 @@ impl Polling {
                         memory.words(first.wrapping_add(index * size_of::<libc::pollfd>() as u64))?;
                     Ok(Asked {
                         descriptor: entry as i32,
-                        file: process.file(entry).ok(),
+                        file: match process.file(entry) {
+                            Err(error) if error.raw_os_error() == Some(libc::EBADF) => None,
+                            file => Some(file?),
+                        },
                         events: (entry >> i32::BITS) as i16,
                     })
                 };

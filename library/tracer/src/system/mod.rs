@@ -1,5 +1,7 @@
 //! Safe forms of the system calls that the tracer makes itself.
 
+pub(crate) mod sockets;
+
 use std::fs::File;
 use std::io;
 use std::mem::MaybeUninit;
@@ -7,8 +9,8 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Command, ExitStatus};
 use std::ptr::null_mut;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use libc::{c_int, c_long, c_uint, c_ulong, c_void};
 
@@ -18,6 +20,32 @@ pub(crate) type Registers = libc::user_regs_struct;
 
 fn checked<T: Copy + Into<i64>>(result: T) -> io::Result<T> {
     if result.into() == -1 { Err(io::Error::last_os_error()) } else { Ok(result) }
+}
+
+pub(crate) fn current_thread() -> Id {
+    // SAFETY: it takes nothing.
+    unsafe { libc::syscall(libc::SYS_gettid) as Id }
+}
+
+/// Returns the limit as it was before the first call, unless it cannot be raised.
+pub(crate) fn raise_open_files_limit() -> Option<libc::rlimit> {
+    static ORIGINAL: OnceLock<Option<libc::rlimit>> = OnceLock::new();
+    *ORIGINAL.get_or_init(|| {
+        let mut original = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+        // SAFETY: the kernel writes one limit.
+        checked(unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut original) }).ok()?;
+        let raised = libc::rlimit { rlim_cur: original.rlim_max, ..original };
+        // SAFETY: the kernel only reads the limit.
+        checked(unsafe { libc::setrlimit(libc::RLIMIT_NOFILE, &raw const raised) }).ok()?;
+        Some(original)
+    })
+}
+
+/// Whether the system lets a process turn off the randomisation of its addresses.
+pub(crate) fn allows_fixed_addresses() -> bool {
+    // SAFETY: it takes a number, and changes only the thread, which ends at once.
+    let attempt = || checked(unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as c_ulong) }).is_ok();
+    std::thread::Builder::new().spawn(attempt).ok().and_then(|thread| thread.join().ok()).unwrap_or(true)
 }
 
 /// Starts a command whose process asks to be traced by this thread, with this filter and with fixed addresses.
@@ -36,9 +64,12 @@ pub(crate) fn start_traced(mut command: Command, filter: &'static [libc::sock_fi
 
 fn prepare_child(command: &mut Command, filter: &'static [libc::sock_filter], is_trial: Arc<AtomicBool>) {
     const UNUSED: c_ulong = 0;
+    static SOCKETS: OnceLock<Vec<c_int>> = OnceLock::new();
+    let inherited = SOCKETS.get_or_init(|| sockets::of_process(std::process::id() as Id).unwrap_or_default());
+    let open_files = raise_open_files_limit();
     let prepare = move || {
         let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut() };
-        // SAFETY: these calls take numbers, and a pointer to a program that the kernel only reads during the call.
+        // SAFETY: these calls take numbers, and pointers to values that the kernel only reads during the call.
         unsafe {
             // It covers the moment before the tracer has set its own option to that effect.
             checked(libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as c_ulong))?;
@@ -46,6 +77,13 @@ fn prepare_child(command: &mut Command, filter: &'static [libc::sock_filter], is
             checked(libc::ptrace(libc::PTRACE_TRACEME, 0, null_mut::<c_void>(), null_mut::<c_void>()))?;
             if is_trial.load(Ordering::Relaxed) {
                 return Ok(());
+            }
+            // A socket that this process has inherited leads outside. It may be closed by now.
+            for socket in inherited.iter().filter(|socket| **socket > libc::STDERR_FILENO) {
+                libc::fcntl(*socket, libc::F_SETFD, libc::FD_CLOEXEC);
+            }
+            if let Some(limit) = &open_files {
+                checked(libc::setrlimit(libc::RLIMIT_NOFILE, limit))?;
             }
             checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as c_ulong))?;
             checked(libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1 as c_ulong, UNUSED, UNUSED, UNUSED))?;

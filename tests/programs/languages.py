@@ -18,7 +18,7 @@ FLAGS = ["-w", "broadcast", "--node-count=3", "--time-limit=3", "--rate=10", "--
 
 def digest(seedbed, folder, command, seed):
     with tempfile.TemporaryDirectory(dir=folder) as out:
-        test = [seedbed, "maelstrom", "test", *FLAGS, f"--seed={seed}", "--out", out, "--bin", *command]
+        test = [seedbed, "maelstrom", "test", "--no-repeat", *FLAGS, f"--seed={seed}", "--out", out, "--bin", *command]
         done = subprocess.run(test, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"{command}:\n{done.stdout}{done.stderr}"
     return re.search(r"digest (\w+)", done.stdout)[1]

@@ -39,6 +39,7 @@ pub(crate) fn in_store(store: &'static str) -> Handler {
                         *old = old.as_u64().max(offset.as_u64()).into()
                     })?;
                 }
+                return Ok(Some(json!({})));
             }
             _ => {
                 for key in body["keys"].as_array().into_iter().flatten().filter_map(Value::as_str) {

@@ -11,6 +11,7 @@ use seedbed_contract::{
 use seedbed_library::library::Description;
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker, Opaque};
 use seedbed_runner::run::Nature;
+use seedbed_runner::run::maelstrom::with_history;
 
 use crate::launch::Launch;
 use crate::logs::Logs;
@@ -28,6 +29,8 @@ seedbed_contract::settings! {
         pub env: Vec<Spanned<String>> = Vec::new(), in 0..=1000;
         /// How its time passes.
         pub pace: Pace = Pace::Virtual;
+        /// The programs start about so far apart, each at a seeded moment, so that no two read the same time. Default: all at once.
+        pub start_gap: Option<Duration> = None, in Duration::ZERO..=Duration::from_secs(1);
     }
 }
 
@@ -102,7 +105,10 @@ impl Definition for Programs {
     }
 
     fn around_run(&self, _: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
-        folders::around_run(run);
+        match &self.logs {
+            Some(logs) => folders::around_run(&mut || logs.set_history(with_history(run))),
+            None => folders::around_run(run),
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
+use seedbed_contract::Duration;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::Problem;
 use seedbed_runner::run::programs::locate;
@@ -45,6 +46,7 @@ pub(crate) struct Launch {
     args: Vec<OsString>,
     env: Vec<(String, String)>,
     pub(crate) pace: Pace,
+    pub(crate) start_gap: Duration,
 }
 
 impl Launch {
@@ -76,7 +78,7 @@ impl Launch {
                 .ok_or_else(|| Problem::new(variable.span, "this is no variable").expected("NAME=VALUE"))?;
             env.push((name.into(), value.into()));
         }
-        Ok(Self { bin, args, env, pace: params.pace })
+        Ok(Self { bin, args, env, pace: params.pace, start_gap: params.start_gap.unwrap_or(Duration::ZERO) })
     }
 
     /// The command for a node with this folder. The first one for a program says what will run.

@@ -26,6 +26,8 @@ pub(crate) struct Logs {
     shown: Shown,
     /// `None` between runs, and in a run that is only a repeat.
     open: Mutex<Option<Open>>,
+    /// That of the last run.
+    history: Mutex<String>,
 }
 
 #[derive(Debug)]
@@ -47,15 +49,24 @@ struct Log {
 
 impl Logs {
     pub(crate) const fn new(folder: PathBuf, shown: Shown) -> Self {
-        Self { folder, shown, open: Mutex::new(None) }
+        Self { folder, shown, open: Mutex::new(None), history: Mutex::new(String::new()) }
     }
 
     fn open(&self) -> MutexGuard<'_, Option<Open>> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(crate) fn set_history(&self, history: String) {
+        *self.history.lock().unwrap_or_else(PoisonError::into_inner) = history;
+    }
+
+    pub(crate) fn take_history(&self) -> String {
+        std::mem::take(&mut self.history.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
     /// Does a run whose logs take the place of earlier ones.
     pub(crate) fn keep<T>(&self, nodes: u32, seconds: usize, run: impl FnOnce() -> T) -> io::Result<T> {
+        crate::process::raise_open_files_limit();
         std::fs::create_dir_all(&self.folder)?;
         let create = |node| {
             let file = BufWriter::new(File::create(self.folder.join(format!("n{node}.log")))?);

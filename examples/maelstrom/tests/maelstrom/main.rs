@@ -3,11 +3,14 @@
 
 mod failures;
 mod tools;
+mod tracer;
+mod verdicts;
 mod workloads;
 
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
+const SEEDBED: &str = env!("CARGO_BIN_EXE_maelstrom-seedbed");
 const NODE: &str = env!("CARGO_BIN_EXE_maelstrom-node");
 
 /// A working folder, which has the test nodes as `./node`.
@@ -29,14 +32,13 @@ impl Folder {
 
     /// The words of the line, and then the last arguments as they are.
     fn command(&self, line: &str, last: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_maelstrom-seedbed"));
+        let mut command = Command::new(SEEDBED);
         command.args(line.split(' ')).args(last).current_dir(&self.0).env("TMPDIR", self.0.join("tmp"));
         command
     }
 
     fn run_with(&self, line: &str, last: &[&str]) -> Ran {
-        let Output { status, stdout, stderr } = self.command(line, last).output().unwrap();
-        Ran { code: status.code().unwrap(), text: String::from_utf8([stderr, stdout].concat()).unwrap() }
+        Ran::of(&mut self.command(line, last))
     }
 
     fn run(&self, line: &str) -> Ran {
@@ -45,6 +47,12 @@ impl Folder {
 
     fn test(&self, flags: &str) -> Ran {
         self.run(&format!("maelstrom test --bin ./node {flags}"))
+    }
+
+    /// Tests `node.py` with this code.
+    fn python(&self, flags: &str, code: &str) -> Ran {
+        self.write("node.py", include_str!("node.py"));
+        self.run_with(&format!("maelstrom test {flags} --bin python3 node.py"), &[code])
     }
 
     fn read(&self, file: &str) -> String {
@@ -63,6 +71,11 @@ impl Drop for Folder {
 }
 
 impl Ran {
+    fn of(command: &mut Command) -> Self {
+        let Output { status, stdout, stderr } = command.output().unwrap();
+        Self { code: status.code().unwrap(), text: String::from_utf8([stderr, stdout].concat()).unwrap() }
+    }
+
     #[track_caller]
     fn expect(&self, code: i32, parts: &[&str]) -> &Self {
         assert!(

@@ -2,7 +2,7 @@
 
 use crate::Folder;
 
-const SHORT: &str = "--time-limit 8 --rate 30 --latency 10 --nemesis partition";
+const SHORT: &str = "--time-limit 8 --rate 30 --latency 10 --nemesis partition --no-repeat";
 
 #[test]
 fn each_workload_tells_a_right_node_from_a_wrong_one() {
@@ -65,7 +65,7 @@ fn latencies_and_messages_are_those_that_maelstrom_publishes() {
         ("tree4 --latency 100", [386.0, 489.0, 505.0, 12.0]),
     ] {
         let mut ran = folder.test(&format!(
-            "broadcast-once -w broadcast --node-count 25 --rate 100 --time-limit 6 --topology {network}"
+            "broadcast-once -w broadcast --node-count 25 --rate 100 --time-limit 6 --no-repeat --topology {network}"
         ));
         let messages: f64 = ran.expect(0, &[]).word_after("messages per operation").parse().unwrap();
         assert!((messages / published[3] - 1.0).abs() < 0.1, "{}", ran.text);

@@ -23,7 +23,8 @@ const DAY_S: f64 = 86_400.0;
 Exit codes:
   0  the test is valid
   1  a check is violated, or the program has failed
-  2  the flags are wrong, or the program cannot run")]
+  2  the flags are wrong, the program cannot run, or the machine is too busy
+  3  undecided: no check is violated, and in each test some check was not judged")]
 pub struct Test {
     /// What the clients ask.
     #[arg(short, long, default_value = "lin-kv", value_parser = choice::<MaelstromWorkload>())]
@@ -95,13 +96,16 @@ pub struct Test {
     /// The seed of the first test. The same seed gives the same run.
     #[arg(long, value_name = "S", default_value_t = 0)]
     pub(super) seed: u64,
+    /// Do not run the first test twice to see whether it repeats. That halves its time.
+    #[arg(long)]
+    pub(super) no_repeat: bool,
     /// How the time of the nodes passes.
     #[arg(long, default_value = "virtual", value_parser = choice::<Pace>())]
     pub(super) pace: Pace,
     /// Set a variable of the program's environment, which has few others. Without a value, it gets yours.
     #[arg(long, value_name = "NAME[=VALUE]")]
     pub(super) env: Vec<String>,
-    /// The folder for the scenario and the logs of the nodes. Default: store/TIME.
+    /// The folder for the scenario, the history and the logs of the nodes. Default: store/TIME.
     #[arg(long, value_name = "FOLDER")]
     pub(super) out: Option<PathBuf>,
 }

@@ -14,16 +14,18 @@ use seedbed_framework::Cli;
 use seedbed_framework::commands::{Commands, Done, Heading, Verdict, folder, marked, print, program};
 use seedbed_runner::format::Document;
 use seedbed_runner::run::{
-    Experiment, Registry, Replay, Request, RunGuarantee, RunOutcome, Source, quoted, replay,
+    Experiment, Registry, Replay, Request, RunGuarantee, RunOutcome, Source, quoted, replay, unjudged,
 };
 
 use self::flags::Test;
 use crate::logs::{Logs, Shown};
-use crate::process::FaultKind;
 
 /// Where the folders of tests are, as with Maelstrom.
 const STORE: &str = "store";
 const LATEST: &str = "latest";
+const HISTORY: &str = "history.jsonl";
+const DOES_NOT_REPEAT: &str = "warning: this run does not repeat: the same seed has given another run. Does the program use files \
+    outside its folder, or the processor's own random bits (RDRAND and RDSEED, as `std::random_device` of C++ does)?\n";
 
 /// The subcommand of this crate.
 #[derive(Debug, Subcommand)]
@@ -84,30 +86,54 @@ impl Test {
         )?;
         let folder = self.keep(&folder, &name, &text)?;
         let point = &experiment.points[0];
-        let mut verdict = Verdict::Holds;
+        let mut verdict = Verdict::Undecided;
         for seed in (self.seed..=u64::MAX).take(self.test_count as usize) {
             let run = || replay(point, seed, Replay::default()).0;
             let outcome = logs
                 .keep(self.nodes(), self.time_limit.ceil() as usize, run)
                 .with_context(|| format!("cannot write the logs in {}", folder.display()))?;
-            if let Some(failure) =
-                outcome.failure.as_ref().filter(|it| it.message.ends_with(FaultKind::CannotRun.place()))
-            {
-                bail!(
-                    "{}",
-                    failure.message.rsplit_once('\n').map_or(failure.message.as_str(), |(cause, _)| cause)
-                );
-            }
+            let history = logs.take_history();
+            let history_file = folder.join(HISTORY);
+            std::fs::write(&history_file, &history)
+                .with_context(|| format!("cannot write {}", history_file.display()))?;
             let judgement = experiment.judge(point, &outcome).only_checks();
-            verdict = if judgement.holds() { Verdict::Holds } else { Verdict::Violated };
-            let word = if judgement.holds() { "valid" } else { "invalid" };
+            if judgement.lacks_verdict()
+                && let Some(failure) = &outcome.failure
+            {
+                bail!("{}", failure.message.trim_end());
+            }
+            let word = if !judgement.holds() {
+                verdict = Verdict::Violated;
+                "invalid"
+            } else if unjudged::of(&outcome.findings).is_empty() {
+                verdict = Verdict::Holds;
+                "valid"
+            } else {
+                "undecided"
+            };
             print(&marked(&format!("{}\n{judgement}\n{word}\n", summary::figures(self, seed, &outcome))))?;
+            // A repetition doubles the time, so only the first test and a failure get one.
+            if (seed == self.seed && !self.no_repeat || verdict == Verdict::Violated)
+                && is_repeatable(&outcome)
+            {
+                let repetition = run();
+                let is_same = logs.take_history() == history && repetition.digest == outcome.digest;
+                if let Some(failure) = repetition.failure.filter(|it| it.owed == RunGuarantee::Machine) {
+                    print(&format!(
+                        "warning: this run could not be repeated: {}\n",
+                        failure.message.trim_end()
+                    ))?;
+                } else if !is_same {
+                    print(DOES_NOT_REPEAT)?;
+                } else if verdict == Verdict::Violated {
+                    print(&next_steps(&folder.join(&name), seed))?;
+                }
+            }
             if verdict == Verdict::Violated {
-                print(&next_steps(&folder.join(&name), seed, &outcome, run))?;
                 break;
             }
         }
-        print(&format!("scenario and node logs: {}\n", folder.display()))?;
+        print(&format!("scenario, {HISTORY} and node logs: {}\n", folder.display()))?;
         Ok(verdict)
     }
 
@@ -128,15 +154,14 @@ impl Test {
     }
 }
 
-/// The commands that show more of a failure, if it repeats.
-fn next_steps(file: &Path, seed: u64, outcome: &RunOutcome, run: impl FnOnce() -> RunOutcome) -> String {
-    let is_too_long = outcome.failure.as_ref().is_some_and(|failure| failure.owed != RunGuarantee::NoPanic);
-    if outcome.digest.is_none() || is_too_long {
-        return String::new();
-    }
-    if run().digest != outcome.digest {
-        return "warning: this run differs when it is repeated. Does the program use files outside its folder, or the network?\n".into();
-    }
+/// A run in real time is not, and one that has hit a limit would take too long.
+fn is_repeatable(outcome: &RunOutcome) -> bool {
+    outcome.digest.is_some()
+        && outcome.failure.as_ref().is_none_or(|failure| failure.owed == RunGuarantee::NoPanic)
+}
+
+/// The commands that show more of a failure.
+fn next_steps(file: &Path, seed: u64) -> String {
     let (program, file) = (program(), quoted(&file.to_string_lossy()));
     format!(
         "  repeat it:  {program} replay {file} --seed {seed} --log -\n  \

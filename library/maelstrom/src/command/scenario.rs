@@ -24,6 +24,10 @@ const SHORT_TIMEOUT: Duration = Duration::from_secs(1);
 const QUIET: Duration = Duration::from_secs(10);
 /// The most time in which a client may read all logs. The run ends as soon as all have done so.
 const FINAL_POLLS: Duration = Duration::from_secs(3600);
+/// With this gap, no two programs start in the same millisecond, which some take as their seed.
+const START_GAP: Duration = Duration::from_millis(2);
+/// The largest share of the time limit that all starts together take.
+const START_SHARE_MAX: f64 = 0.1;
 
 /// One table of the file.
 struct Table(String);
@@ -80,6 +84,10 @@ pub(super) fn text(test: &Test) -> anyhow::Result<String> {
     Ok(format!("{HEADING}\ntitle = {title}\nprotocol = {protocol}\n{}", tables.map(|table| table.0).concat()))
 }
 
+fn start_gap(test: &Test) -> Duration {
+    START_GAP.min(seconds(test.time_limit * START_SHARE_MAX / f64::from(test.nodes())))
+}
+
 fn params(test: &Test) -> anyhow::Result<Table> {
     // The scenario lies in another folder than the one in which the user has named these files. A plain word such as `echo`
     // may be the name of a folder by chance.
@@ -100,6 +108,7 @@ fn params(test: &Test) -> anyhow::Result<Table> {
         .with("bin", quoted(located(&test.bin)))
         .with_if(!test.arguments.is_empty(), "args", list(test.arguments.iter().map(located)))
         .with_if(!env.is_empty(), "env", list(&env))
+        .with_if(test.pace == Pace::Virtual, "start_gap", quoted(start_gap(test)))
         .with_if(test.pace != Pace::Virtual, "pace", quoted(test.pace)))
 }
 
@@ -143,6 +152,7 @@ fn workload(test: &Test, timeout: Duration) -> Table {
         .with_if(test.availability.is_some(), "availability", test.availability.unwrap_or_default())
         .with_if(!nemesis.is_empty(), "nemesis", list(&nemesis))
         .with_if(!nemesis.is_empty(), "nemesis_interval", quoted(seconds(test.nemesis_interval)))
+        .with_if(!nemesis.is_empty(), "nemesis_delay", quoted(start_gap(test) * u64::from(test.nodes())))
 }
 
 /// Most programs for Maelstrom keep their data only in memory, so any crash would lose some. A hunt adds crashes only if the workload

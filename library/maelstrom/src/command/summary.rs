@@ -1,6 +1,6 @@
 //! The figures of a test.
 
-use seedbed_contract::Time;
+use seedbed_contract::{Findings, Time};
 use seedbed_runner::run::RunOutcome;
 use seedbed_sort::ColdSort;
 
@@ -10,7 +10,7 @@ use super::flags::Test;
 const QUANTILES: [(&str, usize); 4] = [("median", 50), ("p95", 95), ("p99", 99), ("maximum", 100)];
 
 pub(super) fn figures(test: &Test, seed: u64, outcome: &RunOutcome) -> String {
-    let (numbers, samples) = (&outcome.findings.numbers, &outcome.findings.samples);
+    let numbers = &outcome.findings.numbers;
     let number = |name| numbers.get(name).copied().unwrap_or_default();
     let digest =
         outcome.digest.map_or_else(|| "in real time".into(), |digest| format!("digest {digest:016x}"));
@@ -21,21 +21,29 @@ pub(super) fn figures(test: &Test, seed: u64, outcome: &RunOutcome) -> String {
         numbers
             .get("messages_per_operation")
             .map(|messages| ("messages per operation", format!("{messages:.2}"))),
-        samples.get("latency_ms").and_then(|all| Some(("latency", quantiles(all)?))),
-        samples.get("stable_latency_ms").and_then(|all| Some(("stable latency", quantiles(all)?))),
+        quantiles(&outcome.findings, "latency_ms").map(|text| ("latency", text)),
+        quantiles(&outcome.findings, "stable_latency_ms").map(|text| ("stable latency", text)),
     ];
     let rows: String =
         rows.into_iter().flatten().map(|(name, value)| format!("  {name:<24}{value}\n")).collect();
     format!("{} on {} node{plural}, seed {seed}, {digest}\n{rows}", test.workload, test.nodes())
 }
 
-fn quantiles(milliseconds: &[f64]) -> Option<String> {
-    let mut sorted = milliseconds.to_vec();
+/// A censored value counts with its time so far. So a quantile is only a lower bound if one lies at or below it.
+fn quantiles(findings: &Findings, metric: &str) -> Option<String> {
+    let censored = findings.unfinished.get(metric).map_or(&[][..], Vec::as_slice);
+    let mut sorted = findings.samples.get(metric).cloned().unwrap_or_default();
+    sorted.extend(censored);
     sorted.cold_sort_by(f64::total_cmp);
     let last = sorted.len().checked_sub(1)?;
     let told = |(name, share): (&str, usize)| {
         let value = sorted[(sorted.len() * share / 100).min(last)];
-        format!("{name} {value:.*} ms", usize::from(value < 10.0))
+        let mark = if censored.iter().any(|bound| *bound <= value) { "*" } else { "" };
+        format!("{name} {value:.*} ms{mark}", usize::from(value < 10.0))
     };
-    Some(QUANTILES.map(told).join(", "))
+    let figures = QUANTILES.map(told).join(", ");
+    Some(match censored.len() {
+        0 => figures,
+        count => format!("{figures} (* at least: {count} of {} values are censored)", sorted.len()),
+    })
 }

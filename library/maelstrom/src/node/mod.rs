@@ -6,13 +6,15 @@ mod setup;
 
 use std::any::Any;
 use std::fmt::Display;
+use std::path::PathBuf;
 use std::sync::Arc;
 
-use seedbed_contract::{CommandId, NodeId, Time};
+use seedbed_contract::{CommandId, Duration, NodeId, Time};
 use seedbed_library::library::{Command, Data, Event, Io, Reply};
 use seedbed_library::opaque::{Call, Instance, Notice, Oracle, Question, Request, Tree};
-use seedbed_runner::run::guests::{print_to_log, warn};
+use seedbed_runner::run::guests::print_to_log;
 use seedbed_runner::run::maelstrom::{Purpose, RequestId, SENDER_FIELD, SERVICE_FIELD, is_definite};
+use seedbed_runner::run::{warn, watchdog};
 use serde_json::{Value, json};
 
 use self::failure::Witness;
@@ -26,6 +28,8 @@ use crate::wire::{self, Envelope, Party};
 
 /// The timer for the program's earliest deadline.
 const WAKE: &str = "wake";
+/// The timer for the start of the program, if that comes after the start of its node.
+const LAUNCH: &str = "launch";
 /// The timer of the wait for `init_ok` and for `topology_ok`.
 const SETUP: &str = "setup";
 /// No other request comes from this client.
@@ -33,9 +37,19 @@ const INIT_CLIENT: u32 = 0;
 /// The most lines of a step's standard error that the incident page shows.
 const SHOWN_LINES_MAX: usize = 20;
 
+/// A program that is about to start. Its node is up already, and keeps all inputs for it.
+struct Pending {
+    folder: PathBuf,
+    seed: u64,
+    delay: Duration,
+    /// When the delay ends. `None` if it is the second one.
+    due: Option<Time>,
+}
+
 pub(crate) struct ProgramNode {
     launch: Arc<Launch>,
     logs: Option<Arc<Logs>>,
+    pending: Option<Pending>,
     /// `None` before the start.
     process: Option<Box<dyn Process>>,
     /// `None` while the program owes no answer to `init` or `topology`.
@@ -52,6 +66,8 @@ pub(crate) struct ProgramNode {
 
 impl Instance for ProgramNode {
     fn call(&mut self, call: Call, mut io: Box<Io>, oracle: &mut dyn Oracle) -> Box<Io> {
+        // The tracer knows better whether a program hangs, and a step in real time sleeps on purpose.
+        watchdog::exempt_step();
         self.errors.clear();
         let done = match call {
             Call::Start(log) => self.start(&mut io, !log.is_empty(), oracle),
@@ -78,6 +94,7 @@ impl ProgramNode {
         Self {
             launch,
             logs,
+            pending: None,
             process: None,
             setup: Some(Setup::new(Awaited::Init)),
             given: 0,
@@ -94,7 +111,7 @@ impl ProgramNode {
 
     /// Ends the run unless the program has answered `init`.
     pub(crate) fn demand_init(&self) {
-        if self.awaits(Awaited::Init) {
+        if self.awaits(Awaited::Init) && self.pending.is_none() {
             let advice = match self.lines.unfinished() {
                 [] => "Does it flush its standard output after each line?".into(),
                 begun => format!("Its output lacks the end of this line: {}", failure::shown(begun)),
@@ -114,7 +131,28 @@ impl ProgramNode {
             FaultKind::CannotRun.with(format!("gets no folder: {error}. Set TMPDIR to a writable one"))
         })?;
         let seed = oracle.answer(Question::Bits).unwrap_or_default();
-        self.process = Some(process::start(self.launch.command(&folder), self.launch.pace, seed)?);
+        let gap = self.launch.start_gap;
+        // Each node has the first half of a gap of its own. So no two start within half a gap, however many there are.
+        let jitter = seed.checked_rem(gap.as_nanos() / 2).unwrap_or(0);
+        let delay = gap * u64::from(io.me.0) + Duration::from_nanos(jitter);
+        self.pending = Some(Pending { folder, seed, delay, due: Some(io.now + delay) });
+        if delay.is_zero() {
+            return self.start_program(io);
+        }
+        io.set(LAUNCH, delay);
+        Ok(())
+    }
+
+    fn start_program(&mut self, io: &mut Io) -> Result<(), Fault> {
+        let Some(pending) = self.pending.take() else { return Ok(()) };
+        // A pause has held the timer back, and may end for several nodes at once.
+        if pending.due.is_some_and(|due| due < io.now) {
+            io.set(LAUNCH, pending.delay);
+            self.pending = Some(Pending { due: None, ..pending });
+            return Ok(());
+        }
+        self.process =
+            Some(process::start(self.launch.command(&pending.folder), self.launch.pace, pending.seed)?);
         io.set(SETUP, setup::WAIT);
         let name = |node| Party::Node(node).to_string();
         let names: Vec<String> = (0..io.nodes).map(NodeId).map(name).collect();
@@ -153,6 +191,7 @@ impl ProgramNode {
                 self.wakes_at = None;
                 self.run(io)
             }
+            Event::Timer { name: LAUNCH, .. } => self.start_program(io),
             Event::Timer { name: SETUP, .. } => self.wait_for_setup(io),
             _ => Ok(()),
         }
@@ -312,7 +351,7 @@ impl ProgramNode {
 /// Any node may answer any client.
 fn reply(io: &mut Io, client: u32, mut body: Value) -> Result<(), String> {
     let Some(number) = body["in_reply_to"].as_u64() else {
-        warn("a program sends messages without `in_reply_to` to clients, which ignore them".into());
+        warn("a program sends messages without `in_reply_to` to clients, which ignore them");
         return Ok(());
     };
     if let Some(fields) = body.as_object_mut() {

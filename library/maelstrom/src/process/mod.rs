@@ -1,6 +1,7 @@
 //! A running program, in virtual or in real time.
 
 mod guardian;
+mod pacing;
 mod piped;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod traced;
@@ -71,8 +72,15 @@ impl FaultKind {
     }
 }
 
+/// Each node takes several open files, and the usual soft limit is 1,024.
+pub(crate) fn raise_open_files_limit() {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    seedbed_tracer::raise_open_files_limit();
+}
+
 /// Starts a program. In virtual time, the seed decides all its random draws.
 pub(crate) fn start(command: Command, pace: Pace, seed: u64) -> Result<Box<dyn Process>, Fault> {
+    raise_open_files_limit();
     match pace {
         Pace::Real => Ok(Box::new(piped::Piped::start(command)?)),
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -82,6 +90,12 @@ pub(crate) fn start(command: Command, pace: Pace, seed: u64) -> Result<Box<dyn P
             Err(FaultKind::CannotRun.with(format!("has no tracer for the seed {seed} on this system")))
         }
     }
+}
+
+fn lacks_open_files(error: &std::io::Error) -> bool {
+    /// `EMFILE` on Linux and macOS.
+    const TOO_MANY_OPEN_FILES: i32 = 24;
+    error.raw_os_error() == Some(TOO_MANY_OPEN_FILES)
 }
 
 /// What may be behind the refusal to start a file that exists.
@@ -95,6 +109,7 @@ fn advice(error: &std::io::Error) -> &'static str {
         _ if error.raw_os_error() == Some(NO_EXECUTABLE_FORMAT) => {
             ". A script needs a first line such as `#!/usr/bin/env python3`, and a binary must be built for this system"
         }
+        _ if lacks_open_files(error) => ". Raise the limit with `ulimit -n`, or use fewer nodes or jobs",
         _ => "",
     }
 }

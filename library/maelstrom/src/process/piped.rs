@@ -5,10 +5,10 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
 
 use seedbed_contract::{Duration, Time};
 
+use super::pacing::Pacing;
 use super::{Fault, FaultKind, Guardian, Process, Ran, advice};
 
 const POLL: Duration = Duration::from_millis(1);
@@ -22,8 +22,8 @@ pub(super) struct Piped {
     input: Sender<Vec<u8>>,
     standard: Stream,
     errors: Stream,
-    /// The first time of the node's clock, and the real moment of it.
-    origin: Option<(Time, Instant)>,
+    /// `None` before its first step.
+    pacing: Option<Pacing>,
     _guardian: Guardian,
 }
 
@@ -80,7 +80,7 @@ impl Piped {
             input,
             standard: Stream::of(stdout)?,
             errors: Stream::of(stderr)?,
-            origin: None,
+            pacing: None,
             _guardian: guardian,
         })
     }
@@ -102,8 +102,10 @@ impl Process for Piped {
     }
 
     fn run(&mut self, steady: Time, _: Time) -> Ran {
-        let (first, began) = *self.origin.get_or_insert_with(|| (steady, Instant::now()));
-        thread::sleep(std::time::Duration::from(steady.since(first)).saturating_sub(began.elapsed()));
+        let pacing = self.pacing.get_or_insert_with(|| Pacing::new(self.child.id(), steady));
+        if let Err(fault) = pacing.wait_until(steady) {
+            return Ran { fault: Some(fault), ..Ran::default() };
+        }
         let exit = self.child.try_wait().ok().flatten().inspect(|_| self.wait_for_streams());
         let (standard, errors) = (self.standard.take(), self.errors.take());
         let floods = standard.len().max(errors.len()) > WAITING_MAX;

@@ -27,15 +27,15 @@ pub(super) const RIGHT_SUM: Check = Check {
 };
 pub(super) const LOGS_AGREE: Check = Check {
     name: "logs-agree",
-    about: "no message is lost or doubled, no offset has two messages, and no poll skips or goes back",
+    about: "no message is lost or doubled, no offset has two messages, no poll skips, and no poll or send goes back",
 };
 pub(super) const ISOLATION: Check =
     Check { name: "isolation", about: "the transactions show no anomaly that their level forbids" };
 
-// Maelstrom itself has none of these three.
+// Maelstrom itself has none of these four. For logs, it does find what `final-reads` finds.
 pub(super) const FINAL_READS: Check = Check {
     name: "final-reads",
-    about: "no final read lacks acknowledged data, and no read has data that nobody has sent (not in Maelstrom)",
+    about: "no final read lacks acknowledged data, and no read has data that nobody has sent (for sets, not in Maelstrom)",
 };
 pub(super) const TRUE_ERRORS: Check = Check {
     name: "true-errors",
@@ -44,6 +44,10 @@ pub(super) const TRUE_ERRORS: Check = Check {
 pub(super) const NO_WRITE_CYCLES: Check = Check {
     name: "no-write-cycles",
     about: "no transactions overwrite each other in a cycle: G0 (not in Maelstrom)",
+};
+pub(super) const WRITTEN_VALUES: Check = Check {
+    name: "written-values",
+    about: "each read of a register returns null, or a value that somebody has written (not in Maelstrom)",
 };
 
 pub(super) const MESSAGES_PER_OPERATION: &str = "messages_per_operation";
@@ -63,10 +67,9 @@ pub(in crate::run) const METRICS: [Metric; 2] = [
     ),
 ];
 
-/// The checks of a protocol, and those of the scenario's workload, if it has one.
-pub(in crate::run) fn checks_with(spec: Option<&MaelstromSpec>, mut checks: Vec<Check>) -> Vec<Check> {
-    let Some(spec) = spec else { return checks };
-    let own: &[Check] = match spec.workload.value {
+/// The checks that only this workload has.
+pub(super) const fn of_workload(workload: Workload) -> &'static [Check] {
+    match workload {
         Workload::Echo => &[ECHO],
         Workload::UniqueIds => &[UNIQUE_IDS],
         Workload::Broadcast | Workload::GSet => &[NOTHING_LOST, FINAL_READS],
@@ -74,9 +77,14 @@ pub(in crate::run) fn checks_with(spec: Option<&MaelstromSpec>, mut checks: Vec<
         Workload::LinKv => &[LINEARIZABLE, TRUE_ERRORS],
         Workload::Kafka => &[LOGS_AGREE, FINAL_READS],
         Workload::TxnListAppend => &[ISOLATION],
-        Workload::TxnRwRegister => &[ISOLATION, NO_WRITE_CYCLES],
-    };
-    let added: Vec<Check> = own
+        Workload::TxnRwRegister => &[ISOLATION, NO_WRITE_CYCLES, WRITTEN_VALUES],
+    }
+}
+
+/// The checks of a protocol, and those of the scenario's workload, if it has one.
+pub(in crate::run) fn checks_with(spec: Option<&MaelstromSpec>, mut checks: Vec<Check>) -> Vec<Check> {
+    let Some(spec) = spec else { return checks };
+    let added: Vec<Check> = of_workload(spec.workload.value)
         .iter()
         .copied()
         .chain(spec.availability.map(|_| AVAILABLE))

@@ -76,15 +76,39 @@ impl Operation {
         }
     }
 
-    /// Whether the node has done what was asked. A register that is missing or has another value gives an answer, too.
+    /// Whether the node has done what was asked. That a register is missing answers a `read` or a `cas`, and that it has
+    /// another value answers a `cas`. No error answers a `write`.
     pub(super) fn is_served(&self, workload: Workload) -> bool {
         match self.outcome {
             Outcome::Ok(_) => true,
             Outcome::Failed { code } => {
-                workload == Workload::LinKv && matches!(code, KEY_DOES_NOT_EXIST | PRECONDITION_FAILED)
+                workload == Workload::LinKv
+                    && matches!(
+                        (self.kind(), code),
+                        ("read" | "cas", KEY_DOES_NOT_EXIST) | ("cas", PRECONDITION_FAILED)
+                    )
             }
             Outcome::Unanswered | Outcome::Unknown => false,
         }
+    }
+
+    pub(super) const fn is_ok(&self) -> bool {
+        matches!(self.outcome, Outcome::Ok(_))
+    }
+
+    /// The field of its reply that has the result, if it has one.
+    pub(super) fn result_field(&self, workload: Workload) -> Option<&'static str> {
+        Some(match self.kind() {
+            "echo" => "echo",
+            "generate" => "id",
+            "read" if workload == Workload::Broadcast => "messages",
+            "read" => "value",
+            "send" => "offset",
+            "poll" => "msgs",
+            "list_committed_offsets" => "offsets",
+            "txn" => "txn",
+            _ => return None,
+        })
     }
 
     /// What a reply means.
@@ -105,17 +129,7 @@ impl Operation {
             Some(kind) if kind == expected || kind == "done" => {}
             _ => return Err(format!("its type must be `{expected}` or `error`")),
         }
-        let field = match self.kind() {
-            "echo" => "echo",
-            "generate" => "id",
-            "read" if workload == Workload::Broadcast => "messages",
-            "read" => "value",
-            "send" => "offset",
-            "poll" => "msgs",
-            "list_committed_offsets" => "offsets",
-            "txn" => "txn",
-            _ => return Ok(Outcome::Ok("null".into())),
-        };
+        let Some(field) = self.result_field(workload) else { return Ok(Outcome::Ok("null".into())) };
         let result = reply.get(field).ok_or_else(|| format!("it needs the field `{field}`"))?;
         // The readers of histories refuse any other wrong result. They never see this one. Go prints a map without entries as `null`.
         let are_offsets = || result.as_object().is_some_and(|all| all.values().all(Value::is_i64));

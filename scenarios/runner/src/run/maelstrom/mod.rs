@@ -5,6 +5,7 @@
 
 mod checks;
 mod clients;
+mod export;
 mod final_polls;
 mod history;
 mod id;
@@ -26,6 +27,7 @@ use seedbed_sim::fault::Generator;
 
 pub(super) use self::checks::{METRICS, checks_with};
 pub(super) use self::clients::Test;
+pub use self::export::with_history;
 pub use self::history::is_definite;
 pub use self::id::{Purpose, RequestId};
 pub use self::services::{SENDER_FIELD, SERVICE_FIELD, SERVICES};

@@ -20,7 +20,9 @@ const RING_MIN: usize = 4;
 
 pub(super) fn faults(plan: &MaelstromPlan, keys: &Keys, duration: Duration) -> Vec<Generator> {
     let (spec, nodes) = (&plan.spec, plan.nodes);
-    let first = START + plan.service_latency.mean() * LATENCIES_OF_START;
+    let first = START
+        + spec.nemesis_delay.unwrap_or(Duration::ZERO)
+        + plan.service_latency.mean() * LATENCIES_OF_START;
     let mut faults = Vec::new();
     for nemesis in Nemesis::ALL.iter().copied().filter(|nemesis| spec.nemesis.contains(nemesis)) {
         let dice = &mut Dice::new(keys, WORKLOAD, DRAWS, nemesis as u64);

@@ -17,17 +17,27 @@ struct Event<'a> {
     operation: &'a Operation,
 }
 
+fn in_order<'a>(operations: impl Iterator<Item = &'a Operation>) -> Vec<Event<'a>> {
+    let both = |operation: &'a Operation| {
+        [Some(operation.call), operation.end].into_iter().flatten().map(move |at| Event { at, operation })
+    };
+    let mut events: Vec<Event<'_>> = operations.flat_map(both).collect();
+    events.sort_by_key(|event| event.at);
+    events
+}
+
+/// The history as a file.
+pub(super) fn lines<'a>(operations: impl Iterator<Item = &'a Operation>) -> String {
+    in_order(operations).iter().filter_map(Event::line).collect()
+}
+
 /// Judges the history of an object, or else of transactions on lists. `None` if there is no operation to judge.
 pub(super) fn judge<'a>(
     operations: impl Iterator<Item = &'a Operation>,
     object: Option<Object>,
     isolation: Isolation,
 ) -> Result<Option<Judged>, Malformed<'a>> {
-    let both = |operation: &'a Operation| {
-        [Some(operation.call), operation.end].into_iter().flatten().map(move |at| Event { at, operation })
-    };
-    let mut events: Vec<Event<'_>> = operations.flat_map(both).collect();
-    events.sort_by_key(|event| event.at);
+    let events = in_order(operations);
     let mut hints = Hints::default();
     (hints.model, hints.isolation) = (Some(Model::ListAppend), Some(isolation));
     let (mut of_lists, mut of_object) = (Reader::with(hints.clone()), ObjectReader::new(object, hints));
@@ -61,7 +71,10 @@ impl Event<'_> {
         let value = match operation.kind() {
             "broadcast" => request["message"].to_string(),
             "add" => request.get("element").unwrap_or(&request["delta"]).to_string(),
-            "read" => or_asked(&Value::Null),
+            "read" | "generate" => or_asked(&Value::Null),
+            "echo" => or_asked(&request["echo"]),
+            "write" => request["value"].to_string(),
+            "cas" => json!([request["from"], request["to"]]).to_string(),
             "txn" => or_asked(&request["txn"]),
             "poll" => format!(r#"[["poll",{}]]"#, or_asked(&request["offsets"])),
             "send" => match result {
@@ -72,9 +85,17 @@ impl Event<'_> {
         };
         let (client, kind, time) = (operation.client(), operation.kind(), at.time.0);
         let mark = if operation.is_final() { r#","final":true"# } else { "" };
+        let key = match request.get("key") {
+            Some(key) if kind != "send" => format!(r#","key":{key}"#),
+            _ => String::new(),
+        };
+        let error = match operation.outcome {
+            Outcome::Failed { code } if at != operation.call => format!(r#","error":{code}"#),
+            _ => String::new(),
+        };
         Some(
             format!(
-                r#"{{"process":"{client}","type":"{stage}","f":"{kind}","value":{value},"time":{time}{mark}}}"#
+                r#"{{"process":"{client}","type":"{stage}","f":"{kind}"{key},"value":{value},"time":{time}{mark}{error}}}"#
             ) + "\n",
         )
     }

@@ -3,7 +3,7 @@
 mod events;
 mod registers;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::history::{Isolation, Object, Verdict, Violation};
 use seedbed_contract::{Check, Duration, Findings, Time};
@@ -11,12 +11,15 @@ use serde_json::Value;
 
 use super::checks::{
     AVAILABLE, ECHO, FINAL_READS, ISOLATION, LOGS_AGREE, MESSAGES_PER_OPERATION, NO_WRITE_CYCLES,
-    NOTHING_LOST, RIGHT_SUM, SERVED, STABLE_LATENCY, UNIQUE_IDS, WELL_FORMED,
+    NOTHING_LOST, RIGHT_SUM, SERVED, STABLE_LATENCY, UNIQUE_IDS, WELL_FORMED, WRITTEN_VALUES, checks_with,
+    of_workload,
 };
+use super::export;
 use super::history::{Moment, Operation, Outcome, shortened};
 use super::id::Purpose;
 use super::json::Body;
 use crate::run::failure::{RunFailure, RunGuarantee};
+use crate::run::{Nature, unjudged, warn};
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
 
 /// The most operations of a run, and the most bytes of their results.
@@ -43,6 +46,37 @@ pub(super) struct Judge {
     pub(super) is_complete: bool,
     /// Whether the final polls of each node have stopped before the end of some log.
     pub(super) has_unread_logs: bool,
+    /// Whether the nodes are programs, which Maelstrom could run, too.
+    has_programs: bool,
+    /// Whether any reply has reached a client.
+    has_replies: bool,
+    /// The kinds of requests whose replies have had a field too many.
+    with_extra_fields: BTreeSet<String>,
+}
+
+/// What Maelstrom says of an anomaly.
+#[derive(Clone, Copy)]
+enum Maelstrom {
+    Refuses,
+    Accepts,
+}
+
+/// Notes that those of these checks which are not violated were not judged.
+fn leave_unjudged(checks: &[Check], reason: &str, findings: &mut Findings) {
+    for check in checks {
+        if !findings.violated.contains_key(check.name) {
+            unjudged::note(findings, check.name, reason);
+        }
+    }
+}
+
+/// The first anomaly of a history ends its judgement.
+fn cut_off(checks: &[Check], violated: Check, findings: &mut Findings) {
+    leave_unjudged(
+        checks,
+        &format!("the judgement has ended at the violation of `{}`", violated.name),
+        findings,
+    );
 }
 
 /// Notes a violation that these operations show.
@@ -56,7 +90,7 @@ fn violate(check: Check, at: Time, why: &str, shown_by: &[&Operation], findings:
 }
 
 impl Judge {
-    pub(super) fn new(spec: &MaelstromSpec) -> Self {
+    pub(super) fn new(spec: &MaelstromSpec, nature: Nature) -> Self {
         Self {
             spec: spec.clone(),
             operations: Vec::new(),
@@ -67,6 +101,9 @@ impl Judge {
             needs_successes: spec.rate > 0.0,
             is_complete: false,
             has_unread_logs: false,
+            has_programs: nature != Nature::Values,
+            has_replies: false,
+            with_extra_fields: BTreeSet::new(),
         }
     }
 
@@ -88,14 +125,15 @@ impl Judge {
 
     /// What a reply means. Nobody knows that of a malformed one.
     pub(super) fn outcome_of(
-        &self,
+        &mut self,
         place: usize,
         reply: &Body,
         now: Time,
         findings: &mut Findings,
     ) -> Outcome {
+        self.has_replies = true;
         let operation = &self.operations[place];
-        operation.outcome_of(self.workload(), reply).unwrap_or_else(|why| {
+        let outcome = operation.outcome_of(self.workload(), reply).unwrap_or_else(|why| {
             let [request, reply] = [operation.request.to_string(), Value::from(reply.clone()).to_string()]
                 .map(|it| shortened(&it));
             let node = operation.node;
@@ -104,7 +142,26 @@ impl Judge {
             });
             findings.evidence.entry(WELL_FORMED.name).or_insert_with(|| vec![operation.id.command()]);
             Outcome::Unknown
-        })
+        });
+        if self.has_programs && matches!(outcome, Outcome::Ok(_)) {
+            self.warn_of_extra_fields(place, reply);
+        }
+        outcome
+    }
+
+    /// The fields `msg_id` and `in_reply_to` of a program do not come as far as here.
+    fn warn_of_extra_fields(&mut self, place: usize, reply: &Body) {
+        let operation = &self.operations[place];
+        let result = operation.result_field(self.workload());
+        let extra = reply.keys().filter(|name| *name != "type" && Some(name.as_str()) != result);
+        let names: Vec<String> = extra.map(|name| format!("`{name}`")).collect();
+        if !names.is_empty() && self.with_extra_fields.insert(operation.kind().into()) {
+            warn(format!(
+                "`{}_ok` has a field that its schema lacks: {}. Maelstrom refuses such a reply",
+                operation.kind(),
+                shortened(&names.join(", "))
+            ));
+        }
     }
 
     pub(super) fn end(&mut self, place: usize, at: Moment, outcome: Outcome, findings: &mut Findings) {
@@ -141,16 +198,25 @@ impl Judge {
 
     pub(super) fn finish(self, end: Time, open: &'static str, findings: &mut Findings) -> Option<RunFailure> {
         self.measure(end, open, findings);
+        export::offer(|| events::lines(self.requests()));
+        let all_checks = checks_with(Some(&self.spec), Vec::new());
         let why = if self.is_full() {
+            leave_unjudged(&all_checks, "the history is too long", findings);
             format!(
                 "the run has more than {OPERATIONS_MAX} operations, or more than {} MiB of results. {SHORTEN}",
                 RESULTS_MAX >> 20
             )
         } else if self.is_complete {
+            if !self.has_replies {
+                leave_unjudged(&[WELL_FORMED], "no node has replied", findings);
+            }
             self.check_availability(end, findings);
             self.check_successes(end, findings);
-            self.check_history(end, findings).err()?
+            let why = self.check_history(end, findings).err()?;
+            leave_unjudged(of_workload(self.workload()), &why, findings);
+            why
         } else {
+            leave_unjudged(&all_checks, "the run has ended early", findings);
             return None;
         };
         let message = format!("the workload has no verdict: {why}");
@@ -188,6 +254,9 @@ impl Judge {
         let due = self.requests().filter(|operation| !operation.is_excused).filter(has_had_time);
         let mut failed = due.clone().filter(|operation| !operation.is_served(self.workload()));
         let (all, failures) = (due.count(), failed.clone().count());
+        if all == 0 {
+            leave_unjudged(&[AVAILABLE], "no request has gone to a node that could answer it", findings);
+        }
         if let Some(first) = failed.next().filter(|_| ((all - failures) as f64) < demanded * all as f64) {
             let why = format!(
                 "too few requests have succeeded ({} of {all}). The first that has not",
@@ -198,9 +267,17 @@ impl Judge {
     }
 
     fn check_successes(&self, end: Time, findings: &mut Findings) {
-        if !self.needs_successes {
-            return;
+        if self.needs_successes {
+            return self.demand_successes(end, findings);
         }
+        let mut excused = Findings::default();
+        self.demand_successes(end, &mut excused);
+        if !excused.violated.is_empty() {
+            leave_unjudged(&[SERVED], "requests need not succeed in a hunt, or with `rate = 0`", findings);
+        }
+    }
+
+    fn demand_successes(&self, end: Time, findings: &mut Findings) {
         if self.requests().all(Operation::is_final) {
             return findings.violation(SERVED.name, end, || {
                 "no client has sent a request: raise the rate or the duration".into()
@@ -234,6 +311,17 @@ impl Judge {
     /// # Errors
     /// Why there is no verdict.
     fn check_history(&self, end: Time, findings: &mut Findings) -> Result<(), String> {
+        let checks = of_workload(self.workload());
+        let mut final_reads = self.requests().filter(|operation| operation.is_final());
+        let failed_final_read =
+            if final_reads.clone().any(Operation::is_ok) { None } else { final_reads.next() };
+        if let Some(first) = failed_final_read {
+            violate(SERVED, end, "no final read has succeeded. The first", &[first], findings);
+        }
+        if !self.requests().any(Operation::is_ok) {
+            leave_unjudged(checks, "no request has succeeded", findings);
+            return Ok(());
+        }
         let (object, check) = match self.workload() {
             Workload::Echo | Workload::UniqueIds => return Ok(()),
             Workload::LinKv => return registers::check(self, findings),
@@ -243,16 +331,12 @@ impl Judge {
             Workload::TxnListAppend => (None, ISOLATION),
             Workload::TxnRwRegister => (Some(Object::Registers), ISOLATION),
         };
-        let mut final_reads = self.requests().filter(|operation| operation.is_final());
-        if !final_reads.clone().any(|read| read.is_served(self.workload()))
-            && let Some(first) = final_reads.next()
-        {
-            violate(SERVED, end, "no final read has succeeded. The first", &[first], findings);
-            return Ok(());
-        }
         let judged = match events::judge(self.requests(), object, self.spec.isolation) {
             Ok(Some(judged)) => judged,
-            Ok(None) => return Ok(()),
+            Ok(None) => {
+                leave_unjudged(checks, "no request has read or written anything", findings);
+                return Ok(());
+            }
             Err(events::Malformed { operation, why }) => {
                 let at = operation.end.map_or(end, |end| end.time);
                 violate(
@@ -262,33 +346,73 @@ impl Judge {
                     &[operation],
                     findings,
                 );
+                cut_off(checks, WELL_FORMED, findings);
                 return Ok(());
             }
         };
         for latency in judged.stable_latencies.into_iter().map(Duration::as_millis_f64) {
             findings.sample(STABLE_LATENCY, latency);
         }
+        for latency in judged.censored_latencies.into_iter().map(Duration::as_millis_f64) {
+            findings.unfinished(STABLE_LATENCY, latency);
+        }
         match judged.verdict {
-            Verdict::Linearizable => self.check_final_polls(end, findings)?,
-            Verdict::Undecided { why } => return Err(format!("{why}. {SHORTEN}")),
-            Verdict::Violation(mut violation) => {
-                let check = match (object, violation.anomaly()) {
-                    (Some(Object::Set), Some("unexpected")) | (_, Some("missing")) => FINAL_READS,
-                    (Some(Object::Registers), Some("G0")) => NO_WRITE_CYCLES,
-                    _ => check,
-                };
-                // The name of the check says as much as these.
-                if let Some(name @ ("lost" | "missing" | "wrong-sum")) = violation.anomaly() {
-                    violation.why = violation.why[name.len() + ": ".len()..].into();
-                }
-                self.report(check, &violation, findings);
-                // On registers, such a cycle is also one of reads, which Maelstrom does find.
-                if check == NO_WRITE_CYCLES && self.spec.isolation > Isolation::ReadUncommitted {
-                    self.report(ISOLATION, &violation, findings);
-                }
+            // Earlier reads may be stale, so they prove no loss.
+            _ if failed_final_read.is_some() => {
+                leave_unjudged(checks, "no final read has succeeded", findings)
             }
+            Verdict::Linearizable => self.check_final_polls(end, findings)?,
+            // Sets and logs need no search, so they are undecided only if their operations tell too little.
+            Verdict::Undecided { why } if matches!(object, Some(Object::Set | Object::Log)) => {
+                self.check_final_polls(end, findings)?;
+                leave_unjudged(checks, &why, findings);
+            }
+            Verdict::Undecided { why } => return Err(format!("{why}. {SHORTEN}")),
+            Verdict::Violation(violation) => self.report_anomaly(object, check, violation, findings),
         }
         Ok(())
+    }
+
+    /// Gives the first anomaly of a history to its checks. `main` is the check for Maelstrom's own verdict.
+    fn report_anomaly(
+        &self,
+        object: Option<Object>,
+        main: Check,
+        mut violation: Violation,
+        findings: &mut Findings,
+    ) {
+        let checks = of_workload(self.workload());
+        let anomaly = violation.anomaly().unwrap_or_default().to_owned();
+        // The name of the check says as much as these.
+        if matches!(anomaly.as_str(), "lost" | "missing" | "wrong-sum") {
+            violation.why = violation.why[anomaly.len() + ": ".len()..].into();
+        }
+        let mut report = |check, maelstrom| self.report(check, &violation, maelstrom, findings);
+        match (object, anomaly.as_str()) {
+            // Lost elements are looked for first, so `nothing-lost` has held.
+            (Some(Object::Set), "unexpected" | "missing") => report(FINAL_READS, Maelstrom::Accepts),
+            (Some(Object::Log), "unseen") => {
+                report(main, Maelstrom::Refuses);
+                report(FINAL_READS, Maelstrom::Refuses);
+            }
+            // Cycles are looked for last, so they cut nothing off.
+            (Some(Object::Registers), "G0") if self.spec.isolation == Isolation::ReadUncommitted => {
+                report(NO_WRITE_CYCLES, Maelstrom::Accepts);
+            }
+            // On registers, such a cycle is also one of reads, which Maelstrom does find.
+            (Some(Object::Registers), "G0") => {
+                report(NO_WRITE_CYCLES, Maelstrom::Refuses);
+                report(main, Maelstrom::Refuses);
+            }
+            (Some(Object::Registers), "unexpected") => {
+                report(WRITTEN_VALUES, Maelstrom::Accepts);
+                cut_off(checks, WRITTEN_VALUES, findings);
+            }
+            _ => {
+                report(main, Maelstrom::Refuses);
+                cut_off(checks, main, findings);
+            }
+        }
     }
 
     /// Nobody knows whether a log has lost its last messages, unless some poll has reached its end.
@@ -307,11 +431,16 @@ impl Judge {
             &[last],
             findings,
         );
+        leave_unjudged(
+            of_workload(self.workload()),
+            "the final polls have failed before the end of a log",
+            findings,
+        );
         Ok(())
     }
 
     /// Notes the violation of a history, with the commands of its operations.
-    fn report(&self, check: Check, violation: &Violation, findings: &mut Findings) {
+    fn report(&self, check: Check, violation: &Violation, maelstrom: Maelstrom, findings: &mut Findings) {
         let is_shown = |operation: &&Operation| {
             let (client, call) = (operation.client(), format!("{}s", operation.call.time));
             violation.operations.iter().any(|shown| shown.client == client && shown.call == call)
@@ -322,7 +451,10 @@ impl Judge {
             .map(|operation| operation.end.unwrap_or(operation.call).time)
             .max()
             .unwrap_or_default();
-        findings.violation(check.name, at, || violation.line());
+        findings.violation(check.name, at, || match maelstrom {
+            Maelstrom::Refuses => violation.line(),
+            Maelstrom::Accepts => format!("{}. Maelstrom accepts this", violation.line()),
+        });
         findings.evidence.insert(check.name, shown.iter().map(|operation| operation.id.command()).collect());
     }
 }

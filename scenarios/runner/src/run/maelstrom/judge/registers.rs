@@ -5,7 +5,7 @@ use seedbed_contract::history::{self, Action, History, Verdict};
 use seedbed_contract::ready::LINEARIZABLE;
 use serde_json::Value;
 
-use super::{Judge, SHORTEN};
+use super::{Judge, Maelstrom, SHORTEN, cut_off};
 use crate::run::maelstrom::checks::TRUE_ERRORS;
 use crate::run::maelstrom::history::{KEY_DOES_NOT_EXIST, Operation, Outcome, PRECONDITION_FAILED};
 
@@ -25,7 +25,9 @@ pub(super) fn check(judge: &Judge, findings: &mut Findings) -> Result<(), String
             Verdict::Linearizable => {}
             Verdict::Undecided { why } => return Err(format!("{why}. {SHORTEN}")),
             Verdict::Violation(violation) => {
-                judge.report(check, &violation, findings);
+                let maelstrom = if believes_errors { Maelstrom::Accepts } else { Maelstrom::Refuses };
+                judge.report(check, &violation, maelstrom, findings);
+                cut_off(&[TRUE_ERRORS], check, findings);
                 break;
             }
         }

@@ -1,7 +1,10 @@
 //! Scenarios in `cargo test`: many seeds in one call, which fails with the command that repeats a violation.
 
+mod hunt;
+
 use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -9,7 +12,6 @@ use seedbed_contract::Subject;
 use seedbed_contract::settings::Value;
 use seedbed_reports::Experiment as Tables;
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::hunt::{Finding, Search, Target, shrink};
 use seedbed_runner::run::{Experiment, Registry, Request, Results, Seeds, Source, run_all};
 
 /// Tests a protocol with the scenario of a file.
@@ -45,6 +47,7 @@ pub struct Check {
     file: PathBuf,
     text: Option<String>,
     request: Request,
+    hunt_seed: Option<u64>,
     register: fn(&'static str) -> Registry,
 }
 
@@ -57,7 +60,7 @@ impl Check {
     /// What [`check`] returns, with other protocols beside that under test. `register` gets the name that the scenario gives
     /// its protocol.
     pub fn of_file(file: &Path, register: fn(&'static str) -> Registry) -> Self {
-        Self { file: file.into(), text: None, request: Request::default(), register }
+        Self { file: file.into(), text: None, request: Request::default(), hunt_seed: None, register }
     }
 
     /// The same for a scenario that is given as text.
@@ -80,6 +83,12 @@ impl Check {
         self
     }
 
+    /// Turns on strict mode: the test also fails on a violation of a safety check that the scenario does not name, and on a named
+    /// check that no run could judge.
+    pub fn strict(self) -> Self {
+        self.set("strict", true)
+    }
+
     /// Runs every point of the scenario with these seeds, in parallel on all cores.
     ///
     /// # Panics
@@ -92,41 +101,13 @@ impl Check {
         }
     }
 
-    /// Searches so many runs of every point for a violation, with faults of its own choice.
-    ///
-    /// # Panics
-    /// If a check is violated: the message contains the shrunk scenario. Also if the scenario is invalid, or `runs` is 0.
-    #[track_caller]
-    pub fn hunt(self, runs: u64) {
-        assert!(runs > 0, "a hunt needs at least one run");
-        if let Err(said) = self.search(runs) {
-            panic!("{said}");
-        }
-    }
-
-    fn search(&self, runs: u64) -> Result<(), String> {
-        let (experiment, registry) = self.load().map_err(|report| report.render(false))?;
-        for point in &experiment.points {
-            let target = Target::new(&experiment, point, &registry)?;
-            let mut search = Search::new(&target, 0);
-            while search.advance(runs) && search.findings.is_empty() {}
-            if let Some(Finding { case, failure, run, .. }) = search.findings.first() {
-                let (check, text) = (&failure.check, shrink(&target, case, failure).text);
-                return Err(format!(
-                    "run {run} violates {check}. Save this scenario, and run `{} explain FILE`:\n\n{text}",
-                    program()
-                ));
-            }
-        }
-        Ok(())
-    }
-
     fn run(mut self, seeds: &Range<u64>) -> Result<(), String> {
         let seeds: Seeds = format!("{}..{}", seeds.start, seeds.end).parse()?;
         self.request.seeds = Some(seeds);
         let (experiment, _) = self.load().map_err(|report| report.render(false))?;
         let Results { tables, tally } = run_all(&experiment, &|_| ());
-        tables.warnings().for_each(|warning| eprintln!("warning: {warning}"));
+        tables.inputs().for_each(|input| show(&input));
+        tables.warnings().for_each(|warning| show(&format_args!("warning: {warning}")));
         if tally.broken_runs == 0 && tally.broken_checks == 0 {
             return Ok(());
         }
@@ -154,6 +135,12 @@ impl Check {
     }
 }
 
+/// Prints a line even if the test passes, when the harness would swallow that of `eprintln!`.
+fn show(line: &dyn std::fmt::Display) {
+    // Nobody may be listening.
+    let _ = writeln!(std::io::stderr(), "{line}");
+}
+
 /// The checks that did not come out as they should, each with the first run that shows it.
 fn told(tables: &Tables, broken_runs: usize) -> String {
     let mut text = format!("{broken_runs} of {} runs violate a check", tables.runs.len());
@@ -170,6 +157,8 @@ fn told(tables: &Tables, broken_runs: usize) -> String {
             }
         };
     }
+    // A run that the machine has failed violates no check, so only a warning tells of it.
+    text.extend(tables.warnings().map(|warning| format!("\nwarning: {warning}")));
     text
 }
 

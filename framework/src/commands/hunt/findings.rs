@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
-use seedbed_runner::hunt::{Finding, Shrunk, Target, shrink_until};
+use seedbed_runner::hunt::{Failure, Finding, Shrunk, Tally, Target};
 use seedbed_runner::signals::Signals;
 
 use super::relative::for_file;
 use super::save;
+use super::shrinking::shrink;
 use crate::commands::{marked, print};
 
 /// The files of the findings of one point.
@@ -20,6 +21,15 @@ pub(super) struct Folder<'a> {
     scenario: &'a str,
     /// One for each finding so far.
     saved: Vec<Saved>,
+}
+
+/// How a search has ended. Of several points, the greatest counts.
+#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+pub(super) enum Ending {
+    NothingFound,
+    /// In strict mode, no run has judged a named check.
+    NeverJudged,
+    Found,
 }
 
 /// The file of a finding.
@@ -57,9 +67,9 @@ impl Interrupt {
     }
 }
 
-/// The first line of a failure's message, and each setting that the hunt has changed.
-fn details(message: &str, changes: &[String]) -> String {
-    let mut text = format!("    {}\n", message.lines().next().unwrap_or_default());
+/// A failure's message in one line, and each setting that the hunt has changed.
+fn details(failure: &Failure, changes: &[String]) -> String {
+    let mut text = format!("    {}\n", failure.line());
     for change in changes {
         let _ = writeln!(text, "    the hunt has changed {change}");
     }
@@ -81,7 +91,7 @@ pub(super) fn save_other_way(shrunk: &Shrunk, path: &Path) -> anyhow::Result<Str
     Ok(format!(
         "  a shorter run fails in another way, and may show another bug: {} ({other})\n{}",
         path.display(),
-        details(&other.failure.message, &other.changes)
+        details(&other.failure, &other.changes)
     ))
 }
 
@@ -110,7 +120,7 @@ impl<'a> Folder<'a> {
                 (&mut self.saved[place], self.target.changes(case));
             if saved.as_ref() != Some(&changes) {
                 save(path, for_file(&self.target.text(case, failure), path))?;
-                let details = details(&failure.message, &changes);
+                let details = details(failure, &changes);
                 let which = if saved.replace(changes).is_some() {
                     "a later run".into()
                 } else {
@@ -126,24 +136,31 @@ impl<'a> Folder<'a> {
         Ok(())
     }
 
-    /// Shrinks the findings of so many runs, unless that is not wanted, and prints the summary.
+    /// Shrinks the findings, unless that is not wanted, and prints the summary.
     pub(super) fn conclude(
         mut self,
         findings: &[Finding],
-        runs: u64,
+        tally: &Tally,
         shrinks: bool,
         interrupt: &Interrupt,
-    ) -> anyhow::Result<()> {
+    ) -> anyhow::Result<Ending> {
+        let runs = tally.runs();
+        let gaps = tally.gaps(self.target);
+        gaps.iter().try_for_each(|gap| print(&format!("\u{2013} {gap}\n")))?;
         if findings.is_empty() && interrupt.has_come() {
-            return print(&format!("interrupted after {runs} runs, none of which violates a check\n"));
+            print(&format!("interrupted after {runs} runs, none of which violates a check\n"))?;
+            return Ok(Ending::NothingFound);
         }
         if findings.is_empty() {
-            return print(&marked(&format!("\u{2713} every check holds in {runs} runs\n")));
+            let failures = tally.strict_failures(self.target);
+            failures.iter().try_for_each(|failure| print(&marked(&format!("\u{2717} {failure}\n"))))?;
+            print(&marked(&match gaps.is_empty() {
+                true => format!("\u{2713} every check holds in {runs} runs\n"),
+                false => format!("no violation in {runs} runs, as far as the checks were judged\n"),
+            }))?;
+            return Ok(if failures.is_empty() { Ending::NothingFound } else { Ending::NeverJudged });
         }
         self.save_news(findings)?;
-        if shrinks && !interrupt.has_come() {
-            eprintln!("shrinking; Ctrl-C keeps the shortest runs so far");
-        }
         for (Finding { case, failure, run, count }, Saved { path, .. }) in findings.iter().zip(&self.saved) {
             let found = format!(
                 "\u{2717} {}: {count} of {runs} runs, first in run {run}: {}",
@@ -151,18 +168,18 @@ impl<'a> Folder<'a> {
                 path.display()
             );
             let text = if shrinks && !interrupt.has_come() {
-                let shrunk = shrink_until(self.target, case, failure, interrupt.flag());
+                let shrunk = shrink(self.target, case, failure, interrupt);
                 save(path, for_file(&shrunk.text, path))?;
                 format!(
                     "{found} ({shrunk})\n{}{}",
-                    details(&shrunk.failure.message, &shrunk.changes),
+                    details(&shrunk.failure, &shrunk.changes),
                     save_other_way(&shrunk, path)?
                 )
             } else {
-                format!("{found} (not shrunk)\n{}", details(&failure.message, &self.target.changes(case)))
+                format!("{found} (not shrunk)\n{}", details(failure, &self.target.changes(case)))
             };
             print(&marked(&text))?;
         }
-        Ok(())
+        Ok(Ending::Found)
     }
 }

@@ -6,6 +6,7 @@ mod findings;
 mod relative;
 mod score;
 mod search;
+mod shrinking;
 
 use std::path::{Path, PathBuf};
 
@@ -100,6 +101,20 @@ impl Chosen {
             bail!("{} is the scenario: choose another file for the output", path.display());
         }
         save(path, bytes)
+    }
+}
+
+// Whether a search is in strict mode.
+#[derive(Args, Clone, Copy, Debug)]
+struct Strictness {
+    /// Also fail if a check that the scenario names is never judged
+    #[arg(long)]
+    strict: bool,
+}
+
+impl Strictness {
+    fn apply(self, chosen: &Chosen) -> Chosen {
+        Chosen { set: super::with_strict(&chosen.set, self.strict), ..chosen.clone() }
     }
 }
 

@@ -100,7 +100,8 @@ impl Score {
             let experiment = Experiment::load(&file, registry, Request::default())?;
             for point in &experiment.points {
                 let name = point.labels.iter().fold(experiment.name(), |name, (_, label)| name + " " + label);
-                bugs.push((name, Target::new(&experiment, point, registry).map_err(Error::msg)?));
+                let target = Target::new(&experiment, point, registry).map_err(Error::msg)?;
+                bugs.push((name, target.with_named_checks_only()));
             }
         }
         bugs.retain(|(_, target)| !target.planted.is_empty());

@@ -6,12 +6,13 @@ use std::time::Instant;
 use anyhow::{Context, Error, ensure};
 use clap::Args;
 use seedbed_contract::{Duration, FaultKind};
-use seedbed_runner::hunt::{Search, Target, crashpoints, shrink_until};
+use seedbed_runner::hunt::{Search, Target, try_crashpoints};
 use seedbed_runner::run::Registry;
 
-use super::findings::{Folder, Interrupt, save_other_way};
+use super::findings::{Ending, Folder, Interrupt, save_other_way};
 use super::relative::for_file;
-use super::{Chosen, Jobs, duration};
+use super::shrinking::shrink;
+use super::{Chosen, Jobs, Strictness, duration};
 use crate::commands::progress::Progress;
 use crate::commands::unoptimised::note_if_long;
 use crate::commands::{Done, Verdict, print, program};
@@ -37,6 +38,8 @@ pub(in crate::commands) struct Hunt {
     no_shrink: bool,
     #[command(flatten)]
     jobs: Jobs,
+    #[command(flatten)]
+    strictness: Strictness,
     /// The folder for the scenarios that fail
     #[arg(long, value_name = "FOLDER", default_value = "found")]
     out: PathBuf,
@@ -47,13 +50,13 @@ const POINTS_MAX: usize = 64;
 
 impl Hunt {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
-        let experiment = self.chosen.experiment(registry)?;
+        let experiment = self.strictness.apply(&self.chosen).experiment(registry)?;
         super::refuse_past(&experiment)?;
         let points = experiment.points.len();
         ensure!(points <= POINTS_MAX, "{}", crate::commands::replay::choose(&experiment));
         ensure!(self.out.is_dir() || !self.out.exists(), "{} is not a folder", self.out.display());
         let (pool, interrupt) = (self.jobs.pool()?, Interrupt::listen()?);
-        let mut is_violated = false;
+        let mut ending = Ending::NothingFound;
         for (point, number) in experiment.points.iter().zip(1..) {
             let (target, mut name) =
                 (Target::new(&experiment, point, registry).map_err(Error::msg)?, experiment.name());
@@ -68,29 +71,30 @@ impl Hunt {
             if number == 1
                 && judges_progress
                 && !has_liars
+                && target.crash_stop().is_none()
                 && !target.added_faults().contains(&FaultKind::MinorityDown)
             {
                 eprintln!(
                     "note: all nodes come back when a run heals. To leave some down, add \"minority-down\" to `hunt.faults`"
                 );
             }
-            is_violated |= pool.install(|| self.search(&target, &name, points as u32, &interrupt))?;
-            if is_violated && self.first || interrupt.has_come() {
+            ending = ending.max(pool.install(|| self.search(&target, &name, points as u32, &interrupt))?);
+            if ending == Ending::Found && self.first || interrupt.has_come() {
                 break;
             }
         }
-        ensure!(is_violated || !interrupt.has_come(), "the hunt was interrupted before its end");
-        conclude(is_violated)
+        ensure!(ending == Ending::Found || !interrupt.has_come(), "the hunt was interrupted before its end");
+        conclude(ending)
     }
 
-    /// Searches one of so many points. Returns whether it has found something.
+    /// Searches one of so many points.
     fn search(
         &self,
         target: &Target<'_>,
         name: &str,
         points: u32,
         interrupt: &Interrupt,
-    ) -> anyhow::Result<bool> {
+    ) -> anyhow::Result<Ending> {
         let (mut search, began) = (Search::new(target, self.chosen.seed), Instant::now());
         let mut folder = Folder::new(target, &self.out, name);
         loop {
@@ -111,23 +115,18 @@ impl Hunt {
                 break;
             }
         }
+        search.ensure_verdict().map_err(Error::msg)?;
         eprintln!("{:.0} runs per second", search.runs as f64 / began.elapsed().as_secs_f64());
-        if search.undecided > 0 {
-            print(&format!(
-                "note: `linearizable` had no verdict in {} runs: use more keys, or fewer clients\n",
-                search.undecided
-            ))?;
-        }
-        folder.conclude(&search.findings, search.runs, !self.no_shrink, interrupt)?;
-        Ok(!search.findings.is_empty())
+        search.tally().faults(target).iter().try_for_each(|line| print(&format!("{line}\n")))?;
+        folder.conclude(&search.findings, search.tally(), !self.no_shrink, interrupt)
     }
 }
 
-fn conclude(is_violated: bool) -> Done {
-    if !is_violated {
-        return Ok(Verdict::Holds);
+fn conclude(ending: Ending) -> Done {
+    if ending == Ending::Found {
+        print(&format!("see why: {} explain FILE\n", program()))?;
     }
-    print(&format!("see why: {} explain FILE\n", program())).map(|()| Verdict::Violated)
+    Ok(if ending == Ending::NothingFound { Verdict::Holds } else { Verdict::Violated })
 }
 
 #[derive(Args, Debug)]
@@ -139,6 +138,8 @@ pub(in crate::commands) struct Shrink {
     /// Write the scenario to this file. Default: standard output
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    jobs: Jobs,
 }
 
 impl Shrink {
@@ -152,7 +153,9 @@ impl Shrink {
                 program()
             )
         })?;
-        let shrunk = shrink_until(&target, &case, &failure, Interrupt::listen()?.flag());
+        failure.ensure_verdict().map_err(Error::msg)?;
+        let interrupt = Interrupt::listen()?;
+        let shrunk = self.jobs.pool()?.install(|| shrink(&target, &case, &failure, &interrupt));
         self.out.as_ref().map_or_else(
             || print(&shrunk.text),
             |path| self.chosen.save(path, for_file(&shrunk.text, path)),
@@ -173,7 +176,7 @@ impl Shrink {
 pub(in crate::commands) struct Crashpoints {
     #[command(flatten)]
     chosen: Chosen,
-    /// How long the node stays down
+    /// How long the node stays down, unless the fault model is crash-stop
     #[arg(long, value_name = "TIME", default_value = "1ms", value_parser = duration)]
     down: Duration,
     /// How long the run goes on after the crash, before it heals or ends
@@ -182,6 +185,10 @@ pub(in crate::commands) struct Crashpoints {
     /// Keep each failing run as it is
     #[arg(long)]
     no_shrink: bool,
+    #[command(flatten)]
+    jobs: Jobs,
+    #[command(flatten)]
+    strictness: Strictness,
     /// The folder for the scenarios that fail
     #[arg(long, value_name = "FOLDER", default_value = "found")]
     out: PathBuf,
@@ -189,24 +196,21 @@ pub(in crate::commands) struct Crashpoints {
 
 impl Crashpoints {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
-        let (experiment, target) = self.chosen.load(registry)?;
+        let (experiment, target) = self.strictness.apply(&self.chosen).load(registry)?;
         super::refuse_past(&experiment)?;
+        let name = experiment.name();
+        conclude(self.jobs.pool()?.install(|| self.search(&target, &name))?)
+    }
+
+    fn search(&self, target: &Target<'_>, name: &str) -> anyhow::Result<Ending> {
         let mut progress = None;
-        let found =
-            crashpoints(&target.seed(self.chosen.seed), (self.down, self.length), &mut |done, all| {
-                progress
-                    .get_or_insert_with(|| Progress::new(&experiment.name(), all, "crashes", None))
-                    .at(done);
+        let crashed =
+            try_crashpoints(&target.seed(self.chosen.seed), self.down, self.length, &mut |done, all| {
+                progress.get_or_insert_with(|| Progress::new(name, all, "crashes", None)).at(done);
             });
         progress.inspect(Progress::finish);
-        let (runs, findings) = found.map_err(Error::msg)?;
-        let name = experiment.name();
-        Folder::new(&target, &self.out, &name).conclude(
-            &findings,
-            runs,
-            !self.no_shrink,
-            &Interrupt::listen()?,
-        )?;
-        conclude(!findings.is_empty())
+        let crashed = crashed.map_err(Error::msg)?;
+        let folder = Folder::new(target, &self.out, name);
+        folder.conclude(&crashed.findings, &crashed.tally, !self.no_shrink, &Interrupt::listen()?)
     }
 }

@@ -132,7 +132,7 @@ pub(super) fn mark(trace: &mut Trace, roots: &Roots) -> BTreeMap<usize, Reason> 
     for (index, event) in events[..end].iter().enumerate() {
         if event.sort == Sort::Fault {
             add(index, Reason::Fault);
-            if event.text == "crash"
+            if event.is_stop()
                 && let Some(write) = last_writes.remove(&event.node)
             {
                 add(write, Reason::LastWrite);
@@ -145,8 +145,12 @@ pub(super) fn mark(trace: &mut Trace, roots: &Roots) -> BTreeMap<usize, Reason> 
         }
     }
     last_roles.into_values().for_each(|index| add(index, Reason::LastRole));
-    let is_other_command =
-        |index: &usize| is_past[*index] && events[*index].sort == Sort::Command && !in_window.contains(index);
+    let is_other_command = |index: &usize| {
+        is_past[*index]
+            && events[*index].sort == Sort::Command
+            && !events[*index].is_internal
+            && !in_window.contains(index)
+    };
     for command in (0..end).rev().filter(is_other_command).take(COMMANDS_MAX) {
         add(command, Reason::Command);
         if let Some(reply) =

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use seedbed_contract::Time;
+use seedbed_contract::{NodeId, Time};
+use seedbed_sim::network::Disturbance;
 use serde::{Deserialize, Serialize};
 
 use crate::run::trial::input_sort;
@@ -34,15 +35,45 @@ pub(super) struct Event {
     /// What its row shows without a click.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) deeds: Vec<Deed>,
-    /// The name of the input's variant. This and the next field serve only until a trace is saved.
+    /// For a fault of links, the nodes that the page shades.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) band: Vec<usize>,
+    /// When the fault that begins here ends, in nanoseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) ends_at: Option<u64>,
+    /// The name of the input's variant. This and the next fields serve only until a trace is saved.
     #[serde(skip)]
     pub(super) kind: String,
     /// For a fault, what happens, as a clause.
     #[serde(skip)]
     pub(super) told: String,
+    #[serde(skip)]
+    pub(super) fault: FaultShape,
+    /// Whether Seedbed has caused it for its own ends: a timer that lets a program run, or a request that sets it up.
+    #[serde(skip)]
+    pub(super) is_internal: bool,
+}
+
+/// What the story must know of a fault.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) enum FaultShape {
+    /// A node stops, and no fault has named itself as the cause yet.
+    UnexplainedStop,
+    /// A node stops.
+    Stop,
+    /// Links fail in one direction.
+    Links { from: Vec<NodeId>, to: Vec<NodeId>, how: Disturbance },
+    /// Its clause, or that of a later event, tells its end.
+    SelfContained,
+    #[default]
+    Other,
 }
 
 impl Event {
+    pub(super) const fn is_stop(&self) -> bool {
+        matches!(self.fault, FaultShape::UnexplainedStop | FaultShape::Stop)
+    }
+
     pub(super) fn does(&self, kind: DeedKind) -> bool {
         self.deeds.iter().any(|deed| deed.kind == kind)
     }
@@ -57,6 +88,21 @@ pub(super) struct Deed {
     /// The node that a lost message was meant for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) to: Option<usize>,
+    #[serde(skip)]
+    pub(super) lost: Option<LostMessage>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct LostMessage {
+    pub(super) message: String,
+    pub(super) why: &'static str,
+}
+
+impl LostMessage {
+    /// The clause for its loss, with at most `max` bytes of the message.
+    pub(super) fn told(&self, receivers: &str, max: usize) -> String {
+        format!("sends {} to {receivers} in vain: {}", super::cut(self.message.clone(), max), self.why)
+    }
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]

@@ -1,6 +1,6 @@
 // Draws only the rows in view, so the number of events hardly matters.
 const $ = (id) => document.getElementById(id);
-const { nodes, events, first, violation, summary, command, focus, story } = JSON.parse($("data").textContent);
+const { nodes, events, first, violation, summary, command, focus, story, healing, has_programs } = JSON.parse($("data").textContent);
 const [ROW, LEFT, LANE, LETTER] = [20, 120, nodes.length > 6 ? 40 : 64, 7.3];
 // An event has at most so many further rows. The panel shows all its effects.
 const DEEDS_MAX = 5;
@@ -13,14 +13,19 @@ const deedsOf = (event) => event.deeds ?? [];
 // The routine events that the reader has opened.
 const opened = new Set();
 const isFolded = (index) => events[index].is_routine && !$("routine").checked && !opened.has(index);
-// A row shows an event, one of its deeds, or `folded` routine events from that one on.
+// A row shows an event, one of its deeds, the healing before it, or `folded` routine events from that one on.
 let rows = [];
 let rowOf = [];
+let healingRow;
 let chosen = events[focus - first] && focus !== null ? focus - first : events.length - 1;
 
 function layOut() {
   rows = [];
+  const healBefore = (index) => {
+    if (healing?.before === first + index) healingRow = rows.push({ index, heals: true }) - 1;
+  };
   rowOf = events.map((event, index) => {
+    healBefore(index);
     if (isFolded(index)) {
       if (!rows.at(-1)?.folded) rows.push({ index, folded: 0, lost: 0 });
       rows.at(-1).folded += 1;
@@ -32,6 +37,7 @@ function layOut() {
     const shown = deeds.length > DEEDS_MAX ? [...deeds.slice(0, DEEDS_MAX - 1), more] : deeds;
     return rows.push({ index }, ...shown.map((deed) => ({ index, deed }))) - shown.length - 1;
   });
+  healBefore(events.length);
   $("space").style.height = `${(rows.length + 2) * ROW}px`;
 }
 
@@ -67,18 +73,33 @@ function lostArrow(event, index, to) {
 
 const lookOf = (event) => (event.sort === "fault" ? "fault" : event.is_cause ? "cause" : violation ? "faded" : "");
 
-function drawRow({ index, deed, folded, lost }, row, letters) {
+function drawRow({ index, deed, folded, lost, heals }, row, letters) {
   const [event, left, line] = [events[index], x(nodes.length - 0.5), y(row) + 4];
   const write = (indent, look, text) => {
     const fits = text.length <= letters - indent;
     shape("text", { x: left + indent * LETTER, y: line, class: look }, fits ? text : `${text.slice(0, letters - indent - 1)}\u2026`);
   };
+  if (heals) {
+    shape("text", { x: 12, y: line }, time(healing));
+    shape("line", { x1: x(0) - 12, x2: x(nodes.length - 1) + 12, y1: y(row), y2: y(row), class: "arrow healing", "stroke-width": 2 });
+    return write(0, "healing", "the run heals");
+  }
   if (deed) return write(3, deed.kind, deed.text);
   if (folded) return write(0, "faded", `\u22ef ${folded} routine event${folded > 1 ? "s" : ""}${lost ? `, messages lost: ${lost}` : ""}`);
   shape("circle", { cx: x(event.node), cy: y(row), r: event.is_cause ? 5 : 3, class: lookOf(event) });
   shape("text", { x: 12, y: line }, time(event));
   const sort = ["timer", "command"].includes(event.sort) ? `${event.sort} ` : "";
   write(0, lookOf(event), `${nodes[event.node]} ${sort}${event.text}`);
+}
+
+// The row at which a fault ends. That may be between two events.
+function endRow({ ends_at }, index) {
+  if (ends.has(index)) return rowOf[ends.get(index)];
+  if (ends_at === undefined) return rows.length;
+  if (ends_at === healing?.at) return healingRow ?? rows.length;
+  const after = events.findIndex((event, later) => later > index && event.at >= ends_at);
+  const row = after < 0 ? rows.length : rowOf[after];
+  return (ends_at < healing?.at ? Math.min(row, healingRow ?? row) : row) - 0.5;
 }
 
 function draw() {
@@ -90,9 +111,9 @@ function draw() {
   for (const node of nodes.keys()) shape("line", { x1: x(node), x2: x(node), y2: height, class: "lane" });
   events.forEach((event, index) => {
     if (isFolded(index)) return;
-    if (event.sort === "fault" && event.role === "lasting") {
-      const length = (rowOf[ends.get(index)] ?? rows.length) - rowOf[index];
-      shape("rect", { x: x(event.node) - 12, y: y(rowOf[index]), width: 24, height: length * ROW, class: "fault shade" });
+    if (event.sort === "fault" && (event.role === "lasting" || event.ends_at !== undefined)) {
+      const band = { y: y(rowOf[index]), width: 24, height: (endRow(event, index) - rowOf[index]) * ROW, class: "fault shade" };
+      for (const node of event.band ?? [event.node]) shape("rect", { x: x(node) - 12, ...band });
     }
     if (event.from !== null) arrow(event, index, lookOf(event));
     for (const deed of deedsOf(event)) if (deed.kind === "lost") lostArrow(event, index, deed.to);
@@ -103,6 +124,19 @@ function draw() {
   nodes.forEach((name, node) => shape("text", { x: x(node), y: 16, "text-anchor": "middle" }, name));
 }
 
+// The text that a string literal of Rust stands for, without the colour codes of a terminal.
+function unquoted(literal) {
+  const meaning = (_, code, letter) => (code ? String.fromCodePoint(parseInt(code, 16)) : ({ t: "\t", n: "\n", r: "", 0: "" }[letter] ?? letter));
+  return literal.slice(1, -1).replace(/\\(?:u\{(\w+)\}|(.))/g, meaning).replace(/\x1b\[[\d;]*m/g, "");
+}
+
+// The state of a program is the list of the lines that its last step has written.
+function standardError(state) {
+  const lines = [];
+  while (state.get(`stderr.${lines.length}`)) lines.push(unquoted(state.get(`stderr.${lines.length}`)));
+  return lines.join("\n");
+}
+
 function describe(event) {
   const earlier = events.slice(0, chosen).filter((it) => it.node === event.node);
   const before = new Map(earlier.flatMap((it) => Object.entries(it.changes)));
@@ -111,6 +145,8 @@ function describe(event) {
   const role = event.sort !== "fault" && event.role ? ` (${event.role})` : "";
   $("event").textContent = `Event ${first + chosen + 1} at ${time(event)}: ${nodes[event.node]}${role}`;
   $("input").textContent = `${event.sort}${event.from === null ? "" : ` from ${nodes[event.from]}`}: ${event.text}`;
+  if (event.ends_at !== undefined) $("input").append(`, until ${time({ at: event.ends_at })}`);
+  if (has_programs) $("stderr").textContent = event.sort === "fault" ? "" : standardError(new Map([...before, ...changes]));
   $("effects").replaceChildren(...event.effects.map((effect) => html("li", effect)));
   $("changes").replaceChildren(...changes.map(([path, value]) => row([path, before.get(path), value])));
   $("state").replaceChildren(...[...new Map([...before, ...changes])].filter(([, value]) => value !== null).map(row));
@@ -173,6 +209,8 @@ $("routine").addEventListener("change", () => {
 });
 
 document.title = $("violation").textContent = violation ? `Violates ${violation}` : "No violation";
+$("of-program").hidden = !has_programs;
+$("of-state").hidden = has_programs;
 $("summary").textContent = summary;
 $("command").textContent = command;
 for (const sentence of story) {

@@ -14,5 +14,6 @@ mod twins;
 mod why;
 
 pub use diverge::{RecordedRun, Side, diverge};
+pub(crate) use trace::cut;
 pub use trace::{EVENTS_MAX, Trace};
 pub use why::{Likelihood, why};

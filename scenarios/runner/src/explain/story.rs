@@ -1,14 +1,15 @@
 //! Tells an incident in a few sentences.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::Duration;
+use seedbed_sim::network::Disturbance;
 use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 
 use super::causes::Reason;
-use super::event::{DeedKind, Event, Sort};
+use super::event::{Deed, DeedKind, Event, FaultShape, Sort};
 use super::trace::{Trace, cut};
 use crate::hunt::Failure;
 
@@ -18,7 +19,8 @@ const CAUSES_MAX: usize = 9;
 const FAULTS_MAX: usize = 4;
 const DEEDS_MAX: usize = 3;
 const VALUE_MAX: usize = 90;
-const VIOLATION_MAX: usize = 400;
+/// So many receivers of a lost message are named.
+const RECEIVERS_MAX: usize = 4;
 
 /// One sentence of the story.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -43,10 +45,27 @@ fn enumeration(parts: &[String]) -> String {
     }
 }
 
-fn of_step(event: &Event) -> String {
+/// The clause of a deed. That of a lost message names all receivers of the step that miss it for the same reason.
+fn of_deed(deed: &Deed, event: &Event, is_witness: impl Fn(usize) -> bool) -> String {
+    let Some(lost) = &deed.lost else { return cut(deed.text.clone(), VALUE_MAX) };
+    let mut receivers: Vec<usize> =
+        event.deeds.iter().filter(|it| it.lost == deed.lost).filter_map(|it| it.to).collect();
+    receivers.cold_sort_by_key(|node| (!is_witness(*node), *node));
+    receivers.dedup();
+    let mut names: Vec<String> =
+        receivers.iter().take(RECEIVERS_MAX).map(|node| format!("n{node}")).collect();
+    if receivers.len() > RECEIVERS_MAX {
+        names.push(format!("{} more", receivers.len() - RECEIVERS_MAX));
+    }
+    lost.told(&if names.len() == 2 { names.join(" and ") } else { enumeration(&names) }, VALUE_MAX)
+}
+
+/// `witnesses` are the nodes at which the violation shows.
+fn of_step(event: &Event, witnesses: &BTreeSet<usize>) -> String {
     let value = cut(event.text.clone(), VALUE_MAX);
     let mut parts = vec![match (&event.sort, event.from) {
         (_, Some(from)) => format!("gets {value} from n{from}"),
+        (Sort::Timer, _) if event.is_internal => "continues".into(),
         (Sort::Timer, _) => format!("handles the timer {value}"),
         (Sort::Command, _) => format!("gets the command {value}"),
         (Sort::Sync, _) => format!("ends a sync, which {value}"),
@@ -59,38 +78,47 @@ fn of_step(event: &Event) -> String {
             .iter()
             .position(|it| *it == kind)
     };
+    let is_witness = |node| witnesses.contains(&node);
     let mut deeds: Vec<_> = event.deeds.iter().enumerate().collect();
-    deeds.cold_sort_by_key(|(_, deed)| rank(deed.kind).unwrap_or(usize::MAX));
+    deeds.cold_sort_by_key(|(_, deed)| {
+        (rank(deed.kind).unwrap_or(usize::MAX), !deed.to.is_some_and(is_witness))
+    });
     deeds.dedup_by_key(|(_, deed)| deed.kind);
     deeds.truncate(DEEDS_MAX);
     deeds.cold_sort_by_key(|(place, _)| *place);
-    parts.extend(deeds.into_iter().map(|(_, deed)| cut(deed.text.clone(), VALUE_MAX)));
+    parts.extend(deeds.into_iter().map(|(_, deed)| of_deed(deed, event, is_witness)));
+    if event.sort == Sort::Timer && event.is_internal && parts.len() > 1 {
+        parts.remove(0);
+    }
     format!("n{} {}", event.node, enumeration(&parts))
 }
 
-fn of_fault(events: &[Event], index: usize) -> String {
-    let event = &events[index];
-    let is_two_way = events.get(index + 1).is_some_and(|next| is_way_back(event, next));
-    let ways = if is_two_way { ", as are those back" } else { "" };
-    // Both directions of a link end together.
-    let end = events[index..].iter().find(|later| later.sort == Sort::Fault && later.origin == Some(index));
-    let until = match end {
-        Some(end) if event.text == "crash" => format!("; it starts again at {}", time(end.at)),
-        Some(end) => format!(", until {}", time(end.at)),
+fn of_fault(trace: &Trace, index: usize) -> String {
+    let event = &trace.events[index];
+    let is_two_way = trace.events.get(index + 1).is_some_and(|next| is_way_back(event, next));
+    let ways = match event.fault {
+        _ if !is_two_way => "",
+        FaultShape::Links { how: Disturbance::Cut, .. } => ", as are those back",
+        _ => ", as do those back",
+    };
+    let until = match event.ends_at {
+        _ if event.fault == FaultShape::SelfContained => String::new(),
+        Some(end) if event.is_stop() => format!("; it starts again at {}", time(end)),
+        Some(end) if trace.healing.is_some_and(|healing| healing.at == end) => {
+            format!(", until the run heals at {}", time(end))
+        }
+        Some(end) => format!(", until {}", time(end)),
+        None if event.is_stop() && trace.healing.is_some() => "; it stays down".into(),
         None => String::new(),
     };
     format!("{}{ways}{until}", event.told)
 }
 
-/// Whether the second event cuts the links of the first one in the other direction.
+/// Whether the second event does the same to the links of the first one, in the other direction.
 fn is_way_back(first: &Event, second: &Event) -> bool {
-    let ends = |event: &'_ Event| {
-        Some(event.text.strip_prefix("cut from ")?.split_once(" to "))
-            .flatten()
-            .map(|(a, b)| (a.to_owned(), b.to_owned()))
-    };
-    first.at == second.at
-        && ends(first).zip(ends(second)).is_some_and(|(there, back)| there.0 == back.1 && there.1 == back.0)
+    let FaultShape::Links { from, to, how } = first.fault.clone() else { return false };
+    (first.at, first.ends_at) == (second.at, second.ends_at)
+        && second.fault == FaultShape::Links { from: to, to: from, how }
 }
 
 /// The most important causes in their order, and then the violation.
@@ -101,8 +129,13 @@ pub(super) fn tell(trace: &Trace, causes: BTreeMap<usize, Reason>, failure: &Fai
         event.sort == Sort::Fault
             && (event.told.is_empty() || index > 0 && is_way_back(&events[index - 1], event))
     };
+    let roots = causes.iter().filter(|(_, reason)| **reason == Reason::Root);
+    let witnesses: BTreeSet<usize> = roots.map(|(index, _)| events[*index].node).collect();
     let mut chosen: Vec<(usize, Reason)> =
         causes.into_iter().filter(|(index, _)| !is_told_elsewhere(*index)).collect();
+    chosen.retain(|&(index, reason)| {
+        reason == Reason::Root || !events[index].is_internal || !events[index].deeds.is_empty()
+    });
     chosen.cold_sort_by_key(|(index, reason)| (*reason, Reverse(*index)));
     let mut faults = 0;
     chosen.retain(|(_, reason)| {
@@ -113,11 +146,12 @@ pub(super) fn tell(trace: &Trace, causes: BTreeMap<usize, Reason>, failure: &Fai
     chosen.cold_sort();
     let sentence = |(index, _): (usize, Reason)| {
         let event = &events[index];
-        let what = if event.sort == Sort::Fault { of_fault(events, index) } else { of_step(event) };
+        let what =
+            if event.sort == Sort::Fault { of_fault(trace, index) } else { of_step(event, &witnesses) };
         Sentence { text: format!("At {}, {what}.", time(event.at)), event: Some(index) }
     };
-    let message =
-        cut(failure.message.lines().next().unwrap_or_default().trim_end_matches('.').into(), VIOLATION_MAX);
+    let line = failure.line();
+    let message = line.trim_end_matches('.');
     let event = trace.focus.and_then(|focus| focus.checked_sub(trace.first));
     let last = Sentence { text: format!("This violates {}: {message}.", failure.check), event };
     chosen.into_iter().map(sentence).chain([last]).collect()

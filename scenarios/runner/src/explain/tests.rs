@@ -116,6 +116,40 @@ fn the_story_tells_that_a_crash_has_struck_within_a_step() {
     assert_eq!(story[1], "At 1ms, n0 crashes during that step; it starts again at 6ms.");
 }
 
+fn story(commands: &[(u64, u32, Command)], more: &str) -> Vec<String> {
+    trace(&[1], commands, more).story().map(String::from).collect()
+}
+
+#[test]
+fn a_fault_that_the_healing_ends_says_so_and_shades_only_the_smaller_side() {
+    let partition = r#"run.heal = "1s"
+        fault = [{ kind = "partition", sides = ["n1"], at = "1ms" }]"#;
+    let trace = trace(&[1], &[(999, 0, TakeLater(1))], partition);
+    let told = "At 1ms, the links from n1 to n0, n2 are cut, as are those back, until the run heals at 1s.";
+    assert_eq!(trace.story().next(), Some(told));
+    let faults = trace.events.iter().filter(|event| event.sort == Sort::Fault);
+    assert_eq!(faults.map(|event| &event.band[..]).collect::<Vec<_>>(), [[1], [1]]);
+}
+
+#[test]
+fn an_old_copy_of_a_disk_is_no_crash() {
+    for kind in ["restore", "old-copy"] {
+        let fault = format!(r#"fault = [{{ kind = "{kind}", target = "n0", at = "20ms", lasts = "5ms" }}]"#);
+        let expected = [
+            "At 20ms, the disk of n0 is copied.",
+            "At 25ms, n0 gets back the old copy of its disk, and starts again.",
+        ];
+        assert_eq!(story(&[(1, 0, Command::Write(1))], &fault)[1..3], expected);
+    }
+}
+
+#[test]
+fn a_long_text_is_cut_after_a_whole_word() {
+    assert_eq!(super::cut("Vote { term: 12345 }".into(), 15), "Vote { term:\u{2026}");
+    assert_eq!(super::cut("Vote { term: 12345 }".into(), 18), "Vote { term: 12345\u{2026}");
+    assert_eq!(super::cut("0123456789".into(), 4), "0123\u{2026}");
+}
+
 #[test]
 fn a_lost_message_stays_with_the_step_that_has_sent_it() {
     let faults = r#"fault = [{ kind = "crash", target = "n2", at = "1ms" }, { kind = "cut", from = "n0", to = "n1", at = "5ms" }]"#;

@@ -1,18 +1,20 @@
 //! The steps and faults of a run, each message joined with its sending.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-use seedbed_contract::NodeId;
+use seedbed_contract::{CommandId, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::causes::Roots;
-use super::event::Event;
+use super::event::{Event, Sort};
 use super::story::Sentence;
-use super::tracer::Tracer;
+use super::tracer::{Exchange, Tracer};
 use super::twins::Twins;
 use super::{causes, routine, story};
 use crate::hunt::{Case, Failure};
 use crate::run::driver::Encoding;
+use crate::run::maelstrom::{Purpose, RequestId};
 
 /// A trace holds so many events in full: those up to the violation.
 pub const EVENTS_MAX: usize = 10_000;
@@ -43,6 +45,23 @@ pub struct Trace {
     pub(super) focus: Option<usize>,
     #[serde(default)]
     pub(super) story: Vec<Sentence>,
+    #[serde(default)]
+    pub(super) healing: Option<Healing>,
+    /// Whether its nodes are programs, whose state is the standard error of their last step.
+    #[serde(default)]
+    pub(super) has_programs: bool,
+    /// A clause for each check of which the run says nothing.
+    #[serde(default)]
+    gaps: Vec<String>,
+}
+
+/// The moment at which a run heals. It is no event, so that the marks of older traces stay comparable.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub(super) struct Healing {
+    /// In nanoseconds.
+    pub(super) at: u64,
+    /// The number, in the whole run, of the first event after it.
+    pub(super) before: usize,
 }
 
 /// What an event has in common on all engines.
@@ -53,27 +72,39 @@ pub(super) struct Gist {
     pub(super) hash: u32,
 }
 
-pub(super) fn cut(mut text: String, max: usize) -> String {
+/// At most `max` bytes of a text. It ends after a whole word or number, unless that would lose more than half of it.
+pub(crate) fn cut(mut text: String, max: usize) -> String {
     if text.len() > max {
-        text.truncate(text.floor_char_boundary(max));
+        let is_of_word = |c: char| c.is_alphanumeric() || c == '_';
+        let (head, rest) = text.split_at(text.floor_char_boundary(max));
+        let words = if rest.starts_with(is_of_word) { head.trim_end_matches(is_of_word) } else { head };
+        let end = if words.len() < max / 2 { head.len() } else { words.trim_end().len() };
+        text.truncate(end);
         text.push('\u{2026}');
     }
     text
 }
 
 impl Trace {
-    /// Runs the case up to its first violation.
+    /// Runs the case up to the violation that [`Case::failure`] returns.
     pub(super) fn window(case: &Case, window: Range<usize>) -> Result<Self, String> {
         let (cluster, first) = (&case.scenario.cluster, window.start);
         if cluster.nodes > NODES_MAX {
             return Err(format!("a trace holds at most {NODES_MAX} nodes: lower `cluster.nodes`"));
         }
-        let ran = case.listen(Some(Tracer::new(window)), Encoding::Always);
+        let listen = |case: &Case| case.listen(Some(Tracer::new(window.clone())), Encoding::Always);
+        let ran = listen(case);
+        let hidden = case.past_unnamed(&ran.failures).map(|case| listen(&case));
+        let ran = hidden.filter(|hidden| !hidden.failures.is_empty()).unwrap_or(ran);
+        ran.failures.iter().try_for_each(Failure::ensure_verdict)?;
         let mut tracer = ran.listener.ok_or("a step does not return: `seedbed replay` prints its input")?;
         if tracer.trace.marks.len() >= MARKS_MAX {
             return Err(format!("a trace holds at most {MARKS_MAX} events: shorten `run.duration`"));
         }
-        if case.failure().is_some() && ran.failures.is_empty() {
+        if ran.failures.is_empty()
+            && let Some(failure) = case.failure()
+        {
+            failure.ensure_verdict()?;
             return Err("the run fails only if its messages are not encoded, or is not deterministic: try `--set run.wire=true`".into());
         }
         tracer.end(ran.failures.first().is_some_and(|failure| !failure.is_late));
@@ -84,8 +115,16 @@ impl Trace {
             nodes,
             first,
             violation: ran.failures.first().map(Failure::to_string),
+            has_programs: case.has_programs(),
+            gaps: case.gaps(&ran.reach),
             ..tracer.trace
         };
+        if case.scenario.maelstrom.is_some() {
+            trace.mark_setup(&tracer.exchanges);
+        }
+        for timer in trace.events.iter_mut().filter(|event| event.sort == Sort::Timer) {
+            timer.is_internal = trace.has_programs;
+        }
         routine::mark(&mut trace.events);
         if let Some(failure) = ran.failures.first() {
             let roots = Roots::of(failure, &trace, &tracer.exchanges);
@@ -95,6 +134,18 @@ impl Trace {
         }
         twins.relabel(&mut trace);
         Ok(trace)
+    }
+
+    /// Marks the requests with which `[maelstrom]` sets up its nodes.
+    fn mark_setup(&mut self, exchanges: &BTreeMap<CommandId, Exchange>) {
+        for (&id, exchange) in exchanges {
+            if let Some(event) =
+                exchange.arrival.checked_sub(self.first).and_then(|index| self.events.get_mut(index))
+            {
+                event.is_internal =
+                    RequestId::is_automatic(id) && RequestId::of(id).purpose == Purpose::Setup;
+            }
+        }
     }
 
     /// Replays the recordings of a cluster.
@@ -134,8 +185,10 @@ impl Trace {
             format!("{causes} of them {} to the violation", if causes == 1 { "leads" } else { "lead" })
         } else if self.is_recorded {
             "as recorded".into()
-        } else {
+        } else if self.gaps.is_empty() {
             "every check holds".into()
+        } else {
+            format!("no violation, but {}", self.gaps.join("; "))
         };
         format!("{last}{} events, {verdict}", self.marks.len())
     }

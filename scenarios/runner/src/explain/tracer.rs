@@ -7,10 +7,10 @@ use std::ops::Range;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Time};
 use seedbed_sim::fault::{Action, Misbehaviour, end_of};
 use seedbed_sim::network::{Disturbance, names};
-use seedbed_sim::{Digest, Drop, Loss};
+use seedbed_sim::{Digest, Down, Drop, Loss};
 
-use super::event::{Deed, DeedKind, Event, Sort};
-use super::trace::{Gist, MARKS_MAX, Trace, cut};
+use super::event::{Deed, DeedKind, Event, FaultShape, LostMessage, Sort};
+use super::trace::{Gist, Healing, MARKS_MAX, Trace, cut};
 use crate::run::trial::{Happening, Listener, StepEffect, Stepped};
 
 const TEXT_MAX: usize = 400;
@@ -66,6 +66,14 @@ struct LastingFault {
     origin: usize,
 }
 
+/// The end of a life that is no crash.
+struct OwnStop {
+    /// What its row shows.
+    name: &'static str,
+    /// A clause without its subject.
+    told: String,
+}
+
 /// Listens to a run, and builds its trace.
 #[derive(Default)]
 pub(super) struct Tracer {
@@ -81,7 +89,7 @@ pub(super) struct Tracer {
     /// The last of them, until something else happens.
     leaving: Option<MessageId>,
     /// What a node does that stops by itself, until its end is heard.
-    stop: Option<String>,
+    stop: Option<OwnStop>,
     /// The second twin that has sent the message of the next step.
     sending_twin: Option<NodeId>,
     /// The nodes that have got twins.
@@ -150,7 +158,7 @@ impl Tracer {
             // The first role of a life is no news.
             let new_role = Some(own.role)
                 .filter(|role| *role != earlier_role && !role.is_empty() && !earlier_role.is_empty());
-            event.deeds = deeds(new_role, &effects);
+            event.deeds = deeds(new_role, &effects, after.written());
             let mut old = std::mem::replace(&mut own.state, after.leaves());
             let new = own.state.iter().filter(|(path, value)| old.remove(*path).as_ref() != Some(value));
             event.changes = new.map(|(path, value)| (path.clone(), Some(value.clone()))).collect();
@@ -186,21 +194,39 @@ impl Tracer {
     }
 
     /// Says of the last crash how it has come about.
-    fn tell_crash(&mut self, node: NodeId, loss: Loss) {
+    fn tell_crash(&mut self, now: Time, node: NodeId, loss: Loss) {
         let how = match loss {
             Loss::Unsynced => "crashes, and loses what it has not synced",
             Loss::Torn => "crashes, and keeps only a part of what it has not synced",
             Loss::Nothing => "is killed, and keeps all that it has written",
             Loss::Everything => "crashes, and loses its disk",
         };
-        let is_it = |event: &&mut Event| {
-            event.sort == Sort::Fault
-                && event.node == node.0 as usize
-                && event.told.starts_with(&format!("{node} crashes"))
-        };
-        if let Some(event) = self.trace.events.last_mut().filter(is_it) {
-            event.told = format!("{node} {how}");
+        if let Some(index) = self.unexplained_stop(now.0, node) {
+            let stop = &mut self.trace.events[index];
+            stop.told = format!("{node} {how}");
+            stop.fault = FaultShape::Stop;
         }
+    }
+
+    /// The simulator names a fault only after its effects. This finds the event in which the present one has stopped a node.
+    fn unexplained_stop(&self, at: u64, node: NodeId) -> Option<usize> {
+        let mut present = self.trace.events.iter().enumerate().rev().take_while(|(_, event)| event.at == at);
+        let (index, stop) = present.find(|(_, event)| event.node == node.0 as usize && event.is_stop())?;
+        (stop.fault == FaultShape::UnexplainedStop).then_some(index)
+    }
+
+    /// A fault has stopped a node and started it again at once. That is no crash, so the stop takes over the fault's clause.
+    fn tell_restart(&mut self, node: NodeId, fault: &mut Event) {
+        let Some(index) = self.unexplained_stop(fault.at, node) else { return };
+        let [stop, later @ ..] = &mut self.trace.events[index..] else { return };
+        let Some(restart) = later.iter_mut().find(|it| it.sort == Sort::Fault && it.origin == Some(index))
+        else {
+            return;
+        };
+        restart.text = "restart".into();
+        stop.text = "stop".into();
+        stop.told = format!("{}, and starts again", std::mem::take(&mut fault.told));
+        stop.fault = FaultShape::SelfContained;
     }
 
     fn fault(&mut self, mut event: Event, action: &Action) {
@@ -211,31 +237,63 @@ impl Tracer {
             |last: &Event| last.sort != Sort::Fault && (last.at, last.node) == (event.at, event.node);
         let is_in_step =
             matches!(action, Action::Crash { .. }) && self.trace.events.last().is_some_and(is_same_step);
-        event.told = match self.stop.take() {
-            Some(how) => format!("n{} {how}", event.node),
+        let own_stop = self.stop.take();
+        event.told = match &own_stop {
+            Some(stop) => format!("n{} {}", event.node, stop.told),
             // If a fault of the scenario has caused the crash, `tell_crash` replaces these words.
             None if is_in_step => format!("n{} crashes during that step", event.node),
             None => told(action),
         };
-        if let Action::Disturb { from, to, .. } = action {
-            event.node = from.first().map_or(0, |node| node.0 as usize);
-            event.text = format!("{} from {} to {}", event.text, list(from), list(to));
+        match action {
+            Action::Disturb { from, to, how, .. } => {
+                event.node = from.first().map_or(0, |node| node.0 as usize);
+                event.text = format!("{} from {} to {}", event.text, list(from), list(to));
+                // Both directions shade the same nodes: those of the smaller side.
+                let side = std::cmp::min_by_key(from, to, |side| (side.len(), side.first().copied()));
+                event.band = side.iter().map(|node| node.0 as usize).collect();
+                event.fault = FaultShape::Links { from: from.to_vec(), to: to.to_vec(), how: *how };
+            }
+            Action::Crash { .. } if own_stop.is_some() => event.fault = FaultShape::Stop,
+            Action::Crash { .. } => event.fault = FaultShape::UnexplainedStop,
+            Action::DiskStall { lasts, .. } => {
+                event.ends_at = Some(event.at.saturating_add(lasts.as_nanos()))
+            }
+            Action::DiskCopy { .. } | Action::DiskCopyByHand { .. } => {
+                event.fault = FaultShape::SelfContained
+            }
+            Action::DiskRestore { node } | Action::Forget { node } => self.tell_restart(*node, &mut event),
+            _ => {}
         }
-        if let Some(place) = self.lasting.iter().position(|fault| fault.end == *action) {
-            event.origin = Some(self.lasting.remove(place).origin);
+        // A crash also ends a pause.
+        if let Action::Crash { node, .. } = *action {
+            self.end_faults(event.at, |end| *end == Action::Resume { node });
+        }
+        if let Some(fault) = self.lasting.iter().find(|fault| fault.end == *action) {
+            event.origin = Some(fault.origin);
+            self.end_faults(event.at, |end| end == action);
         } else if let Some(end) = end_of(action).filter(|_| self.is_recording()) {
             self.lasting.push(LastingFault { end, origin: self.trace.events.len() });
             event.role = "lasting".into();
         }
+        let index = self.trace.events.len();
         // Of all faults, engines are compared only by their crashes.
         self.push(event, 0, matches!(action, Action::Crash { .. }));
-        // The end of a fault is renamed only now, because its mark must not depend on the window.
-        if let [earlier @ .., last] = &mut self.trace.events[..]
-            && last.sort == Sort::Fault
-            && let Some(origin) = last.origin
-        {
+        // The event is renamed only now, because its mark must depend neither on the window nor on the version.
+        let (earlier, [last]) = self.trace.events.split_at_mut(index) else { return };
+        if let Some(origin) = last.origin {
             last.node = earlier[origin].node;
             last.text = format!("end of {}", earlier[origin].text);
+        } else if let Some(stop) = own_stop {
+            last.text = stop.name.into();
+        } else if let Some(node) = last.band.first() {
+            last.node = *node;
+        }
+    }
+
+    /// Ends the lasting faults whose ending action passes the test.
+    fn end_faults(&mut self, at: u64, is_due: impl Fn(&Action) -> bool) {
+        for fault in self.lasting.extract_if(.., |fault| is_due(&fault.end)) {
+            self.trace.events[fault.origin].ends_at = Some(at);
         }
     }
 }
@@ -306,7 +364,7 @@ impl Listener for Tracer {
                     &Action::Crash { node, loss: Default::default() },
                 );
             }
-            Happening::Fault(Action::Crash { node, loss }) => self.tell_crash(*node, *loss),
+            Happening::Fault(Action::Crash { node, loss }) => self.tell_crash(now, *node, *loss),
             Happening::Fault(action) if !matches!(action, Action::Restart { .. }) => {
                 self.fault(event(Sort::Fault, action.kind().into()), action)
             }
@@ -343,20 +401,42 @@ impl Listener for Tracer {
             Drop::Down if is_aborted => "the sender crashes first",
             Drop::Down => "that node is down",
         };
-        let text = format!("sends {} to {to} in vain: {why}", cut(sent.message.clone(), TEXT_MAX));
+        let lost = LostMessage { message: sent.message.clone(), why };
+        let text = lost.told(&to.to_string(), TEXT_MAX);
         self.trace.events[sent.origin].deeds.push(Deed {
             kind: DeedKind::Lost,
             text,
             to: Some(to.0 as usize),
+            lost: Some(lost),
         });
     }
 
+    fn heals(&mut self, now: Time) {
+        self.trace.healing = Some(Healing { at: now.0, before: self.trace.marks.len() });
+        // The simulator ends these without an action, and the stalls of disks, too.
+        self.end_faults(now.0, |end| {
+            matches!(end, Action::Calm { .. } | Action::DiskFull { .. } | Action::ClockDrift { .. })
+        });
+        for end in self.trace.events.iter_mut().filter_map(|event| event.ends_at.as_mut()) {
+            *end = now.0.min(*end);
+        }
+    }
+
+    fn disk_fails(&mut self, _: NodeId, why: Down) {
+        let told = if why == Down::SyncFailed {
+            "stops, because a sync fails"
+        } else {
+            "cannot start, because its log is damaged"
+        };
+        self.stop = Some(OwnStop { name: "disk failure", told: told.into() });
+    }
+
     fn halts(&mut self, _: NodeId, reason: &str) {
-        self.stop = Some(format!("halts: {reason}"));
+        self.stop = Some(OwnStop { name: "halt", told: format!("halts: {reason}") });
     }
 
     fn departs(&mut self, _: NodeId) {
-        self.stop = Some("has left".into());
+        self.stop = Some(OwnStop { name: "departure", told: "has left".into() });
     }
 
     fn sent_by_twin(&mut self, twin: NodeId) {
@@ -369,16 +449,18 @@ fn list(nodes: &[NodeId]) -> String {
 }
 
 /// What a step does that its row shows.
-fn deeds(new_role: Option<&str>, effects: &[StepEffect]) -> Vec<Deed> {
-    let deed = |kind, text: String| Deed { kind, text: cut(text, TEXT_MAX), to: None };
+fn deeds(new_role: Option<&str>, effects: &[StepEffect], written: Vec<String>) -> Vec<Deed> {
+    let mut written = written.into_iter();
+    let deed = |kind, text: String| Deed { kind, text: cut(text, TEXT_MAX), to: None, lost: None };
     let mut deeds = Vec::from_iter(new_role.map(|role| deed(DeedKind::Role, format!("becomes {role}"))));
     let mut has_written = false;
     for effect in effects {
         has_written |= matches!(effect, StepEffect::Write(_));
         deeds.push(match effect {
-            StepEffect::Write(words) => {
-                deed(DeedKind::Write, format!("writes {}", words.strip_prefix("write ").unwrap_or(words)))
-            }
+            StepEffect::Write(words) => deed(
+                DeedKind::Write,
+                written.next().map_or_else(|| words.clone(), |what| format!("writes {what}")),
+            ),
             StepEffect::Send { to, is_durable: false, message } if has_written => {
                 deed(DeedKind::Early, format!("sends before the sync, to {to}: {message}"))
             }
@@ -406,13 +488,14 @@ fn told(action: &Action) -> String {
             };
             format!("the links from {} to {} {how}", list(from), list(to))
         }
-        Action::DiskStall { node, lasts } => format!("the disk of {node} hangs for {lasts}"),
+        Action::DiskStall { node, .. } => format!("the disk of {node} hangs"),
         Action::DiskFull { node, full: true } => format!("the disk of {node} becomes full"),
         Action::DiskError { node } => format!("the disk of {node} gets an error"),
         Action::DiskRot { node } => format!("the disk of {node} is damaged"),
         Action::DiskCopy { node } | Action::DiskCopyByHand { node } => {
-            format!("the disk of {node} is copied, to be put back")
+            format!("the disk of {node} is copied")
         }
+        Action::DiskRestore { node } => format!("{node} gets back the old copy of its disk"),
         Action::ClockJump { node, by } => {
             let way = if *by < 0 { "back" } else { "ahead" };
             format!("the clock of {node} jumps {way} by {}", Duration::from_nanos(by.unsigned_abs()))

@@ -35,7 +35,7 @@ impl Twins {
         let names: Vec<String> = self.numbers.iter().map(|number| trace.nodes[*number].clone()).collect();
         trace.nodes.splice(self.nodes.., names);
         for event in &mut trace.events {
-            std::iter::once(&mut event.node).chain(&mut event.from).for_each(lane);
+            std::iter::once(&mut event.node).chain(&mut event.from).chain(&mut event.band).for_each(lane);
             event.deeds.iter_mut().filter_map(|deed| deed.to.as_mut()).for_each(lane);
             if event.sort == Sort::Fault {
                 event.text = self.renamed(&event.text);

@@ -38,6 +38,8 @@ pub struct Likelihood {
 /// The run does not fail, or is too large.
 pub fn why(case: &Case, branches: u64) -> Result<Vec<Likelihood>, String> {
     let failure = case.failure().ok_or("this run violates no check: name a seed that does with --seed")?;
+    failure.ensure_verdict()?;
+    let case = &case.showing(&failure);
     let mut moments = BTreeMap::from([(0, "from the start".to_owned())]);
     for event in Side::Run(case.clone()).tail()?.events {
         moments.entry(event.at + 1).or_insert_with(|| format!("after {event}"));

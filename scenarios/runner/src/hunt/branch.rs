@@ -35,14 +35,23 @@ const STRIKES_ALL: Odds = Odds { part: 1, of: 3 };
 const LONG_UNIT_MS: u64 = 100;
 const LONG_UNITS_MAX: u64 = 31;
 
+impl Case {
+    /// The beginning of a branch: all up to this time, and the later commands.
+    pub(super) fn up_to(&self, at: Duration, keeps_later_faults: bool) -> Self {
+        self.only(|line| match line {
+            _ if line.at() <= at => true,
+            // Under crash-stop, later crashes would leave none for the branch.
+            Line::Fault(..) => keeps_later_faults && !(self.is_crash_stop() && line.is_crash()),
+            // After other draws, a crash in a step would strike any step.
+            other => !other.is_draw() && !other.is_crash(),
+        })
+    }
+}
+
 pub(super) fn branch(dice: &mut Dice<'_>, earlier: &Case, moment: &Sighting, roles: &[Role]) -> Case {
     let keeps_later_faults = KEEPS_LATER_FAULTS.draw(dice);
-    let mut case = earlier.only(|line| match line {
-        _ if line.at() <= moment.at => true,
-        Line::Fault(..) => keeps_later_faults,
-        // After other draws, a crash in a step would strike any step.
-        other => !other.is_draw() && !matches!(other, Line::Crash(_)),
-    });
+    let mut case = earlier.up_to(moment.at, keeps_later_faults);
+    let known = case.lines.len();
     let mut at = moment.at + Duration::from_nanos(1);
     case.lines.push(Line::draw(at, dice.below(SEEDS), case.has_seeded_nodes()));
     let mut target = Selector::Index(moment.node.0);
@@ -75,10 +84,17 @@ pub(super) fn branch(dice: &mut Dice<'_>, earlier: &Case, moment: &Sighting, rol
     if !keeps_later_faults && at < case.duration && DRAWS_LATER_FAULTS.draw(dice) {
         swarm::add_faults(dice, &mut case, roles, at);
     }
+    case.confine_crashes(dice, known);
     case
 }
 
-fn length(dice: &mut Dice<'_>, kind: FaultKind) -> Duration {
+/// The mildest loss among the crashes that the hunt may add. After the crash of a process, all earlier writes are there for sure.
+pub(super) fn disk_that_keeps_most(case: &Case) -> DiskLoss {
+    let is_allowed = |disk: &DiskLoss| case.scenario.hunt.faults.contains(&kind_of_crash(*disk));
+    [DiskLoss::Nothing, DiskLoss::Torn].into_iter().find(is_allowed).unwrap_or(DiskLoss::Unsynced)
+}
+
+pub(super) fn length(dice: &mut Dice<'_>, kind: FaultKind) -> Duration {
     Duration::from_millis(match is_crash(kind) && CRASH_IS_SHORT.draw(dice) {
         true => spread(dice, SHORT_MS_MAX),
         false => LONG_UNIT_MS * spread(dice, LONG_UNITS_MAX) + dice.below(LONG_UNIT_MS),
@@ -101,11 +117,9 @@ fn strike(dice: &mut Dice<'_>, case: &mut Case, moment: &Sighting, danger: Dange
     };
     let (node, lasts) = (Selector::Index(moment.node.0), length(dice, FaultKind::Crash));
     let mut at = moment.at + Duration::from_nanos(1);
-    // After the crash of a process, all earlier writes are there for sure.
-    let keeping = [DiskLoss::Nothing, DiskLoss::Torn, DiskLoss::Unsynced];
     if danger.kind != RiskKind::Unsynced && allows(FaultKind::CrashInStep) && CRASHES_BEFORE_WRITE.draw(dice)
     {
-        let disk = disks(&keeping).first().copied().unwrap_or(DiskLoss::Unsynced);
+        let disk = disk_that_keeps_most(case);
         let Danger { step, effects, .. } = danger;
         case.lines.push(Line::Crash(CrashSpec {
             target: moment.node.0.into(),
@@ -119,7 +133,7 @@ fn strike(dice: &mut Dice<'_>, case: &mut Case, moment: &Sighting, danger: Dange
     }
     let losses = match danger.kind {
         RiskKind::Unsynced => disks(&[DiskLoss::Unsynced]),
-        RiskKind::FirstWrite | RiskKind::FurtherWrite => disks(&[DiskLoss::Unsynced, DiskLoss::Torn]),
+        _ => disks(&[DiskLoss::Unsynced, DiskLoss::Torn]),
     };
     let kind = pick(dice, &losses).map_or(FaultKind::TornWrite, |disk| kind_of_crash(*disk));
     let target = if STRIKES_ALL.draw(dice) { Selector::All } else { node };

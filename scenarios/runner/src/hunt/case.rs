@@ -6,26 +6,29 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use seedbed_contract::settings::read;
-use seedbed_contract::{CommandId, Duration, FaultKind, Time};
+use seedbed_contract::{Duration, FaultKind};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::fault::Timed;
 use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 
+use super::crash_stop;
+use super::failure::Failure;
 use super::line::{self, Line};
 use super::novelty::Coverage;
 use super::remote::{SentCase, faults_as_json};
+use super::tally::{Reach, Scope};
 use super::variants::Invented;
 use crate::format::Document;
 use crate::run::driver::Encoding;
 use crate::run::transcript::Extent;
-use crate::run::trial::{Branches, Examined, Listener, Trial};
+use crate::run::trial::{BranchEnd, Branches, Examined, Listener, Trial};
 use crate::run::workers::{AuditedRun, Workers};
 use crate::run::{
     ARBITRARY, COPIES_DIFFER, Experiment, Nature, Point, Ready, Registry, RunGuarantee, examine,
     examine_first_part,
 };
-use crate::scenario::{CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
+use crate::scenario::{Check, CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
 
 /// One point of a scenario, with all that it takes to vary it.
 #[derive(Debug)]
@@ -37,6 +40,7 @@ pub struct Target<'a> {
     pub(super) case: Case,
     /// The checks that the file expects to be violated at this point.
     pub planted: Vec<String>,
+    pub(super) scope: Scope,
 }
 
 /// The files that a scenario names.
@@ -62,6 +66,8 @@ pub struct Case {
     pub(super) invented: Vec<Invented>,
     /// The processes that do its runs, if its protocol is a guest.
     pub(super) workers: Option<Arc<Workers>>,
+    /// Whether only the checks that its scenario names count.
+    pub(super) ignores_unnamed: bool,
 }
 
 /// How a run of a case differs from the usual one.
@@ -79,40 +85,6 @@ impl fmt::Debug for Case {
     }
 }
 
-/// A violated check.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Failure {
-    /// Its name.
-    pub check: String,
-    /// The simulated time.
-    pub at: Time,
-    /// What is wrong.
-    pub message: String,
-    /// Only the end of the run has shown it.
-    pub(crate) is_late: bool,
-    /// The commands that show it, if the check names any.
-    pub(crate) evidence: Vec<CommandId>,
-}
-
-impl Failure {
-    /// Whether both are of one kind: the same check, or a panic at the same place.
-    pub(crate) fn is_like(&self, other: &Self) -> bool {
-        let [own, others] = [self, other].map(|it| it.message.rsplit(", at ").next());
-        self.check == other.check && (self.check != RunGuarantee::NoPanic.name() || own == others)
-    }
-
-    /// Each step that hangs keeps a core busy for ever, so nothing more may run after the first.
-    pub(super) fn hangs(&self) -> bool {
-        self.check == RunGuarantee::NoHang.name()
-    }
-}
-
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at {}: {}", self.check, self.at.since(Time::ZERO), self.message)
-    }
-}
-
 #[derive(Deserialize, Serialize)]
 pub(crate) struct Ran<L> {
     pub(crate) failures: Vec<Failure>,
@@ -122,6 +94,7 @@ pub(crate) struct Ran<L> {
     pub(super) faults: Vec<Timed>,
     /// The search for a linearization has given up.
     pub(super) is_undecided: bool,
+    pub(crate) reach: Reach,
     /// In events.
     pub(super) cost: u64,
     pub(super) digest: Option<u64>,
@@ -155,6 +128,7 @@ impl<'a> Target<'a> {
             lines: line::of(&scenario),
             invented: Vec::new(),
             workers: experiment.workers_of(point).cloned(),
+            ignores_unnamed: false,
             duration: scenario.run.duration,
             heal: scenario.run.heal,
             scenario,
@@ -166,8 +140,10 @@ impl<'a> Target<'a> {
                 .only
                 .iter()
                 .all(|(axis, label)| point.labels.contains(&(axis.clone(), label.value.clone())));
-            applies && check.metric.is_none() && check.is_for(&point.scenario.protocol)
+            applies && check.is_for(&point.scenario.protocol)
         });
+        let scope = Scope::of(point, &checks);
+        checks.retain(|check| check.metric.is_none());
         let planted = checks
             .iter()
             .filter(|it| it.expect == Expect::Violated)
@@ -185,13 +161,22 @@ impl<'a> Target<'a> {
             path: experiment.copy_of.as_ref().unwrap_or(&experiment.path).clone(),
             case,
             planted,
+            scope,
         };
         let case = target.changed(&target.case, |it| {
             it.params = Some(registry.params(&it.protocol, it.params.as_ref()));
             it.check = checks;
             it.run.leave_down = None;
             if it.hunt.faults.contains(&FaultKind::Claimed) {
-                it.hunt.faults.extend(point.ready.bears());
+                let tolerated = point.ready.bears();
+                it.hunt.faults.extend(if target.case.is_crash_stop() {
+                    crash_stop::claimed(tolerated)
+                } else {
+                    tolerated
+                });
+            }
+            if let Some(crashes_max) = point.ready.crash_stop() {
+                crash_stop::fit(&mut it.hunt.faults, crashes_max);
             }
             it.hunt.faults.retain(|kind| *kind != FaultKind::Claimed);
             it.hunt.faults.cold_sort();
@@ -244,6 +229,19 @@ impl<'a> Target<'a> {
         &self.case.scenario.hunt.faults
     }
 
+    /// The same target, in which only the checks count that the scenario names.
+    #[must_use]
+    pub fn with_named_checks_only(mut self) -> Self {
+        self.case.ignores_unnamed = true;
+        self
+    }
+
+    /// The most crashes of a run, if the fault model is crash-stop.
+    #[must_use]
+    pub fn crash_stop(&self) -> Option<u32> {
+        self.case.ready.crash_stop()
+    }
+
     /// The same target with the fixed faults of `generic.toml` besides its own: what plain seeds can do without a hunt.
     ///
     /// # Errors
@@ -263,6 +261,7 @@ impl<'a> Target<'a> {
             path: self.path.clone(),
             case: case.ok_or("the scenario is not valid with the generic faults")?,
             planted: self.planted.clone(),
+            scope: self.scope.clone(),
         })
     }
 
@@ -271,20 +270,50 @@ impl<'a> Target<'a> {
         let mut scenario = (*case.scenario).clone();
         change(&mut scenario);
         scenario.script = line::split(&case.lines).0;
-        let ready = self
+        let mut ready = self
             .registry
             .find(&scenario.protocol)?
             .prepare(&scenario, scenario.params.as_ref()?, &self.files)
             .ok()?;
+        ready.amend(&case.ready.additions());
         Some(Case { scenario: scenario.into(), ready: ready.into(), ..case.clone() })
     }
 }
 
 impl Case {
-    /// Runs it, and returns the first violation.
+    /// Runs it, and returns the first violation of a check that the scenario names, or else of any other.
     #[must_use]
     pub fn failure(&self) -> Option<Failure> {
-        self.run().failures.into_iter().next()
+        let failures = self.run().failures;
+        let hidden = self.past_unnamed(&failures).and_then(|case| case.failure());
+        hidden.or_else(|| failures.into_iter().next())
+    }
+
+    /// A run ends at its first violation. If that is one of an unnamed check, it may hide what the scenario is about. This then
+    /// returns the case that continues.
+    pub(crate) fn past_unnamed(&self, failures: &[Failure]) -> Option<Self> {
+        let may_hide = failures.iter().any(|it| it.is_unnamed && !it.is_late);
+        (may_hide && !failures.iter().any(Failure::ends_search))
+            .then(|| Self { ignores_unnamed: true, ..self.clone() })
+    }
+
+    /// The case whose run continues until it shows this failure of it.
+    pub(crate) fn showing(&self, failure: &Failure) -> Self {
+        Self { ignores_unnamed: !failure.is_unnamed, ..self.clone() }
+    }
+
+    /// The `[[check]]` that a failure violates. `None` for what every run owes.
+    pub(super) fn check_of(&self, failure: &Failure) -> Option<Check> {
+        if let Some(written) = self.scenario.check.iter().find(|check| check.label() == failure.check) {
+            return Some(written.clone());
+        }
+        match self.ready.rules().iter().find(|rule| rule.to_string() == failure.check)? {
+            Rule::Promise(name) => Some(Check::of_promise(name)),
+            Rule::Always(name, _) => {
+                Some(Check { check: None, always: Some(name.clone().into()), ..Check::of_promise(name) })
+            }
+            Rule::Eventually(..) | Rule::Metric(_) => None,
+        }
     }
 
     pub(crate) fn with(&self, lines: Vec<Line>) -> Self {
@@ -315,6 +344,11 @@ impl Case {
     pub(super) fn must_heal(&self) -> bool {
         self.scenario.check.iter().any(|check| check.eventually.is_some())
             || self.scenario.maelstrom.as_ref().is_some_and(|spec| spec.workload.has_final_reads())
+    }
+
+    /// Whether its nodes are the processes of a program.
+    pub(crate) fn has_programs(&self) -> bool {
+        self.ready.nature() != Nature::Values
     }
 
     pub(crate) fn has_seeded_nodes(&self) -> bool {
@@ -368,22 +402,23 @@ impl Case {
             encoding,
             is_audit: false,
             has_faults_of_file: true,
+            ignores_unnamed: self.ignores_unnamed,
             branches: Branches::None,
         }
     }
 
-    /// For each crash, whether a check may be violated if the run heals `length` after it.
-    pub(super) fn branches(&self, crashes: &[CrashSpec], length: Duration) -> Vec<bool> {
-        if let Some(failed) = self.branch_in_worker(crashes, length) {
-            return failed;
+    /// For each crash, what comes of the run if it heals `length` after it.
+    pub(super) fn branches(&self, crashes: &[CrashSpec], length: Duration) -> Vec<BranchEnd> {
+        if let Some(ends) = self.branch_in_worker(crashes, length) {
+            return ends;
         }
         let branches = Branches::Crashes { crashes: crashes.to_vec(), length };
         let trial = Trial { branches, ..self.trial(Encoding::AsConfigured) };
         let (examined, _) = examine::<()>(&self.ready, trial, None);
-        let mut failed = examined.branches;
+        let mut ends = examined.branches;
         // A branch that has not run is a suspect, too.
-        failed.resize(crashes.len(), true);
-        failed
+        ends.resize(crashes.len(), BranchEnd::Suspect);
+        ends
     }
 
     /// Runs it without any fault, also without those of its file.
@@ -393,15 +428,17 @@ impl Case {
 
     /// Runs it twice. Returns its failures if both runs are the same, down to the contents of their messages.
     pub(super) fn repeated(&self) -> Option<Vec<Failure>> {
-        if let Some([first, second]) = self.audit_in_workers() {
-            let repeats = first.failures.iter().any(Failure::hangs) || first.digest == second.digest;
-            return repeats.then_some(first.failures);
+        let is_last = |ran: &Ran<Coverage>| ran.failures.iter().any(Failure::ends_search);
+        let (first, second) = match self.audit_in_workers() {
+            Some([first, second]) => (first, Some(second)),
+            None => (self.vary(Variation::Audit, None), None),
+        };
+        if is_last(&first) {
+            return Some(first.failures);
         }
-        let first = self.vary(Variation::Audit, None);
-        // A second step that hangs would keep another core busy.
-        let repeats = first.failures.iter().any(Failure::hangs)
-            || first.digest == self.vary(Variation::Audit, None).digest;
-        repeats.then_some(first.failures)
+        let second = second.unwrap_or_else(|| self.vary(Variation::Audit, None));
+        let lacks_verdict = second.failures.iter().any(|it| it.ensure_verdict().is_err());
+        (lacks_verdict || first.digest == second.digest).then_some(second.failures)
     }
 
     /// What is known of a run that differs when it is repeated.
@@ -422,6 +459,9 @@ impl Case {
             ..self.trial(Encoding::AsConfigured)
         };
         let (Examined { copies, outcome, .. }, _) = examine::<()>(&self.ready, trial, None);
+        if let Some(failure) = &outcome.failure {
+            Failure::of_run(failure.owed, None, failure.message.clone()).ensure_verdict()?;
+        }
         // A copy of a run that exhausts its limits may stop at another event.
         let is_exhausted = outcome.failure.as_ref().is_some_and(|it| it.owed == RunGuarantee::BoundedRun);
         match is_exhausted || copies.iter().all(|digest| Some(*digest) == outcome.digest) {
@@ -443,34 +483,17 @@ impl Case {
     }
 
     fn judge<L: Listener + Send + 'static>(&self, trial: Trial, listener: Option<L>) -> Ran<L> {
-        let (examined, listener) = examine(&self.ready, trial, listener);
-        let (mut outcome, rules) = (examined.outcome, self.ready.rules());
-        let is_undecided =
-            outcome.failure.take_if(|it| it.owed == RunGuarantee::BoundedRun && it.at.is_none()).is_some();
-        let is_late = !examined.is_cut_short && outcome.failure.is_none();
-        let promises = outcome
-            .findings
-            .violations
-            .into_iter()
-            .filter(|it| rules.contains(&Rule::Promise(it.check.into())));
-        let all = promises
-            .map(|it| (it.check.to_owned(), Some(it.at), it.message))
-            .chain(outcome.broken.into_iter().map(|it| (rules[it.rule].to_string(), it.at, it.message)))
-            .chain(outcome.failure.map(|it| (it.owed.name().into(), it.at, it.message)));
-        let mut failures: Vec<Failure> = Vec::new();
-        for (check, at, message) in all {
-            if failures.iter().all(|known| known.check != check) {
-                // The label of a condition has further words around its name.
-                let evidence = check
-                    .split(' ')
-                    .find_map(|name| outcome.findings.evidence.get(name))
-                    .cloned()
-                    .unwrap_or_default();
-                failures.push(Failure { check, at: at.unwrap_or(outcome.end), message, is_late, evidence });
-            }
-        }
+        let (mut examined, listener) = examine(&self.ready, trial, listener);
+        let undecided =
+            examined.outcome.failure.take_if(|it| it.owed == RunGuarantee::BoundedRun && it.at.is_none());
+        let is_undecided = undecided.is_some();
+        let mut failures = Failure::all_of(&examined, &*self.ready);
+        failures.retain(|failure| !(self.ignores_unnamed && failure.is_unnamed));
+        let reach = Reach::of(self, &examined, undecided);
+        let outcome = examined.outcome;
         Ran {
             failures,
+            reach,
             listener,
             faults: outcome.faults,
             is_undecided,

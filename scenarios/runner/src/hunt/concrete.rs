@@ -41,6 +41,10 @@ pub(super) fn faults(case: &Case, all: &[Timed]) -> Vec<Line> {
         let what = what(action, all.get(index + 1).is_some_and(is_mirror), instances, has_partitions);
         lines.extend(what.map(|what| Line::Fault(what.into(), at.since(Time::ZERO), lasts)));
     }
+    let is_part = |line: &Line| {
+        case.lines.iter().any(|it| matches!(it, Line::LossyCrash(crash) if crash.has_part(line)))
+    };
+    lines.retain(|line| !is_part(line));
     lines
 }
 
@@ -129,6 +133,8 @@ pub(super) struct Traffic {
     nodes: u32,
     has_maelstrom: bool,
     pub(super) commands: Vec<Line>,
+    /// The number that each of them has in the run.
+    pub(super) ids: Vec<CommandId>,
     pub(super) lost: Vec<Line>,
     queued: BTreeMap<CommandId, Time>,
     sent: BTreeMap<(NodeId, NodeId, Option<String>), u64>,
@@ -157,6 +163,7 @@ impl Listener for Traffic {
             Happening::Command(id, _) if self.has_maelstrom && RequestId::is_automatic(id) => {}
             Happening::Command(id, json) => {
                 let at = self.queued.remove(&id).unwrap_or(now).since(Time::ZERO);
+                self.ids.push(id);
                 self.commands.push(Line::Command(CommandSpec {
                     at,
                     to: (node.0 % self.nodes).into(),

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use rayon::prelude::*;
 use seedbed_contract::{Duration, NodeId, Time};
 
-use super::vet::{hangs, note};
-use super::{Case, Finding, Line};
+use super::tally::Reach;
+use super::vet::{must_end, note, take_machine_failure};
+use super::{Case, Finding, Line, Tally};
 use crate::run::driver::Encoding;
-use crate::run::trial::{Happening, Listener};
+use crate::run::trial::{BranchEnd, Happening, Listener};
 use crate::scenario::{CrashSpec, DiskLoss};
 
 const POINTS_MAX: usize = 5_000_000;
@@ -69,11 +70,45 @@ pub fn crashpoints(
     (down, length): (Duration, Duration),
     progress: &mut dyn FnMut(usize, usize),
 ) -> Result<(u64, Vec<Finding>), String> {
+    try_crashpoints(case, down, length, progress).map(|crashed| (crashed.tally.runs(), crashed.findings))
+}
+
+/// What the crashes at all points of a run have come to.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Crashed {
+    /// One for each violated check.
+    pub findings: Vec<Finding>,
+    /// The number of branches, and the checks that they have not judged.
+    pub tally: Tally,
+}
+
+/// [`crashpoints`] with a fuller result. Under crash-stop, no node restarts, whatever `down` is.
+///
+/// # Errors
+/// Those of [`crashpoints`], or the machine fails a run, or the fault model allows no further crash.
+pub fn try_crashpoints(
+    case: &Case,
+    down: Duration,
+    length: Duration,
+    progress: &mut dyn FnMut(usize, usize),
+) -> Result<Crashed, String> {
+    if case.crashes_left(case.duration) == 0 {
+        return Err(
+            "crash-stop allows no further crash: raise `hunt.crash_stop`, or remove crashes from the file"
+                .into(),
+        );
+    }
+    let mut case = case.clone();
+    if case.is_crash_stop() {
+        case.leave_crashed_down();
+    }
     let ran = case.listen(
         Some(Points { nodes: case.scenario.cluster.nodes, ..Points::default() }),
         Encoding::AsConfigured,
     );
     if let Some(failure) = ran.failures.first() {
+        failure.ensure_verdict()?;
         return Err(format!("even without a crash, this run violates {failure}"));
     }
     case.refuse_faked_copies()?;
@@ -83,27 +118,38 @@ pub fn crashpoints(
     }
     points.retain(|point| point.at < case.duration);
     for point in &mut points {
-        point.lasts = Some(down);
+        point.lasts = (!case.is_crash_stop()).then_some(down);
     }
-    let (mut runs, mut findings) = (0, Vec::new());
+    if points.is_empty() {
+        return Err("no node takes a step before the run heals, so there is no crash point".into());
+    }
+    let mut crashed = Crashed::default();
     for round in points.chunks(ROUND) {
-        let failed: Vec<bool> =
+        let ends: Vec<BranchEnd> =
             round.par_chunks(TOGETHER).flat_map_iter(|some| case.branches(some, length)).collect();
-        let suspects: Vec<_> = (runs + 1..).zip(round).zip(failed).filter(|(_, failed)| *failed).collect();
-        runs += round.len() as u64;
-        for some in suspects.chunks(16) {
-            let whole = some.par_iter().map(|((run, point), _)| {
-                let case = case.with([&case.lines[..], &[Line::Crash((*point).clone())]].concat());
-                (case.run().failures, case, *run)
-            });
-            for (failures, case, run) in whole.collect::<Vec<_>>() {
-                note(&mut findings, &case, &case, failures, run);
-            }
-            if hangs(&findings) {
-                return Ok((runs, findings));
+        let mut suspects = Vec::new();
+        for ((run, point), end) in (crashed.tally.runs() + 1..).zip(round).zip(ends) {
+            match end {
+                BranchEnd::Suspect => suspects.push((run, point)),
+                BranchEnd::Passed { unjudged } => {
+                    crashed.tally.add(&case, &case, &Reach::of_branch(unjudged), true)
+                }
             }
         }
-        progress(runs as usize, points.len());
+        for some in suspects.chunks(16) {
+            let whole = some.par_iter().map(|(run, point)| {
+                let case = case.with([&case.lines[..], &[Line::Crash((*point).clone())]].concat());
+                (case.run_fully(None), case, *run)
+            });
+            for (ran, case, run) in whole.collect::<Vec<_>>() {
+                crashed.tally.add(&case, &case, &ran.reach, ran.failures.is_empty());
+                note(&mut crashed.findings, &case, &case, ran.failures, run);
+            }
+            if must_end(&crashed.findings) {
+                return take_machine_failure(&mut crashed.findings).map_or(Ok(crashed), Err);
+            }
+        }
+        progress(crashed.tally.runs() as usize, points.len());
     }
-    Ok((runs, findings))
+    Ok(crashed)
 }

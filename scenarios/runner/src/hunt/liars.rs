@@ -171,6 +171,6 @@ fn some_correct_nodes(dice: &mut Dice<'_>, case: &Case, liars: &BTreeSet<u32>) -
     (first..nodes).chain(0..first).filter(|node| !liars.contains(node)).take(NAMED_MAX as usize).collect()
 }
 
-fn union(mut parts: Vec<Selector>) -> Selector {
+pub(super) fn union(mut parts: Vec<Selector>) -> Selector {
     if parts.len() == 1 { parts.swap_remove(0) } else { Selector::Union(parts) }
 }

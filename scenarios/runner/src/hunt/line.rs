@@ -3,6 +3,8 @@
 use seedbed_contract::{Duration, FaultKind};
 use seedbed_sim::fault::Selector;
 
+use super::sends::LossyCrash;
+use super::swarm::is_crash;
 use crate::scenario::{
     CommandSpec, CrashSpec, DiskLoss, DrawSpec, Fault, MessageSpec, Scenario, Script, What,
 };
@@ -14,6 +16,7 @@ pub(crate) enum Line {
     Message(MessageSpec),
     Command(CommandSpec),
     Crash(CrashSpec),
+    LossyCrash(LossyCrash),
     Draw(DrawSpec),
     /// The nodes that stay down when the run heals.
     LeaveDown(Selector),
@@ -39,12 +42,17 @@ impl Line {
         matches!(self, Self::Draw(_))
     }
 
+    pub(super) fn is_crash(&self) -> bool {
+        self.kinds().into_iter().any(is_crash)
+    }
+
     pub(crate) const fn at(&self) -> Duration {
         match self {
             Self::Message(_) | Self::LeaveDown(_) => Duration::ZERO,
             Self::Fault(_, at, _)
             | Self::Command(CommandSpec { at, .. })
             | Self::Crash(CrashSpec { at, .. })
+            | Self::LossyCrash(LossyCrash { at, .. })
             | Self::Draw(DrawSpec { at, .. }) => *at,
         }
     }
@@ -64,9 +72,15 @@ impl Line {
                 Self::Fault(_, at, _)
                 | Self::Command(CommandSpec { at, .. })
                 | Self::Crash(CrashSpec { at, .. })
+                | Self::LossyCrash(LossyCrash { at, .. })
                 | Self::Draw(DrawSpec { at, .. }),
             ) => Some(at),
-            (Part::Lasts, Self::Fault(_, _, lasts) | Self::Crash(CrashSpec { lasts, .. })) => lasts.as_mut(),
+            (
+                Part::Lasts,
+                Self::Fault(_, _, lasts)
+                | Self::Crash(CrashSpec { lasts, .. })
+                | Self::LossyCrash(LossyCrash { lasts, .. }),
+            ) => lasts.as_mut(),
             (Part::Delay, Self::Fault(what, ..)) => match &mut **what {
                 What::Slow { by, .. } | What::ClockJump { by, .. } => Some(by),
                 What::Byzantine { conduct, .. } => conduct.by.as_mut(),
@@ -89,6 +103,7 @@ impl Line {
             Self::Command(CommandSpec { to: own, .. }) | Self::Crash(CrashSpec { target: own, .. }) => {
                 **own == node
             }
+            Self::LossyCrash(crash) => crash.node == node || crash.reached.contains(&node),
             // With fewer nodes, these might be no minority any more.
             Self::LeaveDown(nodes) => has(nodes) || matches!(nodes, Selector::Union(_)),
             Self::Draw(_) => false,
@@ -99,7 +114,9 @@ impl Line {
     pub(super) fn kinds(&self) -> Vec<FaultKind> {
         match self {
             Self::Fault(what, ..) => kind_of(what).into_iter().collect(),
-            Self::Crash(crash) => vec![FaultKind::CrashInStep, kind_of_crash(crash.disk)],
+            Self::Crash(CrashSpec { disk, .. }) | Self::LossyCrash(LossyCrash { disk, .. }) => {
+                vec![FaultKind::CrashInStep, kind_of_crash(*disk)]
+            }
             Self::Message(_) => vec![FaultKind::Message],
             Self::LeaveDown(_) => vec![FaultKind::MinorityDown],
             Self::Command(_) | Self::Draw(_) => Vec::new(),
@@ -156,6 +173,7 @@ pub(super) fn split(lines: &[Line]) -> (Script, Vec<Fault>) {
             Line::Message(message) => script.message.push(message),
             Line::Command(command) => script.command.push(command),
             Line::Crash(crash) => script.crash.push(crash),
+            Line::LossyCrash(crash) => faults.extend(split(&crash.parts()).1),
             Line::Draw(draw) => script.draw.push(draw),
             Line::LeaveDown(_) => {}
         }

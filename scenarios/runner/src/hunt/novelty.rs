@@ -39,12 +39,19 @@ pub(super) struct Sighting {
     pub(super) danger: Option<Danger>,
 }
 
+impl Sighting {
+    pub(super) fn is_between_sends(&self) -> bool {
+        self.danger.is_some_and(|danger| danger.kind.is_between_sends())
+    }
+}
+
 /// A place in a step at which a crash may do harm. The fields are those of [`Risk`].
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(super) struct Danger {
     pub(super) kind: RiskKind,
     pub(super) step: u64,
     pub(super) effects: u32,
+    pub(super) reached: u64,
 }
 
 /// A worker sends it to its parent after the run, so the fields that only a run under way needs stay behind.
@@ -54,8 +61,8 @@ pub(super) struct Coverage {
     pub(super) features: Vec<Sighting>,
     /// For each kind of danger, how often it has come, and a random one of these times.
     dangers: BTreeMap<u16, (u64, Sighting)>,
-    /// The risks so far, of each of their three kinds.
-    risks: [u64; 3],
+    /// The risks so far, of each of their kinds.
+    risks: [u64; RiskKind::COUNT],
     /// Decides which risks are read and kept.
     seed: u64,
     /// A bit for each feature.
@@ -124,7 +131,7 @@ impl Listener for Coverage {
         true
     }
 
-    fn risk(&mut self, now: Time, node: NodeId, Risk { step, effects, kind, what }: Risk<'_>) {
+    fn risk(&mut self, now: Time, node: NodeId, Risk { step, effects, kind, reached, what }: Risk<'_>) {
         // The name of a record or message takes long to find, so a long run reads only a sample of its risks.
         let (count, random) = (&mut self.risks[kind as usize], mix(self.seed, now.0));
         *count += 1;
@@ -137,12 +144,12 @@ impl Listener for Coverage {
             feature,
             at: now.since(Time::ZERO),
             node,
-            danger: Some(Danger { kind, step, effects }),
+            danger: Some(Danger { kind, step, effects, reached }),
         };
         let (count, kept) = self.dangers.entry(feature).or_insert((0, sighting));
         *count += 1;
         // Reservoir sampling: each occurrence so far is equally likely to be the kept one.
-        if mix(random, effects.into()).is_multiple_of(*count) {
+        if mix(random, u64::from(effects) ^ reached).is_multiple_of(*count) {
             *kept = sighting;
         }
     }

@@ -9,7 +9,9 @@ use seedbed_sim::fault::Selector;
 use seedbed_sort::ColdSort;
 
 use super::concrete::{self, Traffic};
-use super::line::{Part, kind_of};
+use super::crash_stop::has_restart;
+use super::liars::union;
+use super::line::{Part, kind_of, left_down};
 use super::variants::{FEW_NODES, Invented, resize};
 use super::way::Way;
 use super::{Case, Failure, Line, Target};
@@ -39,8 +41,18 @@ pub(super) struct Reducer<'a> {
     /// The events that it may still simulate.
     pub(super) budget: u64,
     pub(super) has_hung: bool,
-    /// Once this is set, it tries nothing more.
+    /// Whether the run is one of crash-stop. A smaller run must be so, too.
+    pub(super) forbids_restarts: bool,
+    pub(super) watcher: Watcher<'a>,
+}
+
+/// Whoever waits for a shrinking.
+#[derive(Clone, Copy)]
+pub(super) struct Watcher<'a> {
+    /// Once this is set, nothing more is tried.
     pub(super) stop: &'a AtomicBool,
+    /// Gets the shortest case so far, after each run.
+    pub(super) tried: &'a (dyn Fn(&Case) + Sync),
 }
 
 /// What has come of a smaller run.
@@ -56,14 +68,26 @@ fn fails_by_itself(case: &Case, failure: &Failure) -> bool {
 }
 
 impl<'a> Reducer<'a> {
-    pub(super) fn new(target: &'a Target<'a>, case: Case, failure: Failure, stop: &'a AtomicBool) -> Self {
+    pub(super) fn new(target: &'a Target<'a>, case: Case, failure: Failure, watcher: Watcher<'a>) -> Self {
         let way = Some(Way::of(&case, &failure));
         let is_stalled_by_faults = failure.is_about_progress() && !fails_by_itself(&case, &failure);
-        Self { target, case, failure, way, is_stalled_by_faults, budget: 0, has_hung: false, stop }
+        let forbids_restarts = case.is_crash_stop() && !has_restart(&case.run().faults);
+        Self {
+            target,
+            case,
+            failure,
+            way,
+            is_stalled_by_faults,
+            budget: 0,
+            has_hung: false,
+            forbids_restarts,
+            watcher,
+        }
     }
 
     pub(super) fn reduce(&mut self, budget: u64) {
         self.budget = budget;
+        self.keep_named_commands();
         self.shorten(SECOND);
         self.write_out_faults();
         self.remove_lines();
@@ -87,6 +111,7 @@ impl<'a> Reducer<'a> {
         // In a simpler and shorter world, some may never strike.
         self.remove_faults_of_file();
         self.remove_lines();
+        self.name_stopped_nodes();
         // Without a line that says otherwise, all these runs had seed 0.
         let has_seed = self.case.lines.iter().any(|line| line.is_draw() && line.at().is_zero());
         let fails = |seed| self.case.seeded(seed).run().failures.iter().any(|it| it.is_like(&self.failure));
@@ -97,7 +122,10 @@ impl<'a> Reducer<'a> {
 
     fn try_out(&self, case: &Case) -> Tried {
         let ran = case.run();
-        let has_hung = ran.failures.iter().any(Failure::hangs);
+        let has_hung = ran.failures.iter().any(Failure::ends_search);
+        if self.forbids_restarts && has_restart(&ran.faults) {
+            return Tried { cost: ran.cost, has_hung, failure: None };
+        }
         let failure = ran.failures.into_iter().find(|it| it.is_like(&self.failure));
         let failure = failure.filter(|it| self.way.as_ref().is_none_or(|way| way.is_that_of(case, it)));
         let failure = failure.filter(|it| !(self.is_stalled_by_faults && fails_by_itself(case, it)));
@@ -110,8 +138,9 @@ impl<'a> Reducer<'a> {
     }
 
     fn pay(&mut self, cost: u64, has_hung: bool) {
+        (self.watcher.tried)(&self.case);
         self.has_hung |= has_hung;
-        let is_over = self.has_hung || self.stop.load(Ordering::Relaxed);
+        let is_over = self.has_hung || self.watcher.stop.load(Ordering::Relaxed);
         self.budget = if is_over { 0 } else { self.budget.saturating_sub(cost) };
     }
 
@@ -149,7 +178,7 @@ impl<'a> Reducer<'a> {
 
     fn fails_without_faults(&mut self, case: &Case) -> bool {
         let ran = case.calm().run();
-        self.pay(ran.cost, ran.failures.iter().any(Failure::hangs));
+        self.pay(ran.cost, ran.failures.iter().any(Failure::ends_search));
         ran.failures.iter().any(|it| it.is_like(&self.failure))
     }
 
@@ -165,14 +194,19 @@ impl<'a> Reducer<'a> {
     }
 
     /// Puts lines in the place of others, and of a part of the scenario. A scenario file holds at most `max` of them.
-    fn replace(&mut self, old: fn(&Line) -> bool, new: Vec<Line>, max: usize, change: fn(&mut Scenario)) {
-        if new.len() <= max {
-            let mut case = self.case.only(|line| !old(line));
-            case.lines.extend(new);
-            if let Some(case) = self.target.changed(&case, change) {
-                self.attempt(case);
-            }
+    fn replace(
+        &mut self,
+        old: fn(&Line) -> bool,
+        new: Vec<Line>,
+        max: usize,
+        change: fn(&mut Scenario),
+    ) -> bool {
+        if new.len() > max {
+            return false;
         }
+        let mut case = self.case.only(|line| !old(line));
+        case.lines.extend(new);
+        self.target.changed(&case, change).is_some_and(|case| self.attempt(case))
     }
 
     fn write_out_faults(&mut self) {
@@ -214,19 +248,60 @@ impl<'a> Reducer<'a> {
         self.replace(loses, lost, MESSAGES_MAX, |it| {
             (it.network.loss, it.network.burst) = (Probability::NEVER, None)
         });
-        // Written commands have no client that joins its attempts into one operation.
-        let has_clients =
-            !self.case.scenario.workload.is_empty() || self.case.scenario.has_maelstrom_clients();
-        if has_clients && !self.case.has_clients_with_memory() {
-            self.replace(
-                |line| matches!(line, Line::Command(_)),
-                commands,
-                COMMANDS_MAX,
-                |it| {
-                    it.workload.0.clear();
-                    it.maelstrom.iter_mut().for_each(|spec| spec.rate = 0.0);
-                },
-            );
+        if self.has_clients() && self.can_write_commands() {
+            self.replace_commands(commands);
+        }
+    }
+
+    fn has_clients(&self) -> bool {
+        !self.case.scenario.workload.is_empty() || self.case.scenario.has_maelstrom_clients()
+    }
+
+    /// Written commands have no client that joins its attempts into one operation.
+    fn can_write_commands(&self) -> bool {
+        !(self.has_clients() && self.case.has_clients_with_memory())
+    }
+
+    fn replace_commands(&mut self, commands: Vec<Line>) -> bool {
+        self.replace(
+            |line| matches!(line, Line::Command(_)),
+            commands,
+            COMMANDS_MAX,
+            |it| {
+                it.workload.0.clear();
+                it.maelstrom.iter_mut().for_each(|spec| spec.rate = 0.0);
+            },
+        )
+    }
+
+    /// Tries the run with only the commands that its violation names, and then also with those between them. If that works, each
+    /// further try is much cheaper.
+    fn keep_named_commands(&mut self) {
+        if self.failure.evidence.is_empty() || !self.can_write_commands() {
+            return;
+        }
+        let ran = self.case.listen(Some(Traffic::new(&self.case.scenario)), Encoding::AsConfigured);
+        let Traffic { commands, ids, .. } = ran.listener.unwrap_or_default();
+        let named: Vec<usize> =
+            (0..ids.len()).filter(|place| self.failure.evidence.contains(&ids[*place])).collect();
+        let Some((&first, &last)) = named.first().zip(named.last()) else { return };
+        let with_those_between = &commands[first..=last];
+        if !self.replace_commands(named.iter().map(|place| commands[*place].clone()).collect())
+            && with_those_between.len() > named.len()
+        {
+            self.replace_commands(with_those_between.to_vec());
+        }
+    }
+
+    /// Under crash-stop, lets `run.leave_down` name its nodes, which is easier to read.
+    fn name_stopped_nodes(&mut self) {
+        if self.forbids_restarts
+            && left_down(&self.case.lines).is_some()
+            && let Some(nodes) = self.case.crashed_nodes(self.case.duration).filter(|nodes| !nodes.is_empty())
+        {
+            let mut case = self.case.clone();
+            case.leave_down(union(nodes.into_iter().map(Selector::Index).collect()));
+            self.attempt(case);
         }
     }
 
@@ -419,7 +494,10 @@ mod tests {
 
     fn reducer<'a>(target: &'a Target<'a>) -> Reducer<'a> {
         let failure = target.case.failure().expect("the run fails");
-        Reducer { budget: u64::MAX, ..Reducer::new(target, target.case.clone(), failure, &NEVER) }
+        Reducer {
+            budget: u64::MAX,
+            ..Reducer::new(target, target.case.clone(), failure, Watcher { stop: &NEVER, tried: &|_| () })
+        }
     }
 
     fn times_ms(case: &Case) -> Vec<u64> {
@@ -439,6 +517,20 @@ mod tests {
             let mut reducer = reducer(&target);
             reducer.remove_lines();
             assert_eq!(times_ms(&reducer.case), Vec::from_iter(needed.iter().copied().map(u64::from)));
+        }
+    }
+
+    #[test]
+    fn the_commands_that_a_violation_names_are_tried_first() {
+        for (needed, kept) in [(&[4, 7][..], &[4, 7][..]), (&[4, 5, 7], &[4, 5, 6, 7])] {
+            let target = thirteen_marks(needed);
+            let mut reducer = reducer(&target);
+            let traffic =
+                target.case.listen(Some(Traffic::new(&target.case.scenario)), Encoding::AsConfigured);
+            let ids = traffic.listener.unwrap().ids;
+            reducer.failure.evidence = vec![ids[3], ids[6]];
+            reducer.keep_named_commands();
+            assert_eq!(times_ms(&reducer.case), kept);
         }
     }
 

@@ -3,17 +3,20 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use seedbed_contract::Duration;
 use seedbed_contract::settings::StoredValue;
-use seedbed_contract::{Duration, Time};
 use seedbed_sim::fault::Timed;
 use serde::{Deserialize, Serialize};
 
 use super::case::{Loaded, Ran, Variation};
 use super::novelty::Coverage;
+use super::sends::LossyCrash;
+use super::tally::Reach;
 use super::{Case, Failure, Line};
+use crate::run::trial::BranchEnd;
 use crate::run::workers::Order;
 use crate::run::{Ready, Registry, RunGuarantee};
-use crate::scenario::{CrashSpec, Scenario};
+use crate::scenario::{Additions, CrashSpec, Scenario};
 
 /// A worker keeps so many scenarios ready to run.
 const PREPARED_MAX: usize = 256;
@@ -22,6 +25,8 @@ const PREPARED_MAX: usize = 256;
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) struct SentCase {
     scenario: StoredValue,
+    additions: Additions,
+    ignores_unnamed: bool,
     lines: Vec<SentLine>,
     duration: Duration,
     heal: Duration,
@@ -33,6 +38,7 @@ enum SentLine {
     Message(StoredValue),
     Command(StoredValue),
     Crash(StoredValue),
+    LossyCrash { node: u32, at: Duration, reached: Vec<u32>, disk: StoredValue, lasts: Option<Duration> },
     Draw { at: Duration, seed: u64, nodes: bool },
     LeaveDown(StoredValue),
 }
@@ -52,7 +58,7 @@ pub(crate) struct CaseAnswer(Outcome);
 #[derive(Deserialize, Serialize)]
 enum Outcome {
     Judged(Box<Ran<Coverage>>),
-    Branched(Vec<bool>),
+    Branched(Vec<BranchEnd>),
     /// No scenario file could hold the case, so the parent must run it.
     Unreadable,
 }
@@ -66,11 +72,17 @@ impl SentCase {
             Line::Message(message) => SentLine::Message(StoredValue::of(message)),
             Line::Command(command) => SentLine::Command(StoredValue::of(command)),
             Line::Crash(crash) => SentLine::Crash(StoredValue::of(crash)),
+            Line::LossyCrash(crash) => {
+                let LossyCrash { node, at, reached, disk, lasts } = crash.clone();
+                SentLine::LossyCrash { node, at, reached, disk: StoredValue::of(&disk), lasts }
+            }
             Line::Draw(draw) => SentLine::Draw { at: draw.at, seed: draw.seed, nodes: draw.nodes },
             Line::LeaveDown(nodes) => SentLine::LeaveDown(StoredValue::of(nodes)),
         };
         Self {
             scenario: StoredValue::of(&*case.scenario),
+            additions: case.ready.additions(),
+            ignores_unnamed: case.ignores_unnamed,
             lines: case.lines.iter().map(line).collect(),
             duration: case.duration,
             heal: case.heal,
@@ -85,6 +97,9 @@ impl SentLine {
             Self::Message(message) => Line::Message(message.read()?),
             Self::Command(command) => Line::Command(command.read()?),
             Self::Crash(crash) => Line::Crash(crash.read()?),
+            &Self::LossyCrash { node, at, ref reached, ref disk, lasts } => {
+                Line::LossyCrash(LossyCrash { node, at, reached: reached.clone(), disk: disk.read()?, lasts })
+            }
             Self::Draw { at, seed, nodes } => Line::draw(*at, *seed, *nodes),
             Self::LeaveDown(nodes) => Line::LeaveDown(nodes.read()?),
         })
@@ -116,14 +131,14 @@ impl Case {
         }
     }
 
-    pub(super) fn branch_in_worker(&self, crashes: &[CrashSpec], length: Duration) -> Option<Vec<bool>> {
+    pub(super) fn branch_in_worker(&self, crashes: &[CrashSpec], length: Duration) -> Option<Vec<BranchEnd>> {
         let workers = self.workers.as_ref()?;
         let branch = CaseOrder::Branch { crashes: crashes.iter().map(StoredValue::of).collect(), length };
         match workers.ask(&Order::Case(SentCase::of(self), branch)) {
-            Ok(CaseAnswer(Outcome::Branched(failed))) => Some(failed),
+            Ok(CaseAnswer(Outcome::Branched(ends))) => Some(ends),
             Ok(_) => None,
             // Any of the branches may have ended the process.
-            Err(_) => Some(vec![true; crashes.len()]),
+            Err(_) => Some(vec![BranchEnd::Suspect; crashes.len()]),
         }
     }
 }
@@ -136,13 +151,13 @@ impl Outcome {
 
 /// A run that has ended its process.
 fn lost(message: String) -> Ran<Coverage> {
-    let check = RunGuarantee::NoPanic.name().into();
-    let failure = Failure { check, at: Time::ZERO, message, is_late: true, evidence: Vec::new() };
+    let failure = Failure { is_late: true, ..Failure::of_run(RunGuarantee::NoPanic, None, message) };
     Ran {
         failures: vec![failure],
         listener: None,
         faults: Vec::new(),
         is_undecided: false,
+        reach: Reach::default(),
         // Each such run needs a new process, so a search with a budget must not try many.
         cost: 100_000,
         digest: None,
@@ -181,7 +196,7 @@ impl<'a> CaseReceiver<'a> {
     }
 
     pub(crate) fn case(&mut self, sent: &SentCase) -> Option<Case> {
-        let Prepared { scenario, ready } = self.prepare(&sent.scenario)?;
+        let Prepared { scenario, ready } = self.prepare(&sent.scenario, &sent.additions)?;
         Some(Case {
             scenario,
             ready,
@@ -190,16 +205,19 @@ impl<'a> CaseReceiver<'a> {
             heal: sent.heal,
             invented: Vec::new(),
             workers: None,
+            ignores_unnamed: sent.ignores_unnamed,
         })
     }
 
-    fn prepare(&mut self, written: &StoredValue) -> Option<Prepared> {
-        if let Some(prepared) = self.prepared.get(written) {
+    fn prepare(&mut self, written: &StoredValue, additions: &Additions) -> Option<Prepared> {
+        if let Some(prepared) = self.prepared.get(written).filter(|it| it.ready.additions() == *additions) {
             return Some(prepared.clone());
         }
         let scenario: Scenario = written.read()?;
         let params = self.registry.params(&scenario.protocol, scenario.params.as_ref());
-        let ready = self.registry.find(&scenario.protocol)?.prepare(&scenario, &params, &self.files).ok()?;
+        let mut ready =
+            self.registry.find(&scenario.protocol)?.prepare(&scenario, &params, &self.files).ok()?;
+        ready.amend(additions);
         let prepared = Prepared { scenario: scenario.into(), ready: ready.into() };
         if self.prepared.len() >= PREPARED_MAX {
             self.prepared.clear();

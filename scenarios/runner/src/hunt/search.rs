@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rayon::prelude::*;
-use seedbed_contract::{Dice, Duration, Keys, Life, NodeId};
+use seedbed_contract::{Dice, Duration, FaultKind, Keys, Life, NodeId};
 
 use super::branch::branch;
-use super::case::Variation;
 use super::novelty::{Coverage, Sighting};
+use super::sends::crash_between;
 use super::swarm::{self, EVEN, Odds, Role, spread};
-use super::vet::{hangs, note, repeat};
-use super::{Case, Finding, Target};
+use super::vet::{must_end, note, repeat, take_machine_failure};
+use super::{Case, Finding, Tally, Target};
 use crate::run::trial::RiskKind;
 
 /// So many runs are drawn together, whatever the number of threads. The first rounds are small, so that their results guide the
@@ -46,6 +46,18 @@ const ADDS_FAULTS: Odds = Odds { part: 15, of: 16 };
 /// The length of such a run is halved, up to so many times.
 const IS_SHORTENED: Odds = Odds { part: 1, of: 4 };
 const HALVINGS_MAX: u64 = 3;
+
+/// After so many other runs, one crashes a node between two sends. A protocol without a disk has no other dangers, so it gets more.
+const RUNS_PER_CRASH_IN_SENDS: u64 = 12;
+const RUNS_PER_CRASH_IN_SENDS_WITHOUT_DISK: u64 = 3;
+
+/// A run that is still to be done.
+struct Drawn {
+    case: Case,
+    /// Its number among the runs of its sort, from 0.
+    number: u64,
+    crashes_in_sends: bool,
+}
 
 /// A run that has shown a feature, and when.
 #[derive(Debug)]
@@ -125,6 +137,12 @@ pub struct Search {
     rare: Moments,
     /// For each kind of danger, a recent run that has shown it.
     dangers: Moments,
+    /// The same for the places between two sends. Nearly every step has some, so they would crowd out the other dangers.
+    sends: Moments,
+    /// The runs that have crashed a node at such a place. They come in addition to the others, which do not depend on them.
+    crashes_in_sends: u64,
+    tally: Tally,
+    machine_failure: Option<String>,
 }
 
 impl Search {
@@ -158,54 +176,108 @@ impl Search {
             variants,
             rare: Moments::default(),
             dangers: Moments::default(),
+            sends: Moments::default(),
+            crashes_in_sends: 0,
+            tally: Tally::default(),
+            machine_failure: None,
         }
     }
 
     /// Does a few runs on rayon's threads. Returns whether there are more to do before `runs_max`.
     pub fn advance(&mut self, runs_max: u64) -> bool {
-        let size = (self.runs / RUNS_PER_RUN_OF_ROUND).clamp(*ROUND.start(), *ROUND.end());
         let keys = self.keys.clone();
-        let dice_of = |number| Dice::new(&keys, NodeId(0), Life(0), number);
-        let numbers = self.runs..runs_max.min(self.runs + size);
-        let case_of = |number: u64| match number < OPENING_RUNS && number % 2 == 1 {
-            true => (number, self.mixture(&mut dice_of(number))),
-            false => (number, self.draw(&mut dice_of(number))),
-        };
-        let cases: Vec<(u64, Case)> = numbers.map(case_of).collect();
-        let run = |(number, case): (u64, Case)| {
-            (case.vary(Variation::None, self.is_guided.then_some(number)), Arc::new(case))
-        };
-        let round: Vec<_> = cases.into_par_iter().with_max_len(1).map(run).collect();
-        for (ran, case) in round {
+        let round = self.draw_round(runs_max.saturating_sub(self.runs));
+        let run = |drawn: Drawn| (drawn.case.run_fully(self.is_guided.then_some(drawn.number)), drawn);
+        let round: Vec<_> = round.into_par_iter().with_max_len(1).map(run).collect();
+        for (ran, Drawn { case, number, crashes_in_sends }) in round {
+            let case = Arc::new(case);
             self.runs += 1;
+            self.crashes_in_sends += u64::from(crashes_in_sends);
             self.cost += ran.cost;
             self.undecided += u64::from(ran.is_undecided);
-            if ran.failures.is_empty() {
-                if self.runs == 1 {
-                    repeat(&mut self.findings, &case, self.runs);
-                }
-                let dice = &mut Dice::new(&keys, NodeId(2), Life(0), self.runs);
-                ran.listener.into_iter().for_each(|coverage| self.learn(&case, &coverage, dice));
+            if self.runs == 1 && ran.failures.is_empty() {
+                repeat(&mut self.findings, &case, self.runs);
             }
-            note(&mut self.findings, self.file.as_ref().unwrap_or(&case), &case, ran.failures, self.runs);
+            // The violation of an unnamed check is often the first step towards that of a named one.
+            if ran.failures.iter().all(|failure| failure.is_unnamed)
+                && let Some(coverage) = &ran.listener
+            {
+                self.learn_sends(&case, coverage, &mut Dice::new(&keys, NodeId(4), Life(0), self.runs));
+                if !crashes_in_sends {
+                    self.learn(&case, coverage, &mut Dice::new(&keys, NodeId(2), Life(0), number + 1));
+                }
+            }
+            let file = self.file.as_ref().unwrap_or(&case);
+            self.tally.add(file, &case, &ran.reach, ran.failures.is_empty());
+            note(&mut self.findings, file, &case, ran.failures, self.runs);
         }
-        self.runs < runs_max && !hangs(&self.findings)
+        if let Some(message) = take_machine_failure(&mut self.findings) {
+            self.machine_failure = Some(message);
+        }
+        self.runs < runs_max && !must_end(&self.findings) && self.machine_failure.is_none()
+    }
+
+    /// The faults that have struck so far, and the checks that were not judged.
+    #[must_use]
+    pub const fn tally(&self) -> &Tally {
+        &self.tally
+    }
+
+    /// Whether each run so far has a verdict.
+    ///
+    /// # Errors
+    /// The machine has failed a run. That is no finding, but it has ended the search.
+    pub fn ensure_verdict(&self) -> Result<(), String> {
+        self.machine_failure.clone().map_or(Ok(()), Err)
+    }
+
+    /// Draws the runs of the next round, but at most `left`.
+    fn draw_round(&mut self, left: u64) -> Vec<Drawn> {
+        let keys = self.keys.clone();
+        let first = self.runs - self.crashes_in_sends;
+        let size = (first / RUNS_PER_RUN_OF_ROUND).clamp(*ROUND.start(), *ROUND.end());
+        let mut round = Vec::new();
+        for number in first..first + size.min(left) {
+            let dice = &mut Dice::new(&keys, NodeId(0), Life(0), number);
+            let case =
+                if number < OPENING_RUNS && number % 2 == 1 { self.mixture(dice) } else { self.draw(dice) };
+            round.push(Drawn { case, number, crashes_in_sends: false });
+        }
+        let has_disk = !self.dangers.all.is_empty();
+        let spacing = if has_disk { RUNS_PER_CRASH_IN_SENDS } else { RUNS_PER_CRASH_IN_SENDS_WITHOUT_DISK };
+        let due = self.crashes_in_sends..(first + size) / spacing;
+        for number in due.take(size.min(left.saturating_sub(size)) as usize) {
+            let dice = &mut Dice::new(&keys, NodeId(3), Life(0), number);
+            let Some(moment) = self.sends.choose(dice, |it| it.tried) else { break };
+            let case = crash_between(dice, &moment.case, &moment.sighting);
+            round.push(Drawn { case, number, crashes_in_sends: true });
+        }
+        round
+    }
+
+    fn learn_sends(&mut self, case: &Arc<Case>, coverage: &Coverage, dice: &mut Dice<'_>) {
+        if !case.scenario.hunt.faults.contains(&FaultKind::CrashInStep) {
+            return;
+        }
+        for sighting in coverage.dangers().filter(Sighting::is_between_sends) {
+            if can_branch(case, &sighting) && case.crashes_left(sighting.at) > 0 {
+                self.sends.remember(case, sighting, |_| EVEN.draw(dice));
+            }
+        }
     }
 
     fn learn(&mut self, case: &Arc<Case>, coverage: &Coverage, dice: &mut Dice<'_>) {
         for role in &mut self.roles {
             role.weight += u64::from(coverage.has_role(role.name));
         }
-        let has_room = case.lines.len() < LINES_MAX + case.scenario.script.command.len();
-        // Faults end when a run heals, so no branch begins later.
-        let can_branch = |sighting: &Sighting| has_room && sighting.at < case.duration;
+        let can_branch = |sighting: &Sighting| can_branch(case, sighting);
         for sighting in coverage.features.iter().copied().filter(can_branch) {
             let replaces = |known: &Moment| {
                 sighting.at < known.sighting.at || known.tried >= known.tried_before + TRIES_PER_RUN
             };
             self.rare.remember(case, sighting, replaces);
         }
-        for sighting in coverage.dangers().filter(can_branch) {
+        for sighting in coverage.dangers().filter(|it| can_branch(it) && !it.is_between_sends()) {
             self.dangers.remember(case, sighting, |_| EVEN.draw(dice));
         }
     }
@@ -230,7 +302,9 @@ impl Search {
     fn mixture(&self, dice: &mut Dice<'_>) -> Case {
         let Some(file) = &self.file else { return self.fresh(dice) };
         let mut case = file.only(|line| !line.is_draw()).seeded(dice.below(SEEDS));
+        let known = case.lines.len();
         swarm::add_mixture(dice, &mut case);
+        case.confine_crashes(dice, known);
         case
     }
 
@@ -238,6 +312,7 @@ impl Search {
     fn fresh(&self, dice: &mut Dice<'_>) -> Case {
         let variant = &self.variants[dice.below(self.variants.len() as u64) as usize];
         let mut case = variant.only(|line| !line.is_draw()).seeded(dice.below(SEEDS));
+        let known = case.lines.len();
         if ADDS_FAULTS.draw(dice) {
             // Short runs are cheaper. One that heals keeps its length, because its clients must stop before.
             if case.heal.is_zero() && case.scenario.hunt.params && IS_SHORTENED.draw(dice) {
@@ -246,8 +321,14 @@ impl Search {
             }
             swarm::add_faults(dice, &mut case, &self.roles, Duration::ZERO);
         }
+        case.confine_crashes(dice, known);
         case
     }
+}
+
+/// Faults end when a run heals, so no branch begins later.
+fn can_branch(case: &Case, sighting: &Sighting) -> bool {
+    case.lines.len() < LINES_MAX + case.scenario.script.command.len() && sighting.at < case.duration
 }
 
 #[cfg(test)]

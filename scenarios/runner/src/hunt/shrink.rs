@@ -12,12 +12,11 @@ use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Dice, Duration, FaultKind, Keys, Life, NodeId};
 
 use super::line::kind_of;
-use super::reduce::Reducer;
+use super::reduce::{Reducer, Watcher};
 use super::swarm::{EVEN, Odds};
 use super::variants::{FEW_NODES, resize};
 use super::{Case, Failure, Line, Search, Target};
 use crate::run::RunGuarantee;
-use crate::scenario::Check;
 
 /// Events for reducing one run, and for all searches with their reductions.
 const REDUCING: u64 = 6_000_000;
@@ -95,15 +94,28 @@ pub fn shrink(target: &Target<'_>, case: &Case, failure: &Failure) -> Shrunk {
 /// The same, but returns the shortest run so far soon after `stop` is set.
 #[must_use]
 pub fn shrink_until(target: &Target<'_>, case: &Case, failure: &Failure, stop: &AtomicBool) -> Shrunk {
-    if RunGuarantee::named(&failure.check).is_some_and(|owed| owed != RunGuarantee::NoPanic) {
+    shrink_watched(target, case, failure, stop, &|_| ())
+}
+
+/// The same, and calls `progress` after each run with the number of faults, messages, commands and workloads that are left.
+#[must_use]
+pub fn shrink_watched(
+    target: &Target<'_>,
+    case: &Case,
+    failure: &Failure,
+    stop: &AtomicBool,
+    progress: &(dyn Fn(usize) + Sync),
+) -> Shrunk {
+    let watcher = Watcher { stop, tried: &|case| progress(size(case).lines) };
+    if failure.owed().is_some_and(|owed| owed != RunGuarantee::NoPanic) {
         // Each further try would hang, exhaust its limits, or depend on luck.
         return Shrunk::of(target, case.clone(), failure.clone(), false);
     }
-    let case = alone(target, case, failure).unwrap_or_else(|| case.clone());
+    let case = alone(target, case, failure).unwrap_or_else(|| case.showing(failure));
     // Without the other checks, the run may go on for longer and end otherwise.
     let failure =
         case.run().failures.into_iter().find(|it| it.is_like(failure)).unwrap_or_else(|| failure.clone());
-    let mut best = Reducer::new(target, case.clone(), failure, stop);
+    let mut best = Reducer::new(target, case.clone(), failure, watcher);
     best.reduce(REDUCING);
     let mut other = None;
     if !size(&best.case).is_short() {
@@ -114,7 +126,7 @@ pub fn shrink_until(target: &Target<'_>, case: &Case, failure: &Failure, stop: &
     }
     if other.is_none() && !size(&best.case).is_short() && may_go_on(&best) {
         let mut lenient =
-            Reducer { way: None, ..Reducer::new(target, best.case.clone(), best.failure.clone(), stop) };
+            Reducer { way: None, ..Reducer::new(target, best.case.clone(), best.failure.clone(), watcher) };
         lenient.reduce(REDUCING);
         other = keep_shorter(&mut best, lenient);
     }
@@ -132,7 +144,7 @@ impl Shrunk {
 }
 
 fn may_go_on(reducer: &Reducer<'_>) -> bool {
-    !reducer.has_hung && !reducer.stop.load(Ordering::Relaxed)
+    !reducer.has_hung && !reducer.watcher.stop.load(Ordering::Relaxed)
 }
 
 /// Lets a shorter run take the place of the best one if it fails in the same way, and needs the same kinds of faults. Returns a
@@ -173,15 +185,18 @@ fn search<'a>(best: &mut Reducer<'a>, whole: &Case) -> Option<Reducer<'a>> {
         return None;
     }
     let (mut search, mut other) = (Search::among(best.target, worlds, 0), None::<Reducer<'a>>);
+    let mut reported = 0;
     while may_go_on(best)
         && !size(&best.case).is_short()
         && search.cost < SEARCHING
         && search.advance(u64::MAX)
     {
+        (reported..search.runs).for_each(|_| (best.watcher.tried)(&best.case));
+        reported = search.runs;
         let Some(found) = search.findings.drain(..).find(|it| it.failure.is_like(&best.failure)) else {
             continue;
         };
-        let mut next = Reducer::new(best.target, found.case, found.failure, best.stop);
+        let mut next = Reducer::new(best.target, found.case, found.failure, best.watcher);
         let is_too_small = best.is_stalled_by_faults && !next.is_stalled_by_faults;
         if is_too_small || next.way != best.way && other.is_some() {
             continue;
@@ -190,14 +205,14 @@ fn search<'a>(best: &mut Reducer<'a>, whole: &Case) -> Option<Reducer<'a>> {
         search.cost += REDUCING - next.budget;
         other = other.into_iter().chain(keep_shorter(best, next)).min_by_key(|it| size(&it.case));
     }
+    best.has_hung |= search.ensure_verdict().is_err();
     other
 }
 
 /// The case with no check but the violated one.
 fn alone(target: &Target<'_>, case: &Case, failure: &Failure) -> Option<Case> {
-    let written = case.scenario.check.iter().find(|check| check.label() == failure.check).cloned();
-    let check = written.unwrap_or_else(|| Check::of_promise(&failure.check));
-    target.changed(case, |it| it.check = vec![check])
+    let check = case.check_of(failure)?;
+    Some(Case { ignores_unnamed: true, ..target.changed(case, |it| it.check = vec![check])? })
 }
 
 /// Worlds without chance, which have the clients of the whole run, and the settings and the kinds of faults of the reduced one.

@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use seedbed_contract::Time;
 use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 
 use super::{Case, Failure, Target, line};
@@ -20,26 +21,29 @@ impl Target<'_> {
         (scenario.run.duration, scenario.run.heal, scenario.run.seeds) = (case.duration, case.heal, 1);
         scenario.run.leave_down =
             line::left_down(&case.lines).filter(|_| !case.heal.is_zero()).map(Into::into);
-        let said: String = failure.to_string().chars().take_while(|c| !c.is_control()).take(300).collect();
-        let mut text = format!("# Violates {said}\n");
+        // Only a named check decides the exit code of `run`.
+        if failure.is_unnamed {
+            scenario.check.extend(case.check_of(failure));
+        }
+        let at = failure.at.since(Time::ZERO);
+        let mut text = format!("# Violates {} at {at}: {}\n", failure.check, failure.line());
         for change in self.changes(case) {
             let _ = writeln!(text, "# The hunt has changed {change}");
         }
         let _ = writeln!(text, "protocol = {}", Value::Text(self.located(&scenario.protocol)));
         let mut blocks = String::new();
-        let Some(Value::Table(root)) = scenario.write() else { return text };
+        let Some(Value::Table(mut root)) = scenario.write() else { return text };
+        prune_all(&mut root);
+        // Pruning reads each table as a `Scenario` does, which would refuse these keys.
+        case.ready.additions().write_into(&mut root);
         for (key, value) in root.entries().iter().map(|entry| (&entry.key, &entry.node.value)) {
             match value {
-                Value::Table(table) => {
-                    let table = pruned(key, table, |node| node.value);
-                    if !table.is_empty() {
-                        let _ = writeln!(text, "{key} = {table}");
-                    }
-                }
+                Value::Table(table) if table.is_empty() => {}
+                Value::Table(_) | Value::Bool(true) => _ = writeln!(text, "{key} = {value}"),
                 Value::List(items) => {
                     for table in items.iter().filter_map(Node::table) {
                         let _ = writeln!(blocks, "\n[[{key}]]");
-                        for entry in pruned(key, table, |node| Value::List(vec![node])).entries() {
+                        for entry in table.entries() {
                             let _ = writeln!(blocks, "{} = {}", entry.key, literal(&entry.node.value));
                         }
                     }
@@ -82,6 +86,21 @@ fn literal(value: &Value) -> String {
             format!("'{text}'")
         }
         other => other.to_string(),
+    }
+}
+
+/// Removes the keys that have their defaults from all tables of a scenario.
+fn prune_all(root: &mut Table) {
+    let whole = std::mem::take(root);
+    for entry in whole.entries() {
+        let item =
+            |table| Node::unwritten(Value::Table(pruned(&entry.key, table, |node| Value::List(vec![node]))));
+        let value = match &entry.node.value {
+            Value::Table(table) => Value::Table(pruned(&entry.key, table, |node| node.value)),
+            Value::List(items) => Value::List(items.iter().filter_map(Node::table).map(item).collect()),
+            _ => continue,
+        };
+        root.insert(&entry.key, entry.span, Node::unwritten(value));
     }
 }
 

@@ -1,8 +1,9 @@
 //! What a failing run must pass before it becomes a finding: it must fail again, and the failure must be the protocol's.
 
-use seedbed_contract::Time;
 use seedbed_contract::ready::LINEARIZABLE;
 
+use super::case::{Ran, Variation};
+use super::novelty::Coverage;
 use super::{Case, Failure};
 use crate::run::RunGuarantee;
 
@@ -26,6 +27,18 @@ impl Failure {
     }
 }
 
+impl Case {
+    /// Runs it for a search. The failures are those of unnamed checks at which it ends first, and those that it shows without them.
+    pub(super) fn run_fully(&self, coverage_seed: Option<u64>) -> Ran<Coverage> {
+        let first = self.vary(Variation::None, coverage_seed);
+        let Some(case) = self.past_unnamed(&first.failures) else { return first };
+        let mut second = case.vary(Variation::None, coverage_seed);
+        second.failures.extend(first.failures.into_iter().filter(|it| it.is_unnamed));
+        second.cost += first.cost;
+        second
+    }
+}
+
 /// Adds the failures of a run to the findings. `file` is any run with the settings and the length of the file.
 pub(super) fn note(findings: &mut Vec<Finding>, file: &Case, case: &Case, failures: Vec<Failure>, run: u64) {
     for failure in failures {
@@ -33,7 +46,7 @@ pub(super) fn note(findings: &mut Vec<Finding>, file: &Case, case: &Case, failur
         let is_better = |known: &Finding| case.invented.is_empty() && !known.case.invented.is_empty();
         if let Some(known) = known.filter(|known| !is_better(known)) {
             known.count += 1;
-        } else if let Some((case, failure)) = vetted(file, case, failure) {
+        } else if let Some((case, failure)) = vetted(file, &case.showing(&failure), failure) {
             add(findings, Finding { case, failure, run, count: 1 });
         }
     }
@@ -41,13 +54,23 @@ pub(super) fn note(findings: &mut Vec<Finding>, file: &Case, case: &Case, failur
 
 /// Adds a finding for the check `deterministic` if the run differs when it is repeated.
 pub(super) fn repeat(findings: &mut Vec<Finding>, case: &Case, run: u64) {
-    if case.repeated().is_none() {
-        add(findings, Finding { case: case.clone(), failure: unrepeatable("this run", case), run, count: 1 });
+    let failure = match case.repeated() {
+        None => Some(unrepeatable("this run", case)),
+        Some(failures) => failures.into_iter().find(Failure::ends_search),
+    };
+    if let Some(failure) = failure {
+        add(findings, Finding { case: case.clone(), failure, run, count: 1 });
     }
 }
 
-pub(super) fn hangs(findings: &[Finding]) -> bool {
-    findings.iter().any(|it| it.failure.hangs())
+pub(super) fn must_end(findings: &[Finding]) -> bool {
+    findings.iter().any(|it| it.failure.ends_search())
+}
+
+/// Removes a failure of the machine, which is no finding. Returns its message.
+pub(super) fn take_machine_failure(findings: &mut Vec<Finding>) -> Option<String> {
+    let place = findings.iter().position(|it| it.failure.ensure_verdict().is_err())?;
+    findings.remove(place).failure.ensure_verdict().err()
 }
 
 fn add(findings: &mut Vec<Finding>, new: Finding) {
@@ -59,27 +82,26 @@ fn add(findings: &mut Vec<Finding>, new: Finding) {
 }
 
 fn unrepeatable(what: &str, case: &Case) -> Failure {
-    Failure {
-        check: RunGuarantee::Deterministic.name().into(),
-        at: Time::ZERO,
-        message: format!("{what} differs when it is repeated. {}", case.why_unrepeatable()),
-        is_late: false,
-        evidence: Vec::new(),
-    }
+    let message = format!("{what} differs when it is repeated. {}", case.why_unrepeatable());
+    Failure::of_run(RunGuarantee::Deterministic, None, message)
 }
 
 /// The run and the failure to report, if there is something to report.
 fn vetted(file: &Case, case: &Case, failure: Failure) -> Option<(Case, Failure)> {
-    if failure.hangs() {
+    if failure.ends_search() {
         return Some((case.clone(), failure));
     }
     let like = |failures: Vec<Failure>| failures.into_iter().find(|other| other.is_like(&failure));
-    if case.repeated().and_then(like).is_none() {
+    let repeated = case.repeated();
+    if let Some(last) = repeated.iter().flatten().find(|it| it.ends_search()) {
+        return Some((case.clone(), last.clone()));
+    }
+    if repeated.and_then(like).is_none() {
         return Some((case.clone(), unrepeatable(&format!("a run that violates {}", failure.check), case)));
     }
     // What the protocol cannot do in time even without faults, it has never promised for settings of the hunt's choice.
     let is_unfair = |case: &Case| {
-        (failure.is_about_progress() || failure.check == RunGuarantee::BoundedRun.name())
+        (failure.is_about_progress() || failure.owed() == Some(RunGuarantee::BoundedRun))
             && (!case.invented.is_empty() || case.duration < file.duration)
             && like(case.run_without_faults().failures).is_some()
     };
@@ -87,7 +109,7 @@ fn vetted(file: &Case, case: &Case, failure: Failure) -> Option<(Case, Failure)>
         return None;
     }
     if case.invented.len() > file.invented.len() {
-        let as_in_file = Case { duration: case.duration, ..file.with(case.lines.clone()) };
+        let as_in_file = Case { duration: case.duration, ..file.with(case.lines.clone()) }.showing(&failure);
         if let Some(again) = like(as_in_file.run().failures).filter(|_| !is_unfair(&as_in_file)) {
             return Some((as_in_file, again));
         }

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_contract::ready::{AGREEMENT, CONVERGED, SAME_ENTRIES};
 use seedbed_contract::{FaultKind, NodeId, Time};
 use seedbed_sim::network::names;
 
+use super::failure::FailureKind;
 use super::line::kind_of;
 use super::{Case, Failure, Line};
 use crate::run::driver::Encoding;
@@ -39,35 +41,38 @@ impl Listener for LastInput {
     }
 }
 
-fn words(message: &str) -> Vec<String> {
-    // A history lists the operations of its clients after its verdict.
-    let statement = message.split(": client ").next().unwrap_or_default();
-    // The first words are the same for all conditions that do not become true.
-    let statement = statement.split_once("after healing: ").map_or(statement, |(_, why)| why);
+/// What is wrong, without the numbers and data of one run.
+fn gist(failure: &Failure) -> Vec<String> {
+    match &failure.kind {
+        FailureKind::History { anomaly } => words(anomaly, WORDS_MAX),
+        // These messages show the values of claims, which may be any words.
+        FailureKind::Condition { name } if name == CONVERGED.name => Vec::new(),
+        FailureKind::Probe if [SAME_ENTRIES.name, AGREEMENT.name].contains(&&*failure.check) => {
+            words(&failure.message, 1)
+        }
+        FailureKind::Condition { .. } => words(&failure.message, usize::MAX),
+        // Users write these messages, so this is a guess.
+        FailureKind::Probe | FailureKind::Run { .. } => words(&failure.message, WORDS_MAX),
+    }
+}
+
+fn words(statement: &str, count: usize) -> Vec<String> {
     let before_data = statement.split(['{', '(', '[', '"']).next().unwrap_or_default();
     let is_word = |word: &&str| !word.is_empty() && word.chars().all(char::is_alphabetic);
-    before_data
-        .split(|c: char| !c.is_alphanumeric())
-        .filter(is_word)
-        .take(WORDS_MAX)
-        .map(String::from)
-        .collect()
+    before_data.split(|c: char| !c.is_alphanumeric()).filter(is_word).take(count).map(String::from).collect()
 }
 
 impl Way {
     /// The way of a run that is known to show this failure.
     pub(super) fn of(case: &Case, failure: &Failure) -> Self {
         let listen = || case.listen(Some(LastInput::default()), Encoding::AsConfigured).listener;
-        let last = if failure.is_late || failure.hangs() { None } else { listen() };
-        Self {
-            words: words(&failure.message),
-            last_input: last.map(|last| format!("{} {}", last.sort, last.kind)),
-        }
+        let last = if failure.is_late || failure.ends_search() { None } else { listen() };
+        Self { words: gist(failure), last_input: last.map(|last| format!("{} {}", last.sort, last.kind)) }
     }
 
     /// Whether another run fails in this way. It is repeated only if its words are the same.
     pub(super) fn is_that_of(&self, case: &Case, failure: &Failure) -> bool {
-        self.words == words(&failure.message) && *self == Self::of(case, failure)
+        self.words == gist(failure) && *self == Self::of(case, failure)
     }
 }
 
@@ -87,15 +92,25 @@ impl Case {
 
 #[cfg(test)]
 mod tests {
-    use super::words;
+    use super::*;
+    use crate::run::RunGuarantee;
+
+    fn gist_of(kind: FailureKind, message: &str) -> Vec<String> {
+        gist(&Failure { kind, ..Failure::of_run(RunGuarantee::NoPanic, None, message.into()) })
+    }
 
     #[test]
     fn numbers_nodes_and_data_do_not_count_and_other_words_do() {
+        let words = |message| gist_of(FailureKind::Probe, message);
         assert_eq!(words("n1 votes for n0 in term 17"), words("n2 votes for n12 in term 3"));
         assert_eq!(words("n1 has lost Put { key: \"a\" }"), words("n1 has lost Put { value: 1 }"));
-        assert_eq!(words("a read is stale: client 1, read"), words("a read is stale: client 2, write"));
+        let stale = |message| gist_of(FailureKind::History { anomaly: "a read is stale".into() }, message);
+        assert_eq!(stale("one read"), stale("two writes"));
         assert_ne!(words("n1 has lost entry 3"), words("n1 has changed entry 3"));
-        let late = |why| words(&format!("progress did not become true within 5s after healing: {why}"));
+        let condition = || FailureKind::Condition { name: "progress".into() };
+        let late = |why| {
+            gist_of(condition(), &format!("progress did not become true within 5s after healing: {why}"))
+        };
         assert_ne!(late("n1 has not replied"), late("all commands have failed"));
     }
 }

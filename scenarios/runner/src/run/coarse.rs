@@ -22,6 +22,9 @@ struct Known {
     last_step: Time,
     /// The node's steps at that time.
     steps: u64,
+    /// When messages have last left after their steps, and a bit for each of their receivers.
+    last_release: Time,
+    reached: u64,
 }
 
 /// Stand for the effects on the disk that have no single record.
@@ -54,6 +57,33 @@ impl<'a> CoarseRelay<'a> {
         }
         known.steps
     }
+
+    /// Tells of each place in a step at which others have seen a part of it, and not the rest.
+    fn note_sends<P: Subject>(
+        &mut self,
+        now: Time,
+        node: NodeId,
+        step: u64,
+        effects: &VecDeque<EffectOf<P>>,
+    ) {
+        let mut has_sent = false;
+        let mut has_notified = false;
+        for (effect, before) in effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(0..) {
+            let what: &dyn Debug = match effect {
+                Effect::Send { message, .. } => message,
+                Effect::Reply { reply, .. } => reply,
+                Effect::Notify { notice } => notice,
+                _ => continue,
+            };
+            let is_notice = matches!(effect, Effect::Notify { .. });
+            if has_sent || has_notified && !is_notice {
+                let kind = RiskKind::FurtherSend;
+                self.listener.risk(now, node, Risk { step, effects: before, kind, reached: 0, what });
+            }
+            has_sent |= !is_notice;
+            has_notified |= is_notice;
+        }
+    }
 }
 
 impl<P: Subject> Watch<P> for CoarseRelay<'_> {
@@ -62,6 +92,7 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_> {
             return;
         }
         let step = self.note_step(world.now(), node, world.state(node).map_or("", P::role));
+        self.note_sends::<P>(world.now(), node, step, effects);
         // A record that the node has not asked to sync holds nothing back.
         let mut has_cached = world.cached_records(node) > 0;
         let (mut has_unsynced, mut has_written) = (world.has_unsynced(node), false);
@@ -88,7 +119,22 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_> {
             if kind != RiskKind::Unsynced {
                 (has_unsynced, has_written) = (true, true);
             }
-            self.listener.risk(world.now(), node, Risk { step, effects: before, kind, what });
+            self.listener.risk(world.now(), node, Risk { step, effects: before, kind, reached: 0, what });
+        }
+    }
+
+    fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
+        let now = world.now();
+        let Some(known) = self.nodes.get_mut(from.0 as usize).filter(|known| known.last_step != now) else {
+            return;
+        };
+        let reached = if known.last_release == now { known.reached } else { 0 };
+        known.last_release = now;
+        // A node without a bit counts as one that the messages have not reached.
+        known.reached = reached | 1_u64.checked_shl(to.0).unwrap_or(0);
+        if reached != 0 && reached != known.reached {
+            let kind = RiskKind::FurtherRelease;
+            self.listener.risk(now, from, Risk { step: 0, effects: 0, kind, reached, what: message });
         }
     }
 

@@ -12,6 +12,7 @@ use seedbed_sim::{CrashPoint, Digest, Down, Drop, Watch, World};
 use serde::{Deserialize, Serialize};
 
 use super::RunOutcome;
+use super::details::Details;
 use super::execute::Encoding;
 use crate::scenario::{CrashSpec, Script};
 
@@ -30,6 +31,8 @@ pub struct Trial {
     pub(crate) encoding: Encoding,
     /// Whether the digest covers the contents of messages.
     pub(crate) is_audit: bool,
+    /// Whether it continues after the violation of a check that its scenario does not name.
+    pub(crate) ignores_unnamed: bool,
     pub(crate) branches: Branches,
 }
 
@@ -61,15 +64,32 @@ pub struct Examined {
     pub outcome: RunOutcome,
     pub(crate) events: u64,
     pub(crate) is_cut_short: bool,
-    /// For each branch that has run, whether it violates a check.
-    pub(crate) branches: Vec<bool>,
+    /// One for each branch that has run.
+    pub(crate) branches: Vec<BranchEnd>,
     /// The digest of each unchanged copy.
     pub(crate) copies: Vec<u64>,
+    pub(crate) details: Details,
+}
+
+/// What has come of a branch.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) enum BranchEnd {
+    /// It may violate a check, so it must be repeated as a whole run.
+    Suspect,
+    /// It violates no check. These ones it has not judged, each with the reason.
+    Passed { unjudged: BTreeMap<String, String> },
 }
 
 impl From<RunOutcome> for Examined {
     fn from(outcome: RunOutcome) -> Self {
-        Self { outcome, events: 0, is_cut_short: true, branches: Vec::new(), copies: Vec::new() }
+        Self {
+            outcome,
+            events: 0,
+            is_cut_short: true,
+            branches: Vec::new(),
+            copies: Vec::new(),
+            details: Details::default(),
+        }
     }
 }
 
@@ -142,6 +162,18 @@ pub enum StepEffect {
     Other(String),
 }
 
+/// What an effect writes to the log.
+fn written<P: Subject>(effect: &EffectOf<P>) -> Option<String> {
+    match effect {
+        Effect::Persist { tag, record } if tag.unsynced_part().is_some() => {
+            Some(format!("without a sync {record:?}"))
+        }
+        Effect::Persist { record, .. } => Some(format!("{record:?}")),
+        Effect::Checkpoint { tag, .. } if *tag != Tag::SYNC => Some(format!("{effect:?}")),
+        _ => None,
+    }
+}
+
 impl StepEffect {
     fn of<P: Subject>(effect: &EffectOf<P>) -> Self {
         match effect {
@@ -157,12 +189,12 @@ impl StepEffect {
             }
             Effect::SetTimer { timer, after } => Self::Other(format!("set {timer:?} to {after}")),
             Effect::CancelTimer { timer } => Self::Other(format!("cancel {timer:?}")),
-            Effect::Persist { tag, record } if tag.unsynced_part().is_some() => {
-                Self::Write(format!("write without a sync {record:?}"))
+            Effect::Persist { .. } => {
+                Self::Write(format!("write {}", written::<P>(effect).unwrap_or_default()))
             }
-            Effect::Persist { record, .. } => Self::Write(format!("write {record:?}")),
-            Effect::Checkpoint { tag: Tag::SYNC, .. } => Self::Other("sync".into()),
-            Effect::Checkpoint { .. } => Self::Write(format!("{effect:?}")),
+            Effect::Checkpoint { .. } => {
+                written::<P>(effect).map_or_else(|| Self::Other("sync".into()), Self::Write)
+            }
             Effect::StoreBlob { tag: Tag::HALT, .. } => {
                 Self::Other(format!("halt: {}", effect.halt_reason().unwrap_or_default()))
             }
@@ -195,6 +227,10 @@ pub trait Stepped {
     fn typed_effects(&self) -> Vec<StepEffect> {
         self.effects().into_iter().map(StepEffect::Other).collect()
     }
+    /// What each [`StepEffect::Write`] among them writes, in their order. By default, this is not known.
+    fn written(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// The numbers of effects after which a crash makes a difference, each with whether something is not synced then.
     fn crash_points(&self) -> Vec<(u32, bool)>;
     /// A hash of its state.
@@ -211,6 +247,8 @@ pub struct Risk<'a> {
     /// So many effects of the step come before.
     pub(crate) effects: u32,
     pub(crate) kind: RiskKind,
+    /// For [`RiskKind::FurtherRelease`], a bit for each node to which a message has left before.
+    pub(crate) reached: u64,
     /// The record, the message or the reply.
     pub(crate) what: &'a dyn Debug,
 }
@@ -224,6 +262,18 @@ pub(crate) enum RiskKind {
     FurtherWrite,
     /// It sends a message or reply while earlier writes are not synced.
     Unsynced,
+    /// It is a message, reply or notice after another one of the step, and not both are notices.
+    FurtherSend,
+    /// It is one of several messages that leave together after their step, because they have waited for a sync.
+    FurtherRelease,
+}
+
+impl RiskKind {
+    pub(crate) const COUNT: usize = Self::FurtherRelease as usize + 1;
+
+    pub(crate) const fn is_between_sends(self) -> bool {
+        matches!(self, Self::FurtherSend | Self::FurtherRelease)
+    }
 }
 
 /// Hears what happens in a trial.
@@ -239,6 +289,16 @@ pub trait Listener {
     /// A message is lost for any reason. It is the one that has just left, or else one that would arrive now.
     fn dropped(&mut self, from: NodeId, to: NodeId, why: Drop) {
         let _ = (from, to, why);
+    }
+
+    /// The run heals.
+    fn heals(&mut self, now: Time) {
+        let _ = now;
+    }
+
+    /// A node stops, or cannot start, because of its disk. [`Happening::Down`] follows.
+    fn disk_fails(&mut self, node: NodeId, why: Down) {
+        let _ = (node, why);
     }
 
     /// A node halts itself. [`Happening::Down`] follows.
@@ -288,6 +348,10 @@ impl<P: Subject> Stepped for After<'_, P> {
 
     fn typed_effects(&self) -> Vec<StepEffect> {
         self.effects.iter().map(StepEffect::of::<P>).collect()
+    }
+
+    fn written(&self) -> Vec<String> {
+        self.effects.iter().filter_map(written::<P>).collect()
     }
 
     fn crash_points(&self) -> Vec<(u32, bool)> {
@@ -393,8 +457,15 @@ impl<P: Subject> Watch<P> for Relay<'_> {
         self.0.hear(world.now(), node, Happening::Up(life));
     }
 
-    fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
+    fn down(&mut self, world: &World<P>, node: NodeId, why: Down) {
+        if why != Down::Crash {
+            self.0.disk_fails(node, why);
+        }
         self.0.hear(world.now(), node, Happening::Down);
+    }
+
+    fn heals(&mut self, world: &World<P>) {
+        self.0.heals(world.now());
     }
 
     fn fault(&mut self, world: &World<P>, action: &Action) {

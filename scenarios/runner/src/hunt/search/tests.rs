@@ -88,7 +88,8 @@ fn a_run_has_only_the_kinds_that_the_file_names_or_the_protocol_claims() {
         let target = target(&[], &[], &format!("run.heal = '1s'\n{more}"));
         let (mut search, mut kinds) = (Search::new(&target, 0), std::collections::BTreeSet::new());
         for kind in [RiskKind::FurtherWrite, RiskKind::Unsynced] {
-            let sighting = Sighting { danger: Some(Danger { kind, step: 1, effects: 1 }), ..SIGHTING };
+            let sighting =
+                Sighting { danger: Some(Danger { kind, step: 1, effects: 1, reached: 0 }), ..SIGHTING };
             search.dangers.all.push(Moment { sighting, ..moment(&target.case, 1) });
         }
         percent(|dice| {

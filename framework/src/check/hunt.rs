@@ -1,0 +1,100 @@
+//! A hunt in a test.
+
+use std::ffi::OsStr;
+
+use seedbed_runner::hunt::{Finding, Search, Target, shrink};
+
+use super::{Check, program, show};
+
+const SEED_VARIABLE: &str = "SEEDBED_HUNT_SEED";
+
+impl Check {
+    /// Sets the seed of [`hunt`](Self::hunt). The default is the environment variable `SEEDBED_HUNT_SEED`, or else 0.
+    pub const fn hunt_seed(mut self, seed: u64) -> Self {
+        self.hunt_seed = Some(seed);
+        self
+    }
+
+    /// Searches so many runs of every point for a violation, with faults of its own choice. The same
+    /// [seed](Self::hunt_seed) gives the same search.
+    ///
+    /// # Panics
+    /// If a check is violated, named or not: the message contains the seed and the shrunk scenario. In strict mode, if no run has
+    /// judged a named check. Also if the scenario or the seed is invalid, the machine fails a run, or `runs` is 0.
+    #[track_caller]
+    pub fn hunt(self, runs: u64) {
+        assert!(runs > 0, "a hunt needs at least one run");
+        if let Err(said) = self.search(runs) {
+            panic!("{said}");
+        }
+    }
+
+    fn search(&self, runs: u64) -> Result<(), String> {
+        let seed = seed(self.hunt_seed, &std::env::var_os(SEED_VARIABLE).unwrap_or_default())?;
+        let (experiment, registry) = self.load().map_err(|report| report.render(false))?;
+        for point in &experiment.points {
+            let target = Target::new(&experiment, point, &registry)?;
+            let mut search = Search::new(&target, seed);
+            while search.advance(runs) && search.findings.is_empty() {}
+            if let Some(Finding { case, failure, run, .. }) = search.findings.first() {
+                return Err(format!(
+                    "run {run} violates {}. The hunt had the seed {seed}. Save this scenario, and run `{} explain FILE`:\n\n{}",
+                    failure.check,
+                    program(),
+                    shrink(&target, case, failure).text
+                ));
+            }
+            search.ensure_verdict()?;
+            let tally = search.tally();
+            let failures = tally.strict_failures(&target);
+            if !failures.is_empty() {
+                return Err([failures, tally.gaps(&target)].concat().join("\n"));
+            }
+            tally.faults(&target).iter().for_each(|line| eprintln!("{line}"));
+            tally.gaps(&target).iter().for_each(|gap| show(&format_args!("warning: {gap}")));
+        }
+        Ok(())
+    }
+}
+
+fn seed(of_caller: Option<u64>, variable: &OsStr) -> Result<u64, String> {
+    match of_caller {
+        Some(seed) => Ok(seed),
+        None if variable.is_empty() => Ok(0),
+        None => {
+            // `seedbed hunt --seed` takes no larger one.
+            let seed =
+                variable.to_str().and_then(|text| text.parse().ok()).filter(|seed: &u64| *seed < 1 << 63);
+            seed.ok_or_else(|| {
+                format!("{SEED_VARIABLE} is `{}`: expected a whole number below 2^63", variable.display())
+            })
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_core_elections::raft::Raft;
+
+    use super::*;
+    use crate::check::check_str;
+
+    #[test]
+    fn the_seed_comes_from_the_caller_or_else_the_environment_or_is_zero() {
+        assert_eq!(seed(Some(3), "7".as_ref()), Ok(3));
+        assert_eq!(seed(None, "7".as_ref()), Ok(7));
+        assert_eq!(seed(None, "".as_ref()), Ok(0));
+        assert!(seed(None, "-1".as_ref()).unwrap_err().contains("expected a whole number"));
+    }
+
+    #[test]
+    fn a_finding_names_the_seed_of_its_hunt() {
+        let scenario = r#"
+            protocol = "mine"
+            run.duration = "10ms"
+            check = [{ always = "one-leader" }]
+        "#;
+        let said = check_str::<Raft>(scenario).hunt_seed(9).search(1).unwrap_err();
+        assert!(said.contains("The hunt had the seed 9."), "{said}");
+    }
+}

@@ -1,0 +1,306 @@
+//! What the runs of a search rest on: the faults that have struck, and the checks that were not judged.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::ready::LINEARIZABLE;
+use seedbed_contract::{FaultKind, Time};
+use seedbed_sim::fault::{Action, Timed};
+use seedbed_sim::network::Disturbance;
+use serde::{Deserialize, Serialize};
+
+use super::failure::name_of;
+use super::line::{kind_of, kind_of_crash};
+use super::{Case, Line, Target};
+use crate::run::trial::Examined;
+use crate::run::{Point, RunFailure, unjudged};
+use crate::scenario::{Check, DiskLoss, Expect, Rule};
+
+/// These kinds do nothing of their own to nodes that use no disk.
+const OF_DISKS: [FaultKind; 4] =
+    [FaultKind::DiskStall, FaultKind::DiskFull, FaultKind::TornWrite, FaultKind::LostDisk];
+const INVENTED: &str = "the hunt has changed the settings (see `hunt.params`)";
+
+/// What the file of a target asks for.
+#[derive(Clone, Debug)]
+pub(super) struct Scope {
+    /// The labels of its bounds on metrics.
+    bounds: Vec<String>,
+    /// The labels of the rules that some run must judge in strict mode.
+    required: Vec<String>,
+    is_strict: bool,
+}
+
+impl Scope {
+    /// `checks` are those of the file that apply to the point.
+    pub(super) fn of(point: &Point, checks: &[Check]) -> Self {
+        let is_required = |rule: &&Rule| {
+            let is_it = |check: &Check| check.expect == Expect::Holds && check.rule().as_ref() == Some(*rule);
+            point.scenario.check.is_empty() || checks.iter().any(is_it)
+        };
+        let named = point.ready.rules().iter().take(point.ready.named_rules());
+        Self {
+            bounds: checks.iter().filter(|check| check.metric.is_some()).map(Check::label).collect(),
+            required: named.filter(is_required).map(Rule::to_string).collect(),
+            is_strict: point.ready.additions().strict,
+        }
+    }
+}
+
+/// What one run has tested.
+#[derive(Debug, Default, Deserialize, Serialize)]
+pub(crate) struct Reach {
+    /// A bit for each fault kind that has struck.
+    struck: u32,
+    has_used_disk: bool,
+    /// The checks and conditions that it has not judged, by their names, each with the reason.
+    unjudged: BTreeMap<String, String>,
+}
+
+const fn bit(kind: FaultKind) -> u32 {
+    1 << kind as u32
+}
+
+impl Reach {
+    /// `undecided` says why the history has no verdict.
+    pub(super) fn of(case: &Case, examined: &Examined, undecided: Option<RunFailure>) -> Self {
+        let Examined { outcome, details, .. } = examined;
+        let is_before_healing = |fault: &&Timed| outcome.healed.is_none_or(|healed| fault.at < healed);
+        let mut kinds: BTreeSet<FaultKind> = outcome
+            .faults
+            .iter()
+            .take_while(is_before_healing)
+            .filter_map(|fault| case.kind_of(fault))
+            .collect();
+        for disk in &details.crashes_in_steps {
+            kinds.extend([FaultKind::CrashInStep, kind_of_crash(*disk)]);
+        }
+        if details.has_changed_message {
+            kinds.insert(FaultKind::Message);
+        }
+        let leaves_down = case.lines.iter().any(|line| matches!(line, Line::LeaveDown(_)));
+        if leaves_down && outcome.healed.is_some() && !case.is_crash_stop() {
+            kinds.insert(FaultKind::MinorityDown);
+        }
+        kinds.retain(|kind| details.has_used_disk || !OF_DISKS.contains(kind));
+        let mut unjudged = unjudged::of(&outcome.findings);
+        if let Some(undecided) = undecided {
+            unjudged.entry(LINEARIZABLE.name.into()).or_insert(undecided.message);
+        }
+        Self { struck: kinds.into_iter().map(bit).sum(), has_used_disk: details.has_used_disk, unjudged }
+    }
+
+    pub(super) fn of_branch(unjudged: BTreeMap<String, String>) -> Self {
+        Self { unjudged, ..Self::default() }
+    }
+
+    /// Why the run has not judged a rule.
+    pub(crate) fn why_unjudged(&self, rule: &Rule) -> Option<&str> {
+        self.unjudged.get(name_of(rule)?).map(String::as_str)
+    }
+}
+
+impl Case {
+    /// The kind of a fault that begins in its run.
+    fn kind_of(&self, fault: &Timed) -> Option<FaultKind> {
+        Some(match &fault.action {
+            Action::Crash { loss, .. } => {
+                kind_of_crash(*DiskLoss::ALL.iter().find(|disk| disk.loss() == *loss)?)
+            }
+            Action::Pause { .. } => FaultKind::Pause,
+            Action::DiskStall { .. } => FaultKind::DiskStall,
+            Action::DiskFull { full: true, .. } => FaultKind::DiskFull,
+            Action::ClockJump { .. } => FaultKind::ClockJump,
+            Action::Disturb { from, to, .. } if from.is_empty() || to.is_empty() => return None,
+            Action::Disturb { how: Disturbance::Loss(_), .. } => FaultKind::Lossy,
+            Action::Disturb { how: Disturbance::Delay(_), .. } => FaultKind::Slow,
+            Action::Disturb { how: Disturbance::Cut, from, to, .. } => {
+                self.kind_of_cut(fault.at, from.len() + to.len())
+            }
+            _ => return None,
+        })
+    }
+
+    /// The simulator makes cut links of three kinds. This tells them apart by the line of that time, or else by the file.
+    fn kind_of_cut(&self, at: Time, nodes: usize) -> FaultKind {
+        let of_line =
+            self.lines.iter().filter(|line| Time::ZERO + line.at() == at).find_map(|line| match line {
+                Line::LossyCrash(_) => Some(FaultKind::CrashInStep),
+                Line::Fault(what, ..) => {
+                    kind_of(what).filter(|kind| matches!(kind, FaultKind::Cut | FaultKind::Partition))
+                }
+                _ => None,
+            });
+        let has = |kind| self.scenario.fault.iter().any(|fault| kind_of(&fault.what) == Some(kind));
+        let is_split = has(FaultKind::Partition) && nodes == self.scenario.cluster.nodes as usize;
+        of_line.unwrap_or(if is_split || !has(FaultKind::Cut) {
+            FaultKind::Partition
+        } else {
+            FaultKind::Cut
+        })
+    }
+
+    /// A clause for each check of which its run says nothing.
+    pub(crate) fn gaps(&self, reach: &Reach) -> Vec<String> {
+        let unjudged = |rule| Some(format!("{rule} is not judged: {}", reach.why_unjudged(rule)?));
+        let unchecked = self.unchecked().into_iter().map(|name| format!("{name} is unchecked"));
+        self.ready.rules().iter().filter_map(unjudged).chain(unchecked).collect()
+    }
+
+    fn unchecked(&self) -> Vec<String> {
+        self.ready.additions().unchecked
+    }
+}
+
+/// Counts over the runs of a search.
+#[derive(Clone, Debug, Default)]
+pub struct Tally {
+    runs: u64,
+    /// The runs without a violation. The others end early, so they say nothing of further checks.
+    passed: u64,
+    /// For each fault kind, the runs in which it has struck.
+    struck: BTreeMap<FaultKind, u64>,
+    has_used_disk: bool,
+    /// By the label of the rule.
+    unjudged: BTreeMap<String, Unjudged>,
+}
+
+#[derive(Clone, Debug)]
+struct Unjudged {
+    runs: u64,
+    /// That of the first run. One that a probe gives is preferred to [`INVENTED`].
+    reason: String,
+}
+
+impl Tally {
+    /// Counts a run. `file` is any case with the checks of the file.
+    pub(super) fn add(&mut self, file: &Case, case: &Case, reach: &Reach, has_passed: bool) {
+        self.runs += 1;
+        self.has_used_disk |= reach.has_used_disk;
+        for kind in FaultKind::ALL.iter().filter(|kind| reach.struck & bit(**kind) != 0) {
+            *self.struck.entry(*kind).or_default() += 1;
+        }
+        if !has_passed {
+            return;
+        }
+        self.passed += 1;
+        let reasons = file.ready.rules().iter().filter_map(|rule| {
+            let reason = if case.ready.rules().contains(rule) { reach.why_unjudged(rule)? } else { INVENTED };
+            Some((rule.to_string(), reason))
+        });
+        // A file may name a check twice.
+        for (label, reason) in reasons.collect::<BTreeMap<_, _>>() {
+            let known =
+                self.unjudged.entry(label).or_insert_with(|| Unjudged { runs: 0, reason: reason.into() });
+            known.runs += 1;
+            if known.reason == INVENTED {
+                reason.clone_into(&mut known.reason);
+            }
+        }
+    }
+
+    /// The number of runs.
+    #[must_use]
+    pub const fn runs(&self) -> u64 {
+        self.runs
+    }
+
+    /// The number of runs in which a fault of this kind has struck.
+    #[must_use]
+    pub fn struck(&self, kind: FaultKind) -> u64 {
+        self.struck.get(&kind).copied().unwrap_or(0)
+    }
+
+    /// Lines that say which fault kinds have struck, and which claimed or requested ones never have.
+    #[must_use]
+    pub fn faults(&self, target: &Target<'_>) -> Vec<String> {
+        let case = &target.case;
+        let mut lines = Vec::new();
+        if let Some(crashes_max) = target.crash_stop() {
+            let nodes = case.scenario.cluster.nodes;
+            lines.push(format!("fault model: crash-stop, with at most {crashes_max} of {nodes} nodes"));
+            if case.crashed_nodes(case.duration).is_none_or(|nodes| !nodes.is_empty()) {
+                let left = case.crashes_left(case.duration);
+                lines.push(format!("the file's own crashes apply as written, and leave {left} to the hunt"));
+            }
+        }
+        let counts: Vec<String> =
+            self.struck.iter().map(|(kind, runs)| format!("{} {runs}", kind.name())).collect();
+        lines.push(match counts.is_empty() {
+            true => "no fault that a hunt can add struck in any run".into(),
+            false => format!("runs in which a fault struck: {}", counts.join(", ")),
+        });
+        let claimed = case.ready.bears();
+        let mut missing: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for &kind in
+            FaultKind::ALL.iter().filter(|kind| self.struck(**kind) == 0 && **kind != FaultKind::Claimed)
+        {
+            let is_added = target.added_faults().contains(&kind);
+            let why = match kind {
+                _ if !is_added && !claimed.contains(&kind) => continue,
+                _ if !is_added && case.is_crash_stop() => " (outside the fault model)",
+                _ if !is_added => " (not in `hunt.faults`)",
+                _ if OF_DISKS.contains(&kind) && !self.has_used_disk => " (no node uses its disk)",
+                FaultKind::MinorityDown if case.heal.is_zero() => " (needs `run.heal`)",
+                FaultKind::Message if case.scenario.network.ordered => " (the network is ordered)",
+                _ => "",
+            };
+            missing.entry(why).or_default().push(kind.name());
+        }
+        lines.extend(
+            missing.into_iter().map(|(why, kinds)| format!("never struck: {}{why}", kinds.join(", "))),
+        );
+        lines
+    }
+
+    /// A line for each check that some runs or all have not judged. Only if there is none, and no finding, every check holds.
+    #[must_use]
+    pub fn gaps(&self, target: &Target<'_>) -> Vec<String> {
+        let which = if self.passed == self.runs { "runs" } else { "runs without a violation" };
+        let unjudged = |(label, Unjudged { runs, reason }): (&String, &Unjudged)| {
+            format!("{label}: not judged in {runs} of {} {which}: {reason}", self.passed)
+        };
+        let mut lines: Vec<String> = self.unjudged.iter().map(unjudged).collect();
+        lines.extend(
+            target
+                .scope
+                .bounds
+                .iter()
+                .map(|bound| format!("{bound}: not judged: only `run` measures metrics")),
+        );
+        lines
+            .extend(target.unchecked().iter().map(|name| format!("{name}: unchecked, as the scenario asks")));
+        if target.case.ready.rules().is_empty() {
+            lines.push("there is no check to judge, so only panics and hangs count".into());
+        }
+        lines
+    }
+
+    /// In strict mode, a line for each named check that no run has judged.
+    #[must_use]
+    pub fn strict_failures(&self, target: &Target<'_>) -> Vec<String> {
+        let is_never_judged =
+            |label: &&String| self.unjudged.get(*label).is_some_and(|it| it.runs == self.runs);
+        let failure = |label| format!("{label}: no run has judged it, which fails in strict mode");
+        target.required_checks().iter().filter(is_never_judged).map(failure).collect()
+    }
+}
+
+impl Target<'_> {
+    /// The checks that must not stay unjudged: in strict mode, the named ones that are expected to hold.
+    #[must_use]
+    pub fn required_checks(&self) -> &[String] {
+        if self.scope.is_strict { &self.scope.required } else { &[] }
+    }
+
+    /// The checks that the scenario leaves out.
+    #[must_use]
+    pub fn unchecked(&self) -> Vec<String> {
+        self.case.unchecked()
+    }
+
+    /// What its runs judge.
+    #[must_use]
+    pub fn rules(&self) -> &[Rule] {
+        self.case.ready.rules()
+    }
+}

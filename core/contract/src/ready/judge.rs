@@ -155,6 +155,21 @@ impl Judge {
         }
     }
 
+    /// Why a ready check of claims has had nothing to judge so far. `None` for any other check.
+    #[must_use]
+    pub fn not_judged(&self, check: &Check) -> Option<&'static str> {
+        let lacks = |is_its: fn(&Key) -> bool| !self.decided.keys().any(is_its);
+        if *check == SAME_ENTRIES {
+            lacks(|key| matches!(key, Key::Position(_))).then_some("no node has decided an entry")
+        } else if *check == ONE_LEADER_PER_TERM {
+            lacks(|key| matches!(key, Key::Term(_))).then_some("no node has claimed to lead")
+        } else if *check == AGREEMENT {
+            lacks(|key| matches!(key, Key::Other { .. })).then_some("no node has named a value")
+        } else {
+            (*check == NO_GAPS && self.feeds.is_empty()).then_some("no reader has got an item")
+        }
+    }
+
     /// A command has reached a node.
     pub fn command(&mut self, node: NodeId, id: CommandId, now: Time) {
         let is_needed =

@@ -119,7 +119,7 @@ fn the_scenario_that_new_writes_can_be_hunted_as_it_is() {
     let fixture = Fixture::new("hunt-new");
     printed(&fixture, 0, "new mine.toml");
     let said = printed(&fixture, 0, "hunt mine.toml --runs 8");
-    assert!(said.contains("point 4 of 4: loss=") && said.matches("holds in 8 runs").count() == 4, "{said}");
+    assert!(said.contains("point 4 of 4: loss=") && said.matches(" in 8 runs").count() == 4, "{said}");
 }
 
 #[test]
@@ -149,4 +149,44 @@ command = [
     let said =
         printed(Fixture::new("late-leader").write("late.toml", scenario), 0, "replay late.toml --seed 0");
     assert!(said.contains("\u{2713} nothing-lost"), "{said}");
+}
+
+#[test]
+fn a_summary_names_what_was_not_judged_and_strict_mode_fails_on_it() {
+    let fixture = Fixture::new("hunt-unjudged");
+    let scenario = r#"
+        protocol = "kv"
+        cluster.nodes = 3
+        run.duration = "20ms"
+        command = [{ at = "1ms", to = 0, what.Query.Get.key = "k" }]
+        check = [{ check = "linearizable" }]
+        unchecked = [{ check = "nothing-lost" }]
+    "#;
+    fixture.write("dead.toml", scenario);
+    for line in ["hunt dead.toml --runs 4 --jobs 1", "crashpoints dead.toml --jobs 1"] {
+        let said = printed(&fixture, 0, line);
+        assert!(said.contains("linearizable: not judged in "), "{said}");
+        assert!(said.contains("nothing-lost: unchecked"), "{said}");
+        assert!(!said.contains("every check holds"), "{said}");
+        assert!(printed(&fixture, 1, &format!("{line} --strict")).contains("no run has judged it"));
+    }
+    assert!(fixture.seedbed(["explain", "dead.toml"]).err.contains("linearizable is not judged"));
+}
+
+#[test]
+fn a_shrunk_file_keeps_strict_mode_the_fault_model_and_what_is_unchecked() {
+    let fixture = Fixture::new("shrink-keys");
+    let scenario = r#"
+        protocol = "raft"
+        strict = true
+        hunt.crash_stop = 1
+        run = { duration = "10ms", heal = "10ms" }
+        check = [{ eventually = "one-leader", stays = true }]
+        unchecked = [{ check = "one-vote-per-term" }]
+    "#;
+    let text = printed(fixture.write("late.toml", scenario), 0, "shrink late.toml --jobs 1");
+    for key in ["strict = true", "crash_stop = 1", "stays = true", "[[unchecked]]"] {
+        assert!(text.contains(key), "{text}");
+    }
+    printed(fixture.write("small.toml", text), 1, "replay small.toml --seed 0");
 }

@@ -57,7 +57,7 @@ def the_page_steps_and_keeps_text_as_text(page, url, events):
         page.keyboard.press("ArrowUp")
     expect(page.locator("#input")).to_contain_text(MARKUP)
     page.get_by_text("Next fault").click()
-    expect(page.locator("#input")).to_have_text("fault: crash")
+    expect(page.locator("#input")).to_have_text("fault: crash, until 0.950000s")
     assert seen == [url], seen
 
 

@@ -6,10 +6,10 @@ use seedbed_runner::hunt::{Finding, Search, Target, shrink};
 
 use super::{Check, program, show};
 
-const SEED_VARIABLE: &str = "SEEDBED_HUNT_SEED";
+const SEED_VARIABLE: &str = "SEEDBED_SEED";
 
 impl Check {
-    /// Sets the seed of [`hunt`](Self::hunt). The default is the environment variable `SEEDBED_HUNT_SEED`, or else 0.
+    /// Sets the seed of [`hunt`](Self::hunt). The default is the environment variable `SEEDBED_SEED`, or else 0.
     pub const fn hunt_seed(mut self, seed: u64) -> Self {
         self.hunt_seed = Some(seed);
         self
@@ -51,7 +51,9 @@ impl Check {
                 return Err([failures, tally.gaps(&target)].concat().join("\n"));
             }
             tally.faults(&target).iter().for_each(|line| eprintln!("{line}"));
-            tally.gaps(&target).iter().for_each(|gap| show(&format_args!("warning: {gap}")));
+            for warning in tally.gaps(&target).iter().chain(tally.warnings()) {
+                show(&format_args!("warning: {warning}"));
+            }
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedbed::contract::*;
 use seedbed::scenarios::explain::Side;
-use seedbed::scenarios::hunt::shrink;
+use seedbed::scenarios::hunt::{Search, shrink};
 use seedbed::scenarios::run::{Engine, Registry, RunOutcome};
 
 use crate::clients::registry;
@@ -140,8 +140,30 @@ fn a_finding_names_the_settings_that_it_needs_and_no_others() {
 
 #[test]
 fn missing_progress_does_not_count_with_a_longer_timeout_or_a_shorter_run() {
-    assert!(waiter("done", "").hunt(300).is_none());
-    assert!(waiter("done", "params.wait = '2s'").hunt(300).is_some(), "these are the file's own settings");
+    let done = |more: &str| waiter("done", &format!("unchecked = [{{ check = 'not-early' }}]\n{more}"));
+    assert!(done("").hunt(300).is_none());
+    assert!(done("params.wait = '2s'").hunt(300).is_some(), "these are the file's own settings");
+}
+
+#[test]
+fn an_unnamed_check_gives_a_finding_whose_file_names_it() {
+    let setting = waiter("done", "params.wait = '1ms'");
+    let found = setting.hunt(1).expect("that is too early");
+    let text = setting.target().text(&found.case, &found.failure);
+    assert!(text.ends_with("[[check]]\ncheck = \"not-early\"\n"), "{text}");
+}
+
+#[test]
+fn an_earlier_violation_of_an_unnamed_check_does_not_hide_that_of_a_named_one() {
+    let setting = waiter("done", "fault = [{ kind = 'crash', target = '0', at = '500ms', lasts = '200ms' }]");
+    let case = setting.target().seed(0);
+    assert_eq!(case.failure().unwrap().check, "done");
+    assert!(Side::Run(case).end().unwrap().violation.unwrap().starts_with("done at "));
+    let mut search = Search::new(&setting.target(), 0);
+    search.advance(4);
+    let found = |check| search.findings.iter().any(|it| it.failure.check == check);
+    assert!(found("calm"));
+    assert!(found("done"));
 }
 
 #[test]

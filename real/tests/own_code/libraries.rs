@@ -6,8 +6,9 @@ use std::sync::{Arc, Mutex};
 use seedbed::contract::{self, Context, Input, InputOf, Never, Protocol, Subject};
 use seedbed::library::*;
 use seedbed::scenarios::explain::Side;
-use seedbed::scenarios::hunt::{crashpoints, shrink};
-use seedbed::scenarios::run::{Engine, Registry};
+use seedbed::scenarios::hunt::{Search, crashpoints, shrink};
+use seedbed::scenarios::run::panics::Panic;
+use seedbed::scenarios::run::{Engine, Registry, RunGuarantee};
 
 use crate::fixture::{Setting, run_until, violations, with_library};
 use crate::glue::Node;
@@ -181,4 +182,58 @@ fn a_faked_clone_is_refused_with_a_pointer_to_library() {
     for refusal in [of_crashpoints, setting.target().explore().unwrap_err()] {
         assert!(refusal.contains("seedbed::Library"), "{refusal}");
     }
+}
+
+/// Each node decides its own name.
+struct Vain<const SHOWS_VALUE: bool>;
+
+impl<const SHOWS_VALUE: bool> Library for Vain<SHOWS_VALUE> {
+    type Settings = ();
+    const DESCRIPTION: Description = Description::new("decides").checks(&[ready::SAME_ENTRIES]);
+
+    fn start((): &(), _: Vec<Vec<u8>>, io: &mut Io) -> Self {
+        let name = ["Ada", "Bob"][io.me.0 as usize];
+        if SHOWS_VALUE {
+            io.decide_value(1, name)
+        } else {
+            io.decide(1, ready::fingerprint(name))
+        }
+        Self
+    }
+
+    fn step(&mut self, _: Event, _: &mut Io) {}
+}
+
+#[test]
+fn a_violation_shows_values_and_the_digest_is_that_of_their_fingerprints() {
+    let shown = Setting::of::<Vain<true>>("cluster.nodes = 2").run(Engine::Sim);
+    assert_eq!(violations(&shown), [r#"entry 1 is "Bob" at n1, but was "Ada" at n0"#]);
+    assert_eq!(shown.digest, Setting::of::<Vain<false>>("cluster.nodes = 2").run(Engine::Sim).digest);
+}
+
+/// The machine fails each of its runs.
+struct Starved;
+
+impl Library for Starved {
+    type Settings = ();
+    const DESCRIPTION: Description = Description::new("starves");
+
+    fn start((): &(), _: Vec<Vec<u8>>, _: &mut Io) -> Self {
+        Panic::new("no core").violating(RunGuarantee::Machine).raise()
+    }
+
+    fn step(&mut self, _: Event, _: &mut Io) {}
+}
+
+#[test]
+fn a_failure_of_the_machine_is_an_error_and_no_finding() {
+    let setting = Setting::of::<Starved>("");
+    let error = "a run has no verdict: no core";
+    let mut search = Search::new(&setting.target(), 0);
+    assert!(!search.advance(100));
+    assert!(search.findings.is_empty());
+    assert_eq!(search.ensure_verdict().unwrap_err(), error);
+    let case = setting.target().seed(0);
+    assert_eq!(crashpoints(&case, CRASHES, &mut |_, _| ()).unwrap_err(), error);
+    assert_eq!(Side::Run(case).end().unwrap_err(), error);
 }

@@ -3,6 +3,7 @@
 // The glue of the template calls Seedbed by this name.
 extern crate seedbed_real as seedbed;
 
+mod broadcasts;
 mod clients;
 mod disks;
 mod fixture;

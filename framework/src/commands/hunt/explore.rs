@@ -6,10 +6,11 @@ use std::time::Instant;
 
 use anyhow::{Error, bail};
 use clap::Args;
+use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_runner::run::{Point, Registry};
 use seedbed_runner::scenario::{Check, Rule};
 
-use super::{Chosen, Jobs};
+use super::{Chosen, Jobs, Strictness};
 use crate::commands::{Done, Verdict, assignment, marked, print};
 
 #[derive(Args, Debug)]
@@ -24,12 +25,14 @@ pub(in crate::commands) struct Explore {
     set: Vec<(String, String)>,
     #[command(flatten)]
     jobs: Jobs,
+    #[command(flatten)]
+    strictness: Strictness,
 }
 
 impl Explore {
     pub(super) fn execute(self, registry: &Registry) -> Done {
-        let (experiment, target) =
-            Chosen { file: self.file, seed: 0, set: self.set, quick: false }.load(registry)?;
+        let chosen = Chosen { file: self.file, seed: 0, set: self.set, quick: false };
+        let (experiment, target) = self.strictness.apply(&chosen).load(registry)?;
         super::refuse_past(&experiment)?;
         let scenario = &experiment.points[0].scenario;
         if !scenario.workload.is_empty() || !scenario.fault.is_empty() {
@@ -39,6 +42,9 @@ impl Explore {
             eprintln!(
                 "note: `network.ordered` does not apply: the search also lets messages overtake each other"
             );
+        }
+        if target.crash_stop().is_some() && scenario.explore.crashes > 0 {
+            eprintln!("note: crash-stop does not apply: a node restarts after each of `explore.crashes`");
         }
         let began = Instant::now();
         let found = self.jobs.pool()?.install(|| target.explore()).map_err(Error::msg)?;
@@ -62,19 +68,43 @@ impl Explore {
             false => writeln!(text, ": incomplete, all runs of up to {} events", found.depth)?,
         }
         found.checks.iter().try_for_each(|check| writeln!(text, "\u{2713} {check}"))?;
-        let unjudged = unjudged(&experiment.points[0], registry, &found.checks);
-        for Unjudged { label, why } in &unjudged {
+        let of_file = unjudged_of_file(&experiment.points[0], &found.checks);
+        let is_in_file = |rule: &Rule| {
+            scenario
+                .check
+                .iter()
+                .any(|check| applies(check, &experiment.points[0]) && check.rule().as_ref() == Some(rule))
+        };
+        let others = target.rules().iter().filter(|rule| !is_in_file(rule));
+        let others: Vec<Unjudged> = others
+            .filter_map(|rule| {
+                Some(Unjudged { label: rule.to_string(), why: why_unjudged(rule, &found.checks)? })
+            })
+            .collect();
+        for Unjudged { label, why } in of_file.iter().chain(&others) {
             writeln!(text, "\u{2013} {label}: not judged, because {why}")?;
+        }
+        for name in target.unchecked() {
+            writeln!(text, "\u{2013} {name}: unchecked, as the scenario asks")?;
+        }
+        // Strict mode asks only for the sorts of checks that a search without a clock can judge.
+        let is_missed = |rule: &&Rule| {
+            why_unjudged(rule, &found.checks) == Some(AT_END)
+                && target.required_checks().contains(&rule.to_string())
+        };
+        let missed: Vec<&Rule> = target.rules().iter().filter(is_missed).collect();
+        for rule in &missed {
+            writeln!(text, "\u{2717} {rule}: the search has not judged it, which fails in strict mode")?;
         }
         if found.may_miss {
             text +=
                 "note: the probe does not implement `Probe::memory`, so merged states may hide violations\n";
         }
         print(&marked(&text))?;
-        if !scenario.check.is_empty() && unjudged.len() == scenario.check.len() {
+        if !scenario.check.is_empty() && of_file.len() == scenario.check.len() {
             bail!("`explore` judged none of the file's checks: use `run`, or add a check that it can judge");
         }
-        Ok(Verdict::Holds)
+        Ok(if missed.is_empty() { Verdict::Holds } else { Verdict::Violated })
     }
 }
 
@@ -84,33 +114,36 @@ struct Unjudged {
     why: &'static str,
 }
 
-const AT_END: &str = "it is decided at the end of a run";
+const AT_END: &str = "it is decided at the end of a run, or no state has anything for it to judge";
 
-/// The checks of a point that are not among the judged ones: those of the file, or else those of the protocol.
-fn unjudged(point: &Point, registry: &Registry, judged: &[String]) -> Vec<Unjudged> {
-    let scenario = &point.scenario;
-    let is_judged = |name: &str| judged.iter().any(|judged| judged == name);
-    if scenario.check.is_empty() {
-        let promises = registry.find(&scenario.protocol).map_or_else(Vec::new, |entry| entry.checks());
-        let left = promises.into_iter().filter(|promise| !is_judged(promise.name));
-        return left.map(|promise| Unjudged { label: promise.name.into(), why: AT_END }).collect();
-    }
+fn applies(check: &Check, point: &Point) -> bool {
+    check.is_for(&point.scenario.protocol)
+        && check.only.iter().all(|(axis, label)| point.labels.contains(&(axis.clone(), label.value.clone())))
+}
+
+fn why_unjudged(rule: &Rule, judged: &[String]) -> Option<&'static str> {
+    Some(match rule {
+        Rule::Always(_, from) if !from.is_zero() => "`from` needs a clock",
+        _ if judged.contains(&rule.to_string()) => return None,
+        Rule::Promise(name) if name == LINEARIZABLE.name => "only a whole run has a history",
+        Rule::Promise(_) | Rule::Always(..) => AT_END,
+        Rule::Eventually(..) => "`eventually` needs a run that heals",
+        Rule::Metric(_) => "only `run` measures metrics",
+    })
+}
+
+/// The checks of the file that are not among the judged ones.
+fn unjudged_of_file(point: &Point, judged: &[String]) -> Vec<Unjudged> {
     let unjudged = |check: &Check| {
-        let applies = check.is_for(&scenario.protocol)
-            && check
-                .only
-                .iter()
-                .all(|(axis, label)| point.labels.contains(&(axis.clone(), label.value.clone())));
-        let why = match check.rule()? {
-            _ if !applies => "it is meant for another protocol or point",
-            Rule::Promise(name) if is_judged(&name) => return None,
-            Rule::Promise(_) => AT_END,
-            Rule::Always(_, from) if from.is_zero() => return None,
-            Rule::Always(..) => "`from` needs a clock",
-            Rule::Eventually(..) => "`eventually` needs a run that heals",
-            Rule::Metric(_) => "only `run` measures metrics",
+        let rule = check.rule()?;
+        let why = if !applies(check, point) {
+            "it is meant for another protocol or point"
+        } else if point.ready.rules().contains(&rule) {
+            why_unjudged(&rule, judged)?
+        } else {
+            "the scenario leaves it out"
         };
         Some(Unjudged { label: check.label(), why })
     };
-    scenario.check.iter().filter_map(unjudged).collect()
+    point.scenario.check.iter().filter_map(unjudged).collect()
 }

@@ -145,6 +145,7 @@ impl<'a> Folder<'a> {
         interrupt: &Interrupt,
     ) -> anyhow::Result<Ending> {
         let runs = tally.runs();
+        tally.warnings().for_each(|warning| eprintln!("warning: {warning}"));
         let gaps = tally.gaps(self.target);
         gaps.iter().try_for_each(|gap| print(&format!("\u{2013} {gap}\n")))?;
         if findings.is_empty() && interrupt.has_come() {

@@ -2,13 +2,14 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::BuildHasher;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use foldhash::quality::FixedState;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
-    Check, CommandId, Context, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life, NodeId, Overlay,
-    Probe, Subject, Time, UNDECLARED_MEMORY,
+    Check, CommandId, Context, Declared, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life,
+    NodeId, Overlay, Probe, Subject, Time, UNDECLARED_MEMORY, View,
 };
 use seedbed_sim::clock::WALL_START;
 
@@ -45,6 +46,9 @@ pub(crate) struct TypedModel<'a, P: Subject> {
     pub(super) promises: Vec<&'static str>,
     /// The promises that the probe would report as broken if the run ended in some state.
     decided_at_end: Vec<&'static str>,
+    /// For each promise, whether the probe could judge it in some state.
+    was_judged: Vec<AtomicBool>,
+    declared: Arc<Declared>,
 }
 
 /// What the probe sees of one outcome of a step.
@@ -88,6 +92,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             |name: &&str| plan.rules.iter().any(|rule| matches!(rule, Rule::Promise(it) if it == name));
         // Only a whole run has a history.
         let checks = description.checks().into_iter().filter(|check| *check != LINEARIZABLE);
+        let promises: Vec<_> = checks.map(|check| check.name).filter(is_asked).collect();
         Self {
             config,
             plan,
@@ -102,7 +107,9 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             input_numbers: HashMap::default(),
             seen: Vec::new(),
             copies: (0..rayon::current_num_threads()).map(|_| Mutex::default()).collect(),
-            promises: checks.map(|check| check.name).filter(is_asked).collect(),
+            was_judged: promises.iter().map(|_| AtomicBool::new(false)).collect(),
+            promises,
+            declared: Arc::new(Declared { metrics: Vec::new(), checks: description.checks() }),
             decided_at_end: Vec::new(),
         }
     }
@@ -123,6 +130,16 @@ impl<'a, P: Subject> TypedModel<'a, P> {
 
     pub(super) fn judged_promises(&self) -> impl Iterator<Item = &'static str> + Clone {
         self.promises.iter().copied().filter(|name| !self.decided_at_end.contains(name))
+    }
+
+    /// Notes the promises that a probe can judge, which has just seen the end of a run.
+    pub(super) fn note_judged(&self, probe: &mut Probes<P>, view: &dyn View<P>) {
+        for (name, was_judged) in self.promises.iter().zip(&self.was_judged) {
+            if !was_judged.load(Ordering::Relaxed) {
+                probe.declared = Some(self.declared.clone());
+                was_judged.fetch_or(probe.not_judged(name, view).is_none(), Ordering::Relaxed);
+            }
+        }
     }
 
     fn number_local(&mut self, hash: u64, local: Option<Local<P>>) -> u32 {
@@ -300,7 +317,11 @@ impl<P: Subject> Model for TypedModel<'_, P> {
 
     fn checks(&self) -> Vec<String> {
         let conditions = self.conditions().map(|name| format!("always {name}"));
-        self.judged_promises().map(ToString::to_string).chain(conditions).collect()
+        let promises = self.promises.iter().zip(&self.was_judged);
+        let judged = promises.filter(|(name, was_judged)| {
+            was_judged.load(Ordering::Relaxed) && !self.decided_at_end.contains(name)
+        });
+        judged.map(|(name, _)| (*name).to_owned()).chain(conditions).collect()
     }
 
     fn hides_memory(&self) -> bool {

@@ -130,6 +130,7 @@ impl<P: Subject> TypedObserver<'_, P> {
         let ended = caught(|| {
             probe.observe(Observation::Healed, scene, &mut findings);
             probe.observe(Observation::End, scene, &mut findings);
+            self.model.note_judged(&mut probe, scene);
         });
         // If the probe cannot end in this state, nobody knows which promises it would have decided.
         open.filter(|name| ended.is_err() || findings.violated.contains_key(name)).collect()

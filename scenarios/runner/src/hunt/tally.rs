@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::failure::name_of;
 use super::line::{kind_of, kind_of_crash};
 use super::{Case, Line, Target};
+use crate::run::details::warnings;
 use crate::run::trial::Examined;
 use crate::run::{Point, RunFailure, unjudged};
 use crate::scenario::{Check, DiskLoss, Expect, Rule};
@@ -18,6 +19,7 @@ use crate::scenario::{Check, DiskLoss, Expect, Rule};
 /// These kinds do nothing of their own to nodes that use no disk.
 const OF_DISKS: [FaultKind; 4] =
     [FaultKind::DiskStall, FaultKind::DiskFull, FaultKind::TornWrite, FaultKind::LostDisk];
+const WARNINGS_MAX: usize = 20;
 const INVENTED: &str = "the hunt has changed the settings (see `hunt.params`)";
 
 /// What the file of a target asks for.
@@ -54,6 +56,9 @@ pub(crate) struct Reach {
     has_used_disk: bool,
     /// The checks and conditions that it has not judged, by their names, each with the reason.
     unjudged: BTreeMap<String, String>,
+    /// When it has ended, unless it is a branch.
+    end: Option<Time>,
+    warnings: BTreeSet<String>,
 }
 
 const fn bit(kind: FaultKind) -> u32 {
@@ -86,7 +91,13 @@ impl Reach {
         if let Some(undecided) = undecided {
             unjudged.entry(LINEARIZABLE.name.into()).or_insert(undecided.message);
         }
-        Self { struck: kinds.into_iter().map(bit).sum(), has_used_disk: details.has_used_disk, unjudged }
+        Self {
+            struck: kinds.into_iter().map(bit).sum(),
+            has_used_disk: details.has_used_disk,
+            unjudged,
+            end: Some(outcome.end),
+            warnings: warnings(&outcome.findings),
+        }
     }
 
     pub(super) fn of_branch(unjudged: BTreeMap<String, String>) -> Self {
@@ -95,6 +106,9 @@ impl Reach {
 
     /// Why the run has not judged a rule.
     pub(crate) fn why_unjudged(&self, rule: &Rule) -> Option<&str> {
+        if matches!(rule, Rule::Always(_, from) if self.end.is_some_and(|end| end <= Time::ZERO + *from)) {
+            return Some("the run has ended before `from`");
+        }
         self.unjudged.get(name_of(rule)?).map(String::as_str)
     }
 }
@@ -162,6 +176,7 @@ pub struct Tally {
     has_used_disk: bool,
     /// By the label of the rule.
     unjudged: BTreeMap<String, Unjudged>,
+    warnings: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -175,6 +190,7 @@ impl Tally {
     /// Counts a run. `file` is any case with the checks of the file.
     pub(super) fn add(&mut self, file: &Case, case: &Case, reach: &Reach, has_passed: bool) {
         self.runs += 1;
+        self.warnings.extend(reach.warnings.iter().take(WARNINGS_MAX - self.warnings.len()).cloned());
         self.has_used_disk |= reach.has_used_disk;
         for kind in FaultKind::ALL.iter().filter(|kind| reach.struck & bit(**kind) != 0) {
             *self.struck.entry(*kind).or_default() += 1;
@@ -202,6 +218,11 @@ impl Tally {
     #[must_use]
     pub const fn runs(&self) -> u64 {
         self.runs
+    }
+
+    /// The first different warnings of the runs.
+    pub fn warnings(&self) -> impl Iterator<Item = &String> {
+        self.warnings.iter()
     }
 
     /// The number of runs in which a fault of this kind has struck.

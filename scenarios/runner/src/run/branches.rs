@@ -5,6 +5,8 @@ use seedbed_contract::{Duration, Findings, Subject, Time};
 use super::panics::caught;
 use super::play::Run;
 use super::prepare::Plan;
+use super::trial::BranchEnd;
+use super::unjudged;
 use crate::scenario::{CrashSpec, Rule};
 
 /// Why a tool that copies worlds refuses a protocol.
@@ -13,10 +15,10 @@ pub(crate) const COPIES_DIFFER: &str = "a copy of a node does not behave like th
     of `Protocol`";
 
 impl Plan {
-    /// Whether a promise is violated that the scenario asks for.
-    pub(super) fn is_violated(&self, findings: &Findings) -> bool {
+    /// Whether a promise is violated among so many of its first rules.
+    pub(super) fn is_violated(&self, rules: usize, findings: &Findings) -> bool {
         let is_violated = |name: &str| findings.violated.contains_key(name);
-        self.rules.iter().any(|rule| matches!(rule, Rule::Promise(name) if is_violated(name)))
+        self.rules[..rules].iter().any(|rule| matches!(rule, Rule::Promise(name) if is_violated(name)))
     }
 }
 
@@ -31,8 +33,8 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Goes on up to the crash. Returns whether a copy that has the crash violates a check, if it heals `length` later.
-    pub(super) fn branch_fails(&mut self, crash: &CrashSpec, length: Duration) -> bool {
+    /// Goes on up to the crash. Returns what comes of a copy that has the crash, if it heals `length` later.
+    pub(super) fn branch(&mut self, crash: &CrashSpec, length: Duration) -> BranchEnd {
         self.until(Time::ZERO + crash.at, &mut None);
         let mut branch = self.clone();
         branch.duration = self.duration.min(crash.at + length);
@@ -43,10 +45,14 @@ impl<P: Subject> Run<'_, P> {
         }
         branch.world.crash_at(crash.point());
         if caught(|| branch.play(&mut None)).is_err() || branch.is_cut_short || branch.failure.is_some() {
-            return true;
+            return BranchEnd::Suspect;
         }
         let (findings, _) =
             branch.observer.finish(branch.world.now(), branch.world.traffic(), branch.world.tally());
-        self.prepared.plan.is_violated(&findings) || !branch.conditions.finish(true).is_empty()
+        let plan = &self.prepared.plan;
+        if plan.is_violated(plan.rules.len(), &findings) || !branch.conditions.finish(true).is_empty() {
+            return BranchEnd::Suspect;
+        }
+        BranchEnd::Passed { unjudged: unjudged::of(&findings) }
     }
 }

@@ -1,12 +1,13 @@
 //! What a hunt must know of a run besides its [`RunOutcome`](super::RunOutcome), which cannot grow.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_contract::Subject;
+use seedbed_contract::{Findings, Subject};
 use seedbed_contract::history::Violation;
 
 use super::play::Run;
+use super::remarks::Remarks;
 use crate::scenario::DiskLoss;
 
 thread_local! {
@@ -30,6 +31,11 @@ pub(crate) struct Details {
 /// The history of the run on this thread violates a check.
 pub(super) fn note_anomaly(check: &'static str, violation: &Violation) {
     ANOMALIES.with_borrow_mut(|all| _ = all.entry(check).or_insert_with(|| violation.why.clone()));
+}
+
+/// The warnings of a run.
+pub(crate) fn warnings(findings: &Findings) -> BTreeSet<String> {
+    Remarks::of(findings).warnings
 }
 
 impl Details {

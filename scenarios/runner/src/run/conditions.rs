@@ -115,6 +115,11 @@ impl<'a> Conditions<'a> {
         !self.broken.is_empty()
     }
 
+    /// The same among so many of the first rules.
+    pub(super) fn is_broken_among(&self, rules: usize) -> bool {
+        self.broken.iter().any(|violation| violation.rule < rules)
+    }
+
     /// Looks at all that is undecided. What must always hold is looked at until it is first broken.
     pub fn look<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
         let (now, broken) = (view.now(), &mut self.broken);

@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_contract::{Findings, Subject};
 use seedbed_contract::history::Violation;
+use seedbed_contract::{Findings, Subject};
 
 use super::play::Run;
 use super::remarks::Remarks;
@@ -46,7 +46,10 @@ impl Details {
         Self {
             place,
             anomalies: BTreeMap::new(),
-            crashes_in_steps: crashes.filter(|it| usage.has_crashed_at(&it.point())).map(|it| it.disk).collect(),
+            crashes_in_steps: crashes
+                .filter(|it| usage.has_crashed_at(&it.point()))
+                .map(|it| it.disk)
+                .collect(),
             has_changed_message: run.world.network().applied_rules().contains(&true),
             has_used_disk: usage.has_used_disk(),
         }

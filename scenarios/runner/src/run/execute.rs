@@ -11,6 +11,7 @@ use super::agenda::Agenda;
 use super::coarse::CoarseRelay;
 use super::conditions::Conditions;
 use super::description::{Description, Nature};
+use super::details::Details;
 use super::driver::Driver;
 use super::failure::{RunFailure, RunGuarantee};
 use super::log::{EventLog, Logger};
@@ -308,11 +309,13 @@ impl<P: Subject> PreparedRun<P> {
         mut watch: Option<&mut dyn Watch<P>>,
         monitor: &Arc<Monitor>,
     ) -> Examined {
-        let panicked = |at, words| Some(RunFailure::of_panic(at, words));
+        let panicked = |at, panic| Some(RunFailure::of_panic(at, panic));
         let mut run = match catch(|| self.begin(seed, encoding, &mut options, trial)) {
             Ok(run) => run,
-            Err(message) => {
-                return RunOutcome { failure: panicked(None, message), ..RunOutcome::default() }.into();
+            Err(panic) => {
+                let details = Details { place: panic.place.clone(), ..Details::default() };
+                let outcome = RunOutcome { failure: panicked(None, panic), ..RunOutcome::default() };
+                return Examined { details, ..outcome.into() };
             }
         };
         run.observer.monitor = Arc::clone(monitor);
@@ -322,20 +325,22 @@ impl<P: Subject> PreparedRun<P> {
             match trial.map_or(&Branches::None, |trial| &trial.branches) {
                 Branches::None => {}
                 Branches::Crashes { crashes, length } => {
-                    return branches.extend(crashes.iter().map(|it| run.branch_fails(it, *length)));
+                    return branches.extend(crashes.iter().map(|it| run.branch(it, *length)));
                 }
                 Branches::Copies(times) => copies.extend(times.iter().map(|at| run.digest_of_copy(*at))),
             }
             run.play(&mut watch);
         });
-        if let Err(message) = played {
-            run.failure = panicked(Some(run.world.now()), message);
+        let details = Details::of(&run, played.as_ref().err().and_then(|panic| panic.place.clone()));
+        if let Err(panic) = played {
+            run.failure = panicked(Some(run.world.now()), panic);
         }
         monitor.rest();
         Examined {
             events: run.events,
             is_cut_short: run.is_cut_short,
             outcome: run.outcome(),
+            details: details.with_anomalies(),
             branches,
             copies,
         }

@@ -15,6 +15,7 @@ mod coarse;
 mod conditions;
 mod copy;
 mod description;
+pub(crate) mod details;
 pub mod driver;
 mod execute;
 mod experiment;

@@ -111,8 +111,13 @@ impl<P: Subject> Run<'_, P> {
     #[inline]
     fn has_violation(&self) -> bool {
         let findings = &self.observer.findings;
-        self.conditions.is_broken()
-            || !findings.violated.is_empty() && self.prepared.plan.is_violated(findings)
+        if !self.conditions.is_broken() && findings.violated.is_empty() {
+            return false;
+        }
+        let plan = &self.prepared.plan;
+        let ignores_unnamed = self.trial.is_some_and(|trial| trial.ignores_unnamed);
+        let rules = if ignores_unnamed { plan.named_rules() } else { plan.rules.len() };
+        self.conditions.is_broken_among(rules) || plan.is_violated(rules, findings)
     }
 
     fn look(&mut self) {

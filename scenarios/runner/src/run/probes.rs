@@ -1,9 +1,10 @@
 //! A protocol's own probe together with the ready checks.
 
 use std::hash::Hasher;
+use std::sync::Arc;
 
 use seedbed_contract::ready::Judge;
-use seedbed_contract::{Check, Findings, NodeId, Observation, Probe, Subject, View};
+use seedbed_contract::{Check, Declared, Findings, NodeId, Observation, Probe, Subject, View};
 
 use super::liars::WithoutLiars;
 
@@ -13,12 +14,19 @@ pub struct Probes<P: Subject> {
     pub(crate) own: P::Probe,
     pub(crate) ready: Judge,
     has_liars: bool,
+    /// Known from the end of the run on. It tells a ready check from one of the probe with the same name.
+    pub(crate) declared: Option<Arc<Declared>>,
 }
 
 impl<P: Subject> Probes<P> {
     /// For a protocol that declares these conditions.
     pub(crate) fn new(config: &P::Config, nodes: u32, conditions: &[Check]) -> Self {
-        Self { own: P::Probe::new(config, nodes), ready: Judge::new(conditions), has_liars: false }
+        Self {
+            own: P::Probe::new(config, nodes),
+            ready: Judge::new(conditions),
+            has_liars: false,
+            declared: None,
+        }
     }
 
     /// Shows an event to both.
@@ -82,7 +90,8 @@ impl<P: Subject> Probes<P> {
             Observation::Reply { id, reply, .. } => self.ready.reply(id, P::answer(reply)),
             Observation::Down { node } => self.ready.down(node),
             Observation::Healed => self.ready.heal(),
-            Observation::Sent { .. } | Observation::Up { .. } | Observation::Links | Observation::End => {}
+            Observation::Sent { .. } | Observation::Up { .. } | Observation::Links => {}
+            Observation::End => self.declared.clone_from(&findings.declared),
         }
     }
 
@@ -95,10 +104,12 @@ impl<P: Subject> Probes<P> {
 
     /// Why the run could not judge a check or a condition.
     pub(crate) fn not_judged(&self, check: &str, view: &dyn View<P>) -> Option<String> {
-        match self.has_liars && !P::Probe::SEES_LIARS {
+        let of_own = match self.has_liars && !P::Probe::SEES_LIARS {
             true => self.own.not_judged(check, &WithoutLiars(view)),
             false => self.own.not_judged(check, view),
-        }
+        };
+        let declared = self.declared.iter().flat_map(|it| &it.checks).find(|it| it.name == check);
+        of_own.or_else(|| self.ready.not_judged(declared?).map(String::from))
     }
 
     /// Why a condition does not hold, if it is a ready one.

@@ -5,6 +5,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Check, CommandId, Dice, Findings, Keys, Life, NodeId, Subject, Time, Turn};
 
+use super::details::note_anomaly;
 use super::failure::{RunFailure, RunGuarantee};
 use super::metrics::JUDGED_OPERATIONS;
 use super::prepare::Plan;
@@ -146,6 +147,7 @@ impl<P: Subject> Recorder<P> {
             }
             Verdict::Violation(violation) => {
                 findings.violation(name, violation.at, || violation.line());
+note_anomaly(name, &violation);
                 findings.evidence.insert(name, commands_of(&violation, &self.history, &self.commands));
                 return None;
             }

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from . import _native
 from ._context import Context, View
 from ._dice import Dice
-from ._metrics import Check, Condition, Counter, Invariant, Number, Samples, Series, Word
+from ._metrics import Check, Condition, Counter, Invariant, Number, Samples, Series, Stopwatch, Word
 from ._native import Distribution
 from ._node import Node, Probe, Turn
 from ._params import Duration, Probability, RandomDuration, RandomNumber, Size
@@ -45,6 +45,7 @@ __all__ = [
     "SeedbedError",
     "Series",
     "Size",
+    "Stopwatch",
     "Task",
     "TooFewAnswers",
     "Turn",

@@ -3,6 +3,7 @@
 The new functions ask for the step that is under way on their thread. Outside any step, clocks and `os.urandom` are the real ones.
 """
 
+import datetime
 import os
 import random
 import sys
@@ -11,48 +12,111 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-from . import _native
-from ._dice import DICE, RANDOM, WITHOUT_DICE
+from . import _generators, _native, _uuids
+from ._dice import DICE, RANDOM
+from ._patching import BuiltIn, after_import, set_on_native_class
+from ._paths import is_importing_library
 
-_NANOS_PER_SECOND = 1e9
-# The clock of version 1 counts in 100 ns, from the year 1582.
-_UUID_EPOCH = 0x01B21DD213814000
-_UUID_CLOCK_SEQUENCE_BITS = 14
-# A node's number with this bit is no hardware address.
-_UUID_MULTICAST = 1 << 40
+_NANOS_PER_SECOND = 1_000_000_000
+_NANOS_PER_MICROSECOND = 1000
 
 
-def install() -> None:
+def install(is_deployed: bool) -> None:
     """Must come before the user's imports, which may take the functions by their names."""
+    _install_chance()
+    _install_clocks()
+    _install_calendar()
+    after_import("logging", _log_like_print)
+    # The nodes of a real cluster have no run whose seed they could follow.
+    if not is_deployed:
+        after_import("numpy.random", _generators.patch_numpy)
+
+
+def _install_chance() -> None:
     for name in random.__all__:
         if isinstance(getattr(getattr(random, name), "__self__", None), random.Random):
             setattr(random, name, getattr(RANDOM, name))
-    _replace(random.Random, "seed", _seed)
+    # Libraries such as networkx take the generator behind those functions.
+    vars(random)["_inst"] = RANDOM
+    random.Random.seed = _generators.seed_method(random.Random.seed)  # type: ignore[method-assign]
     _replace(os, "urandom", _urandom)
+    # A pickle has the function under the name of its native module.
+    _replace(sys.modules[os.name], "urandom", _urandom)
     # `secrets` and `random.SystemRandom` use this one.
     _replace(random, "_urandom", _urandom)
-    _replace(uuid, "uuid1", _uuid1)
+    _replace(uuid, "uuid1", _uuids.version_1)
+    if hasattr(uuid, "uuid7"):
+        _replace(uuid, "uuid6", _uuids.version_6)
+        _replace(uuid, "uuid7", _uuids.version_7)
+
+
+def _install_clocks() -> None:
     _replace(time, "sleep", _sleep)
-    for name, is_wall in (("time", True), ("monotonic", False), ("perf_counter", False)):
-        setattr(time, name, _clock(getattr(time, name), is_wall, lambda nanos: nanos / _NANOS_PER_SECOND))
-        setattr(time, f"{name}_ns", _clock(getattr(time, f"{name}_ns"), is_wall, int))
-    for name in ("gmtime", "localtime", "ctime"):
-        _replace(time, name, _of_present_time)
-    _replace(time, "asctime", lambda real: lambda moment=None: real(moment or time.localtime()))
-    _replace(time, "strftime", lambda real: lambda form, moment=None: real(form, moment or time.localtime()))
+    _replace(time, "time", lambda real: _clock(real, _wall_seconds))
+    _replace(time, "time_ns", lambda real: _clock(real, lambda: _native.clock(True)))
+    for name in ("monotonic", "perf_counter"):
+        _replace(time, name, lambda real: _clock(real, _native.steady_seconds))
+        _replace(time, f"{name}_ns", lambda real: _clock(real, lambda: _native.clock(False)))
     if hasattr(time, "clock_gettime"):
         _replace(time, "clock_gettime", lambda real: _numbered_clock(real, time.time, time.monotonic))
         _replace(time, "clock_gettime_ns", lambda real: _numbered_clock(real, time.time_ns, time.monotonic_ns))
 
 
-def _replace(owner: object, name: str, replacement: Callable[[Any], Callable[..., Any]]) -> None:
-    setattr(owner, name, replacement(getattr(owner, name)))
+def _install_calendar() -> None:
+    # No digest may depend on the machine's time zone.
+    if hasattr(time, "tzset"):
+        os.environ["TZ"] = "UTC0"
+        time.tzset()
+    for name in ("gmtime", "localtime", "ctime"):
+        _replace(time, name, _of_present_time)
+    _replace(time, "asctime", lambda real: lambda moment=None: real(moment or time.localtime()))
+    _replace(time, "strftime", lambda real: lambda form, moment=None: real(form, moment or time.localtime()))
+
+    def now(cls: Any, tz: datetime.tzinfo | None = None) -> Any:
+        seconds, nanos = divmod(time.time_ns(), _NANOS_PER_SECOND)
+        return cls.fromtimestamp(seconds, tz).replace(microsecond=nanos // _NANOS_PER_MICROSECOND)
+
+    def utcnow(cls: Any) -> Any:
+        return now(cls, datetime.UTC).replace(tzinfo=None)
+
+    def today(cls: Any) -> Any:
+        return cls.fromtimestamp(time.time())
+
+    set_on_native_class(datetime.datetime, "now", classmethod(now))
+    set_on_native_class(datetime.datetime, "utcnow", classmethod(utcnow))
+    set_on_native_class(datetime.date, "today", classmethod(today))
 
 
-def _clock(real: Callable[[], float], is_wall: bool, unit: Callable[[int], float]) -> Callable[[], float]:
+def _log_like_print(logging: Any) -> None:
+    """What a node or a probe logs to standard error goes where its `print` goes."""
+    real = logging.StreamHandler.emit
+
+    def emit(handler: Any, record: object) -> None:
+        if handler.stream is not sys.stderr or _native.clock(False) is None:
+            real(handler, record)
+            return
+        try:
+            sys.stdout.write(handler.format(record) + handler.terminator)
+        except Exception:
+            handler.handleError(record)
+
+    logging.StreamHandler.emit = emit
+
+
+def _replace(module: object, name: str, replacement: Callable[[Any], Callable[..., Any]]) -> None:
+    setattr(module, name, BuiltIn(replacement(getattr(module, name))))
+
+
+def _wall_seconds() -> float | None:
+    nanos = _native.clock(True)
+    # `cx.wall` rounds in the same way.
+    return None if nanos is None else float(nanos) / _NANOS_PER_SECOND
+
+
+def _clock(real: Callable[[], float], simulated: Callable[[], float | None]) -> Callable[[], float]:
     def clock() -> float:
-        nanos = _native.clock(is_wall)
-        return real() if nanos is None else unit(nanos)
+        reading = simulated()
+        return real() if reading is None else reading
 
     return clock
 
@@ -77,31 +141,5 @@ def _sleep(real: Callable[[float], None]) -> Callable[[float], None]:
 
 
 def _urandom(real: Callable[[int], bytes]) -> Callable[[int], bytes]:
-    return lambda length: DICE.secret(length) if _native.has_dice() else real(length)
-
-
-def _seed(real: Callable[..., None]) -> Callable[..., None]:
-    def seed(self: random.Random, a: object = None, version: int = 2) -> None:
-        # Other users of unseeded generators, such as `tempfile`, must stay unpredictable.
-        caller = sys._getframe(1)
-        while caller.f_back is not None and caller.f_globals is vars(random):
-            caller = caller.f_back
-        if a is None and self is not WITHOUT_DICE and caller.f_globals.get("__name__") not in sys.stdlib_module_names:
-            a = RANDOM.getrandbits(128)
-        real(self, a, version)
-
-    return seed
-
-
-def _uuid1(real: Callable[..., uuid.UUID]) -> Callable[..., uuid.UUID]:
-    def uuid1(node: int | None = None, clock_seq: int | None = None) -> uuid.UUID:
-        nanos = _native.clock(True)
-        if nanos is None:
-            return real(node, clock_seq)
-        ticks = nanos // 100 + _UUID_EPOCH
-        sequence = RANDOM.getrandbits(_UUID_CLOCK_SEQUENCE_BITS) if clock_seq is None else clock_seq
-        address = RANDOM.getrandbits(48) | _UUID_MULTICAST if node is None else node
-        fields = (ticks & 0xFFFFFFFF, ticks >> 32 & 0xFFFF, ticks >> 48 & 0x0FFF, sequence >> 8 & 0x3F, sequence & 0xFF, address)
-        return uuid.UUID(fields=fields, version=1)
-
-    return uuid1
+    # A library is imported once in each process, so it must not take draws from the step in which that happens.
+    return lambda length: DICE.secret(length) if _native.has_dice() and not is_importing_library() else real(length)

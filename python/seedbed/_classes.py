@@ -9,12 +9,13 @@ import io
 import linecache
 import operator
 import os
-import random
 import sys
 import textwrap
+import threading
+from functools import partial
 from pathlib import Path
 from types import BuiltinMethodType, CodeType, MethodType
-from typing import Any
+from typing import Any, NewType
 
 from ._constants import warn_of_changed_constants
 from ._node import Node
@@ -43,8 +44,8 @@ def generated_file(name: str, text: str) -> Path:
     path = Path(".seedbed", "python", hashlib.sha256(text.encode()).hexdigest()[:16], name).resolve()
     if not path.is_file() or path.read_text(encoding="utf-8") != text:
         path.parent.mkdir(parents=True, exist_ok=True)
-        # Tests that run in parallel may write the same file.
-        unfinished = path.with_name(f"{name}.{os.getpid()}")
+        # Processes and threads that run in parallel may write the same file.
+        unfinished = path.with_name(f"{name}.{os.getpid()}.{threading.get_ident()}")
         unfinished.write_text(text, encoding="utf-8")
         unfinished.replace(path)
     return path
@@ -80,6 +81,36 @@ def _file_in_tracebacks(file: str) -> str:
     return f"<cell {hashlib.sha256(''.join(linecache.getlines(file)).encode()).hexdigest()[:6]}>"
 
 
+def _by_reference(value: object) -> tuple[Any, ...] | None:
+    """After `from numpy.random import choice`, the pickle would hold a copy of the caller's generator, which no seed controls."""
+    for module_name, name in (("random", "_inst"), ("numpy.random.mtrand", "_rand")):
+        module = sys.modules.get(module_name)
+        if module is None:
+            continue
+        generator = getattr(module, name)
+        if value is generator:
+            return getattr, (module, name)
+        if isinstance(value, MethodType | BuiltinMethodType) and value.__self__ is generator:
+            return getattr, (generator, value.__name__)
+    return None
+
+
+def _reduced_type(value: Any) -> tuple[Any, ...] | None:
+    """Lets the types of parameters survive. Pickle would look for an alias by its name, which no other process knows."""
+    if isinstance(value, NewType):
+        return NewType, (vars(value)["__name__"], value.__supertype__)
+    if type(value).__name__ == "TypeAliasType":
+        return partial(type(value), type_params=value.__type_params__), (value.__name__, value.__value__)
+    return None
+
+
+def _evaluate_annotations(cls: type) -> None:
+    """From Python 3.14 on, a class has its annotations only once they have been read, and cloudpickle does not read them."""
+    tables = (vars(base).get(name) for base in cls.__mro__ for name in ("Params", "Load"))
+    for declaring in (base for table in tables if isinstance(table, type) for base in table.__mro__):
+        getattr(declaring, "__annotations__", None)
+
+
 def _saved(cls: type) -> str:
     import cloudpickle
 
@@ -92,11 +123,9 @@ def _saved(cls: type) -> str:
                 file = _file_in_tracebacks(value.co_filename)
                 lines[file] = linecache.getlines(value.co_filename)
                 return operator.methodcaller("replace", co_filename=file), (_Reduced(self.dispatch_table[CodeType](value)),)
-            # After `from random import choice`, the pickle would hold the caller's generator, which no seed controls.
-            if isinstance(value, MethodType | BuiltinMethodType) and value.__self__ is random.random.__self__:  # type: ignore[attr-defined]
-                return getattr, (random, value.__name__)
-            return super().reducer_override(value)
+            return _by_reference(value) or _reduced_type(value) or super().reducer_override(value)
 
+    _evaluate_annotations(cls)
     pickled = io.BytesIO()
     try:
         Pickler(pickled).dump(cls)

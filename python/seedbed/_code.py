@@ -8,15 +8,17 @@ import ast
 import linecache
 import posixpath
 import sys
+import types
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from importlib.machinery import ModuleSpec
 from pathlib import Path
 from types import CodeType, ModuleType
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import LoadError
-from ._paths import is_users, shown_path
+from ._paths import is_users, protocol_files, shown_path
 
 
 class File(NamedTuple):
@@ -72,6 +74,7 @@ class Code:
 
     def _add(self, module: str, file: File) -> None:
         self.files[module] = file
+        protocol_files.add(file.path)
         try:
             self.trees[module] = ast.parse(file.text, file.path)
         except (SyntaxError, ValueError) as error:
@@ -126,7 +129,21 @@ class Code:
         """Imports the modules anew, whatever an earlier import has made of them."""
         self.activate({})
         __import__(self.main)
+        self._resolve_lazy_imports()
         return self.imported()
+
+    def _resolve_lazy_imports(self) -> None:
+        """Every node must know all classes of messages from its start, also those of a `lazy import` (Python 3.15)."""
+        lazy: Any = getattr(types, "LazyImportType", ())
+        resolved: set[str] = set()
+        while pending := [name for name in self.imported() if name not in resolved]:
+            resolved.update(pending)
+            for names in (vars(sys.modules[module]) for module in pending):
+                for name, value in list(names.items()):
+                    if isinstance(value, lazy):
+                        # An optional package may be missing. The code that uses it gets the error.
+                        with suppress(ImportError):
+                            names[name] = value.resolve()
 
     def imported(self) -> dict[str, ModuleType]:
         """Those of its modules that have been imported so far."""

@@ -7,7 +7,7 @@ from typing import TypeVar
 from . import _native
 from ._errors import LoadError
 from ._fields import Annotations, Fields
-from ._metrics import Check, Condition, Declaration, Invariant, Metric, Number
+from ._metrics import TIME_UNITS, Check, Condition, Declaration, Invariant, Metric, Number, Stopwatch
 from ._node import Node, Probe, RegisterLoad
 
 D = TypeVar("D", bound=Declaration)
@@ -61,6 +61,12 @@ class Description:
         for metric in self.all_of(Metric):
             if metric.name in _COLUMNS:
                 raise LoadError(f"Seedbed itself measures `{metric.name}`: give the metric another name")
+        for stopwatch in self.all_of(Stopwatch):
+            if stopwatch.unit not in TIME_UNITS:
+                raise LoadError(f"the Stopwatch `{stopwatch.name}` needs a unit: end its name with `_s`, `_ms` or `_us`")
+        crashes = node.crash_stop
+        if not (crashes is None or callable(crashes) or (type(crashes) is int and crashes >= 0)):
+            raise LoadError(f"`{node.__name__}.crash_stop` must be a number of crashes, or a function of the number of nodes")
         for declaration in self.declarations.values():
             if not isinstance(declaration.about, str):
                 raise LoadError(f"the first argument of `{declaration.name}` must be a text that describes it")
@@ -89,6 +95,7 @@ class Description:
             "roles": self.roles,
             "lies": self._names("lies"),
             "bears": None if self.node.bears is None else self._names("bears"),
+            "has_crash_stop": self.node.crash_stop is not None,
             "ready_checks": self.ready_checks,
             "checks": [named(check) for check in self.all_of(Check)],
             "conditions": [named(it) for it in self.conditions.values() if not isinstance(it, Invariant)],

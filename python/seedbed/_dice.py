@@ -5,6 +5,7 @@ from collections.abc import MutableSequence
 from typing import Any, Self
 
 from . import _native
+from ._paths import calling_line
 
 _WORD_BITS = 64
 _below, _fraction = _native.Dice.below, _native.Dice.fraction
@@ -32,8 +33,34 @@ class Dice(_native.Dice):
         return self
 
 
-# For code that has no dice, such as a probe or the top level of a module. Each import and each run seeds it again.
-WITHOUT_DICE = random.Random(0)
+class _WithoutDice(random.Random):
+    """For code that has no dice, such as a probe or the top level of a module. Each import and each run seeds it again."""
+
+    is_importing = False
+
+    def random(self) -> float:
+        self._note_draw()
+        return super().random()
+
+    def getrandbits(self, count: int, /) -> int:
+        self._note_draw()
+        return super().getrandbits(count)
+
+    def _note_draw(self) -> None:
+        if self.is_importing and (line := calling_line()) is not None:
+            # One warning will do, and a large graph takes millions of draws.
+            self.is_importing = False
+            self.warn_of_draw_at_import(line)
+
+    @staticmethod
+    def warn_of_draw_at_import(place: str) -> None:
+        _native.warn(
+            f"{place} draws random numbers when it is imported, which ignore the run's seed: draw them in a handler or a probe. "
+            "If all runs should have the same ones, use a generator with a seed"
+        )
+
+
+WITHOUT_DICE = _WithoutDice(0)
 
 
 class DiceRandom(random.Random):
@@ -78,6 +105,8 @@ class DiceRandom(random.Random):
         if _native.has_dice():
             _native.warn("`random.seed` has no effect in a node: for a sequence of your own, use `random.Random(seed)`")
         else:
+            if _native.clock(False) is not None:
+                _native.warn("after `random.seed`, the draws of a probe ignore the run's seed")
             WITHOUT_DICE.seed(0 if a is None else a, version)
 
     def getstate(self) -> tuple[Any, ...]:

@@ -16,7 +16,7 @@ _FRAMES_MAX = 20
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+>")
 
 STEP_SECONDS_MAX = 8
-"""The watchdog ends a step after this time. The runner itself would give up after 10 s."""
+"""The watchdog ends a step that has computed or been blocked for this time. The runner itself would give up after 10 s."""
 
 
 def headline(error: BaseException) -> str:

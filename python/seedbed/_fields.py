@@ -5,7 +5,7 @@ import types
 import typing
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
-from typing import Annotated, Any, Literal, NamedTuple, NoReturn, Self, Union
+from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple, NewType, NoReturn, Self, Union
 
 from ._errors import LoadError
 from ._params import MARK
@@ -47,7 +47,22 @@ class Field(NamedTuple):
         }
 
 
+def _unwrapped(annotation: Any) -> Any:
+    """The type behind `NewType`, `Final`, `ClassVar` and the statement `type`. None for a bare `Final`."""
+    origin = typing.get_origin(annotation) or annotation
+    arguments = typing.get_args(annotation)
+    if isinstance(annotation, NewType):
+        return _unwrapped(annotation.__supertype__)
+    if origin is Final or origin is ClassVar:
+        return _unwrapped(arguments[0]) if arguments else None
+    # Python 3.11 has this class only in `typing_extensions`.
+    if type(origin).__name__ == "TypeAliasType":
+        return _unwrapped(origin.__value__[arguments] if arguments else origin.__value__)
+    return annotation
+
+
 def _field_type(annotation: object) -> FieldType:
+    annotation = _unwrapped(annotation)
     origin, arguments = typing.get_origin(annotation) or annotation, typing.get_args(annotation)
     if origin is Annotated:
         marks = [note for note in arguments[1:] if isinstance(note, str) and note.startswith(MARK)]
@@ -113,12 +128,12 @@ class Fields:
     def _field(self, name: str, annotation: object, default: object) -> Field:
         if annotation is None and name in self.all:
             return self.all[name]._replace(default=default)
-        annotation = annotation or (Any if default is None else type(default))
+        annotation = _unwrapped(annotation) or (Any if default is None else type(default))
         notes = typing.get_args(annotation)[1:] if typing.get_origin(annotation) is Annotated else ()
         about = " ".join(note for note in notes if isinstance(note, str) and not note.startswith(MARK))
         try:
             field_type = _field_type(annotation)
-        except TypeError:
+        except (TypeError, RecursionError):
             raise LoadError(f"a scenario cannot write the type of `{self._class.__name__}.{name}`\nuse {_EXPECTED}") from None
         is_optional = types.NoneType in typing.get_args(annotation)
         return Field(name, about, field_type, None if default is _REQUIRED and is_optional else default)

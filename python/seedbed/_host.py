@@ -43,7 +43,7 @@ class Host:
 
     def __init__(self, command: str) -> None:
         self._command = command
-        self._sources: dict[tuple[str, tuple[File, ...]], Source] = {}
+        self._sources: dict[tuple[str, Path, tuple[File, ...]], Source] = {}
         self._named: set[str] = set()
         self.name = "seedbed" if command == WORKER else command_name()
         self.python = sys.executable
@@ -67,9 +67,9 @@ class Host:
         if not self._named:
             self._prepare()
         self._name([file.path for file in code.files.values() if file.text or file is code.files[code.main]])
-        key = (class_name, tuple(code.files.values()))
+        key = (class_name, folder, tuple(code.files.values()))
         if key not in self._sources:
-            self._sources[key] = Source(code, class_name)
+            self._sources[key] = Source(code, class_name, folder)
         source = self._sources[key]
         self._name(code.read_outside(source.imported))
         return source
@@ -85,13 +85,16 @@ class Host:
 
     def _prepare(self) -> None:
         """Before the first import of the user's code."""
-        from . import _ambient, _debugging, _watchdog
+        from . import _ambient, _data, _debugging, _watchdog
 
-        _ambient.install()
+        _ambient.install(self.is_deployed)
+        if not self.is_deployed:
+            _data.install()
         _watchdog.start()
         if self._command == "explore":
             # It reports no metrics, and would refuse a step whose only use of the clock is to measure a latency.
             vars(_native)["measure"] = lambda metric, how, value: None
+            vars(_native)["time"] = lambda metric, how, key: None
         is_replay = self._command == "replay"
         sys.stdout = _Printed(sys.stdout if is_replay else sys.stderr if self.is_deployed else None)
         sys.breakpointhook = _debugging.on_breakpoint if is_replay else lambda *arguments, **options: None

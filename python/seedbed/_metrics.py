@@ -9,6 +9,7 @@ from ._context import View
 
 # A metric has a unit if its name ends so.
 _UNITS = {"_ms": "ms", "_us": "us", "_s": "s", "_bytes": "B"}
+TIME_UNITS = ("s", "ms", "us")
 
 
 def verdict(value: object, source: str) -> bool:
@@ -50,19 +51,33 @@ class Declaration:
 
 
 class Metric(Declaration):
-    """A column of the results. Without `unit`, a name that ends in `_ms`, `_us`, `_s` or `_bytes` gives the unit."""
+    """A column of the results. Without `unit`, a name that ends in `_ms`, `_us`, `_s` or `_bytes` gives the unit.
+
+    A negative time gives a warning, unless the metric is `signed`, as the offset of a clock is.
+    """
 
     kind: ClassVar[str]
+    # For the metrics of a class that an earlier version has pickled.
+    _is_signed = False
 
-    def __init__(self, about: str = "", *, unit: str | None = None) -> None:
+    def __init__(self, about: str = "", *, unit: str | None = None, signed: bool = False) -> None:
         super().__init__(about)
         self._unit = unit
+        self._is_signed = signed
 
     @property
     def unit(self) -> str:
         """The unit in tables and charts."""
         by_name = (unit for ending, unit in _UNITS.items() if self.name.endswith(ending))
         return next(by_name, "") if self._unit is None else self._unit
+
+    def _measure(self, how: str, value: float) -> None:
+        _native.measure(self.name, how, value)
+        if value < 0 and not self._is_signed and self.unit in TIME_UNITS:
+            _native.warn(
+                f"`{self.name}` has got a negative duration. `cx.now` has another origin in each node and each life, and "
+                "`cx.wall` may be wrong: measure with a `seedbed.Stopwatch`, or declare the metric with `signed=True`"
+            )
 
 
 class Counter(Metric):
@@ -83,27 +98,53 @@ class Number(Metric):
 
     kind = "number"
 
-    def __init__(self, about: str = "", at_end: Callable[[View], float | None] | None = None, *, unit: str | None = None) -> None:
-        super().__init__(about, unit=unit)
+    def __init__(self, about: str = "", at_end: Callable[[View], float | None] | None = None, *, unit: str | None = None, signed: bool = False) -> None:
+        super().__init__(about, unit=unit, signed=signed)
         self.at_end = at_end
 
     def set(self, value: float) -> None:
         """Sets it. The last value of a run counts."""
-        _native.measure(self.name, "number", value)
+        self._measure("number", value)
 
 
 class Samples(Metric):
-    """Many numbers for each run, such as latencies. Reports show their distribution."""
+    """Many numbers for each run, such as sizes. Reports show their distribution. For durations, use a `Stopwatch`."""
 
     kind = "samples"
 
     def add(self, value: float) -> None:
         """Adds one value."""
-        _native.measure(self.name, "sample", value)
+        self._measure("sample", value)
 
     def unfinished(self, value: float) -> None:
         """Adds a duration whose end nobody has seen: the true value is at least as large."""
-        _native.measure(self.name, "unfinished", value)
+        self._measure("unfinished", value)
+
+
+class Stopwatch(Metric):
+    """Durations from a beginning to an end, by the run's true clock. One that never ends counts as a censored value.
+
+    A key tells durations apart, and is any value that a message can hold. All nodes and the probe share the keys, so one node can
+    end what another one has begun. Without a key, each node has one duration of its own, and so has the probe.
+    """
+
+    kind = "samples"
+
+    def begin(self, key: object = None) -> None:
+        """Begins a duration now, unless one with this key is open."""
+        _native.time(self.name, "begin", key)
+
+    def end(self, key: object = None) -> None:
+        """Ends the duration now, if it is open."""
+        _native.time(self.name, "end", key)
+
+    def give_up(self, key: object = None) -> None:
+        """Stops waiting for its end: the true value is at least the time so far."""
+        _native.time(self.name, "give_up", key)
+
+    def cancel(self, key: object = None) -> None:
+        """Forgets the duration, which then has no value."""
+        _native.time(self.name, "cancel", key)
 
 
 class Series(Metric):
@@ -113,7 +154,7 @@ class Series(Metric):
 
     def set(self, value: float) -> None:
         """Sets its value from now on."""
-        _native.measure(self.name, "series", value)
+        self._measure("series", value)
 
 
 class Word(Metric):
@@ -131,6 +172,10 @@ class Rule(Declaration):
 
     def __set_name__(self, owner: type, name: str) -> None:
         super().__set_name__(owner, name.replace("_", "-"))
+
+    def not_judged(self, reason: str) -> None:
+        """Says that this run cannot show whether it holds. A violation still counts."""
+        _native.not_judged(self.name, str(reason))
 
 
 class Check(Rule):
@@ -159,4 +204,4 @@ class Condition(Rule):
 
 
 class Invariant(Condition):
-    """A condition that must hold after every event. Like a `Check`, it applies unless the scenario lists other checks."""
+    """A condition that must hold after every event. Like a `Check`, it is judged in every run."""

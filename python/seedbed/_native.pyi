@@ -1,6 +1,7 @@
 """The native module. Its source is in `python/src`."""
 
 from collections.abc import Callable, Iterable
+from pathlib import Path
 from typing import Any, final
 
 from ._params import Delay
@@ -254,7 +255,7 @@ def randrange(start: int, stop: int | None = None, step: int | None = None) -> i
     """`random.randrange` with the draws of the step that is under way."""
 
 def stuck_threads(looks_max: int) -> list[int]:
-    """Takes one look. Returns the threads that have been in one and the same call for so many looks."""
+    """Takes one look. Returns the threads that have been in one and the same call for the time of so many looks."""
 
 def note_hang(words: str) -> None:
     """Says where a step is stuck, in case no exception can end it."""
@@ -267,3 +268,24 @@ def violate(check: str, why: str) -> None:
 
 def state_hash(source: object, value: object) -> int:
     """A hash of any value of `source`, as far as it is data."""
+
+def time(metric: str, how: str, key: object) -> None:
+    """Begins or ends a duration of a stopwatch."""
+
+def not_judged(check: str, reason: str) -> None:
+    """Says that this run cannot judge a check."""
+
+def steady_seconds() -> float | None:
+    """`cx.now` in a step, `view.now` in a probe, and otherwise None."""
+
+def next_serial() -> int:
+    """Counts its calls in the present life of the node, from 1. It is 0 outside a step."""
+
+def note_seed(warning: str, seed: int) -> None:
+    """Notes the hash of a generator's seed. The warning is for the case that all runs have the same."""
+
+def note_data_file(name: str, is_from_working_folder: bool, path: str) -> None:
+    """Makes a file part of the experiment."""
+
+def kept_data_files(folder: Path) -> list[tuple[Path, bool, Path, Path | None]]:
+    """If the scenario in this folder is a copy among results: the arguments of `note_data_file` for each file, and its copy."""

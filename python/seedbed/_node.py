@@ -1,6 +1,6 @@
 """The classes from which a protocol and its probe derive."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any, ClassVar
 
@@ -60,6 +60,8 @@ class Node:
     """The names of the lies that `lie` tells for a Byzantine node."""
     bears: ClassVar[Sequence[str] | None] = None
     """The kinds of faults that `seedbed hunt` adds, such as "crash". By default, all but full and lost disks."""
+    crash_stop: ClassVar[int | Callable[[int], int] | None] = None
+    """Names the fault model crash-stop: at most so many nodes crash, and none restarts. A function gets the number of nodes."""
 
     def on_start(self, cx: Context, log: list[Any]) -> Any:
         """Begins a life. `log` has the records that have survived the earlier lives, oldest first."""

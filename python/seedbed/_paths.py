@@ -1,10 +1,18 @@
 """Whose a file of Python is, and how people read its path."""
 
 import os
+import sys
+from functools import cache
 from pathlib import Path
+from types import FrameType
 
 _PACKAGE = os.path.dirname(__file__) + os.sep
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
+# The modules whose functions stand in for those of Python and of libraries.
+_REPLACEMENTS = frozenset(f"seedbed.{name}" for name in ("_ambient", "_data", "_dice", "_generators", "_uuids"))
+
+protocol_files: set[str] = set()
+"""The files of the loaded protocols, which may be those of an installed package."""
 
 
 def is_seedbed(file: str) -> bool:
@@ -24,3 +32,36 @@ def shown_path(path: str) -> str:
         return str(Path(path).relative_to(Path.cwd()))
     except (OSError, ValueError):
         return path
+
+
+@cache
+def _shown_once(path: str) -> str:
+    return shown_path(path)
+
+
+def calling_line() -> str | None:
+    """The user's line for which the present call works. None if it serves the import of a library, a traceback or Seedbed."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None:
+        file = frame.f_code.co_filename
+        module = frame.f_globals.get("__name__")
+        if module in ("linecache", "pdb") or (is_seedbed(file) and module not in _REPLACEMENTS):
+            return None
+        # Libraries generate code under names such as `<string>`.
+        is_generated = file.startswith("<") and not file.startswith("<cell")
+        if file in protocol_files or (is_users(file) and not is_generated):
+            return f"{_shown_once(file)}:{frame.f_lineno}"
+        frame = frame.f_back
+    return None
+
+
+def is_importing_library() -> bool:
+    """Whether the present call comes from the top level of an installed module."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None and frame.f_code.co_filename not in protocol_files:
+        if frame.f_code.co_filename.startswith("<frozen importlib"):
+            return True
+        if frame.f_code.co_name == "<module>" and is_users(frame.f_code.co_filename):
+            return False
+        frame = frame.f_back
+    return False

@@ -3,11 +3,14 @@
 import enum
 import sys
 from collections.abc import Iterator, Mapping
-from types import FunctionType, ModuleType
-from typing import Any
+from functools import cached_property, partial
+from types import BuiltinMethodType, FunctionType, MethodType, ModuleType
+from typing import Any, NamedTuple
 
-from . import _native
+from . import _generators, _native
 from ._metrics import Declaration
+from ._paths import is_users
+from ._values import Classes, Parts
 
 
 class Namespaces:
@@ -88,22 +91,71 @@ def _closure(function: FunctionType) -> Iterator[tuple[str, object]]:
 
 
 def _is_data(name: str, value: object) -> bool:
-    is_code = isinstance(value, type | ModuleType | Declaration) or hasattr(type(value), "__get__")
+    # From some version of Python on, these two have a `__get__`.
+    is_descriptor = hasattr(type(value), "__get__") and not isinstance(value, partial | MethodType)
+    is_code = isinstance(value, type | ModuleType | Declaration) or is_descriptor
     # Python itself keeps things under such names, and the types of the module `typing` fill caches.
     return not is_code and not name.startswith(("__", "_abc_")) and type(value).__module__ != "typing"
+
+
+def _is_of_library(cls: type) -> bool:
+    return cls.__module__ != "__main__" and not is_users(getattr(sys.modules.get(cls.__module__), "__file__", None) or "")
+
+
+def _is_cache(cls: type, attribute: str) -> bool:
+    """Whether a library fills this attribute when somebody only reads its object."""
+    if attribute.startswith("__") and attribute.endswith("cache__"):
+        return True
+    if attribute.startswith("_") and "cache" in attribute and _is_of_library(cls):
+        return True
+    return any(isinstance(vars(base).get(attribute), cached_property) and _is_of_library(base) for base in cls.__mro__)
+
+
+class _SharedClasses(Classes):
+    """Takes values apart without caches and random generators, and collects the latter."""
+
+    def __init__(self) -> None:
+        super().__init__(())
+        self.generators: list[object] = []
+
+    def take_apart(self, value: Any, is_state: bool) -> Parts:
+        owner = value.__self__ if isinstance(value, BuiltinMethodType) else value
+        if _generators.is_generator(owner):
+            self.generators.append(owner)
+            return Parts("label", "(generator)")
+        if isinstance(value, partial):
+            return Parts("plain", content=(value.func, value.args, value.keywords))
+        parts = super().take_apart(value, is_state)
+        if parts.form != "object" or not isinstance(parts.content, dict):
+            return parts
+        return parts._replace(content={name: it for name, it in parts.content.items() if not _is_cache(type(value), str(name))})
+
+
+class _Seeded(NamedTuple):
+    """A shared generator whose seed the user has chosen."""
+
+    place: str
+    generator: object
+    state: object
 
 
 class SharedState:
     """Hashes of all that nodes share, from before the runs."""
 
-    def __init__(self, source: object, namespaces: Namespaces) -> None:
-        self._source, self._namespaces = source, namespaces
+    def __init__(self, namespaces: Namespaces) -> None:
+        self.classes = _SharedClasses()
+        """`state_hash` reads this attribute."""
+        self._namespaces = namespaces
+        # Both by their identities, because several names may refer to one generator.
+        self._seeded: dict[int, _Seeded] = {}
+        self._unseeded: dict[int, object] = {}
         self._before: dict[str, int] | None = None
         self._parameters: list[tuple[str, object, int]] = []
 
     def _hash(self, value: object) -> int:
+        self.classes.generators.clear()
         try:
-            return _native.state_hash(self._source, value)
+            return _native.state_hash(self, value)
         except Exception:
             # Looking at an object of a library can fail in any way. Then nobody can tell whether it has changed.
             return 0
@@ -113,12 +165,30 @@ class SharedState:
         for name, value in self._namespaces.values():
             # Two modules may have the same name for different things.
             hashes[name] = hash((hashes.get(name, 0), self._hash(value)))
+            if self._before is None:
+                self._note_generators(name)
         return hashes
+
+    def _note_generators(self, place: str) -> None:
+        """Those in the value that was hashed last."""
+        for generator in self.classes.generators:
+            if _generators.is_global(generator):
+                continue
+            if _generators.is_unseeded(generator):
+                self._unseeded[id(generator)] = generator
+            else:
+                self._seeded.setdefault(id(generator), _Seeded(place, generator, _generators.state_of(generator)))
 
     def begin(self) -> None:
         """Before a run."""
         if self._before is None:
             self._before = self._hashes()
+        for number, generator in enumerate(self._unseeded.values()):
+            _generators.reseed(generator, number)
+
+    def seeded_generators_used(self) -> list[str]:
+        """After a run: the places of the generators with a fixed seed from which it has drawn."""
+        return [it.place for it in self._seeded.values() if _generators.state_of(it.generator) != it.state]
 
     def watch_parameters(self, fields: str, values: object) -> None:
         """A list or a dict among the parameters can be changed, too."""

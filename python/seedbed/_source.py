@@ -3,14 +3,15 @@
 import copy
 import sys
 from collections.abc import Mapping
+from pathlib import Path
 from types import ModuleType
 from typing import Any, get_type_hints
 
-from . import _failures, _native
+from . import _failures, _generators, _native
 from ._code import Code
 from ._context import View
+from ._data import DataFiles
 from ._describe import Description, role_name
-from ._dice import WITHOUT_DICE
 from ._errors import LoadError
 from ._metrics import Counter, Number, verdict
 from ._node import Node, Turn
@@ -48,8 +49,9 @@ def _annotations(cls: type) -> Mapping[str, object]:
 class Source:
     """A class that has been imported."""
 
-    def __init__(self, code: Code, class_name: str) -> None:
+    def __init__(self, code: Code, class_name: str, folder: Path) -> None:
         self._code, self._class_name = code, class_name
+        self._data = DataFiles(folder)
         before = set(sys.modules)
         self._import()
         self.imported = [module for name, module in sys.modules.items() if name not in before]
@@ -60,16 +62,18 @@ class Source:
 
     def _import(self) -> None:
         file = shown_path(self._code.files[self._code.main].path)
-        WITHOUT_DICE.seed(0)
+        self._data.activate()
+        _generators.begin_import()
         try:
             self._modules: dict[str, ModuleType] = self._code.execute()
         except BaseException as error:
             raise LoadError(f"cannot import {file}: {_failures.headline(error)}\n{_failures.frames(error)}") from None
+        _generators.end_import(file)
         node = find_class(vars(self._modules[self._code.main]), self._class_name, file)
         self.description = Description(node, _annotations)
         namespaces = Namespaces(self._modules)
         self.classes = Classes(namespaces.classes)
-        self._shared = SharedState(self, namespaces)
+        self._shared = SharedState(namespaces)
         # The parameters that the present run has used.
         self.values: dict[Setup, Any] = {}
 
@@ -85,10 +89,9 @@ class Source:
 
     def begin_run(self, seed: int) -> None:
         self._code.activate(self._modules)
+        self._data.activate()
+        _generators.begin_run(seed)
         self._shared.begin()
-        WITHOUT_DICE.seed(seed)
-        if "numpy" in sys.modules:
-            sys.modules["numpy"].random.seed(divmod(seed, 1 << 32))
 
     def end_run(self) -> None:
         """Warns of what the run has changed outside its nodes, and takes that back."""
@@ -100,7 +103,10 @@ class Source:
                 f"a run has changed {name}, which all nodes share and which survives their crashes: "
                 "keep state in attributes of `self` that `on_start` sets"
             )
-        if changed:
+        drawn_from = self._shared.seeded_generators_used()
+        for place in drawn_from:
+            _generators.warn_of_fixed_seed(place)
+        if changed or drawn_from:
             self._import()
 
     def end_of_run(self, view: View) -> None:
@@ -164,6 +170,11 @@ class Setup:
         except (ValueError, AssertionError) as error:
             return str(error) or _failures.frames(error)
         return None
+
+    def crash_stop(self, nodes: int) -> int:
+        """The most crashes that a class with `crash_stop` bears."""
+        declared: Any = self.source.description.node.crash_stop
+        return int(declared(nodes) if callable(declared) else declared)
 
     def node(self) -> Node:
         """The object of a new life. Its `__init__` can read the parameters."""

@@ -22,7 +22,7 @@ from ._errors import LoadError
 from ._paths import shown_path
 from ._source import find_class
 
-_DECLARATIONS = ("Check", "Condition", "Counter", "Invariant", "Number", "Samples", "Series", "Word")
+_DECLARATIONS = ("Check", "Condition", "Counter", "Invariant", "Number", "Samples", "Series", "Stopwatch", "Word")
 _SEEDBED_NAMES = (*_DECLARATIONS, "Node", "Probe", "Duration", "Probability", "RandomDuration", "RandomNumber", "Size")
 # All that the text can reach outside itself.
 _MODULES = {
@@ -223,6 +223,8 @@ class StaticSource:
         description = Description(node, lambda cls: vars(cls).get(_ANNOTATIONS) or getattr(cls, "__annotations__", {}))
         # `validate` is code.
         description.fields["Params"].validates = False
+        # Only a hunt needs it, and it may be code, too.
+        node.crash_stop = None
         description.warn_of_misspelt_handlers()
         self.declared = description.to_json()
 

@@ -14,6 +14,7 @@ from ._dice import Dice, DiceRandom
 from ._fields import Values
 from ._metrics import Declaration
 from ._node import Node
+from ._patching import BuiltIn
 from ._tasks import Future
 
 _ALLOWED = (
@@ -102,7 +103,7 @@ class Classes:
             }
             return Parts("record", self._names[cls], {**fields, **more} if is_state or not more else {**fields, _MORE: more})
         if isinstance(value, enum.Enum):
-            return Parts("member", self._names[cls], value.name or "")
+            return Parts("member", self._names[cls], _member_name(value))
         numpy = sys.modules.get("numpy")
         if numpy is not None and isinstance(value, numpy.number | numpy.bool_) and type(value.item()) in (bool, int, float):
             return Parts("plain", content=value.item())
@@ -134,12 +135,12 @@ class Classes:
         return built
 
     def member(self, name: str, member: str) -> object:
-        """The member of an enum. That of a `Flag` may have several names, or none."""
+        """The member of an enum. That of a `Flag` may have several names, or none, and a number for its other bits."""
         cls = self._class(name)
         if issubclass(cls, enum.Flag):
             flags = cls(0)
             for flag in filter(None, member.split("|")):
-                flags |= cls[flag]
+                flags |= cls[flag] if flag in cls.__members__ else cls(int(flag, 0))
             return flags
         if not issubclass(cls, enum.Enum):
             raise ValueError(f"`{name}` is no enum")
@@ -149,6 +150,11 @@ class Classes:
         if name not in self._by_name:
             raise ValueError(f"the protocol has no dataclass, named tuple or enum `{name}`")
         return self._by_name[name]
+
+
+def _member_name(member: enum.Enum) -> str:
+    # A flag that has only unnamed bits has no name.
+    return member.name or (str(member.value) if member.value else "")
 
 
 def _fields_of_collection(value: Any) -> dict[str, object]:
@@ -183,6 +189,8 @@ def _default(cls: type, name: str) -> object:
 
 
 def _part_of_state(value: Any) -> Parts:
+    if isinstance(value, BuiltIn):
+        value = value.__func__
     cls = type(value)
     name, package = cls.__name__, cls.__module__.split(".")[0]
     for plain in _PLAIN_TYPES:

@@ -7,7 +7,7 @@ import time
 from . import _debugging, _failures, _native
 from ._errors import Stuck
 
-# It counts looks and not seconds, because a busy machine delays both the step and the looks.
+# As `LOOK_EVERY` in `interpreter.rs`.
 _LOOKS_PER_SECOND = 4
 
 

@@ -31,6 +31,7 @@ struct Declared {
     roles: Vec<String>,
     lies: Vec<String>,
     bears: Option<Vec<String>>,
+    has_crash_stop: bool,
     ready_checks: Vec<String>,
     checks: Vec<Named>,
     conditions: Vec<Named>,
@@ -277,6 +278,17 @@ impl Configured for Setup {
 
     fn with_files(&self, files: &dyn Files, problems: &mut Problems) -> Option<Arc<dyn Configured>> {
         Some(Self::new(self.class.clone(), self.params.with_files(files, problems)))
+    }
+
+    fn crash_stop(&self, nodes: u32) -> Option<u32> {
+        if !self.class.declared.has_crash_stop {
+            return None;
+        }
+        let crashes =
+            Python::attach(|py| self.in_python(py)?.call_method1("crash_stop", (nodes,))?.extract::<u32>());
+        crashes
+            .inspect_err(|error| warn(format!("`crash_stop` gives no number, and is ignored: {error}")))
+            .ok()
     }
 
     fn onlooker(&self, _: u32) -> Option<Box<dyn Onlooker>> {

@@ -2,7 +2,7 @@
 
 use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
-use pyo3::types::PyBytes;
+use pyo3::types::{PyBytes, PyFloat};
 use seedbed_contract::ready::{AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES};
 use seedbed_contract::{Blob, BlobId, Check, CommandId, Duration, NodeId, Tag};
 use seedbed_library::library::{Io, Reply};
@@ -12,7 +12,8 @@ use crate::claims::claimed;
 use crate::command::is_deployed;
 use crate::dice::{duration, seconds, within};
 use crate::names::interned;
-use crate::scope::{SOURCE, STEP, VIEW, ask, with_step};
+use crate::scope::{SOURCE, STEP, Step, VIEW, ask, with_step};
+use crate::steady::Wait;
 use crate::timers::TimerName;
 use crate::values::{Envelope, encode, encode_data};
 
@@ -115,7 +116,7 @@ impl Context {
     /// The node's steady clock, in seconds. Each life has a new origin, so never compare it across nodes or lives.
     #[getter]
     fn now(&self) -> PyResult<f64> {
-        self.now_ns().map(seconds)
+        with_step(Step::read_clock)
     }
 
     /// The same in nanoseconds.
@@ -296,7 +297,10 @@ impl Context {
 
     /// Sets a timer, in the place of an earlier one with the same name. `on_timer` gets the name.
     fn set(&self, name: &Bound<'_, PyAny>, after: &Bound<'_, PyAny>) -> PyResult<()> {
-        set(name, Some(duration(after)?))
+        let duration = duration(after)?;
+        let written = after.cast::<PyFloat>().map_or(seconds(duration.as_nanos()), |float| float.value());
+        set(name, Some(duration))?;
+        with_step(|step| step.waits.push(Wait { duration, seconds: written }))
     }
 
     /// Like `set`, with a random time from `low` up to `high`. Use it for timeouts: a shrunk scenario then needs no seed.
@@ -395,4 +399,21 @@ pub(crate) fn clock(is_wall: bool) -> Option<u64> {
         true => Some(STEP.with(|step| if is_wall { step.io.wall.0 } else { step.io.now.0 })),
         false => VIEW.is_set().then(|| VIEW.with(|view| view.now().0)),
     }
+}
+
+/// `cx.now` in a step, `view.now` in a probe, and otherwise `None`.
+#[pyfunction]
+pub(crate) fn steady_seconds() -> Option<f64> {
+    if STEP.is_set() { Some(STEP.with(Step::read_clock)) } else { clock(false).map(seconds) }
+}
+
+/// Counts its calls in the present life of the node, from 1. It is 0 outside a step.
+#[pyfunction]
+pub(crate) fn next_serial() -> u64 {
+    let next = |step: &mut Step| {
+        let rare = step.rare.get_or_insert_default();
+        rare.serial += 1;
+        rare.serial
+    };
+    with_step(next).unwrap_or(0)
 }

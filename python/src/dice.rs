@@ -36,7 +36,8 @@ pub(crate) fn duration(value: &Bound<'_, PyAny>) -> PyResult<Duration> {
             "{seconds} seconds are no duration: expected at most {DURATION_MAX}"
         )));
     }
-    Ok(Duration::from_nanos(nanos as u64))
+    // A loop that waits for the rest of a deadline would otherwise stop the clock.
+    Ok(Duration::from_nanos((nanos as u64).max(u64::from(seconds > 0.0))))
 }
 
 pub(crate) fn within(low: &Bound<'_, PyAny>, high: &Bound<'_, PyAny>) -> PyResult<Duration> {

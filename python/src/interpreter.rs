@@ -3,16 +3,22 @@
 use std::cell::OnceCell;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError, Weak};
+use std::time::Duration;
 
 use pyo3::prelude::*;
 use seedbed_runner::run::panics::{self, INTERRUPTED};
+use seedbed_runner::run::watchdog::{StepTime, Thread};
 
 use crate::scope::SOURCE;
+
+/// How often `seedbed/_watchdog.py` looks.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// Tells the watchdog whether a thread gets on. Only that thread writes it.
 struct Pulse {
     /// The thread, as Python names it.
     ident: u64,
+    thread: Thread,
     /// The calls that have begun.
     calls: AtomicU64,
     /// Those that have not returned. A probe that looks at a copy of a node causes calls within its own.
@@ -23,7 +29,8 @@ struct Pulse {
 struct Watched {
     pulse: Weak<Pulse>,
     calls: u64,
-    looks: u32,
+    /// What its present call has taken. `None` while it gets on.
+    time: Option<StepTime>,
 }
 
 static WATCHED: Mutex<Vec<Watched>> = Mutex::new(Vec::new());
@@ -44,8 +51,13 @@ impl Pulse {
     #[cold]
     fn register(py: Python<'_>) -> Arc<Self> {
         let ident = py.import("threading").and_then(|it| it.call_method0("get_ident")?.extract());
-        let pulse = Arc::new(Self { ident: ident.unwrap_or_default(), calls: 0.into(), depth: 0.into() });
-        lock(&WATCHED).push(Watched { pulse: Arc::downgrade(&pulse), calls: 0, looks: 0 });
+        let pulse = Arc::new(Self {
+            ident: ident.unwrap_or_default(),
+            thread: Thread::current(),
+            calls: 0.into(),
+            depth: 0.into(),
+        });
+        lock(&WATCHED).push(Watched { pulse: Arc::downgrade(&pulse), calls: 0, time: None });
         pulse
     }
 
@@ -121,16 +133,28 @@ pub(crate) fn describe_hang() -> Option<String> {
     })
 }
 
-/// Takes one look. Returns the threads that have been in one and the same call for so many looks.
+/// Takes one look. Returns the threads that have been in one and the same call for the time of so many looks.
+/// The wait for a core does not count.
 #[pyfunction]
-pub(crate) fn stuck_threads(looks_max: u32) -> Vec<u64> {
+pub(crate) fn stuck_threads(py: Python<'_>, looks_max: u32) -> Vec<u64> {
+    // While this thread has the interpreter, every step seems blocked.
+    py.detach(|| look(LOOK_EVERY * looks_max))
+}
+
+fn look(limit: Duration) -> Vec<u64> {
     let mut stuck = Vec::new();
     lock(&WATCHED).retain_mut(|watched| {
         let Some(pulse) = watched.pulse.upgrade() else { return false };
         let calls = pulse.calls.load(Ordering::Relaxed);
         let is_still = calls == watched.calls && pulse.depth.load(Ordering::Relaxed) > 0;
-        (watched.calls, watched.looks) = (calls, if is_still { watched.looks + 1 } else { 0 });
-        stuck.extend((watched.looks >= looks_max).then_some(pulse.ident));
+        watched.calls = calls;
+        if is_still {
+            let time = watched.time.get_or_insert_with(|| StepTime::new(pulse.thread));
+            time.look(LOOK_EVERY);
+            stuck.extend((time.charged() >= limit).then_some(pulse.ident));
+        } else {
+            watched.time = None;
+        }
         true
     });
     stuck

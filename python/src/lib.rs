@@ -16,6 +16,8 @@ mod node;
 mod params;
 mod probe;
 mod scope;
+mod steady;
+mod stopwatches;
 mod timers;
 mod values;
 mod view;
@@ -28,15 +30,18 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[pyo3::pymodule(gil_used = true)]
 mod _native {
     #[pymodule_export]
-    use crate::command::{built_in_scenario, main, print_to_log, read_file, serve, wait_for_debugger, warn};
+    use crate::command::{
+        built_in_scenario, kept_data_files, main, note_data_file, note_seed, print_to_log, read_file, serve,
+        wait_for_debugger, warn,
+    };
     #[pymodule_export]
-    use crate::context::{Context, clock};
+    use crate::context::{Context, clock, next_serial, steady_seconds};
     #[pymodule_export]
     use crate::dice::{Dice, Distribution, has_dice, randrange};
     #[pymodule_export]
     use crate::interpreter::{note_hang, stuck_threads};
     #[pymodule_export]
-    use crate::probe::{measure, violate};
+    use crate::probe::{measure, not_judged, time, violate};
     #[pymodule_export]
     use crate::values::state_hash;
     #[pymodule_export]

@@ -241,10 +241,11 @@ impl Instance for PythonNode {
             &setup.class.source,
             || occasion(me, &input),
             |py| {
-                let mut step = Step { io, rare: rare.take() };
+                let mut step = Step::new(io, rare.take());
                 let done = STEP.set(&mut step, || {
                     ORACLE.set(LentOracle(oracle), || Self::step(setup, object, &input, py))
                 });
+                step.cover_waits();
                 *rare = step.rare;
                 rare.iter_mut().for_each(|rare| rare.blob = None);
                 done.map(|()| step.io)

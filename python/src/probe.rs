@@ -1,14 +1,16 @@
 //! The probe of a Python class, and the metrics and checks that nodes and probes feed.
 
+use std::collections::BTreeMap;
 use std::hash::Hasher;
 use std::sync::{Arc, OnceLock};
 
 use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::intern;
 use pyo3::prelude::*;
+use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{Findings, NodeId, Observation, Time, View};
 use seedbed_library::library::Reply;
-use seedbed_library::opaque::{Measure, Notice, Onlooker, Opaque, Request};
+use seedbed_library::opaque::{Measure, Notice, Onlooker, Opaque, Request, Timing};
 use seedbed_runner::run::guests::{DebuggerStop, warn};
 use serde::Deserialize;
 
@@ -18,7 +20,8 @@ use crate::interpreter::call;
 use crate::names::interned;
 use crate::node::command_in_python;
 use crate::scope::{NOTES, STEP, VIEW};
-use crate::values::{Envelope, decode, decode_data, encode_state};
+use crate::stopwatches::Stopwatches;
+use crate::values::{Envelope, decode, decode_data, encode_for_comparison, encode_state};
 
 /// Where `replay --pdb` stops.
 pub(crate) static DEBUGGER_STOP: OnceLock<DebuggerStop> = OnceLock::new();
@@ -63,6 +66,8 @@ impl ProbeMethods {
 pub(crate) enum Note {
     Measure { metric: &'static str, measure: Measure },
     Violation { check: &'static str, why: String },
+    Timing { metric: &'static str, timing: Timing, key: u64 },
+    NotJudged { check: &'static str, reason: String },
     Span { node: NodeId, state: &'static str, from: Time, to: Time },
 }
 
@@ -110,10 +115,48 @@ pub(crate) fn violate(check: &str, why: String) -> PyResult<()> {
     Ok(())
 }
 
+/// Says that this run cannot judge a check.
+#[pyfunction]
+pub(crate) fn not_judged(check: &str, reason: String) -> PyResult<()> {
+    let check = interned(check);
+    if !STEP.is_set() {
+        return note(Note::NotJudged { check, reason });
+    }
+    STEP.with(|step| step.io.request(Request::Notify(Notice::NotJudged { check: check.into(), reason })));
+    Ok(())
+}
+
+/// Begins or ends a duration. `how` is the name of a method of `seedbed.Stopwatch`.
+#[pyfunction]
+pub(crate) fn time(metric: &str, how: &str, key: &Bound<'_, PyAny>) -> PyResult<()> {
+    let timing = match how {
+        "begin" => Timing::Begin,
+        "end" => Timing::End,
+        "give_up" => Timing::GiveUp,
+        _ => Timing::Cancel,
+    };
+    let metric = interned(metric);
+    let node = STEP.is_set().then(|| STEP.with(|step| step.io.me.0));
+    // Numbers keep their order, which is that of the censored values in the results.
+    let key = match key.extract::<u64>() {
+        Ok(number) => number,
+        Err(_) if key.is_none() => fingerprint(&node),
+        Err(_) => fingerprint(&encode_for_comparison(key)?),
+    };
+    if node.is_none() {
+        return note(Note::Timing { metric, timing, key });
+    }
+    STEP.with(|step| step.io.request(Request::Notify(Notice::Times { metric: metric.into(), timing, key })));
+    Ok(())
+}
+
 pub(crate) struct PythonProbe {
     setup: Arc<Setup>,
     /// A `seedbed.View`, whose attribute `probe` is the user's object.
     view: Arc<Py<PyAny>>,
+    stopwatches: Stopwatches,
+    /// The first reason for each check that this run cannot judge.
+    not_judged: BTreeMap<&'static str, String>,
 }
 
 impl PythonProbe {
@@ -123,7 +166,7 @@ impl PythonProbe {
             || "the probe is made".into(),
             |py| Ok(setup.in_python(py)?.call_method0("view")?.unbind()),
         );
-        Self { setup, view: Arc::new(view) }
+        Self { setup, view: Arc::new(view), stopwatches: Stopwatches::default(), not_judged: BTreeMap::new() }
     }
 
     fn show(&self, what: &Observation<'_, Opaque>, py: Python<'_>) -> PyResult<()> {
@@ -186,6 +229,15 @@ const fn occasion(what: &Observation<'_, Opaque>) -> &'static str {
 
 impl Onlooker for PythonProbe {
     fn observe(&mut self, what: &Observation<'_, Opaque>, seen: &dyn View<Opaque>, findings: &mut Findings) {
+        match *what {
+            Observation::Notice { node, notice: &Notice::Times { metric, timing, key } } => {
+                self.stopwatches.of(metric.as_str()).take(timing, key, Some(node), seen.now(), findings);
+            }
+            Observation::Notice { notice: Notice::NotJudged { check, reason }, .. } => {
+                self.not_judged.entry(check.as_str()).or_insert_with(|| reason.clone());
+            }
+            _ => {}
+        }
         if self.setup.class.probe_methods.want(what) {
             let mut notes = Vec::new();
             self.call(seen, occasion(what), |py| NOTES.set(&mut notes, || self.show(what, py)));
@@ -193,6 +245,10 @@ impl Onlooker for PythonProbe {
                 match note {
                     Note::Measure { metric, measure } => measure.note(metric, seen.now(), findings),
                     Note::Violation { check, why } => findings.violation(check, seen.now(), || why),
+                    Note::Timing { metric, timing, key } => {
+                        self.stopwatches.of(metric).take(timing, key, None, seen.now(), findings);
+                    }
+                    Note::NotJudged { check, reason } => _ = self.not_judged.entry(check).or_insert(reason),
                     Note::Span { node, state, from, to } => findings.span(node, state, from, to),
                 }
             }
@@ -225,6 +281,10 @@ impl Onlooker for PythonProbe {
         holds
     }
 
+    fn not_judged(&self, check: &str, _: &dyn View<Opaque>) -> Option<String> {
+        self.not_judged.get(check).cloned()
+    }
+
     fn memory(&self, hasher: &mut dyn Hasher) {
         if self.setup.class.has_probe {
             let memory = call(
@@ -248,6 +308,11 @@ impl Onlooker for PythonProbe {
                 |py| self.view.call_method0(py, "_copy"),
             )),
         };
-        Box::new(Self { setup: self.setup.clone(), view })
+        Box::new(Self {
+            setup: self.setup.clone(),
+            view,
+            stopwatches: self.stopwatches.clone(),
+            not_judged: self.not_judged.clone(),
+        })
     }
 }

@@ -11,19 +11,48 @@ use seedbed_contract::{Blob, View};
 use seedbed_library::library::Io;
 use seedbed_library::opaque::{Opaque, Oracle, Question};
 
+use crate::dice::seconds;
 use crate::probe::Note;
+use crate::steady::{SteadyClock, Wait};
 use crate::timers::TimerKeys;
 
 /// What the methods of `cx` change during a step.
 pub(crate) struct Step {
     pub(crate) io: Box<Io>,
     pub(crate) rare: Option<Box<Rare>>,
+    /// The timers that it has set.
+    pub(crate) waits: Vec<Wait>,
+    has_read_clock: bool,
+}
+
+impl Step {
+    pub(crate) const fn new(io: Box<Io>, rare: Option<Box<Rare>>) -> Self {
+        Self { io, rare, waits: Vec::new(), has_read_clock: false }
+    }
+
+    /// The steady clock, in seconds.
+    pub(crate) fn read_clock(&mut self) -> f64 {
+        self.has_read_clock = true;
+        self.rare.as_mut().map_or(seconds(self.io.now.0), |rare| rare.clock.read(self.io.now))
+    }
+
+    /// Only a step that has read the clock can have computed a deadline, before or after it has set the timer.
+    pub(crate) fn cover_waits(&mut self) {
+        if self.has_read_clock {
+            for wait in &self.waits {
+                self.rare.get_or_insert_default().clock.cover(self.io.now, *wait);
+            }
+        }
+    }
 }
 
 /// What only some nodes need.
 #[derive(Default)]
 pub(crate) struct Rare {
     pub(crate) timer_keys: TimerKeys,
+    clock: SteadyClock,
+    /// The last result of `next_serial`.
+    pub(crate) serial: u64,
     /// The scheduler of the node's tasks, a `seedbed._tasks.Tasks`.
     pub(crate) tasks: Option<Py<PyAny>>,
     /// The blob beside the message of this step.

@@ -149,11 +149,16 @@ impl DataFile {
 
 /// Notes that the scenario in this folder is the copy that its results keep.
 pub(in crate::run) fn note_result_folder(folder: &Path) {
-    lock(&RESULT_FOLDERS).insert(folder.into());
+    lock(&RESULT_FOLDERS).insert(without_dots(folder));
 }
 
 pub(super) fn is_result_folder(folder: &Path) -> bool {
-    lock(&RESULT_FOLDERS).contains(folder)
+    lock(&RESULT_FOLDERS).contains(&without_dots(folder))
+}
+
+/// A guest's language may spell a path with or without `./`.
+fn without_dots(path: &Path) -> PathBuf {
+    path.components().filter(|part| *part != Component::CurDir).collect()
 }
 
 /// The files that this process has read since the last call.

@@ -1,0 +1,141 @@
+"""The data files that a protocol's code reads. Results keep a copy of each, and the copy of a scenario reads those."""
+
+import builtins
+import io
+import os
+import stat
+import sys
+from collections.abc import Callable
+from functools import wraps
+from pathlib import Path
+from typing import Any
+
+from . import _native
+from ._errors import LoadError
+from ._patching import BuiltIn, after_import
+from ._paths import calling_line, is_users, shown_path
+
+_FILES_MAX = 10_000
+# These belong to the machine, like installed packages.
+_SYSTEM_FOLDERS = ("/dev/", "/etc/", "/proc/", "/sys/", "/usr/lib/", "/usr/share/", os.path.join(sys.base_prefix, "share", ""))
+_EVENTS = frozenset(["open", "sqlite3.connect", "os.listdir", "os.scandir"])
+_WRITES = os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_EXCL
+
+# Those of the protocol that was imported or run last.
+_active: "DataFiles | None" = None
+_is_redirecting = False
+
+
+def install() -> None:
+    sys.addaudithook(_audit)
+
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event not in _EVENTS or _active is None or isinstance(arguments[0], int) or calling_line() is None:
+        return
+    name = os.fsdecode(arguments[0] or os.curdir)
+    if event in ("os.listdir", "os.scandir"):
+        _active.note_listing(name)
+    elif event == "open" and arguments[2] & _WRITES:
+        _active.written.add(os.path.abspath(name))
+    else:
+        _active.note_read(name)
+
+
+class DataFiles:
+    """Those of the scenario in one folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = str(folder.resolve())
+        self.written: set[str] = set()
+        """What the code has written itself is no input."""
+        self._versions: dict[str, object] = {}
+        # By each path under which the code may look for a file or its folder.
+        self._copies: dict[str, str] = {}
+        try:
+            kept = _native.kept_data_files(folder)
+        except OSError as error:
+            raise LoadError(str(error)) from None
+        for name, is_from_working_folder, original, copy in kept:
+            moved = os.path.abspath(name if is_from_working_folder else os.path.join(self.folder, name))
+            target = str(original) if copy is None else os.path.join(self.folder, copy)
+            for path in (moved, str(original)):
+                self._copies[path] = target
+                if copy is not None:
+                    self._copies.setdefault(os.path.dirname(path), os.path.dirname(target))
+        self._targets = frozenset(self._copies.values())
+
+    def activate(self) -> None:
+        global _active
+        _active = self
+        if self._copies:
+            _redirect_to_copies()
+
+    def _is_data(self, path: str) -> bool:
+        is_ignored = path in self._targets or path in self.written or path.startswith(_SYSTEM_FOLDERS)
+        return is_users(path) and not is_ignored
+
+    def note_read(self, name: str) -> None:
+        path = os.path.abspath(name)
+        try:
+            status = os.stat(path)
+        except (OSError, ValueError):
+            # The code is about to get this error itself.
+            return
+        version = (status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns)
+        if self._versions.get(path) == version or not stat.S_ISREG(status.st_mode) or not self._is_data(path):
+            return
+        if len(self._versions) >= _FILES_MAX:
+            _native.warn(f"the protocol reads more than {_FILES_MAX} data files, and results know only the first ones")
+            return
+        self._versions[path] = version
+        is_relative = not os.path.isabs(name)
+        try:
+            _native.note_data_file(os.path.relpath(path, os.curdir if is_relative else self.folder), is_relative, path)
+        except (OSError, ValueError) as error:
+            _native.warn(f"results know nothing of the data file {shown_path(path)!a}: {error}")
+
+    def note_listing(self, name: str) -> None:
+        path = os.path.abspath(name)
+        # Libraries search the whole import path for their plug-ins.
+        if self._is_data(os.path.join(path, "")) and sys._getframe(2).f_globals.get("__name__") != "importlib.metadata":
+            _native.warn(f"{calling_line()} lists a folder: results keep the files that runs read, but do not notice new ones")
+
+    def redirected(self, name: object) -> object:
+        """The copy of a file, if the user's code asks for one that has a copy."""
+        if not isinstance(name, str | bytes | os.PathLike):
+            return name
+        path = os.path.abspath(os.fsdecode(name))
+        if path not in self._copies or path in self.written or calling_line() is None:
+            return name
+        return self._copies[path]
+
+
+def _redirect_to_copies() -> None:
+    """An audit hook cannot change a path, so the copy of a scenario needs other functions."""
+    global _is_redirecting
+    if _is_redirecting:
+        return
+    _is_redirecting = True
+    _redirect(builtins, "open", _mode_writes)
+    _redirect(io, "open", _mode_writes)
+    _redirect(os, "open", lambda flags, *arguments, **options: bool(flags & _WRITES))
+    for name in ("stat", "lstat", "access", "listdir", "scandir"):
+        _redirect(os, name)
+    after_import("sqlite3", lambda module: _redirect(module, "connect"))
+
+
+def _mode_writes(mode: str = "r", *arguments: object, **options: object) -> bool:
+    return "r" not in mode
+
+
+def _redirect(module: object, name: str, writes: Callable[..., bool] | None = None) -> None:
+    real = getattr(module, name)
+
+    @wraps(real)
+    def redirecting(*arguments: object, **options: object) -> object:
+        if _active is None or not arguments or (writes is not None and writes(*arguments[1:], **options)):
+            return real(*arguments, **options)
+        return real(_active.redirected(arguments[0]), *arguments[1:], **options)
+
+    setattr(module, name, BuiltIn(redirecting))

@@ -1,0 +1,203 @@
+"""The random generators that the user's code makes, and those of NumPy: they follow the run's seed, or give a warning."""
+
+import random
+import sys
+from collections.abc import Callable
+from typing import Any
+from weakref import WeakSet
+
+from . import _native
+from ._dice import RANDOM, WITHOUT_DICE, DiceRandom
+from ._patching import set_on_native_class
+from ._paths import calling_line, is_importing_library
+
+_SEED_BITS = 128
+_ADVICE = "make it without a seed, or use `cx.random`"
+
+# The seed of the run that is under way. None during an import.
+_run_seed: int | None = None
+# The generators without a seed of the user's. Those of NumPy are known by the entropy that they have got.
+_unseeded: WeakSet[random.Random] = WeakSet()
+_entropies: set[int] = set()
+# The state of NumPy's global generator after it was last seeded.
+_numpy_start: object = None
+
+
+def begin_import() -> None:
+    """The top level of a file must make the same draws in all processes."""
+    global _run_seed
+    _run_seed = None
+    WITHOUT_DICE.seed(0)
+    WITHOUT_DICE.is_importing = True
+    _seed_numpy()
+
+
+def end_import(file: str) -> None:
+    WITHOUT_DICE.is_importing = False
+    if _numpy_start is not None and _numpy_start != state_of(_numpy_global()):
+        WITHOUT_DICE.warn_of_draw_at_import(file)
+
+
+def begin_run(seed: int) -> None:
+    global _run_seed
+    _run_seed = seed
+    WITHOUT_DICE.seed(seed)
+    _seed_numpy()
+
+
+def _numpy_global() -> Any:
+    return sys.modules["numpy.random"].mtrand._rand
+
+
+def _seed_numpy() -> None:
+    if _numpy_start is not None:
+        _numpy_global().seed(divmod(_run_seed or 0, 1 << 32))
+
+
+def is_generator(value: object) -> bool:
+    """Whether this is a generator with a state."""
+    if isinstance(value, random.Random):
+        return not isinstance(value, DiceRandom | random.SystemRandom)
+    numpy = sys.modules.get("numpy.random")
+    return numpy is not None and isinstance(value, numpy.Generator | numpy.RandomState | numpy.BitGenerator)
+
+
+def _bit_generator(generator: Any) -> Any:
+    return getattr(generator, "_bit_generator", generator)
+
+
+def state_of(generator: Any) -> object:
+    """Changes with each draw."""
+    if isinstance(generator, random.Random):
+        return generator.getstate()
+    import pickle
+
+    return pickle.dumps(_bit_generator(generator).state)
+
+
+def is_global(generator: object) -> bool:
+    """Whether this is the generator behind the functions of `numpy.random`."""
+    return "numpy.random" in sys.modules and generator is _numpy_global()
+
+
+def is_unseeded(generator: Any) -> bool:
+    if isinstance(generator, random.Random):
+        return generator in _unseeded
+    entropy = getattr(_bit_generator(generator)._seed_seq, "entropy", None)
+    return isinstance(entropy, int) and entropy in _entropies
+
+
+def reseed(generator: Any, number: int) -> None:
+    """Gives the generator with this number a sequence of its own for the present run."""
+    if isinstance(generator, random.Random):
+        generator.seed(f"{_run_seed} {number}")
+        return
+    # A new state alone would leave `spawn` with the old seed.
+    _bit_generator(generator).__init__([number, _run_seed])
+    if hasattr(generator, "set_state"):
+        # This drops the normal variate that a `RandomState` keeps for its next caller.
+        generator.set_state(_bit_generator(generator).state)
+
+
+def warn_of_fixed_seed(place: str) -> None:
+    _native.warn(
+        f"the generator in {place} ignores the run's seed, so all runs make the same draws: "
+        "make it in `on_start` without a seed, or use `cx.random`"
+    )
+
+
+def _note_seed(seed: object) -> None:
+    """The seed may itself be a draw. Only a second run can tell, so the runner decides on the warning."""
+    line = None if _run_seed is None else calling_line()
+    if line is not None:
+        warning = f"the generator that {line} seeds ignores the run's seed, so all runs make the same draws: {_ADVICE}"
+        _native.note_seed(warning, hash(seed if isinstance(seed, int | float | str | bytes) else repr(seed)))
+
+
+def _new_seed(bits: int) -> int:
+    """To make a generator is no draw of which an import should warn."""
+    return RANDOM.getrandbits(bits) if _native.has_dice() else random.Random.getrandbits(WITHOUT_DICE, bits)
+
+
+def seed_method(real: Callable[..., None]) -> Callable[..., None]:
+    """The replacement of `random.Random.seed`."""
+
+    def seed(self: random.Random, a: object = None, version: int = 2) -> None:
+        # Other users of unseeded generators, such as `tempfile`, must stay unpredictable.
+        caller = sys._getframe(1)
+        while caller.f_back is not None and caller.f_globals is vars(random):
+            caller = caller.f_back
+        if self is not WITHOUT_DICE and caller.f_globals.get("__name__") not in sys.stdlib_module_names:
+            if a is not None:
+                _unseeded.discard(self)
+                _note_seed(a)
+            elif is_importing_library():
+                # A library is imported once in each process, so it must not take draws from the run in which that happens.
+                a = 0
+            else:
+                _unseeded.add(self)
+                a = _new_seed(_SEED_BITS)
+        real(self, a, version)
+
+    return seed
+
+
+def patch_numpy(numpy_random: Any) -> None:
+    """NumPy's generators are native code. These are the three functions through which all of them get their seeds."""
+    global _numpy_start
+    module = numpy_random.bit_generator
+    _numpy_start = state_of(_numpy_global())
+    try:
+        hooks = _NumpyHooks(module.randbits, module._coerce_to_uint32_array, numpy_random.MT19937._legacy_seeding)
+    except AttributeError:
+        _native.warn("with this version of NumPy, only the functions of `numpy.random` are sure to follow the run's seed")
+    else:
+        module.randbits = hooks.entropy
+        module._coerce_to_uint32_array = hooks.words
+        set_on_native_class(numpy_random.MT19937, "_legacy_seeding", lambda bits, seed: hooks.seed_legacy(bits, seed))
+    _seed_numpy()
+
+
+class _NumpyHooks:
+    def __init__(self, entropy: Callable[[int], int], words: Callable[..., Any], seed_legacy: Callable[[Any, Any], None]) -> None:
+        self._entropy = entropy
+        self._words = words
+        self._seed_legacy = seed_legacy
+        self._last_entropy: int | None = None
+        self._is_nested = False
+        self._expects_spawn_key = False
+
+    def entropy(self, bits: int) -> int:
+        """For a generator without a seed. In a step, the real function already uses the dice."""
+        if is_importing_library():
+            self._last_entropy = 0
+        elif _native.has_dice():
+            self._last_entropy = self._entropy(bits)
+        else:
+            self._last_entropy = _new_seed(bits)
+            if _run_seed is None:
+                _entropies.add(self._last_entropy)
+        return self._last_entropy
+
+    def words(self, seed: object, *arguments: object, **options: object) -> Any:
+        """A `SeedSequence` calls this for its seed, and then for the tuple of its spawn key. It calls itself for each item."""
+        if self._is_nested:
+            return self._words(seed, *arguments, **options)
+        is_spawn_key = self._expects_spawn_key and isinstance(seed, tuple)
+        self._expects_spawn_key = not is_spawn_key
+        if not is_spawn_key and seed is not self._last_entropy:
+            _note_seed(seed)
+        self._is_nested = True
+        try:
+            return self._words(seed, *arguments, **options)
+        finally:
+            self._is_nested = False
+
+    def seed_legacy(self, bit_generator: object, seed: object) -> None:
+        """For `numpy.random.seed` and `RandomState`."""
+        global _numpy_start
+        self._seed_legacy(bit_generator, seed)
+        if seed is not None:
+            _note_seed(seed)
+        if _run_seed is None and bit_generator is _bit_generator(_numpy_global()):
+            _numpy_start = state_of(bit_generator)

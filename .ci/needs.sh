@@ -71,3 +71,12 @@ need_wheel() {
     # The wheel of an earlier run has the same version.
     need_pip --force-reinstall --no-deps "$scratch"/wheel/*.whl
 }
+
+# need_wheel_on VERSION: installs the wheel that need_wheel has built into $tools/python-VERSION, with that Python of conda-forge.
+need_wheel_on() {
+    local pip=("$tools/python-$1/bin/python" -m pip install --quiet --disable-pip-version-check --root-user-action ignore)
+    need_conda "python-$1" "python=$1" pip
+    # Each Python gets the latest NumPy that supports it.
+    "${pip[@]}" --only-binary :all: --constraint python/tools.txt cloudpickle networkx numpy pytest pytest-xdist
+    "${pip[@]}" --force-reinstall --no-deps "$scratch"/wheel/*.whl
+}

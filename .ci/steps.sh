@@ -170,6 +170,25 @@ step_python() {
     python3 tests/tutorial/follow.py "$python_bin/seedbed" python.md
 }
 
+step pythons "the same wheel on the oldest and the newest Python that it admits"
+step_pythons() {
+    local version
+    local oldest
+    local newest=3.15
+    oldest=$(sed -n 's/^requires-python = ">=\(.*\)"$/\1/p' python/pyproject.toml)
+    [ -d "$scratch/wheel" ] || need_wheel
+    for version in "$oldest" "$newest"; do
+        if [[ " ${chosen[*]} " == *" python "* && $("$python_bin/python" --version) == "Python $version."* ]]; then
+            echo "The step python runs all tests on Python $version."
+            continue
+        fi
+        need_wheel_on "$version"
+        # These are the tests that depend on the interpreter.
+        "$tools/python-$version/bin/python" -m pytest --quiet -p no:cacheprovider --numprocesses 2 \
+            python/tests/test_{chance,data,interpreter,released,tasks}.py
+    done
+}
+
 step release "the framework and the cores in release, and the kernel's digests there"
 step_release() {
     need_small_release

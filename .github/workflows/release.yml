@@ -22,8 +22,9 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { target: x86_64-unknown-linux-gnu, runner: ubuntu-22.04 }
-          - { target: aarch64-unknown-linux-gnu, runner: ubuntu-22.04-arm }
+          # A binary for Linux needs the glibc of its runner, 2.39. The wheels need only 2.28.
+          - { target: x86_64-unknown-linux-gnu, runner: ubuntu-24.04 }
+          - { target: aarch64-unknown-linux-gnu, runner: ubuntu-24.04-arm }
           - { target: aarch64-apple-darwin, runner: macos-15 }
           # The real engine needs Unix, so Windows gets the simulator alone.
           - { target: x86_64-pc-windows-msvc, runner: windows-2022, features: --no-default-features, suffix: .exe }
@@ -40,12 +41,21 @@ jobs:
           target: ${{ matrix.target }}
           manylinux: "2_28"
           args: --release --locked --manifest-path python/Cargo.toml --target-dir target-wheel --out dist
-      - name: Run a protocol with the wheel
+      - name: Run a protocol with the wheel on the oldest Python
         run: |
           python -m pip install dist/*.whl
           cd "$RUNNER_TEMP"
           seedbed new --python gossip
           seedbed run gossip/gossip.toml
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.x"
+          check-latest: true
+      - name: Run its tests with the wheel on the newest Python
+        run: |
+          python -m pip install dist/*.whl pytest
+          cd "$RUNNER_TEMP"
+          python -m pytest gossip
       - name: Build the binary
         run: cargo build --locked --profile dist -p seedbed ${{ matrix.features }}
       - name: Run the quick start with the binary, and pack it

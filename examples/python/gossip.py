@@ -14,7 +14,7 @@ class Gossip(seedbed.Node):
         pause: seedbed.Duration = "100ms"
         pull: bool = True
 
-    spread_ms = seedbed.Samples("from a command until all live nodes know its rumour")
+    spread_ms = seedbed.Stopwatch("from a command until all live nodes know its rumour")
     word_is_kept = seedbed.Check("no node sends a rumour older than its last reply")
 
     def on_start(self, cx: seedbed.Context, log: list[int]) -> None:
@@ -40,14 +40,15 @@ class Gossip(seedbed.Node):
         return turn.number + 1
 
     class Probe(seedbed.Probe):
-        """Remembers when each rumour was told, and the last reply of each node."""
+        """Remembers the rumours that still spread, and the last reply of each node."""
 
         def __init__(self) -> None:
-            self.told_ns: dict[int, int] = {}
+            self.spreading: set[int] = set()
             self.answered: dict[int, int] = {}
 
         def on_command(self, view: seedbed.View, node: int, id: int, rumour: int) -> None:
-            self.told_ns[rumour] = view.now_ns
+            self.spreading.add(rumour)
+            Gossip.spread_ms.begin(rumour)
 
         def on_reply(self, view: seedbed.View, node: int, id: int, rumour: int) -> None:
             self.answered[node] = rumour
@@ -55,7 +56,8 @@ class Gossip(seedbed.Node):
         def on_sent(self, view: seedbed.View, sender: int, receiver: int, rumour: int) -> None:
             if rumour < self.answered.get(sender, 0):
                 Gossip.word_is_kept.fail(f"n{sender} sends {rumour} again")
-            if self.told_ns:
+            if self.spreading:
                 everywhere = min((node.latest for node in view), default=0)
-                for known in sorted(told for told in self.told_ns if told <= everywhere):
-                    Gossip.spread_ms.add((view.now_ns - self.told_ns.pop(known)) / 1e6)
+                for known in sorted(told for told in self.spreading if told <= everywhere):
+                    self.spreading.remove(known)
+                    Gossip.spread_ms.end(known)

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from ._experiments import check, hunt, run
     from ._results import Results, load
     from ._subprocess import SeedbedError
+    from ._verdicts import Verdict
 
 __version__: str = _native.VERSION
 
@@ -49,6 +50,7 @@ __all__ = [
     "Task",
     "TooFewAnswers",
     "Turn",
+    "Verdict",
     "View",
     "Word",
     "check",
@@ -65,6 +67,7 @@ _IMPORTED_ON_USE = {
     "Results": "_results",
     "load": "_results",
     "SeedbedError": "_subprocess",
+    "Verdict": "_verdicts",
 }
 
 if not TYPE_CHECKING:

@@ -100,7 +100,8 @@ def _reduced_type(value: Any) -> tuple[Any, ...] | None:
     if isinstance(value, NewType):
         return NewType, (vars(value)["__name__"], value.__supertype__)
     if type(value).__name__ == "TypeAliasType":
-        return partial(type(value), type_params=value.__type_params__), (value.__name__, value.__value__)
+        alias: Any = value.__class__
+        return partial(alias, type_params=value.__type_params__), (value.__name__, value.__value__)
     return None
 
 

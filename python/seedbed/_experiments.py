@@ -5,7 +5,8 @@ import os
 import re
 import shlex
 import tempfile
-from collections.abc import Mapping, Sequence
+import warnings
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Literal
 
@@ -13,11 +14,38 @@ from . import _scenarios
 from ._host import command_name
 from ._results import Results
 from ._scenarios import Protocol, Scenario
-from ._subprocess import execute
+from ._subprocess import Finished, execute
 
 # A failure tells of so many checks.
 _CHECKS_TOLD_MAX = 5
 _SAVED = re.compile(r"saved as (?P<path>.*\.toml)$", re.MULTILINE)
+_SEED_VARIABLE = "SEEDBED_SEED"
+_SEED_END = 1 << 63
+# A hunt begins a line with this if it has not judged a check.
+_NOT_JUDGED = "– "
+
+
+class _Default(int):
+    """Tells a seed that the caller has left out from one that is 0."""
+
+
+_DEFAULT_SEED = _Default(0)
+
+
+def _seed_of_hunt(seed: int) -> int:
+    written = os.environ.get(_SEED_VARIABLE, "").strip()
+    if seed is not _DEFAULT_SEED or not written:
+        return seed
+    if not written.isdecimal() or int(written) >= _SEED_END:
+        raise ValueError(f"{_SEED_VARIABLE} is {written!r}: expected a whole number from 0 to {_SEED_END - 1}")
+    return int(written)
+
+
+def _warn(texts: Iterable[str], finished: Finished) -> None:
+    """Gives the caller of `run`, `check` or `hunt` those warnings that it has not got while the command ran."""
+    for text in texts:
+        if text not in finished.warned:
+            warnings.warn(text, stacklevel=3)
 
 
 def _options(**options: object) -> list[str]:
@@ -47,6 +75,7 @@ def run(
     quick: bool = False,
     out: str | os.PathLike[str] | None = None,
     progress: bool = True,
+    strict: bool = False,
 ) -> Results:
     """Does what `seedbed run` does, and returns the results. A violated check raises nothing: see `Results.holds`.
 
@@ -60,14 +89,16 @@ def run(
         quick: Whether the scenario's table `[quick]` applies.
         out: The folder for the results. Default: `results/SCENARIO/TIME`.
         progress: Whether to show how far the experiment is.
+        strict: Whether it also fails on a violated check that the scenario does not name, and on a named one that no run judges.
 
     Raises:
         SeedbedError: The scenario or the protocol is invalid.
     """
-    options = _options(seeds=_seeds(seeds), jobs=jobs, engine=engine, quick=quick, out=out and os.fspath(out))
-    printed = execute(["run", *options, *_scenarios.arguments(scenario, protocol, set)], progress).printed
-    # The last line is the path of the report.
-    return Results(out or Path(printed.splitlines()[-1].strip()).parent)
+    options = _options(seeds=_seeds(seeds), jobs=jobs, engine=engine, quick=quick, strict=strict, out=out and os.fspath(out))
+    finished = execute(["run", *options, *_scenarios.arguments(scenario, protocol, set)], progress)
+    results = Results(finished.folder)
+    _warn(results.warnings, finished)
+    return results
 
 
 def check(
@@ -78,6 +109,7 @@ def check(
     seeds: int | range | None = None,
     jobs: int | None = None,
     quick: bool = False,
+    strict: bool = False,
 ) -> None:
     """Runs a scenario in a test, and keeps no results. The arguments are those of `run`.
 
@@ -87,17 +119,19 @@ def check(
     """
     __tracebackhide__ = True
     with tempfile.TemporaryDirectory() as folder:
-        options = _options(seeds=_seeds(seeds), jobs=jobs, quick=quick, out=folder)
+        options = _options(seeds=_seeds(seeds), jobs=jobs, quick=quick, strict=strict, out=folder)
         finished = execute(["run", *options, *_scenarios.arguments(scenario, protocol, set)], shows_progress=False)
+        results = Results(folder)
+        _warn(results.warnings, finished)
         if finished.holds:
             return
-        results = Results(folder)
         runs, violations = results.rows("runs"), results.rows("violations")
     first = list({row["check"]: row for row in reversed(violations)}.values())[:_CHECKS_TOLD_MAX]
     if not first:
         # A flaw that the scenario expects has not shown, or a bound on all runs together is broken.
         raise AssertionError("\n".join(line for line in finished.printed.splitlines() if line.startswith("\u2717")))
-    lines = [f"{sum(row['verdict'] != 'holds' for row in runs)} of {len(runs)} runs violate a check"]
+    broken = sum(row["verdict"] != "holds" for row in runs)
+    lines = [f"{broken} of {len(runs)} runs violate a check" if broken else "the experiment fails in strict mode"]
     for row in first:
         at = f" at {row['at_s']} s" if row["at_s"] else ""
         lines += [f"\u2717 {row['check']}: seed {row['seed']}{at}: {row['message']}", f"    {row['command']}"]
@@ -110,13 +144,15 @@ def hunt(
     protocol: Protocol | Sequence[Protocol] | None = None,
     set: Mapping[str, object] | None = None,
     runs: int = 1000,
-    seed: int = 0,
+    seed: int = _DEFAULT_SEED,
     jobs: int | None = None,
     out: str | os.PathLike[str] | None = None,
+    strict: bool = False,
 ) -> None:
     """Does what `seedbed hunt --first` does: it searches so many runs of each point, with faults of its own choice.
 
-    A failing run is shrunk, and saved as a scenario in `out`, or under `.seedbed/`. The other arguments are those of `run`.
+    A failing run is shrunk, and saved as a scenario in `out`, or under `.seedbed/`. Without `seed`, the search takes that of the
+    environment variable `SEEDBED_SEED`, or else 0. The other arguments are those of `run`.
 
     Raises:
         AssertionError: A check is violated. The message has the shrunk scenario, and the commands that repeat and explain it.
@@ -124,11 +160,15 @@ def hunt(
     """
     __tracebackhide__ = True
     arguments = _scenarios.arguments(scenario, protocol, set)
+    seed = _seed_of_hunt(seed)
     # Two tests must not write the same file.
     folder = out or Path(".seedbed", "found", hashlib.sha256(repr((arguments, seed)).encode()).hexdigest()[:16])
-    options = _options(runs=runs, seed=seed, jobs=jobs, first=True, out=os.path.abspath(folder))
+    options = _options(runs=runs, seed=seed, jobs=jobs, first=True, strict=strict, out=os.path.abspath(folder))
     finished = execute(["hunt", *options, *arguments], shows_progress=False)
     if finished.holds:
+        _warn(
+            (line.removeprefix(_NOT_JUDGED) for line in finished.printed.splitlines() if line.startswith(_NOT_JUDGED)), finished
+        )
         return
     parts = [finished.printed[finished.printed.find("\u2717") :].partition("see why:")[0].rstrip()]
     for path in dict.fromkeys(_SAVED.findall(finished.printed)):
@@ -137,4 +177,4 @@ def hunt(
             Path(path).read_text(encoding="utf-8").rstrip(),
             f"    {command} replay {file} --seed 0 --log -\n    {command} explain {file}",
         ]
-    raise AssertionError("\n\n".join(parts))
+    raise AssertionError("\n\n".join([*parts, f"The seed of this hunt is {seed}."]))

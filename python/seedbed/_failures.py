@@ -3,6 +3,7 @@
 import re
 import traceback
 from types import FrameType
+from typing import NamedTuple
 
 from . import _debugging
 from ._errors import Stuck
@@ -43,20 +44,29 @@ def _place(stack: traceback.StackSummary) -> str | None:
     return f"{shown_path(own[-1].filename)}:{own[-1].lineno}" if own else None
 
 
-def describe(error: BaseException, occasion: str) -> tuple[bool, str]:
-    """Returns whether the step was stuck, and the words for the run's failure.
+class Failure(NamedTuple):
+    """As `Failure` in `interpreter.rs` reads it."""
 
-    Their first line must do by itself. A hunt takes two failures for the same if their words end in the same place.
-    """
+    is_hang: bool
+    # Its first line must do by itself.
+    message: str
+    # A hunt takes two failures for the same if they have the same place.
+    place: str | None
+
+
+def describe(error: BaseException, occasion: str) -> Failure:
+    """What an exception means for its run."""
     _debugging.stop_after(error)
     stack = traceback.extract_tb(error.__traceback__)
     place = _place(stack)
     where = "" if place is None else f" in {place}"
     if isinstance(error, Stuck):
-        return True, f"a step does not return within {STEP_SECONDS_MAX} s{where}, when {occasion}\n{_listed(stack).rstrip()}"
+        message = f"a step does not return within {STEP_SECONDS_MAX} s{where}, when {occasion}\n{_listed(stack).rstrip()}"
+        return Failure(True, message, None)
     hint = f" ({USE_CX})" if any(it.filename.startswith(f"{STANDARD_LIBRARY}asyncio") for it in stack) else ""
     first = f"{headline(error)}{hint if USE_CX not in str(error) else ''}{where}, when {occasion}"
-    return False, f"{first}\n{frames(error)}, at {place or 'the call of a handler'}"
+    place = place or "the call of a handler"
+    return Failure(False, f"{first}\n{frames(error)}, at {place}", place)
 
 
 def describe_waiting(frame: FrameType) -> str:

@@ -9,7 +9,7 @@ from ._context import View
 
 # A metric has a unit if its name ends so.
 _UNITS = {"_ms": "ms", "_us": "us", "_s": "s", "_bytes": "B"}
-TIME_UNITS = ("s", "ms", "us")
+TIME_UNITS = ("ns", "us", "µs", "ms", "s", "min", "h", "d")
 
 
 def verdict(value: object, source: str) -> bool:
@@ -98,7 +98,14 @@ class Number(Metric):
 
     kind = "number"
 
-    def __init__(self, about: str = "", at_end: Callable[[View], float | None] | None = None, *, unit: str | None = None, signed: bool = False) -> None:
+    def __init__(
+        self,
+        about: str = "",
+        at_end: Callable[[View], float | None] | None = None,
+        *,
+        unit: str | None = None,
+        signed: bool = False,
+    ) -> None:
         super().__init__(about, unit=unit, signed=signed)
         self.at_end = at_end
 

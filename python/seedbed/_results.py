@@ -10,18 +10,19 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from . import _tables
+from . import _tables, _verdicts
 from ._subprocess import SeedbedError
+from ._verdicts import Verdict
 
 if TYPE_CHECKING:
     import pandas
 
 # The latest version of result folders that this package knows.
-_RESULTS_VERSION = 3
+_RESULTS_VERSION = 4
 # These columns hold texts, even if they look like numbers.
-_TEXTS = ("digest", "violated", "check", "metric", "name", "unit", "about", "message", "command", "no_effect")
-# A check that must be violated, and is, has such a name.
-_BROKEN_AS_EXPECTED, _NOT_BROKEN = ": broken, as expected", ": expected to break"
+_TEXTS = ("digest", "check", "metric", "name", "unit", "about", "message", "command", "no_effect", "reason")
+# These are names in `runs.csv`, and counts in `verdicts.csv`.
+_OUTCOMES = ("violated", "not_judged", "also_violated")
 
 
 def load(folder: str | os.PathLike[str]) -> "Results":
@@ -64,7 +65,7 @@ class Results:
         if not path.is_file():
             return pandas.DataFrame()
         # A label such as "None" is no missing value.
-        texts = dict.fromkeys(_TEXTS, "str")
+        texts = dict.fromkeys(_TEXTS if name == "verdicts" else _TEXTS + _OUTCOMES, "str")
         # Before version 3.1, pandas rounds the last digits unless it is told not to.
         is_exact = tuple(map(int, pandas.__version__.split(".")[:2])) >= (3, 1)
         options: dict[str, Any] = {} if is_exact else {"float_precision": "round_trip"}
@@ -104,8 +105,26 @@ class Results:
 
     @property
     def holds(self) -> bool:
-        """Whether every check has come out as the scenario expects."""
-        return all(run["verdict"] == "holds" for run in self.rows("runs")) and all(map(_is_as_expected, self.rows("checks")))
+        """Whether `seedbed run` has ended with 0. Without `strict`, only the violations of named checks count: see `verdicts`."""
+        return all(run["verdict"] == "holds" for run in self.rows("runs")) and not any(map(_verdicts.fails, self.verdicts))
+
+    @property
+    def verdicts(self) -> list[Verdict]:
+        """For each check, in how many runs it has held, was violated, and was not judged."""
+        return _verdicts.read(self.rows("checks"), self.rows("verdicts"))
+
+    @property
+    def warnings(self) -> list[str]:
+        """All warnings of the experiment."""
+        return self._notes("warning")
+
+    @property
+    def inputs(self) -> list[str]:
+        """One line for each input file, which says how it was read."""
+        return self._notes("input")
+
+    def _notes(self, key: str) -> list[str]:
+        return [row["value"] for row in self.rows("about") if row["section"] == "note" and row["key"] == key]
 
     @property
     def charts(self) -> dict[str, Path]:
@@ -122,30 +141,27 @@ class Results:
         path = self.folder / "tables.md"
         return _tables.read(path.read_text(encoding="utf-8-sig")) if path.is_file() else []
 
-    def _verdicts(self) -> list[str]:
-        """A line for each check, each violation's command, and each warning."""
-        commands = {row["check"]: row["command"] for row in reversed(self.rows("violations"))}
+    def _lines(self) -> list[str]:
+        """Each check with its first violation, each input file, and each warning."""
+        unnamed = [row for row in self.rows("run_verdicts") if row["outcome"] == "violated"]
+        first = {(row["check"], row.get("role", "named")): row for row in reversed(self.rows("violations") + unnamed)}
         lines = []
-        for check in self.rows("checks"):
-            counts = f"violated in {check['violated']} runs" if int(check["violated"]) else f"held in {check['holds']} runs"
-            lines.append(f"{'✓' if _is_as_expected(check) else '✗'} {check['name']}: {counts}")
-            lines += [f"    {commands[check['name']]}"] if check["name"] in commands else []
-        return lines + [f"warning: {row['value']}" for row in self.rows("about") if row["key"] == "warning"]
+        for verdict in self.verdicts:
+            lines.append(str(verdict))
+            if violation := first.get((verdict.check, verdict.role)):
+                lines += [f"    {line}" for line in _verdicts.lines_of_violation(violation)]
+        return lines + [f"input: {line}" for line in self.inputs] + [f"warning: {line}" for line in self.warnings]
 
     def __repr__(self) -> str:
         tables = [f"{table.as_text()}\n" for table in self._report_tables()]
-        return "\n".join([*tables, *self._verdicts(), f"results in {self.folder}"])
+        return "\n".join([*tables, *self._lines(), f"results in {self.folder}"])
 
     def _repr_html_(self) -> str:
         tables = "".join(table.as_html() for table in self._report_tables())
-        notes = "\n".join([*self._verdicts(), f"Report: {self.report}"])
+        notes = "\n".join([*self._lines(), f"Report: {self.report}"])
         charts = "".join(
             f'<img alt="{html.escape(name)}" style="width: 45em; max-width: 100%" '
             f'src="data:image/png;base64,{base64.b64encode(path.read_bytes()).decode()}">'
             for name, path in self.charts.items()
         )
         return f"{tables}<pre>{html.escape(notes)}</pre>{charts}"
-
-
-def _is_as_expected(check: dict[str, str]) -> bool:
-    return check["name"].endswith(_BROKEN_AS_EXPECTED) or (check["violated"] == "0" and not check["name"].endswith(_NOT_BROKEN))

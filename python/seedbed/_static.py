@@ -224,7 +224,7 @@ class StaticSource:
         # `validate` is code.
         description.fields["Params"].validates = False
         # Only a hunt needs it, and it may be code, too.
-        node.crash_stop = None
+        description.node.crash_stop = None
         description.warn_of_misspelt_handlers()
         self.declared = description.to_json()
 

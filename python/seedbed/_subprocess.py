@@ -12,6 +12,7 @@ import tempfile
 import time
 import warnings
 from collections.abc import Sequence
+from pathlib import Path
 from typing import NamedTuple
 
 from ._host import PROGRESS_VARIABLE
@@ -23,6 +24,8 @@ _SECONDS_BETWEEN_LINES = 10
 # After an interrupt, the command has so long to save its finished runs.
 _SECONDS_TO_STOP = 5
 _VIOLATED = 1
+# The command writes the path of its result folder into the file that this names. The link `latest` may lead to another call's.
+_PATH_FILE_VARIABLE = "SEEDBED_RESULTS_PATH_FILE"
 
 
 class SeedbedError(Exception):
@@ -34,6 +37,9 @@ class Finished(NamedTuple):
 
     holds: bool
     printed: str
+    # The result folder, if the command makes one.
+    folder: str
+    warned: list[str]
 
 
 class _Progress:
@@ -87,12 +93,15 @@ def execute(arguments: Sequence[str], shows_progress: bool) -> Finished:
         PROGRESS_VARIABLE: "0.1",
     }
     progress, errors = _Progress(shows_progress), list[str]()
-    with tempfile.TemporaryFile() as output:
+    warned: list[str] = []
+    with tempfile.TemporaryFile() as output, tempfile.TemporaryDirectory() as scratch:
+        path_file = Path(scratch, "results")
+        environment[_PATH_FILE_VARIABLE] = str(path_file)
         words = [sys.executable, "-P", "-m", "seedbed", *arguments]
         with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.PIPE, env=environment) as process:
             try:
                 for line in process.stderr or ():
-                    _take(line.decode(errors="replace").rstrip(), progress, errors)
+                    _take(line.decode(errors="replace").rstrip(), progress, errors, warned)
             except BaseException:
                 _stop(process)
                 raise
@@ -100,21 +109,23 @@ def execute(arguments: Sequence[str], shows_progress: bool) -> Finished:
                 progress.clear()
         output.seek(0)
         printed = output.read().decode(errors="replace")
+        folder = os.fsdecode(path_file.read_bytes()) if path_file.exists() else ""
     if process.returncode not in (0, _VIOLATED) or (process.returncode == _VIOLATED and not printed):
         raise SeedbedError("\n".join(errors).removeprefix("error: ") or f"seedbed has ended with the code {process.returncode}")
     for error in errors:
         progress.say(error)
-    return Finished(process.returncode == 0, printed)
+    return Finished(process.returncode == 0, printed, folder, warned)
 
 
-def _take(line: str, progress: _Progress, errors: list[str]) -> None:
+def _take(line: str, progress: _Progress, errors: list[str], warned: list[str]) -> None:
     """Sorts a line of standard error."""
     if counted := _PROGRESS.fullmatch(line):
         progress.show(counted["name"], int(counted["done"]), int(counted["all"]))
     elif line.startswith("warning: "):
         progress.clear()
+        warned.append(line.removeprefix("warning: "))
         # The frames of `execute` and of `run`, `check` or `hunt` are above this one.
-        warnings.warn(line.removeprefix("warning: "), stacklevel=4)
+        warnings.warn(warned[-1], stacklevel=4)
     elif errors or line.startswith(("error", "Traceback")):
         errors.append(line)
     else:

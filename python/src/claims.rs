@@ -5,44 +5,63 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use pyo3::prelude::*;
 use pyo3::types::PyInt;
-use seedbed_contract::ready::fingerprint;
+use seedbed_contract::ready::{ValueText, fingerprint};
+use seedbed_library::library::Io;
 
 use crate::values::{encode_for_comparison, in_words};
 
 /// A number with this bit is the hash of a value.
 const HASHED: u64 = 1 << 63;
-/// A violation shows the hash of a larger value, and that of any value after so many.
-const VALUE_BYTES_MAX: usize = 256;
-const VALUES_MAX: usize = 100_000;
+/// So many texts are kept, which saves making them again for each node.
+const TEXTS_MAX: usize = 100_000;
 
-/// The encoded values of the present run, by their hashes.
-fn values() -> MutexGuard<'static, BTreeMap<u64, Vec<u8>>> {
-    static VALUES: Mutex<BTreeMap<u64, Vec<u8>>> = Mutex::new(BTreeMap::new());
-    VALUES.lock().unwrap_or_else(PoisonError::into_inner)
+/// The texts of the present run's values, by their hashes.
+fn texts() -> MutexGuard<'static, BTreeMap<u64, ValueText>> {
+    static TEXTS: Mutex<BTreeMap<u64, ValueText>> = Mutex::new(BTreeMap::new());
+    TEXTS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Before a run.
 pub(crate) fn forget_claimed() {
-    values().clear();
+    texts().clear();
 }
 
-/// The number for a value. A small whole number stands for itself.
-pub(crate) fn claimed(value: &Bound<'_, PyAny>) -> PyResult<u64> {
-    let small = value.cast_exact::<PyInt>().ok().and_then(|number| number.extract::<u64>().ok());
-    if let Some(number) = small.filter(|number| *number < HASHED) {
-        return Ok(number);
-    }
-    let bytes = encode_for_comparison(value)?;
-    let (hash, mut values) = (fingerprint(&bytes) | HASHED, values());
-    if bytes.len() <= VALUE_BYTES_MAX && values.len() < VALUES_MAX {
-        values.insert(hash, bytes);
-    }
-    Ok(hash)
+/// A value in a statement for a ready check.
+pub(crate) struct Claimed {
+    pub(crate) number: u64,
+    /// `None` for a small whole number, which stands for itself.
+    text: Option<ValueText>,
 }
 
-/// The message of a violation, with values in the place of their hashes.
-pub(crate) fn with_values(message: &str) -> String {
-    let values = values();
-    let value = |word: &str| in_words(values.get(&word.parse().ok()?)?);
-    message.split(' ').map(|word| value(word).unwrap_or_else(|| word.into())).collect::<Vec<_>>().join(" ")
+impl Claimed {
+    pub(crate) fn of(value: &Bound<'_, PyAny>) -> PyResult<Self> {
+        let small = value.cast_exact::<PyInt>().ok().and_then(|number| number.extract::<u64>().ok());
+        if let Some(number) = small.filter(|number| *number < HASHED) {
+            return Ok(Self { number, text: None });
+        }
+        let bytes = encode_for_comparison(value)?;
+        let number = fingerprint(&bytes) | HASHED;
+        let mut texts = texts();
+        if texts.len() >= TEXTS_MAX {
+            texts.clear();
+        }
+        let text =
+            texts.entry(number).or_insert_with(|| in_words(&bytes).unwrap_or_default().as_str().into());
+        Ok(Self { number, text: Some(text.clone()) })
+    }
+
+    /// Makes a statement about its number, which people see with its text.
+    pub(crate) fn state(self, io: &mut Io, statement: impl FnOnce(&mut Io, u64)) {
+        match self.text {
+            Some(text) => io.with_text(|io| statement(io, self.number), || text),
+            None => statement(io, self.number),
+        }
+    }
+}
+
+/// Puts the key of `cx.agree` in the place of its hash. A statement has a text only for its value.
+pub(crate) fn show_key(key: u64, message: &mut String) {
+    if let Some(text) = texts().get(&key) {
+        *message = message.replace(&key.to_string(), &text.to_string());
+    }
 }

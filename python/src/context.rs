@@ -8,7 +8,7 @@ use seedbed_contract::{Blob, BlobId, Check, CommandId, Duration, NodeId, Tag};
 use seedbed_library::library::{Io, Reply};
 use seedbed_library::opaque::{Parcel, Question, Request};
 
-use crate::claims::claimed;
+use crate::claims::Claimed;
 use crate::command::is_deployed;
 use crate::dice::{duration, seconds, within};
 use crate::names::interned;
@@ -370,14 +370,16 @@ impl Context {
 
     /// States that the entry at a position of the log is decided for good, for the ready check `same-entries`.
     fn decide(&self, position: u64, entry: &Bound<'_, PyAny>) -> PyResult<()> {
-        let value = claimed(entry)?;
-        claim(entry.py(), SAME_ENTRIES, |io| io.decide(position, value))
+        let value = Claimed::of(entry)?;
+        claim(entry.py(), SAME_ENTRIES, |io| value.state(io, |io, value| io.decide(position, value)))
     }
 
     /// States that a key of a topic has this value at all nodes and for good, for the ready check `agreement`.
     fn agree(&self, topic: &str, key: &Bound<'_, PyAny>, value: &Bound<'_, PyAny>) -> PyResult<()> {
-        let (py, key, value) = (key.py(), claimed(key)?, claimed(value)?);
-        claim(py, AGREEMENT, |io| io.agree(interned(topic), key, value))
+        let py = key.py();
+        let value = Claimed::of(value)?;
+        let key = Claimed::of(key)?.number;
+        claim(py, AGREEMENT, |io| value.state(io, |io, value| io.agree(interned(topic), key, value)))
     }
 
     /// States that a reader gets the item at a position of a feed, for the ready check `no-gaps`.
@@ -387,8 +389,8 @@ impl Context {
 
     /// States the node's view from now on. The condition `converged` holds if all nodes have the same one.
     fn view(&self, view: &Bound<'_, PyAny>) -> PyResult<()> {
-        let view = claimed(view)?;
-        with_step(|step| step.io.view(view))
+        let view = Claimed::of(view)?;
+        with_step(|step| view.state(&mut step.io, |io, view| io.view(view)))
     }
 }
 

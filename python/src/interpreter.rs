@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError, Weak};
 use std::time::Duration;
 
 use pyo3::prelude::*;
-use seedbed_runner::run::panics::{self, INTERRUPTED};
+use seedbed_runner::run::RunGuarantee;
+use seedbed_runner::run::panics::Panic;
 use seedbed_runner::run::watchdog::{StepTime, Thread};
 
 use crate::scope::SOURCE;
@@ -108,14 +109,26 @@ pub(crate) fn inspect<T>(source: &Py<PyAny>, act: impl FnOnce(Python<'_>) -> PyR
     Python::attach(|py| SOURCE.set(source, || act(py)).ok())
 }
 
+/// A `seedbed._failures.Failure`.
+#[derive(FromPyObject)]
+struct Failure {
+    is_hang: bool,
+    message: String,
+    place: Option<String>,
+}
+
 #[cold]
 fn fail(py: Python<'_>, error: PyErr, occasion: &str) -> ! {
     let exception = error.into_value(py);
     let described = py
         .import("seedbed._failures")
         .and_then(|failures| failures.call_method1("describe", (&exception, occasion))?.extract());
-    let (is_hang, words) = described.unwrap_or_else(|_| (false, format!("{exception}, when {occasion}")));
-    panics::resume(if is_hang { format!("{INTERRUPTED}{words}") } else { words })
+    let Ok(Failure { is_hang, message, place }) = described else {
+        Panic::new(format!("{exception}, when {occasion}")).raise()
+    };
+    let mut panic = Panic::new(message);
+    panic.place = place;
+    panic.violating(if is_hang { RunGuarantee::NoHang } else { RunGuarantee::NoPanic }).raise()
 }
 
 /// Does one simulated run, with the interpreter attached all the time. To attach it for each step would take longer than the step.

@@ -14,7 +14,7 @@ use seedbed_library::opaque::{Measure, Notice, Onlooker, Opaque, Request, Timing
 use seedbed_runner::run::guests::{DebuggerStop, warn};
 use serde::Deserialize;
 
-use crate::claims::with_values;
+use crate::claims::show_key;
 use crate::class::Setup;
 use crate::interpreter::call;
 use crate::names::interned;
@@ -155,7 +155,7 @@ pub(crate) struct PythonProbe {
     /// A `seedbed.View`, whose attribute `probe` is the user's object.
     view: Arc<Py<PyAny>>,
     stopwatches: Stopwatches,
-    /// The first reason for each check that this run cannot judge.
+    /// The first reason for each check that the probe cannot judge.
     not_judged: BTreeMap<&'static str, String>,
 }
 
@@ -227,16 +227,18 @@ const fn occasion(what: &Observation<'_, Opaque>) -> &'static str {
     }
 }
 
+fn agreed_key(notice: &Notice) -> Option<u64> {
+    match notice {
+        Notice::Agrees { key, .. } => Some(*key),
+        Notice::WithText { notice, .. } => agreed_key(notice),
+        _ => None,
+    }
+}
+
 impl Onlooker for PythonProbe {
     fn observe(&mut self, what: &Observation<'_, Opaque>, seen: &dyn View<Opaque>, findings: &mut Findings) {
-        match *what {
-            Observation::Notice { node, notice: &Notice::Times { metric, timing, key } } => {
-                self.stopwatches.of(metric.as_str()).take(timing, key, Some(node), seen.now(), findings);
-            }
-            Observation::Notice { notice: Notice::NotJudged { check, reason }, .. } => {
-                self.not_judged.entry(check.as_str()).or_insert_with(|| reason.clone());
-            }
-            _ => {}
+        if let Observation::Notice { node, notice: &Notice::Times { metric, timing, key } } = *what {
+            self.stopwatches.of(metric.as_str()).take(timing, key, Some(node), seen.now(), findings);
         }
         if self.setup.class.probe_methods.want(what) {
             let mut notes = Vec::new();
@@ -254,10 +256,11 @@ impl Onlooker for PythonProbe {
             }
         }
         // The ready checks have just judged such a notice.
-        if let Observation::Notice { notice: Notice::Decided { .. } | Notice::Agrees { .. }, .. } = what
+        if let Observation::Notice { notice, .. } = what
+            && let Some(key) = agreed_key(notice)
             && let Some(violation) = findings.violations.last_mut()
         {
-            violation.message = with_values(&violation.message);
+            show_key(key, &mut violation.message);
         }
         if let Some(stop) = DEBUGGER_STOP.get() {
             // The end of a warm-up looks like that of the run.

@@ -8,6 +8,7 @@ import textwrap
 from pathlib import Path
 
 import pytest
+import seedbed
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 EXAMPLES = REPOSITORY / "examples/python"
@@ -39,6 +40,16 @@ class Folder:
 
     def log(self, *arguments, code=0):
         return self.seedbed("replay", "mine.toml", "--seed", 0, "--log", "-", *arguments, code=code)
+
+    def run(self, *arguments, code=0, out="out"):
+        """Runs `mine.toml`, and returns its results."""
+        self.seedbed("run", "mine.toml", "--jobs", 1, "--out", out, *arguments, code=code)
+        return seedbed.load(out)
+
+    def script(self, source):
+        """Runs a script, whose classes reach their runs as those of a notebook do."""
+        self.write("script.py", f"import seedbed\n{textwrap.dedent(source)}")
+        subprocess.run([sys.executable, "script.py"], check=True)
 
     def rows(self, path):
         with (self.path / path).open(newline="") as file:

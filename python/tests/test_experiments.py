@@ -2,6 +2,7 @@
 
 import shlex
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from random import random
 
 import nbclient
@@ -49,6 +50,17 @@ def test_a_built_in_scenario_runs_by_its_name_and_shows_its_charts(folder):
     page = results._repr_html_()
     assert results.charts and page.count("<img") == len(results.charts) and "<th>failover (ms)</th>" in page and "[" in page
     assert "one-leader-per-term: held" in repr(results)
+
+
+def test_calls_that_overlap_get_their_own_results(folder):
+    def run(seed):
+        return seedbed.run({"protocol": "bully", "run.duration": "10ms"}, seeds=range(seed, seed + 1), jobs=1)
+
+    seeds = [0, 1, 2, 2]
+    with ThreadPoolExecutor(len(seeds)) as pool:
+        results = list(pool.map(run, seeds))
+    assert [int(it.rows("runs")[0]["seed"]) for it in results] == seeds
+    assert len({it.folder for it in results}) == len(seeds)
 
 
 def test_labels_stay_text(folder):

@@ -15,14 +15,13 @@ class CLASS(seedbed.Node):
         pull: bool = True
 
     # Metrics and checks take a line each.
-    spread_ms = seedbed.Samples("from the arrival of a rumour at one node until it reaches another one")
+    spread_ms = seedbed.Stopwatch("from the arrival of a rumour at one node until another one knows it, or a newer one")
     word_is_kept = seedbed.Check("a node never forgets a rumour that it has acknowledged")
     everybody_knows = seedbed.Condition("all nodes know the same rumour", lambda view: len({n.latest for n in view}) == 1)
 
     def on_start(self, cx: seedbed.Context, log: list[int]) -> None:
         """Begins a life. A crash leaves nothing but the log."""
         self.latest = max(log, default=0)
-        self.born = 0.0
         cx.set_within("tick", 0, self.params.pause)
 
     def on_timer(self, cx: seedbed.Context, name: str) -> None:
@@ -31,21 +30,27 @@ class CLASS(seedbed.Node):
 
     def on_message(self, cx: seedbed.Context, sender: int, message: dict[str, Any]) -> None:
         if message["number"] > self.latest:
-            self.latest, self.born = message["number"], message["born"]
-            if self.born:
-                self.spread_ms.add(1000 * (cx.wall - self.born))
+            self.learn(cx, message["number"])
         elif message["number"] < self.latest and self.params.pull:
             self.tell(cx, sender)
 
     def on_command(self, cx: seedbed.Context, id: int, number: int) -> None:
         if number > self.latest:
-            self.latest, self.born = number, cx.wall
+            # Each duration has a key. One that never ends counts as "at least so long".
+            for node in cx.others:
+                self.spread_ms.begin((number, node))
+            self.learn(cx, number)
         # The reply waits until the record is on the disk. Remove this line, and `seedbed hunt` finds the bug.
         cx.persist(self.latest)
         cx.reply(id, self.latest)
 
+    def learn(self, cx: seedbed.Context, latest: int) -> None:
+        for number in range(self.latest + 1, latest + 1):
+            self.spread_ms.end((number, cx.me))
+        self.latest = latest
+
     def tell(self, cx: seedbed.Context, node: int) -> None:
-        cx.send_now(node, {"type": "rumour", "number": self.latest, "born": self.born})
+        cx.send_now(node, {"type": "rumour", "number": self.latest})
 
     @staticmethod
     def command(turn: seedbed.Turn) -> int:

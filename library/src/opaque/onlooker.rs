@@ -1,5 +1,6 @@
 //! The probe of opaque nodes: it takes their measurements, and passes all events on to the guest's own probe.
 
+use std::collections::BTreeMap;
 use std::hash::Hasher;
 
 use seedbed_contract::{Findings, Observation, Probe, Time, View, unknown_condition};
@@ -14,6 +15,11 @@ pub trait Onlooker: Send {
     fn observe(&mut self, what: &Observation<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings);
     /// Whether a condition holds at this moment.
     fn holds(&self, condition: &str, view: &dyn View<Opaque>) -> bool;
+    /// Why this run could not judge a check.
+    fn not_judged(&self, check: &str, view: &dyn View<Opaque>) -> Option<String> {
+        let _ = (check, view);
+        None
+    }
     /// Hashes what later verdicts depend on.
     fn memory(&self, hasher: &mut dyn Hasher);
     /// A copy, for a copy of the world.
@@ -61,33 +67,47 @@ impl std::fmt::Display for Measure {
 
 /// The [`Probe`] of [`Opaque`]. A library has no onlooker.
 #[expect(missing_debug_implementations, reason = "it holds the probe of a guest")]
-pub struct OpaqueProbe(Option<Box<dyn Onlooker>>);
+pub struct OpaqueProbe {
+    onlooker: Option<Box<dyn Onlooker>>,
+    /// The first reason for each check that a node could not judge.
+    not_judged: BTreeMap<&'static str, String>,
+}
 
 impl Clone for OpaqueProbe {
     fn clone(&self) -> Self {
-        Self(self.0.as_deref().map(Onlooker::copy))
+        Self { onlooker: self.onlooker.as_deref().map(Onlooker::copy), not_judged: self.not_judged.clone() }
     }
 }
 
 impl Probe<Opaque> for OpaqueProbe {
     fn new(config: &Config, nodes: u32) -> Self {
-        Self(config.program.configured.onlooker(nodes))
+        Self { onlooker: config.program.configured.onlooker(nodes), not_judged: BTreeMap::new() }
+    }
+
+    fn is_measurement(notice: &Notice) -> bool {
+        matches!(notice, Notice::Measures { .. } | Notice::Times { .. })
     }
 
     #[inline]
     fn observe(&mut self, what: Observation<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings) {
         if let Observation::Notice { notice: Notice::Measures { metric, measure }, .. } = what {
             measure.note(metric.0, view.now(), findings);
-        } else if let Some(onlooker) = &mut self.0 {
+        } else if let Observation::Notice { notice: Notice::NotJudged { check, reason }, .. } = what {
+            self.not_judged.entry(check.0).or_insert_with(|| reason.clone());
+        } else if let Some(onlooker) = &mut self.onlooker {
             onlooker.observe(&what, view, findings);
         }
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Opaque>) -> bool {
-        self.0.as_ref().map_or_else(|| unknown_condition(condition), |it| it.holds(condition, view))
+        self.onlooker.as_ref().map_or_else(|| unknown_condition(condition), |it| it.holds(condition, view))
+    }
+
+    fn not_judged(&self, check: &str, view: &dyn View<Opaque>) -> Option<String> {
+        self.not_judged.get(check).cloned().or_else(|| self.onlooker.as_ref()?.not_judged(check, view))
     }
 
     fn memory(&self, hasher: &mut dyn Hasher) {
-        self.0.iter().for_each(|onlooker| onlooker.memory(hasher));
+        self.onlooker.iter().for_each(|onlooker| onlooker.memory(hasher));
     }
 }

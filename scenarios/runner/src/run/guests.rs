@@ -15,6 +15,7 @@ use super::Registry;
 pub use super::log::print_to_log;
 pub use super::supervise::{describe_hangs_with, wait_for_debugger};
 pub use super::workers::data::DataFile;
+pub use super::workers::seeds::note_generator_seed;
 pub use super::workers::{Parent, serve};
 
 /// What a program without a [`Loader`] says of a guest.
@@ -92,7 +93,8 @@ struct Warnings {
 
 static WARNINGS: Mutex<Warnings> = Mutex::new(Warnings { told: BTreeSet::new(), for_parent: None });
 
-/// Prints a warning once, however many runs and workers have cause for it.
+/// Prints a warning once, however many runs and workers have cause for it. The warnings of a run of an experiment go
+/// into its results instead.
 pub fn warn(warning: String) {
     let mut warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
     if !warnings.told.insert(warning.clone()) {
@@ -105,9 +107,17 @@ pub fn warn(warning: String) {
     }
 }
 
-/// Returns the new warnings of a worker. From the first call on, this process prints none itself.
+/// Returns a worker's warnings since the last call. From the first call on, this process prints none itself.
 pub(super) fn take_warnings() -> Vec<String> {
-    WARNINGS.lock().unwrap_or_else(PoisonError::into_inner).for_parent.replace(Vec::new()).unwrap_or_default()
+    let mut warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
+    // The warnings of a run must not depend on the earlier runs of its worker.
+    warnings.told.clear();
+    warnings.for_parent.replace(Vec::new()).unwrap_or_default()
+}
+
+/// All warnings that this process has printed.
+pub(super) fn told() -> Vec<String> {
+    WARNINGS.lock().unwrap_or_else(PoisonError::into_inner).told.iter().cloned().collect()
 }
 
 #[cfg(test)]

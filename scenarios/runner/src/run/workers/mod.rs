@@ -8,6 +8,7 @@
 
 pub(super) mod data;
 mod pipe;
+pub(super) mod seeds;
 mod serve;
 
 use std::collections::BTreeMap;

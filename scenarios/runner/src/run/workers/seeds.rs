@@ -42,7 +42,9 @@ pub(super) fn warnings(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
     let second = take();
     // Drawn seeds may be equal by chance, but not most of them.
     first.retain(|warning, seeds| {
-        second.get(warning).is_some_and(|other| 2 * seeds.intersection(other).count() > seeds.len().min(other.len()))
+        second
+            .get(warning)
+            .is_some_and(|other| 2 * seeds.intersection(other).count() > seeds.len().min(other.len()))
     });
     first.into_keys().collect()
 }

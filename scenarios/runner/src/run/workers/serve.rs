@@ -7,11 +7,13 @@ use std::sync::mpsc::channel;
 
 use serde::Serialize;
 
-use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data, pipe};
+use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data, pipe, seeds};
 use crate::format::Document;
 use crate::hunt::{CaseReceiver, Target};
 use crate::run::transcript::{Extent, Transcript};
-use crate::run::{Experiment, Job, Registry, Request, Seeds, Source, experiment, guests, supervise};
+use crate::run::{
+    Experiment, FinishedRun, Job, Registry, Request, Seeds, Source, experiment, guests, supervise,
+};
 
 /// The pipes between a worker and its parent.
 #[derive(Debug)]
@@ -61,13 +63,16 @@ pub fn serve(registry: &Registry, Parent { orders, mut answers }: Parent) -> io:
         Ok(experiment) => experiment,
         Err(problem) => return answer::<()>(&mut answers, Err(problem)),
     };
+    // The parent has loaded the same code, and has printed these itself.
+    let warnings_of_load = guests::take_warnings();
     answer(&mut answers, Ok(()))?;
     let mut cases = CaseReceiver::new(registry, experiment.files.clone());
     for order in given {
         match order {
             Order::Run { point, seed, seeds, difference } => {
                 experiment.seeds = seeds;
-                let run = experiment::run_for_parent(&experiment, Job { point, seed }, difference);
+                let mut run = run_with_warnings(&experiment, Job { point, seed }, difference);
+                run.warnings.splice(..0, warnings_of_load.iter().cloned());
                 answer(&mut answers, Ok(run))
             }
             Order::Case(case, order) => answer(&mut answers, Ok(cases.carry_out(&case, &order))),
@@ -79,11 +84,26 @@ pub fn serve(registry: &Registry, Parent { orders, mut answers }: Parent) -> io:
                         (target.ok().map(|target| target.seed(seed)), Extent::FirstPart)
                     }
                 };
-                answer(&mut answers, Ok(case.map(|case| Transcript::of(&case, extent, has_steps))))
+                let transcript = case.map(|case| Transcript::of(&case, extent, has_steps));
+                // The run that this repeats has given the same ones.
+                guests::take_warnings();
+                answer(&mut answers, Ok(transcript))
             }
         }?;
     }
     Ok(())
+}
+
+fn run_with_warnings(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
+    seeds::take();
+    let mut run = experiment::run_for_parent(experiment, job, difference);
+    run.warnings.extend(guests::take_warnings());
+    if job.seed == experiment.seeds.start && run.failed.is_none() {
+        run.warnings.extend(seeds::warnings(&experiment.points[job.point].ready, job.seed));
+        // The second run is none of the experiment.
+        guests::take_warnings();
+    }
+    run
 }
 
 fn read(sent: SentExperiment, registry: &Registry) -> Result<Experiment, String> {

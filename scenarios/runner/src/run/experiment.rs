@@ -189,7 +189,13 @@ pub fn run_some_real(
     keep: &(dyn Fn(&FinishedRun) + Sync),
 ) -> Vec<FinishedRun> {
     run_each(jobs, (progress, keep), &|job| {
-        finish(experiment, job, experiment.points[job.point].ready.run_real(job.seed, scratch))
+        let point = &experiment.points[job.point];
+        let mut run = finish(experiment, job, point.ready.run_real(job.seed, scratch));
+        if experiment.workers_of(point).is_some() {
+            // The nodes of a guest have run on many threads of this process.
+            run.warnings.extend(super::guests::told());
+        }
+        run
     })
 }
 

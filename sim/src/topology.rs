@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use seedbed_contract::{Duration, choice, settings};
 use thiserror::Error;
 
+use crate::distribution::Reading;
 use crate::table::{Columns, TableError, Unit, excerpt};
 
 /// The largest number of regions in a matrix. The largest network of the Topology Zoo has 754 nodes.
@@ -158,6 +159,7 @@ impl Repeats {
 pub struct Map {
     regions: Vec<String>,
     ways: Ways,
+    reading: Reading,
 }
 
 #[derive(Debug)]
@@ -195,11 +197,21 @@ impl Map {
             false => None,
         };
         if let Some(graph) = graph {
+            let form = if start.starts_with('<') { "GraphML" } else { "GML" };
+            let links = format!("{} links, latencies from {}", graph.links.len(), graph.source);
             let net = light::Net::new(graph, keys.detours)?;
-            return Ok(Self { regions: net.regions(), ways: Ways::Graph(net) });
+            let regions = net.regions();
+            let reading = Reading::new(form, regions.len(), "region").with_remark(links);
+            return Ok(Self { regions, ways: Ways::Graph(net), reading });
         }
-        let tables::Latencies { names, ways, unusable, .. } = tables::read(text, keys)?;
-        Ok(Self { regions: names, ways: Ways::Table { ways, unusable, has_detours: keys.detours } })
+        let tables::Latencies { names, ways, unusable, reading, .. } = tables::read(text, keys)?;
+        Ok(Self { regions: names, ways: Ways::Table { ways, unusable, has_detours: keys.detours }, reading })
+    }
+
+    /// How the file was read.
+    #[must_use]
+    pub fn reading(&self) -> Reading {
+        self.reading.clone()
     }
 
     /// The names of the regions. All differ.

@@ -8,7 +8,7 @@ use seedbed_contract::settings::{Node, Probability, Problems, Setting, Shape, Ta
 use seedbed_contract::{Dice, Keys, Life, NodeId};
 use serde::{Deserialize, Serialize};
 
-use super::trace::{self, REQUESTS_MAX, TraceKeys};
+use super::trace::{self, REQUESTS_MAX, Trace, TraceKeys};
 
 seedbed_contract::settings! {
     /// The requests of clients. They are the same in each run, because Belady's policy must know them ahead.
@@ -85,13 +85,14 @@ impl Load {
     pub fn supply_shared(&mut self, files: &dyn Files) -> Result<(), (&'static str, String)> {
         let Written { keys, zipf, requests, sample, trace, trace_keys, .. } = &self.written;
         let shared = match trace {
-            Some(file) => files.shared(&format!("{file:?} {trace_keys:?}"), || {
-                let keys =
-                    trace::read(&files.read(file)?, trace_keys).map_err(|why| format!("{file}: {why}"))?;
-                Ok(linked(keys))
+            Some(file) => files.shared_reading(file, &format!("{file:?} {trace_keys:?}"), || {
+                let Trace { keys, reading } = trace::read(&files.read(file)?, trace_keys).map_err(|why| format!("{file}: {why}"))?;
+                let requests = linked(keys);
+let objects = requests.iter().filter(|request| request.next == u64::MAX).count();
+Ok((requests, reading.with_remark(format!("distinct keys: {objects}"))))
             }),
             None if *trace_keys != TraceKeys::default() => Err(
-                "`column`, `separator`, `header`, `format` and `operations` say how to read a `trace`, and there is none"
+                "`column`, `separator`, `header`, `format`, `sites` and `operations` say how to read a `trace`, and there is none"
                     .into(),
             ),
             None => files.shared(&format!("{keys} {zipf} {requests} {sample}"), || Ok(linked(self.drawn()))),

@@ -5,14 +5,20 @@
 //! only where the text leaves no doubt, and otherwise names the key of [`TraceKeys`] that settles it.
 
 mod columns;
+mod fields;
 mod logs;
+mod requests;
+mod sites;
 #[cfg(test)]
 mod tests;
 
+use seedbed_contract::distribution::{Reading, RowsUsed};
 use seedbed_contract::table::{ColumnName, excerpt};
 
 use columns::{Separator, has_columns, is_time_key_and_size};
+use fields::Fields;
 use logs::Log;
+use requests::Requests;
 
 /// The most requests of a trace.
 pub(super) const REQUESTS_MAX: u64 = 10_000_000;
@@ -55,6 +61,8 @@ seedbed_contract::settings! {
         /// The operations that count as requests in the log of a web server or in a trace of Twitter, such as `["GET"]`.
         /// Default: all.
         pub operations: Vec<String> = Vec::new(), in 0..=20;
+        /// Whether the same path on two sites is two objects. Needed if names in a log may or may not be those of sites.
+        pub sites: Option<bool> = None;
     }
 }
 
@@ -65,7 +73,7 @@ seedbed_contract::choice! {
         Lines,
         /// `START COUNT IGNORED REQUEST`, as in the traces of ARC: requests for so many blocks from the start on.
         Arc,
-        /// An entry of a web server's log, in the common or the combined format. The key is the target of the request.
+        /// An entry of a web server's log, in the common, combined or W3C format, or in JSON. The key is the target of the request.
         AccessLog,
         /// `TIME,KEY,KEY SIZE,VALUE SIZE,CLIENT,OPERATION,TTL`, as in the traces of Twitter.
         Twitter,
@@ -80,22 +88,35 @@ struct Line<'a> {
     text: &'a str,
 }
 
-/// The keys of all requests, in order. A key that is no integer becomes one by a hash.
-pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Vec<u64>, String> {
+/// A trace that has been read.
+pub(super) struct Trace {
+    /// The keys of all requests, in order. A key that is no integer becomes one by a hash.
+    pub(super) keys: Vec<u64>,
+    pub(super) reading: Reading,
+}
+
+impl Trace {
+    fn new(form: &str, keys: Vec<u64>) -> Self {
+        Self { reading: Reading::new(form, keys.len(), "request").with_use(RowsUsed::Commands), keys }
+    }
+}
+
+pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Trace, String> {
     let lines = lines(text)?;
     if lines.is_empty() {
         return Err("the trace has no requests".into());
     }
-    let requests = match log_of(&lines, keys) {
-        Some(log) => {
-            let has_header = keys.header.unwrap_or_else(|| !log.has(lines[0]) && has_key_title(lines[0]));
-            log.keys(&lines[usize::from(has_header)..], &keys.operations)?
-        }
-        None => without_operations(text, &lines, keys)?,
+    let trace = if let Some(trace) = fields::read(text, &lines, keys) {
+        trace?
+    } else if let Some(log) = log_of(&lines, keys) {
+        let has_header = keys.header.unwrap_or_else(|| !log.has(lines[0]) && has_key_title(lines[0]));
+        log.read(&lines[usize::from(has_header)..], keys)?
+    } else {
+        without_operations(text, &lines, keys)?
     };
-    match requests.len() as u64 {
+    match trace.keys.len() as u64 {
         0 => Err("the trace has no requests".into()),
-        1..=REQUESTS_MAX => Ok(requests),
+        1..=REQUESTS_MAX => Ok(trace),
         _ => Err(too_many()),
     }
 }
@@ -116,7 +137,7 @@ fn has_key_title(line: Line<'_>) -> bool {
 }
 
 /// Reads a trace that is no log.
-fn without_operations(text: &str, lines: &[Line<'_>], keys: &TraceKeys) -> Result<Vec<u64>, String> {
+fn without_operations(text: &str, lines: &[Line<'_>], keys: &TraceKeys) -> Result<Trace, String> {
     if !keys.operations.is_empty() {
         return Err(
             "`operations` is for the logs of web servers and the traces of Twitter, without a `column`"
@@ -132,7 +153,9 @@ fn without_operations(text: &str, lines: &[Line<'_>], keys: &TraceKeys) -> Resul
         (None, None) if keys.separator.is_some() => table(lines, comment, keys),
         (None, None) if is_arc(lines) => blocks(lines),
         (None, None) if has_columns(lines) => table(lines, comment, keys),
-        (None, None) => refuse_stray_rows(lines).map(|()| whole_lines(lines, keys)),
+        (None, None) => refuse_stray_rows(lines)
+            .and_then(|()| refuse_unknown_log(lines))
+            .map(|()| whole_lines(lines, keys)),
     }
 }
 
@@ -179,12 +202,30 @@ fn key(text: &str) -> u64 {
 }
 
 /// Each line is one key.
-fn whole_lines(lines: &[Line<'_>], keys: &TraceKeys) -> Vec<u64> {
+fn whole_lines(lines: &[Line<'_>], keys: &TraceKeys) -> Trace {
     let sample: Vec<Vec<&str>> = lines.iter().take(SAMPLE).map(|line| vec![line.text.trim()]).collect();
     // A word that comes again is a key, even if it could be a title.
     let comes_again = || lines[1..].iter().any(|line| line.text == lines[0].text);
     let has_header = keys.header.unwrap_or_else(|| has_titles(&sample) && !comes_again());
-    lines[usize::from(has_header)..].iter().map(|line| key(line.text)).collect()
+    Trace::new("list of keys", lines[usize::from(has_header)..].iter().map(|line| key(line.text)).collect())
+}
+
+/// Refuses a log of an unknown form: with the time in its key, hardly any request would be a hit.
+fn refuse_unknown_log(lines: &[Line<'_>]) -> Result<(), String> {
+    const CLOCK: &[u8] = b"00:00:00";
+    let is_clock = |bytes: &[u8]| {
+        bytes.iter().zip(CLOCK).all(|(byte, form)| byte == form || byte.is_ascii_digit() && *form == b'0')
+    };
+    let is_entry = |line: &&Line<'_>| {
+        line.text.trim().contains([' ', '\t']) && line.text.as_bytes().windows(CLOCK.len()).any(is_clock)
+    };
+    if lines.iter().take(SAMPLE).filter(is_entry).count() * 2 <= lines.len().min(SAMPLE) {
+        return Ok(());
+    }
+    Err(format!(
+        "this seems to be a log of an unknown form: {}",
+        ask_for_column(lines[0], &Separator::Blanks.cells(lines[0].text))
+    ))
 }
 
 /// Refuses a line with several cells among lines with one integer each.
@@ -202,7 +243,7 @@ fn refuse_stray_rows(lines: &[Line<'_>]) -> Result<(), String> {
 }
 
 /// One column has the keys. `comment` is the last one above the table, which may have its titles.
-fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<Vec<u64>, String> {
+fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<Trace, String> {
     let separator = keys.separator.as_deref().map_or_else(|| Separator::find(lines), Separator::named);
     let sample: Vec<Vec<&str>> = lines.iter().take(SAMPLE).map(|line| separator.cells(line.text)).collect();
     let first = &sample[0];
@@ -237,16 +278,26 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
         })?,
         None => column_of_keys(titles).or_else(by_values).ok_or_else(|| ask_for_column(lines[0], first))?,
     };
-    let request = |line: &Line<'_>| match separator.cells(line.text).get(column) {
-        Some(cell) if !cell.is_empty() => Ok(key(cell)),
-        _ => Err(format!(
-            "line {} has no key in column {}: it has {}; `separator` can say what stands between the columns",
-            line.number,
-            column + 1,
-            listed(&separator.cells(line.text))
-        )),
-    };
-    lines[usize::from(has_header)..].iter().map(request).collect()
+    let fields = Fields::around(column, titles, keys);
+    let mut requests = Requests::default();
+    for line in &lines[usize::from(has_header)..] {
+        let cells = separator.cells(line.text);
+        if cells.get(column).is_none_or(|cell| cell.is_empty()) {
+            return Err(format!(
+                "line {} has no key in column {}: it has {}; `separator` can say what stands between the columns",
+                line.number,
+                column + 1,
+                listed(&cells)
+            ));
+        }
+        // Files that were joined repeat their titles.
+        if has_header && cells.len() > 1 && cells == *titles {
+            requests.skip();
+        } else {
+            fields.add(&cells, &mut requests, keys);
+        }
+    }
+    requests.finish("table", fields.names(titles), keys)
 }
 
 /// Whether the first row has titles: a known one, or a word above a column of numbers.
@@ -345,7 +396,7 @@ fn is_arc(lines: &[Line<'_>]) -> bool {
 }
 
 /// Each line is a range of blocks.
-fn blocks(lines: &[Line<'_>]) -> Result<Vec<u64>, String> {
+fn blocks(lines: &[Line<'_>]) -> Result<Trace, String> {
     let mut keys = Vec::new();
     for line in lines {
         let BlockRange { start, count, .. } = range(line.text).ok_or_else(|| {
@@ -356,5 +407,5 @@ fn blocks(lines: &[Line<'_>]) -> Result<Vec<u64>, String> {
         }
         keys.extend((0..count).map(|nth| start.wrapping_add(nth)));
     }
-    Ok(keys)
+    Ok(Trace::new("ranges of blocks of ARC", keys))
 }

@@ -7,6 +7,7 @@ use seedbed_sort::ColdSort;
 use thiserror::Error;
 
 use super::hosts::{HOST_TITLES, Hosts, is_name, own_number};
+use crate::distribution::Reading;
 use crate::table::{Body, Cell, Columns as Keys, Dates, Table, TableError, Unit, unclear, words};
 
 /// The largest number of outages in a trace.
@@ -28,12 +29,20 @@ pub struct Outage {
 }
 
 /// The outages of a recorded system. Outages of one node that overlap or touch are joined.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub struct Trace {
     /// In the order of their beginnings.
     spans: Vec<TraceOutage>,
     /// The names of the nodes by their places, if the trace has names instead of numbers.
     hosts: Vec<String>,
+    reading: Reading,
+}
+
+/// Traces are equal if their outages are, in whatever form they were written.
+impl PartialEq for Trace {
+    fn eq(&self, other: &Self) -> bool {
+        self.spans == other.spans && self.hosts == other.hosts
+    }
 }
 
 /// An outage in nanoseconds since the trace begins, of the node at this place.
@@ -127,7 +136,26 @@ impl Trace {
         }
         records.retain(|record| system.is_none_or(|system| record.system == system));
         let trace = Self::of(&records, matches!(columns, Columns::Lanl(_))).ok_or(TraceError::Empty)?;
-        Ok(Self { hosts: hosts.into_names(), ..trace })
+        let (form, chosen) = match &columns {
+            Columns::Plain(chosen) => ("table", &chosen[..]),
+            Columns::Lanl(chosen) => ("failure data of Los Alamos", &chosen[..]),
+        };
+        let times =
+            trace.spans.iter().flat_map(|span| [span.from, span.until]).filter(|time| *time < u64::MAX);
+        let mut reading = Reading::new(form, trace.spans.len(), "outage")
+            .with_columns(chosen.iter().map(|column| body.name(*column)))
+            .with_span(times.max().map(|last| Duration::from_nanos(last - trace.spans[0].from)));
+        let rows = table.rows() - body.first;
+        if rows != trace.spans.len() {
+            reading.remarks.push(format!("from {rows} rows"));
+        }
+        Ok(Self { hosts: hosts.into_names(), reading, ..trace })
+    }
+
+    /// How the file was read.
+    #[must_use]
+    pub fn reading(&self) -> Reading {
+        self.reading.clone()
     }
 
     /// Joins outages that overlap, and gives the nodes new numbers if the trace has several systems.
@@ -153,7 +181,7 @@ impl Trace {
             is_one
         });
         spans.cold_sort_by_key(|span| (span.from, span.place));
-        Some(Self { spans, hosts: Vec::new() })
+        Some(Self { spans, hosts: Vec::new(), reading: Reading::default() })
     }
 
     /// The number of nodes that have outages.

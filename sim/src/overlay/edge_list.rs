@@ -1,96 +1,167 @@
 //! Graphs as lists of edges: two nodes on each line.
+//!
+//! Almost any text has two cells on each line. So `titles` looks for the columns of the ends, and `doubts` refuses what is
+//! more likely another format.
 
-use std::collections::BTreeSet;
+mod doubts;
+mod titles;
 
 use seedbed_contract::import::ImportError;
 
 use super::GraphFile;
 
-/// The first of these that the first edge has separates the cells. Without any, spaces do.
+/// The first of these that most lines have separates the cells. Without any, spaces do.
 const SEPARATORS: [char; 4] = ['\t', ';', ',', '|'];
-/// The usual titles of the first two columns, in lower case and with nothing but letters and digits.
-const TITLES: [[&str; 2]; 9] = [
-    ["source", "target"],
-    ["source", "destination"],
-    ["src", "dst"],
-    ["src", "dest"],
-    ["from", "to"],
-    ["fromnodeid", "tonodeid"],
-    ["node1", "node2"],
-    ["id1", "id2"],
-    ["u", "v"],
-];
+/// The lines from which the separator is told.
+const SAMPLE: usize = 1_000;
+
+/// A line with at least one cell that is not empty.
+struct Row<'a> {
+    line: usize,
+    cells: Vec<&'a str>,
+    /// Whether it begins with a quote.
+    is_quoted: bool,
+    is_indented: bool,
+}
+
+impl<'a> Row<'a> {
+    fn cell(&self, column: usize) -> &'a str {
+        self.cells.get(column).copied().unwrap_or_default()
+    }
+
+    fn integer(&self, column: usize) -> Option<usize> {
+        self.cell(column).parse().ok()
+    }
+
+    fn wrong(&self, problem: impl Into<String>) -> ImportError {
+        ImportError::text(self.line, 1, problem)
+    }
+}
+
+fn is_number(cell: &str) -> bool {
+    cell.parse::<f64>().is_ok_and(f64::is_finite)
+}
 
 pub(super) fn read(text: &str) -> Result<GraphFile, ImportError> {
-    // NetworkX writes the attributes of an edge in braces.
-    let lines = text.lines().map(|line| line.split(['#', '{']).next().unwrap_or_default().trim());
-    let lines = lines.zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('%'));
-    let separator = lines.clone().find_map(|(line, _)| {
-        let separator = SEPARATORS.into_iter().find(|separator| line.contains(*separator));
-        separator.or(line.contains(' ').then_some(' '))
+    doubts::check_start(text)?;
+    let lines = text.lines().map(content).zip(1..).filter(|(line, _)| !line.trim().is_empty());
+    let separator = separator(lines.clone().map(|(line, _)| line.trim()));
+    let rows = lines.map(|(text, line)| Row {
+        line,
+        cells: cells(text, separator),
+        is_quoted: text.starts_with('"'),
+        is_indented: text.starts_with([' ', '\t']),
     });
-    let (mut file, mut width) = (GraphFile::default(), None);
-    // The third cells of all edges, unless titles say what they are.
-    let mut third_cells = Some(Vec::new());
-    for (line, number) in lines {
-        let cells = cells(line, separator.unwrap_or(' '));
-        let wrong = |problem: String| ImportError::text(number, 1, problem);
-        let (one, other) = match cells.as_slice() {
-            [alone] | [alone, "", ..] if !alone.is_empty() => {
-                file.add(alone);
-                continue;
-            }
-            [one, other, ..] if !one.is_empty() => (*one, *other),
-            _ => return Err(wrong("the first cell is empty, expected a node".into())),
-        };
-        match width.replace(cells.len()) {
-            None if are_titles([one, other]) => {
-                third_cells = None;
-                continue;
-            }
-            // Lines of different lengths are an adjacency list, whose further cells are nodes and not weights.
-            Some(before) if before != cells.len() => {
-                let found = cells.len();
-                return Err(wrong(format!(
-                    "{found} cells after lines with {before}, expected one edge on each line"
-                )));
-            }
-            _ => {}
-        }
-        let link = [file.add(one), file.add(other)];
-        file.links.push(link);
-        if let Some(third_cells) = &mut third_cells {
-            third_cells.extend(cells.get(2).copied());
-        }
+    let rows: Vec<Row<'_>> = rows.filter(|row| row.cells.iter().any(|cell| !cell.is_empty())).collect();
+    let Some(first) = rows.first() else { return Err(ImportError::text(1, 1, "the file has no edges")) };
+    let comment = text.lines().take(first.line - 1).filter_map(|line| line.strip_prefix(['#', '%'])).last();
+    let layout = titles::find(&rows, &cells(comment.unwrap_or_default(), separator))?;
+    let rows = &rows[layout.first..];
+    // KONECT names the kind of a graph in its first line.
+    let kind = text.trim_start().strip_prefix('%').and_then(|rest| rest.split_whitespace().next());
+    if kind == Some("bip") {
+        return bipartite(rows);
     }
-    if third_cells.is_some_and(|cells| could_be_adjacency_list(&file, &cells)) {
-        let problem = "this may be an adjacency list, expected one edge on each line: if the third column has weights, add the \
-                       titles `source`, `target` and `weight`";
-        return Err(ImportError::text(1, 1, problem));
+    let is_certain = layout.is_certain || matches!(kind, Some("sym" | "asym"));
+    if !is_certain {
+        doubts::check_rows(text, rows, layout.ends)?;
+    }
+    let mut file = graph(rows, layout.ends)?;
+    if !is_certain {
+        doubts::check_third_column(rows, layout.ends)?;
+    }
+    doubts::check_stray_lines(rows, layout.ends, &file)?;
+    file.columns = layout.names.into();
+    Ok(file)
+}
+
+fn graph(rows: &[Row<'_>], ends: [usize; 2]) -> Result<GraphFile, ImportError> {
+    let mut file = GraphFile::default().in_form("list of edges");
+    let mut width = None;
+    for row in rows {
+        match ends.map(|column| row.cell(column)) {
+            ["", _] => return Err(row.wrong("the first cell is empty, expected a node")),
+            [alone, ""] => _ = file.add(alone),
+            nodes => {
+                let found = row.cells.len();
+                // Lines of different lengths are an adjacency list, whose further cells are nodes and not weights.
+                if let Some(before) = width.replace(found).filter(|before| *before != found) {
+                    return Err(row.wrong(format!(
+                        "{found} cells after lines with {before}, expected one edge on each line, and no adjacency list"
+                    )));
+                }
+                let link = nodes.map(|node| file.add(node));
+                file.links.push(link);
+            }
+        }
     }
     Ok(file)
 }
 
-/// In an adjacency list, no two lines begin with the same node, and all further cells are nodes.
-fn could_be_adjacency_list(file: &GraphFile, third_cells: &[&str]) -> bool {
-    let are_nodes = !third_cells.is_empty() && third_cells.iter().all(|cell| file.find(cell).is_some());
-    are_nodes && file.links.iter().map(|[first, _]| first).collect::<BTreeSet<_>>().len() == file.links.len()
+/// Each side numbers its own nodes. Those of the right side come after all of the left one.
+fn bipartite(rows: &[Row<'_>]) -> Result<GraphFile, ImportError> {
+    let ends = |row: &Row<'_>| match [0, 1].map(|column| row.cell(column).parse::<u32>()) {
+        [Ok(left), Ok(right)] => Ok([left, right].map(u64::from)),
+        _ => Err(row.wrong("expected two numbers, as a bipartite graph of KONECT has them")),
+    };
+    let edges = rows.iter().map(ends).collect::<Result<Vec<_>, _>>()?;
+    let offset = edges.iter().map(|[left, _]| left + 1).max().unwrap_or(0);
+    let mut file = GraphFile::default().in_form("bipartite list of edges of KONECT");
+    for [left, right] in edges {
+        let link = [left, offset + right].map(|node| file.add(&node.to_string()));
+        file.links.push(link);
+    }
+    Ok(file)
+}
+
+/// A line without its comment, and without the attributes that NetworkX writes in braces. Names may have both signs.
+fn content(line: &str) -> &str {
+    if line.trim_start().starts_with(['#', '%']) || line.starts_with("//") || line.starts_with("sep=") {
+        return "";
+    }
+    let mut is_quoted = false;
+    // Whether the word so far is empty or a number.
+    let mut is_nameless = true;
+    for (at, letter) in line.char_indices() {
+        let rest = &line[at + letter.len_utf8()..];
+        match letter {
+            '"' => is_quoted = !is_quoted,
+            _ if is_quoted => {}
+            '#' if is_nameless
+                && !line[..at].ends_with([',', ';', '|'])
+                && !rest.starts_with(char::is_numeric) =>
+            {
+                return &line[..at];
+            }
+            '{' if rest.starts_with(['}', '\'', '"']) => return &line[..at],
+            _ => {
+                is_nameless =
+                    letter == ' ' || SEPARATORS.contains(&letter) || is_nameless && letter.is_ascii_digit()
+            }
+        }
+    }
+    line
+}
+
+fn separator<'a>(lines: impl Iterator<Item = &'a str>) -> char {
+    let sample: Vec<&str> =
+        lines.filter(|line| line.contains(SEPARATORS) || line.contains(' ')).take(SAMPLE).collect();
+    let splits_most = |separator: &char| {
+        let split = sample.iter().filter(|line| cells(line, *separator).len() > 1).count();
+        split > 0 && split * 2 >= sample.len()
+    };
+    SEPARATORS.into_iter().find(splits_most).unwrap_or(' ')
 }
 
 /// The cells of a line, without their quotes. A separator within quotes belongs to its cell.
 fn cells(line: &str, separator: char) -> Vec<&str> {
     let mut is_quoted = false;
-    let cells = line.split(|letter: char| {
+    let cells = line.trim().split(|letter: char| {
         is_quoted ^= letter == '"';
-        !is_quoted && (letter == separator || separator == ' ' && letter == '\t')
+        !is_quoted && (letter == separator || separator == ' ' && letter.is_whitespace())
     });
     cells
         .filter(|cell| separator != ' ' || !cell.is_empty())
         .map(|cell| cell.trim().trim_matches('"'))
         .collect()
-}
-
-fn are_titles(cells: [&str; 2]) -> bool {
-    let plain = cells.map(|cell| cell.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), ""));
-    TITLES.iter().any(|titles| *titles == plain)
 }

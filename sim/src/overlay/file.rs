@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use seedbed_contract::{NodeId, Overlay};
 use seedbed_sort::ColdSort;
 
-use super::{dot, edge_list};
+use super::{dot, edge_list, numbered};
+use crate::distribution::Reading;
 use crate::topology::gml;
 use crate::topology::graphml::outline::outline;
 
@@ -19,24 +20,45 @@ pub struct GraphFile {
     /// The places of both ends.
     pub(crate) links: Vec<[usize; 2]>,
     pub(crate) is_directed: bool,
+    form: &'static str,
+    /// The columns with the ends, in a list of edges.
+    pub(super) columns: Vec<String>,
 }
 
 impl GraphFile {
-    /// Reads GraphML, GML, DOT or a list of edges. The content tells which one it is.
+    /// Reads GraphML, GML, DOT, Matrix Market, Pajek, DIMACS or a list of edges. The content tells which one it is.
     ///
     /// # Errors
     /// A sentence that names the wrong line.
     pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.trim_start_matches('\u{feff}');
         if text.trim_start().starts_with('<') {
-            outline(text).map_err(|error| error.to_string())
+            outline(text).map(|file| file.in_form("GraphML")).map_err(|error| error.to_string())
         } else if gml::is_gml(text) {
-            gml::read_as_graphml(text, outline).map_err(|error| error.to_string())
+            gml::read_as_graphml(text, outline)
+                .map(|file| file.in_form("GML"))
+                .map_err(|error| error.to_string())
         } else if dot::is_dot(text) {
-            dot::read(text).map_err(|error| error.to_string())
+            dot::read(text).map(|file| file.in_form("DOT")).map_err(|error| error.to_string())
         } else {
-            edge_list::read(text).map_err(|error| error.to_string())
+            numbered::read(text).unwrap_or_else(|| edge_list::read(text)).map_err(|error| error.to_string())
         }
+    }
+
+    pub(super) fn in_form(self, form: &'static str) -> Self {
+        Self { form, ..self }
+    }
+
+    pub(super) fn nodes(&self) -> usize {
+        self.places.len()
+    }
+
+    /// How the file was read.
+    #[must_use]
+    pub fn reading(&self) -> Reading {
+        Reading::new(self.form, self.links.len(), "edge")
+            .with_columns(self.columns.clone())
+            .with_remark(format!("{} nodes", self.nodes()))
     }
 
     /// Whether the file says that some of its links have a direction. An overlay ignores that.
@@ -55,7 +77,11 @@ impl GraphFile {
     /// If the file has another number of nodes than the cluster, or only some of its nodes have namesakes.
     pub fn overlay(&self, nodes: u32, names: &[String]) -> Result<Overlay, String> {
         if self.places.len() != nodes as usize {
-            return Err(format!("the file has {} nodes, but `cluster.nodes` is {nodes}", self.places.len()));
+            return Err(format!(
+                "the file has {} nodes, but `cluster.nodes` is {nodes} (read as: {})",
+                self.nodes(),
+                self.reading()
+            ));
         }
         let numbers = self.by_names(names)?.or_else(|| {
             // NetworkX counts the ids of GML up, and keeps its own numbers as labels.

@@ -181,6 +181,58 @@ fn files_that_could_be_misread_are_refused() {
     }
 }
 
+#[test]
+fn the_files_of_other_tools_give_their_graph() {
+    let path = vec![vec![1], vec![0, 2], vec![1, 3], vec![2]];
+    for text in [
+        "edge ID,source,target\n0,1,2\n1,2,3\n2,3,4\n",
+        "weight;Target;Source\n0,5;2;1\n7;3;2\n7;4;3\n",
+        ",source,target\n0,1,2\n1,2,3\n2,3,4\n",
+        "\tsource\ttarget\n0\t1\t2\n1\t2\t3\n2\t3\t4\n",
+        ",0,1\n0,1,2\n1,2,3\n2,3,4\n",
+        "\"V1\" \"V2\"\n\"1\" 5 6\n\"2\" 6 7\n\"3\" 7 8\n",
+        "V1,V2\nAda,Bob\nBob,Victor\nVictor,Eve\n",
+        "left,right\n1,2\n2,3\n3,4\n",
+        "Our network\n\n:START_ID,:TYPE,:END_ID\n1,KNOWS,2\n2,KNOWS,3\n3,KNOWS,4\n",
+        "# time src dst\n20 1 2\n20 2 3\n40 3 4\n",
+        "peer#1,peer#2\npeer#2,peer#3 # slow\npeer#3,peer#4\n",
+        "node1 node2\nnode2 node3\nnode3 node4\n",
+        "A B\nB C\nC D\n",
+        "%%MatrixMarket matrix coordinate real symmetric\n% a path\n4 4 3\n2 1 .5\n3 2 1\n4 3 1\n",
+        "*Vertices 4\n1 \"a b\"\n*Arcs\n*Edges\n1 2 0.5\n*Edgeslist\n3 2 4\n",
+        "c a path\np edge 4 3\ne 1 2\ne 2 3\ne 3 4\n",
+    ] {
+        assert_eq!(read(text, 4, &[]).as_ref(), Ok(&path), "{text}");
+    }
+    assert_eq!(read("% bip unweighted\n1 1\n2 1\n", 3, &[]), Ok(vec![vec![2], vec![2], vec![0, 1]]));
+}
+
+#[test]
+fn other_formats_do_not_pass_for_lists_of_edges() {
+    for (text, cause) in [
+        ("1 -> 2\n2 -> 3\n", "an arrow"),
+        ("1-2\n2-3\n", "one node without a link"),
+        ("1,2\n2,3\n3 4\n", "several numbers"),
+        ("3 2\n3 1\n1 2\n", "count the nodes or links"),
+        ("3\n0 1\n1 2\n", "count the nodes or links"),
+        ("0 1\n1 {}\n1 1\n2 {}\n2 0\n", "multiline adjacency list"),
+        ("0 1 0\n1 0 1\n0 1 0\n", "adjacency matrix"),
+        (",a,b,c\na,0,1,0\nb,1,0,1\nc,0,1,0\n", "adjacency matrix"),
+        ("1: 2\n2: 3\n", "adjacency list"),
+        ("(0, 1)\n(1, 2)\n", "tuple"),
+        ("1 a\n2 b\n#\n1 2\n", "Trivial Graph Format"),
+        ("a pp b\na pp c\nb pp c\n", "third column"),
+        ("20 1 2\n20 2 3\n40 3 1\n", "third column"),
+        ("person,friend\nAda,Bob\nBob,Eve\n", "titles or an edge"),
+        ("{\"nodes\": []}", "JSON"),
+        ("%%MatrixMarket matrix coordinate pattern general\n2 3 1\n1 3\n", "square matrix"),
+        ("%%MatrixMarket matrix coordinate pattern general\n3 3 2\n1 3\n", "declares 2 links"),
+    ] {
+        let error = GraphFile::parse(text).expect_err(text);
+        assert!(error.contains(cause), "{text}: {error}");
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 

@@ -27,6 +27,8 @@ const KEYS_MAX: usize = 1_000;
 pub(super) struct Graph {
     pub(super) sites: Vec<Site>,
     pub(super) links: Vec<Link>,
+    /// Where the latencies come from, in words.
+    pub(super) source: String,
 }
 
 #[derive(Debug)]
@@ -207,7 +209,7 @@ impl<'a> Source<'a> {
             }
             links.push(self.link(edge, &declared.of(edge), &ids, &sayings)?);
         }
-        Ok(Graph { sites, links })
+        Ok(Graph { sites, links, source: sayings.source() })
     }
 
     /// The nodes in order, and where each id is among them.

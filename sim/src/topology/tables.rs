@@ -7,7 +7,7 @@ use seedbed_contract::Duration;
 use super::cells::{cell, is_number, is_text, text};
 use super::layout::{self, Layout, in_line};
 use super::{MapKeys, REGIONS_MAX, TopologyError, excerpt, expected, is_halved, latency, malformed, name};
-use crate::distribution::{LATENCY, unit};
+use crate::distribution::{LATENCY, Reading, unit};
 use crate::table::{
     Body, Cell, ColumnName, Table, TableError, Unit, Wanted, is_no_time, is_round_trip, words,
 };
@@ -23,6 +23,7 @@ pub(super) struct Latencies {
     pub(super) unusable: BTreeMap<usize, TopologyError>,
     /// Whether the table may say each latency once.
     is_half: bool,
+    pub(super) reading: Reading,
 }
 
 const EXPECTED: &str = "expected a matrix whose first row and column name the regions, or a list with the columns `from`, \
@@ -87,6 +88,10 @@ struct Scale {
 }
 
 impl Scale {
+    fn remark(&self) -> String {
+        format!("{}, bare numbers in {}", if self.is_halved { "round trips" } else { "one way" }, self.unit)
+    }
+
     /// The latency of a cell, if it has one. `None` if it holds something else.
     fn read(&self, table: &Table<'_>, row: usize, column: usize) -> Option<Option<Duration>> {
         match cell(table, row, column) {
@@ -151,7 +156,8 @@ fn matrix(table: &Table<'_>, layout: Layout, keys: &MapKeys) -> Result<Latencies
     let is_half = (0..ways.len()).all(|one| (0..one).all(|two| !is_given(one, two) || !is_given(two, one)));
     unusable.extend(layout.lacks(table, is_half));
     let unusable = unusable.into_iter().map(|(region, error)| (region, error.into())).collect();
-    Ok(Latencies { names: layout.names, ways, unusable, is_half })
+    let reading = Reading::new("matrix", ways.len(), "region").with_remark(scale.remark());
+    Ok(Latencies { names: layout.names, ways, unusable, is_half, reading })
 }
 
 /// Some fill the other half of a matrix with zeros.
@@ -209,7 +215,11 @@ fn pairs(table: &Table<'_>, keys: &MapKeys) -> Result<Latencies, TopologyError> 
     for ((from, to), mut measured) in ways {
         matrix[from][to] = Some(keys.repeats.map_or(measured[0], |repeats| repeats.of(&mut measured)));
     }
-    Ok(Latencies { names, ways: matrix, ..Latencies::default() })
+    let reading = Reading::new("list of pairs", names.len(), "region")
+        .with_columns([ends[0], ends[1], column].map(|column| body.name(column)))
+        .with_remark(format!("from {} rows", table.rows() - body.first))
+        .with_remark(scale.remark());
+    Ok(Latencies { names, ways: matrix, reading, ..Latencies::default() })
 }
 
 /// The columns that name both ends of a pair: by their titles, or because they alone hold names.

@@ -2,7 +2,8 @@
 
 use seedbed_contract::table::excerpt;
 
-use super::{Line, SAMPLE, integer, key};
+use super::requests::{Request, Requests};
+use super::{Line, SAMPLE, Trace, TraceKeys, integer, sites};
 
 /// The operations of memcached that Twitter's traces have.
 const TWITTER_OPERATIONS: [&str; 11] =
@@ -19,12 +20,7 @@ pub(super) enum Log {
 
 /// What a line of a log says.
 enum Entry<'a> {
-    Request {
-        operation: &'a str,
-        /// The virtual host, or nothing.
-        site: &'a str,
-        key: &'a str,
-    },
+    Request(Request<'a>),
     /// A client connected, and asked for nothing that the server could read.
     NoRequest,
 }
@@ -37,24 +33,20 @@ impl Log {
         [Self::Access, Self::Twitter].into_iter().find(has_most)
     }
 
-    /// The keys of the requests with one of these operations, or of all requests if there are none.
-    pub(super) fn keys(self, lines: &[Line<'_>], operations: &[String]) -> Result<Vec<u64>, String> {
-        let is_wanted = |operation: &str| {
-            operations.is_empty() || operations.iter().any(|wanted| wanted.eq_ignore_ascii_case(operation))
-        };
-        let mut keys = Vec::new();
+    /// Reads lines of this form.
+    pub(super) fn read(self, lines: &[Line<'_>], keys: &TraceKeys) -> Result<Trace, String> {
+        let mut requests = Requests::default();
         for line in lines {
             match self.entry(line.text).ok_or_else(|| self.refusal(*line))? {
-                Entry::Request { operation, site, key: name } if is_wanted(operation) => {
-                    keys.push(if site.is_empty() { key(name) } else { key(&format!("{site}{name}")) });
-                }
-                _ => {}
+                Entry::Request(request) => requests.add(request, keys),
+                Entry::NoRequest => requests.skip(),
             }
         }
-        if keys.is_empty() && !operations.is_empty() {
-            return Err("no request has one of the `operations`".into());
-        }
-        Ok(keys)
+        let form = match self {
+            Self::Access => "access log with the target as the key",
+            Self::Twitter => "trace of Twitter",
+        };
+        requests.finish(form, Vec::new(), keys)
     }
 
     /// Whether a line is of this form.
@@ -83,8 +75,8 @@ impl Log {
 }
 
 fn access(line: &str) -> Option<Entry<'_>> {
-    let (client, rest) = line.split_once(" [")?;
-    let (_time, rest) = rest.split_once("] \"")?;
+    let (start, rest) = line.split_once("] \"")?;
+    let (client, time) = start.rsplit_once(" [")?;
     // Some servers do not escape the quotes within a request. So it ends at the first quote before a status.
     let has_status =
         |at: &usize| rest[at + 2..].split(' ').next().is_some_and(|it| it == "-" || integer(it).is_some());
@@ -95,11 +87,7 @@ fn access(line: &str) -> Option<Entry<'_>> {
         return Some(Entry::NoRequest);
     };
     let key = target.rsplit_once(" HTTP/").map_or(target, |(target, _)| target);
-    // Apache's `vhost_combined` puts the site and its port before the client.
-    let mut words = client.split(' ');
-    let first = words.next().filter(|_| words.count() >= 3);
-    let site = first.and_then(|first| first.rsplit_once(':')).filter(|(_, port)| integer(port).is_some());
-    Some(Entry::Request { operation, site: site.map_or("", |(site, _)| site), key })
+    Some(Entry::Request(Request { operation, site: sites::find(client, &rest[end + 2..]), key, time }))
 }
 
 fn twitter(line: &str) -> Option<Entry<'_>> {
@@ -109,9 +97,6 @@ fn twitter(line: &str) -> Option<Entry<'_>> {
     let [ttl, operation, _client, value_bytes, key_bytes, key] =
         [(); 6].map(|()| cells.next().unwrap_or_default());
     let has_numbers = [time, ttl, value_bytes, key_bytes].into_iter().all(|cell| integer(cell).is_some());
-    (has_numbers && !key.is_empty() && TWITTER_OPERATIONS.contains(&operation)).then_some(Entry::Request {
-        operation,
-        site: "",
-        key,
-    })
+    (has_numbers && !key.is_empty() && TWITTER_OPERATIONS.contains(&operation))
+        .then_some(Entry::Request(Request { operation, site: None, key, time }))
 }

@@ -5,6 +5,10 @@ use super::*;
 /// The objects of ten requests.
 const OBJECTS: [u64; 10] = [7, 9, 7, 30, 9, 7, 30, 7, 9, 7];
 
+fn read(text: &str, keys: &TraceKeys) -> Result<Vec<u64>, String> {
+    super::read(text, keys).map(|trace| trace.keys)
+}
+
 /// A line for each request, in which `T` is its time and `K` its object.
 fn trace(line: &str) -> String {
     let line = |(time, key): (usize, &u64)| {
@@ -174,5 +178,87 @@ fn what_is_wrong_is_said_with_its_line() {
     ] {
         let error = read(text, &keys).expect_err(text);
         assert!(error.starts_with(expected), "{error}");
+    }
+}
+
+#[test]
+fn the_header_of_a_log_collector_is_no_site() {
+    for header in [
+        "2024-02-10T16:00:00.{T}+00:00 web{T} nginx:",
+        "Feb 10 16:00:00 web{T}.example.org nginx[{T}]:",
+        "<190>1 2024-02-10T16:00:00.{T}Z web nginx {T} - -",
+        "2024-02-10T16:00:00.{T}Z stdout F",
+        "web-{T}  |",
+        "[pod/web-{T}/nginx]",
+    ] {
+        for entry in [
+            r#"10.0.0.1 - - [1 +0000] "GET /{K}" 200 5"#,
+            r#"s{K}.example 10.0.0.1 - - [1 +0000] "GET /" 200 5"#,
+        ] {
+            assert_read(&trace(&format!("{header} {entry}")), &TraceKeys::default());
+        }
+    }
+}
+
+#[test]
+fn sites_have_objects_of_their_own() {
+    for client in
+        ["s{K}.example 10.0.0.1 - -", "10.0.0.1 s{K}.example -", "s{K}.example 443 10.0.0.1, ::1 - ada"]
+    {
+        assert_read(&trace(&format!(r#"{client} [1 +0000] "GET / HTTP/1.1" 200 5"#)), &TraceKeys::default());
+    }
+}
+
+#[test]
+fn names_that_may_be_sites_need_a_decision() {
+    let sites = |sites| TraceKeys { sites: Some(sites), ..TraceKeys::default() };
+    for text in [
+        trace(r#"web{K} 10.0.0.1 - - [1 +0000] "GET /" 200 5"#),
+        trace(r#"10.0.0.1 - - [1 +0000] "GET /" 200 5 "-" "curl/8" "s{K}.example""#),
+        trace(r#"{"host":"s{K}.example","path":"/"}"#),
+        format!("host,path\n{}", trace("s{K}.example,/")),
+    ] {
+        let error = read(&text, &TraceKeys::default()).expect_err(&text);
+        assert!(error.contains("`sites = true`"), "{error}");
+        assert_read(&text, &sites(true));
+        assert_eq!(read(&text, &sites(false)), Ok(vec![key("/"); OBJECTS.len()]));
+    }
+}
+
+#[test]
+fn logs_with_named_fields_are_known() {
+    for text in [
+        format!("#Version: 1.0\n#Fields: time cs-uri-stem cs-uri-query\n{}", trace("{T} /a id={K}")),
+        format!("#Fields: time cs(Host) cs-uri-stem cs(User-Agent)\n{}", trace("{T}\ts{K}.example\t/\tA b")),
+        trace(r#"{"ts":{T},"method":"GET","path":"/a,{K}"}"#),
+        trace(r#"{"ts":{T}.5,"request":{"host":"s{K}.example","uri":"/"}}"#)
+            + r#"{"msg":"saved","path":"/etc"}"#,
+        trace(r#"{"RequestCount":{T},"RequestHost":"a.example","RequestPath":"/{K}"}"#),
+        trace(r#"{"request":"GET /{K} HTTP/1.{T}","path":"/var/log/access.log"}"#),
+    ] {
+        assert_read(&text, &TraceKeys::default());
+    }
+    let by_title = TraceKeys { column: Some(ColumnName::Title("a.b".into())), ..TraceKeys::default() };
+    assert_read(&trace(r#"{"a":{"b":{K}},"path":"/{T}"}"#), &by_title);
+    assert_read(&format!("#Fields: a.b cs-uri-stem\n{}", trace("{K} /{T}")), &by_title);
+}
+
+#[test]
+fn the_fields_of_an_extended_log_may_change() {
+    let log = "#Fields: cs-method cs-uri-stem\nGET /a\nPUT /b\n#Fields: cs-uri-stem cs-method\n/c GET\n";
+    let gets = TraceKeys { operations: vec!["GET".into()], ..TraceKeys::default() };
+    assert_eq!(read(log, &gets), Ok(["/a", "/c"].map(key).into()));
+}
+
+#[test]
+fn unknown_logs_are_no_lists_of_keys() {
+    for (text, cause) in [
+        ("[\n{\"path\":\"/a\"}\n]\n", "one document in JSON"),
+        ("{\"a\":1,\"b\":2}\n", "several fields"),
+        ("#Fields: time cs-uri-stem\n1 /a b\n", "line 2 has 3 fields"),
+        ("at=10:00:01 got /a\nat=10:00:02 got /a again\nat=10:00:03 got /a once more\n", "unknown form"),
+    ] {
+        let error = read(text, &TraceKeys::default()).expect_err(text);
+        assert!(error.contains(cause), "{error}");
     }
 }

@@ -3,6 +3,8 @@
 use std::any::{Any, type_name};
 use std::sync::Arc;
 
+use super::Reading;
+
 /// Reads the files that a scenario names, because the simulator itself reads none. Every function
 /// `Fn(&str) -> Result<String, String>` implements it.
 pub trait Files {
@@ -21,6 +23,11 @@ pub trait Files {
     /// Keeps a value for the other points of a sweep. By default, it is dropped.
     fn keep(&self, key: String, value: Arc<dyn Any + Send + Sync>) {
         let _ = (key, value);
+    }
+
+    /// Says how a file was read, for the results of the experiment. Call it at each point of a sweep. By default, it is dropped.
+    fn note(&self, path: &str, reading: Reading) {
+        let _ = (path, reading);
     }
 }
 
@@ -47,6 +54,21 @@ impl dyn Files + '_ {
         }
         let value = make()?;
         self.keep(key, Arc::new(value.clone()));
+        Ok(value)
+    }
+
+    /// Does what `shared` does, and [notes](Files::note) how `make` has read the file at `path`.
+    ///
+    /// # Errors
+    /// The error of `make`.
+    pub fn shared_reading<T: Clone + Send + Sync + 'static, E>(
+        &self,
+        path: &str,
+        key: &str,
+        make: impl FnOnce() -> Result<(T, Reading), E>,
+    ) -> Result<T, E> {
+        let (value, reading) = self.shared(key, make)?;
+        self.note(path, reading);
         Ok(value)
     }
 }

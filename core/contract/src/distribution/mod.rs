@@ -23,6 +23,7 @@ mod files;
 mod gamma;
 mod normal;
 mod parameter;
+mod reading;
 mod samples;
 mod spec;
 mod table;
@@ -43,6 +44,7 @@ pub use samples::{LATENCY, unit};
 
 pub use files::Files;
 pub use parameter::{Random, RandomDuration, RandomNumber};
+pub use reading::{Reading, RowsUsed};
 pub use samples::SAMPLES_MAX;
 pub use spec::{Adjust, DistributionSpec, DistributionSpecError};
 

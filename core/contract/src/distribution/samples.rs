@@ -1,6 +1,6 @@
 //! Measured durations, from a table or from what `ping` prints.
 
-use super::LONGEST;
+use super::{LONGEST, Reading};
 use crate::Duration;
 use crate::table::{Cell, Columns, Table, TableError, Unit, Wanted};
 
@@ -23,7 +23,11 @@ pub const LATENCY: [&str; 11] = [
 ];
 
 /// Reads the samples of a text. `share` is the part of each that counts: a half for the way of a round trip.
-pub(super) fn samples(text: &str, keys: &Columns, share: f64) -> Result<Vec<Duration>, TableError> {
+pub(super) fn samples(
+    text: &str,
+    keys: &Columns,
+    share: f64,
+) -> Result<(Vec<Duration>, Reading), TableError> {
     // Who names a column knows of a table.
     if keys.column.is_none()
         && let Some(line) = hops(text)
@@ -32,7 +36,9 @@ pub(super) fn samples(text: &str, keys: &Columns, share: f64) -> Result<Vec<Dura
         return Err(TableError { line, column: 1, problem });
     }
     let (lines, clear);
-    let (text, keys) = match pings(text) {
+    let pings = pings(text);
+    let is_ping = pings.is_some();
+    let (text, keys) = match pings {
         Some(times) => {
             // What `ping` prints leaves nothing open.
             (lines, clear) = (times, Columns::default());
@@ -64,10 +70,17 @@ pub(super) fn samples(text: &str, keys: &Columns, share: f64) -> Result<Vec<Dura
         }
         samples.push(Duration::from_nanos(libm::round(nanos) as u64));
     }
-    match samples.is_empty() {
-        true => Err(table.wrong(0, column, "the file holds no number")),
-        false => Ok(samples),
+    let Some((least, most)) = samples.iter().min().zip(samples.iter().max()) else {
+        return Err(table.wrong(0, column, "the file holds no number"));
+    };
+    let mut reading = Reading::new(if is_ping { "output of ping" } else { "table" }, samples.len(), "sample")
+        .with_columns((!is_ping).then(|| body.name(column)))
+        .with_remark(format!("from {least} to {most}"));
+    let missing = table.rows() - body.first - samples.len();
+    if missing > 0 {
+        reading.remarks.push(format!("rows without a value: {missing}"));
     }
+    Ok((samples, reading))
 }
 
 /// The unit of the numbers without one: what the file says, or the user, who must not contradict each other.
@@ -144,7 +157,7 @@ mod tests {
     use crate::table::Decimal;
 
     fn read(text: &str) -> Result<Vec<u64>, String> {
-        let samples = samples(text, &Columns::default(), 1.0).map_err(|error| error.to_string())?;
+        let (samples, _) = samples(text, &Columns::default(), 1.0).map_err(|error| error.to_string())?;
         Ok(samples.iter().map(|sample| sample.as_nanos() / 1_000).collect())
     }
 
@@ -182,7 +195,16 @@ mod tests {
     fn keys_change_nothing_about_pings() {
         let keys = Columns { unit: Some(Unit::Us), decimal: Some(Decimal::Comma), ..Columns::default() };
         let text = "64 bytes from 10.0.0.1: icmp_seq=1 ttl=57 time=12.125 ms\n";
-        assert_eq!(samples(text, &keys, 0.5), Ok(vec![Duration::from_nanos(6_062_500)]));
+        assert_eq!(
+            samples(text, &keys, 0.5).map(|(samples, _)| samples),
+            Ok(vec![Duration::from_nanos(6_062_500)])
+        );
+    }
+
+    #[test]
+    fn the_code_of_a_response_is_no_measurement() {
+        let error = samples("response_code,took\n200,1.5\n404,2.5\n", &Columns::default(), 1.0).unwrap_err();
+        assert!(error.problem.ends_with("(found \"took\")"), "{error}");
     }
 
     #[test]

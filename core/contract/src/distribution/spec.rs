@@ -165,11 +165,12 @@ impl DistributionSpec {
                 let malformed = |TableError { line, problem, .. }: TableError| {
                     DistributionSpecError::Malformed { file: file.clone(), line: line as usize, problem }
                 };
-                let measured = || -> Result<Distribution, DistributionSpecError> {
+                let measured = || -> Result<_, DistributionSpecError> {
                     let text = files.read(file).map_err(unreadable)?;
-                    Ok(Distribution::empirical(&samples(&text, columns, share).map_err(malformed)?)?)
+                    let (samples, reading) = samples(&text, columns, share).map_err(malformed)?;
+                    Ok((Distribution::empirical(&samples)?, reading))
                 };
-                (files.shared(&format!("{file:?} {columns:?} {rtt}"), measured)?, adjust)
+                (files.shared_reading(file, &format!("{file:?} {columns:?} {rtt}"), measured)?, adjust)
             }
         };
         Ok(distribution.shifted(adjust.shift).at_least(adjust.min))

@@ -3,12 +3,14 @@
 //! Job logs are read here, because any protocol can take the arrivals of its commands from one.
 
 pub mod dot;
+mod fields;
 mod swf;
 pub mod text;
 
 use thiserror::Error;
 
-pub use swf::{ARRIVALS_MAX, Arrival, swf};
+pub use fields::json_fields;
+pub use swf::{ARRIVALS_MAX, Arrival, swf, swf_reading};
 
 /// A mistake in a text.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]

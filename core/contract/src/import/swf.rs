@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::ImportError;
 use super::text::{Line, Word, lines};
 use crate::Duration;
+use crate::distribution::Reading;
 use crate::settings::Bytes;
 
 /// The maximum number of jobs in a text.
@@ -74,6 +75,12 @@ pub fn swf(text: &str) -> Result<Vec<Arrival>, ImportError> {
     let first = arrivals.first().map_or(Duration::ZERO, |job| job.submit);
     arrivals.iter_mut().for_each(|job| job.submit = job.submit - first);
     Ok(arrivals)
+}
+
+/// Describes the jobs that [`swf`] has read.
+#[must_use]
+pub fn swf_reading(jobs: &[Arrival]) -> Reading {
+    Reading::new("Standard Workload Format", jobs.len(), "job").with_span(jobs.last().map(|job| job.submit))
 }
 
 /// Reads a line. Returns none if it is a part of a job.

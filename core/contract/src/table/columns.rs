@@ -1,5 +1,7 @@
 //! The titles of a table, and the column that holds what a reader wants.
 
+mod rivals;
+
 use super::date::{is_clock, is_day, is_moment};
 use super::doubt::is_no_time;
 use super::separator::Separator;
@@ -60,6 +62,8 @@ struct Facts {
     counts: bool,
     ascends: bool,
     climbs: bool,
+    /// Whether the numbers differ.
+    varies: bool,
     /// Whether all are times since 1970; whole numbers.
     is_epoch: bool,
     is_whole: bool,
@@ -208,6 +212,10 @@ impl Table<'_> {
         let has_days = wanted.is_moment && all.iter().any(Facts::is_day);
         all.retain(|facts| !has_days || !facts.is_clock());
         self.check_width(body, &all)?;
+        self.reconsider(body, wanted, &all, self.likeliest(body, wanted, &all)?)
+    }
+
+    fn likeliest(&self, body: &Body, wanted: &Wanted<'_>, all: &[Facts]) -> Result<usize, TableError> {
         let holds = |facts: &&Facts| {
             let (moments, others) = if wanted.is_moment { (facts.moments, 0) } else { (0, facts.moments) };
             facts.numbers + moments > 0 && facts.numbers + moments >= facts.texts + others
@@ -334,6 +342,7 @@ impl Facts {
             counts: true,
             ascends: true,
             climbs: true,
+            varies: false,
             is_epoch: true,
             is_whole: true,
         }
@@ -362,6 +371,7 @@ impl Facts {
         self.counts &= !has_unit
             && if self.numbers == 0 { value == 0.0 || value == 1.0 } else { value == self.last + 1.0 };
         self.ascends &= value > self.last;
+        self.varies |= self.numbers > 0 && value != self.last;
         self.climbs &= value >= self.last;
         self.is_epoch &= !has_unit && value >= EPOCH;
         self.is_whole &= !has_unit && libm::trunc(value) == value;
@@ -405,7 +415,7 @@ impl Body {
     }
 
     /// A column as users can write it.
-    pub(super) fn name(&self, column: usize) -> String {
+    pub fn name(&self, column: usize) -> String {
         match self.title(column) {
             "" => (column + 1).to_string(),
             title => format!("{:?}", excerpt(title)),

@@ -24,7 +24,7 @@ pub use doubt::is_no_time;
 pub use number::Decimal;
 pub use number::{Cell, cell};
 use separator::Separator;
-pub use time::{ARRIVALS_MAX, arrivals, unclear};
+pub use time::{ARRIVALS_MAX, arrivals, arrivals_with_reading, unclear};
 pub use unit::Unit;
 pub use unit::{is_round_trip, words};
 

@@ -8,6 +8,7 @@ use super::columns::EPOCH;
 use super::date::{Dates, SECOND, Stamp, is_moment};
 use super::{Cell, Columns, Table, TableError, Unit, Wanted, excerpt};
 use crate::Duration;
+use crate::distribution::Reading;
 
 /// The greatest number of arrivals in a table.
 pub const ARRIVALS_MAX: usize = 10_000_000;
@@ -21,6 +22,14 @@ pub(super) const EXPECTED: &str = "a time in seconds or a date such as `2024-01-
 /// # Errors
 /// If the table has no column with times, or if several may hold them.
 pub fn arrivals(text: &str, keys: &Columns) -> Result<Vec<Duration>, TableError> {
+    arrivals_with_reading(text, keys).map(|(times, _)| times)
+}
+
+/// Does what [`arrivals`] does, and says how it has read the table.
+///
+/// # Errors
+/// The same as for [`arrivals`].
+pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration>, Reading), TableError> {
     const WORDS: [&str; 16] = [
         "submit",
         "submitted",
@@ -56,7 +65,19 @@ pub fn arrivals(text: &str, keys: &Columns) -> Result<Vec<Duration>, TableError>
         numbers(&table, column, &rows, keys.unit.or(body.moment_unit(column)))?
     };
     nanos.cold_sort();
-    Ok(nanos.into_iter().map(|time| Duration::from_nanos(time.unsigned_abs())).collect())
+    let times: Vec<Duration> =
+        nanos.into_iter().map(|time| Duration::from_nanos(time.unsigned_abs())).collect();
+    let Some((first, last)) = times.first().zip(times.last()) else {
+        return Err(table.wrong(0, column, "the column holds no time"));
+    };
+    let mut reading = Reading::new("table", times.len(), "arrival")
+        .with_columns(halves.map_or(vec![column], Vec::from).into_iter().map(|column| body.name(column)))
+        .with_span(Some(*last - *first));
+    let missing = table.rows() - body.first - times.len();
+    if missing > 0 {
+        reading.remarks.push(format!("rows without a time: {missing}"));
+    }
+    Ok((times, reading))
 }
 
 /// Dates and times of day, from the first of them on. `halves` are the columns of the date and of the time of day, if
@@ -168,6 +189,32 @@ mod tests {
         }
         assert_eq!(read("2024-01-31 10:54:00,000\n2024-01-31 10:54:05,250"), [0.0, 5.25]);
         assert_eq!(read("2024-01-31 10:54:00,7\n2024-01-31 10:54:05,12"), [0.0, 5.0]);
+    }
+
+    #[test]
+    fn dates_count_before_a_duration_with_time_in_its_title() {
+        for text in [
+            "ts,request_time\n2024-03-01 10:00:00,3.5\n2024-03-01 10:00:05,1.2\n2024-03-01 10:00:09,9",
+            "created,exec_time_seconds\n2024-03-01 10:00:00,1\n2024-03-01 10:00:05,4\n2024-03-01 10:00:09,8",
+            "when,time\n1700000000,12.5\n1700000005,11\n1700000009,14",
+            "ts,status\n1700000005,200\n1700000000,200\n1700000009,200",
+        ] {
+            assert_eq!(read(text), [0.0, 5.0, 9.0], "{text:?}");
+        }
+    }
+
+    #[test]
+    fn a_doubtful_column_must_be_named() {
+        for text in [
+            "path,response_time\n/a,3.5\n/a,1.2\n/a,9",
+            "offset,render_time\n0.5,3.5\n7,1.2\n9,9",
+            "inter_arrival_time\n3.5\n1.2\n9",
+            "created,end_time\n1700000000,1700000007\n1700000005,1700000008",
+            "date,ts\n2024-03-01,1709287200\n2024-03-01,1709287205",
+        ] {
+            let error = arrivals(text, &Columns::default()).expect_err(text);
+            assert!(error.problem.contains("does not seem to hold the times of arrival"), "{error}");
+        }
     }
 
     #[test]

@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::distribution::{Distribution, DistributionSpec, Files};
+use seedbed_contract::distribution::{Distribution, DistributionSpec, Files, Reading, RowsUsed};
+use seedbed_contract::import::swf_reading;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Node, Problems, Setting, Shape, Spanned, Value};
@@ -208,20 +209,26 @@ impl Load {
         }
         if let Some(Workflow::File { file, times, unit, .. }) = &self.submissions.workflow {
             let source = format!("{:?} {unit:?}", file.value);
-            let workflow = files.shared(&source, || published_workflow(&files.read(file)?, *unit));
+            let workflow =
+                files.shared_reading(file, &source, || published_workflow(&files.read(file)?, *unit));
             let workflow = workflow.map_err(|problem| ("workflow", format!("{}: {problem}", file.value)))?;
             if let Some(times) = times {
-                let read = files.shared(&format!("{source} {:?}", times.value), || {
+                let read = files.shared_reading(times, &format!("{source} {:?}", times.value), || {
                     let read = import::times(&files.read(times)?, &workflow.graph, *unit);
-                    read.map(Arc::new).map_err(|error| error.to_string())
+                    let read = read.map_err(|error| error.to_string())?;
+                    let workers = format!("{} workers", read.first().map_or(0, Vec::len));
+                    let reading = Reading::new("table of run times", read.len(), "task").with_remark(workers);
+                    Ok::<_, String>((Arc::new(read), reading))
                 });
                 self.times = read.map_err(|problem| ("workflow", format!("{}: {problem}", times.value)))?;
             }
             self.workflow = Some(workflow);
         }
         if let Some(file) = &self.submissions.jobs {
-            let jobs = files.shared(file, || {
-                import::swf(&files.read(file)?).map(Arc::from).map_err(|error| error.to_string())
+            let jobs = files.shared_reading(file, file, || {
+                let jobs = import::swf(&files.read(file)?).map_err(|error| error.to_string())?;
+                let reading = swf_reading(&jobs).with_use(RowsUsed::Commands);
+                Ok::<_, String>((Arc::from(jobs), reading))
             });
             self.jobs = jobs.map_err(|problem| ("jobs", format!("{}: {problem}", file.value)))?;
         }
@@ -363,13 +370,15 @@ impl Load {
 }
 
 /// The workflow of a text, if one submission can hold it.
-fn published_workflow(text: &str, unit: Duration) -> Result<Arc<import::Workflow>, String> {
-    let workflow = import::workflow(text, unit).map_err(|error| error.to_string())?;
+fn published_workflow(text: &str, unit: Duration) -> Result<(Arc<import::Workflow>, Reading), String> {
+    let (workflow, form) = import::workflow_with_form(text, unit).map_err(|error| error.to_string())?;
     let count = workflow.graph.len();
     if count > TASKS_MAX as usize {
         return Err(format!("has {count} tasks, which is more than the maximum of {TASKS_MAX}"));
     }
-    Ok(Arc::new(workflow))
+    let reading = Reading::new(form, count, "task")
+        .with_remark(format!("{} dependencies", workflow.graph.edges().count()));
+    Ok((Arc::new(workflow), reading))
 }
 
 /// The edges of a fork-join workflow: one task, `width` tasks that depend on it, one that depends on those,

@@ -69,17 +69,27 @@ impl From<TaskGraph> for Workflow {
 /// # Errors
 /// The first mistake and its place.
 pub fn workflow(text: &str, unit: Duration) -> Result<Workflow, ImportError> {
+    workflow_with_form(text, unit).map(|(workflow, _)| workflow)
+}
+
+/// The same, with the name of the format.
+pub(crate) fn workflow_with_form(
+    text: &str,
+    unit: Duration,
+) -> Result<(Workflow, &'static str), ImportError> {
     let begins = |with: &str| text.trim_start().starts_with(with);
     if begins("{") {
-        return wfcommons::read(text);
+        return Ok((wfcommons::read(text)?, "WfCommons"));
     }
     if begins("<") {
-        return dax::read(text);
+        return Ok((dax::read(text)?, "DAX"));
     }
     if ["digraph", "strict", "/*", "//"].into_iter().any(begins) {
-        return dot::read(text, unit);
+        return Ok((dot::read(text, unit)?, "DOT"));
     }
     let first = text::lines(text, '#').next();
-    let is_table = first.is_some_and(|line| line.words().count() > 1 || line.has([',', ';', '\t']));
-    if is_table { table::dependencies(text, unit) } else { stg(text, unit).map(Workflow::from) }
+    if first.is_some_and(|line| line.words().count() > 1 || line.has([',', ';', '\t'])) {
+        return Ok((table::dependencies(text, unit)?, "table of dependencies"));
+    }
+    Ok((stg(text, unit)?.into(), "Standard Task Graph Set"))
 }

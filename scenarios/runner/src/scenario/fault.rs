@@ -8,7 +8,7 @@ use seedbed_contract::settings::{Node, Probability, Problem, Problems, Setting, 
 use seedbed_contract::variants;
 use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_sim::Loss;
-use seedbed_sim::distribution::{DistributionSpec, Files};
+use seedbed_sim::distribution::{DistributionSpec, Files, RowsUsed};
 use seedbed_sim::fault::{Fit, Generator, Kind, Profile, Selector, Trace, When};
 use seedbed_sim::network::Disturbance;
 
@@ -433,13 +433,15 @@ impl Fault {
                         format!("{}: `cluster.names` has some of its hosts, but not {host:?}", file.value);
                     Problem::new(file.span, message)
                 })?;
-                let key = format!("{source} {from:?} {scale:?} {nodes:?} {namesakes:?}");
-                When::Recorded(files.shared(&key, || {
+                let key = format!("{source} {from:?} {scale:?} {nodes:?} {namesakes:?} {:?}", self.start);
+                When::Recorded(files.shared_reading(file, &key, || {
                     let mut outages = trace.outages(namesakes.as_deref().unwrap_or(nodes), *from, *scale);
                     if namesakes.is_some() {
                         outages.retain(|outage| nodes.binary_search(&outage.node).is_ok());
                     }
-                    Ok::<_, Problem>(outages.into())
+                    let times = outages.iter().map(|outage| outage.from + self.start.unwrap_or_default());
+                    let reading = trace.reading().with_use(RowsUsed::Faults(times.collect()));
+                    Ok::<_, Problem>((outages.into(), reading))
                 })?)
             }
             (_, Some(at), _) => When::At(at.0.iter().copied().map(moment).collect()),

@@ -57,7 +57,7 @@ variants! {
         }
         /// The graph of a file.
         File {
-            /// A list of edges, or a graph in GraphML, GML or DOT.
+            /// A list of edges, or a graph in GraphML, GML, DOT, Matrix Market, Pajek or DIMACS.
             file: Spanned<String>;
             /// Whether each link of a directed graph makes both of its ends neighbours. Such a file needs this key.
             undirected: bool = false;
@@ -169,7 +169,7 @@ fn read(
 ) -> Result<Arc<Graph>, Problem> {
     let wrong = |message: String| Problem::new(file.span, format!("{}: {message}", file.value));
     let key = format!("{:?} {undirected} {} {:?}", file.value, cluster.nodes, cluster.names);
-    files.shared(&key, || {
+    files.shared_reading(file, &key, || {
         let unreadable =
             |error| Problem::new(file.span, error).expected("a file, relative to the scenario's folder");
         let graph = GraphFile::parse(&files.read(file).map_err(unreadable)?).map_err(wrong)?;
@@ -178,6 +178,7 @@ fn read(
                 wrong("the graph is directed, but the links of an overlay have no direction".into());
             return Err(problem.help("say `undirected = true` to make both ends of each link neighbours"));
         }
-        graph.overlay(cluster.nodes, &cluster.names).map(Graph::new).map_err(wrong)
+        let overlay = graph.overlay(cluster.nodes, &cluster.names).map_err(wrong)?;
+        Ok((Graph::new(overlay), graph.reading()))
     })
 }

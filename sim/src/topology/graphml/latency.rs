@@ -26,6 +26,19 @@ pub(super) struct Sayings {
     drawn_unit: Option<Unit>,
 }
 
+impl Sayings {
+    /// Where the latencies come from, in words.
+    pub(super) fn source(&self) -> String {
+        match self.titles.as_slice() {
+            [] if self.drawn.exist => "labels, lengths or coordinates".into(),
+            [] => "lengths or coordinates".into(),
+            titles => {
+                titles.iter().map(|title| format!("{:?}", excerpt(title))).collect::<Vec<_>>().join(" or ")
+            }
+        }
+    }
+}
+
 /// What the numbers of several links have in common.
 #[derive(Clone, Copy, Debug, Default)]
 struct Numbers {

@@ -1,0 +1,125 @@
+//! Collects the requests of a log or a table. Only all of them together tell whether the site belongs to the key.
+
+use std::net::IpAddr;
+
+use seedbed_contract::Duration;
+use seedbed_contract::table::{Dates, Unit, excerpt};
+
+use super::{Trace, TraceKeys, integer, key};
+
+/// What a line says of a request. What it does not say is empty.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Request<'a> {
+    pub(super) operation: &'a str,
+    pub(super) site: Option<Site<'a>>,
+    pub(super) key: &'a str,
+    pub(super) time: &'a str,
+}
+
+/// A virtual host, with or without a port.
+#[derive(Clone, Copy)]
+pub(super) enum Site<'a> {
+    Certain(&'a str),
+    /// The name may also be that of a client, or of the machine that wrote the line.
+    Possible(&'a str),
+}
+
+pub(super) fn without_port(site: &str) -> &str {
+    site.rsplit_once(':').filter(|(_, port)| integer(port).is_some()).map_or(site, |(name, _)| name)
+}
+
+pub(super) fn is_address(word: &str) -> bool {
+    word.trim_matches([',', '(', ')', '"']).parse::<IpAddr>().is_ok()
+}
+
+/// The requests so far.
+#[derive(Default)]
+pub(super) struct Requests {
+    keys: Vec<u64>,
+    keys_with_sites: Vec<u64>,
+    /// The first two different sites.
+    sites: Vec<String>,
+    /// The requests with a site of each kind.
+    certain: usize,
+    possible: usize,
+    has_ports: bool,
+    skipped: usize,
+    /// The earliest and the latest time, in nanoseconds.
+    times: Option<[i64; 2]>,
+}
+
+impl Requests {
+    /// Counts a line that is no request.
+    pub(super) const fn skip(&mut self) {
+        self.skipped += 1;
+    }
+
+    pub(super) fn add(&mut self, request: Request<'_>, keys: &TraceKeys) {
+        let is_wanted = |wanted: &String| wanted.eq_ignore_ascii_case(request.operation);
+        if !keys.operations.is_empty() && !keys.operations.iter().any(is_wanted) {
+            return self.skip();
+        }
+        if let Some(time) = moment(request.time) {
+            let [first, last] = self.times.unwrap_or([time; 2]);
+            self.times = Some([first.min(time), last.max(time)]);
+        }
+        let plain = key(request.key);
+        self.keys.push(plain);
+        let site = match request.site {
+            None => return self.keys_with_sites.push(plain),
+            Some(Site::Certain(site)) => {
+                self.certain += 1;
+                self.has_ports |= without_port(site) != site;
+                without_port(site)
+            }
+            Some(Site::Possible(site)) => {
+                self.possible += 1;
+                without_port(site)
+            }
+        };
+        if self.sites.len() < 2 && self.sites.iter().all(|known| known != site) {
+            self.sites.push(site.into());
+        }
+        self.keys_with_sites.push(key(&format!("{site}{}", request.key)));
+    }
+
+    pub(super) fn finish(self, form: &str, columns: Vec<String>, keys: &TraceKeys) -> Result<Trace, String> {
+        if self.keys.is_empty() && !keys.operations.is_empty() {
+            return Err("no request has one of the `operations`".into());
+        }
+        let has_sites = match (keys.sites, self.sites.as_slice()) {
+            (Some(true), []) => return Err("`sites` is true, but no request names a site".into()),
+            (Some(has_sites), _) => has_sites,
+            (None, [one, other]) if self.possible * 2 > self.keys.len() => {
+                return Err(format!(
+                    "{:?} and {:?} may be sites with objects of their own: say `sites = true` if they are, or `sites = false` \
+                     if a path is the same object with both",
+                    excerpt(one),
+                    excerpt(other)
+                ));
+            }
+            (None, sites) => self.certain > 0 && (sites.len() > 1 || self.has_ports),
+        };
+        let mut trace = Trace::new(form, if has_sites { self.keys_with_sites } else { self.keys });
+        trace.reading.columns = columns;
+        trace.reading.span = self.times.map(|[first, last]| Duration::from_nanos(last.abs_diff(first)));
+        if has_sites {
+            trace.reading.remarks.push("the site is part of the key".into());
+        }
+        if self.skipped > 0 {
+            trace.reading.remarks.push(format!("lines skipped: {}", self.skipped));
+        }
+        Ok(trace)
+    }
+}
+
+/// A date or a time since 1970, in nanoseconds. Other numbers do not tell their unit, nor does `1/2/2024` its month.
+fn moment(text: &str) -> Option<i64> {
+    /// The years 2001 to 2096.
+    const PLAUSIBLE: std::ops::Range<f64> = 1e18..4e18;
+    if let Ok(number) = text.parse::<f64>() {
+        let nanos = number * Unit::of_size(number).nanos();
+        return PLAUSIBLE.contains(&nanos).then_some(nanos as i64);
+    }
+    Dates::DayFirst.read(text).filter(|nanos| Dates::MonthFirst.read(text) == Some(*nanos))
+}

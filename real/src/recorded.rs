@@ -1,20 +1,26 @@
 //! Replays the recordings of a cluster into a world: for a `[past]`, and for those who only listen.
 
+mod outcomes;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use seedbed_contract::settings::{Node, Problem, Span, Table, Value};
-use seedbed_contract::{CommandId, Duration, Input, Keys, NodeId, Subject, Time, View};
+use seedbed_contract::{Duration, Input, Keys, NodeId, Subject, Time, View};
 use seedbed_runner::format::Document;
 use seedbed_runner::run::Description;
-use seedbed_runner::run::driver::{Built, Earlier, Encoding, Prefix, PreparedRun, Way, caught, written};
+use seedbed_runner::run::driver::{
+    Built, Earlier, Encoding, LaterCommands, Prefix, PreparedRun, Way, caught, written,
+};
 use seedbed_runner::run::trial::{Listener, Relay};
 use seedbed_runner::run::{Options, Past};
 use seedbed_runner::scenario::{NODES_MAX, PastSpec, Scenario};
 use seedbed_runtime::recording::{About, Recorded, Recordings, Step, Timeline};
 use seedbed_sim::fault::Schedule;
 use seedbed_sim::{JobRunner, RecordedLife, Replaying, Setup, Watch, World};
+
+use outcomes::{DoneJob, Outcomes};
 
 /// The most nodes that are replayed together: each has a file open.
 pub(crate) const RECORDED_NODES_MAX: u32 = 500;
@@ -72,6 +78,10 @@ pub(crate) fn configured<P: Subject>(
     let config = P::config(&settings, about.nodes)?;
     let own = about.seed_of_nodes().and_then(|seed| P::config_of_run(&config, seed));
     let config = own.unwrap_or(config);
+    // Deployed nodes have no seed.
+    let is_of_real_engine = about.seed_of_nodes().is_some() && about.simulated().is_none();
+    let config =
+        if is_of_real_engine { P::config_for_real_engine(&config).unwrap_or(config) } else { config };
     // The runs of `whatif` are copies of the world that the recordings have built.
     let for_copies = changes.and_then(|_| P::config_for_copies(&config));
     Ok((for_copies.unwrap_or(config), written(&settings)))
@@ -101,11 +111,16 @@ fn replay<P: Subject>(
     replaying: &mut Replaying<P>,
     limit: Time,
     changes: Option<&Node>,
+    jobs: &[DoneJob<P>],
     watch: &mut dyn Watch<P>,
 ) -> Result<(u64, Earlier), String> {
     // A recording does not say when its node was killed. That was before its next timer ran out.
     let mut killed: BTreeMap<NodeId, Time> = BTreeMap::new();
     let (mut steps, mut commands) = (0, Earlier::default());
+    let with_jobs = |mut config: P::Config| {
+        jobs.iter().for_each(|done| P::recall_job(&mut config, &done.job, &done.outcome, done.took));
+        Arc::new(config)
+    };
     loop {
         let next = timeline.next(limit).map_err(|error| error.to_string())?;
         let now = next.as_ref().map_or(limit.min(timeline.end), |(at, ..)| *at);
@@ -126,7 +141,8 @@ fn replay<P: Subject>(
                 let ((config, old), (changed, new)) =
                     (configured(description, &about, None)?, configured(description, &about, changes)?);
                 let config = changes.and_then(|_| P::config_for_copies(&config)).unwrap_or(config);
-                let (config, changed) = (Arc::new(config), (old != new).then(|| Arc::new(changed)));
+                let config = with_jobs(config);
+                let changed = (old != new).then(|| with_jobs(changed));
                 replaying.begin(node, RecordedLife { life, keys: Keys::new(key), config, changed }, watch);
             }
             Some((_, node, Recorded::Step(step, input))) => {
@@ -168,14 +184,20 @@ pub(crate) fn listen<P: Subject>(
     recordings: &Recordings,
     listener: &mut dyn Listener,
 ) -> Result<(), String> {
+    replay_all(description, recordings, &mut Relay(listener))
+}
+
+fn replay_all<P: Subject>(
+    description: &dyn Description<P>,
+    recordings: &Recordings,
+    watch: &mut dyn Watch<P>,
+) -> Result<(), String> {
     let (mut timeline, (config, _)) =
         (open::<P>(recordings)?, configured(description, &recordings.about, None)?);
     let setup = Setup { nodes: recordings.nodes(), ..Setup::default() };
     let mut replaying = Replaying::new(World::new(Arc::new(config), setup, JobRunner::none()));
-    or_panic(caught(|| {
-        replay(description, &mut timeline, &mut replaying, Time::MAX, None, &mut Relay(listener))
-    }))
-    .map(drop)
+    or_panic(caught(|| replay(description, &mut timeline, &mut replaying, Time::MAX, None, &[], watch)))
+        .map(drop)
 }
 
 /// Lets all runs begin at a moment of these recordings.
@@ -216,6 +238,9 @@ fn build<P: Subject>(
         let length = Duration::from_millis(timeline.end.since(Time::ZERO).as_millis());
         return Err(format!("the recordings last {length}: choose a moment above 0s and up to that"));
     }
+    let mut outcomes = Outcomes::new(at..Time::ZERO + prepared.plan.duration);
+    // If a later step cannot be replayed, the past is still good. The commands from there on have no replies to compare.
+    let _ = replay_all(&*prepared.description, recordings, &mut outcomes);
     let run = prepared.begin(
         0,
         Encoding::AsConfigured,
@@ -224,14 +249,26 @@ fn build<P: Subject>(
     );
     let (mut replaying, mut observer) = (Replaying::new(run.world), run.observer);
     (observer.clients, observer.is_in_past) = (None, true);
-    let (steps, mut commands) =
-        replay(&*prepared.description, &mut timeline, &mut replaying, at, Some(changes), &mut observer)?;
+    let (steps, mut commands) = replay(
+        &*prepared.description,
+        &mut timeline,
+        &mut replaying,
+        at,
+        Some(changes),
+        &outcomes.jobs,
+        &mut observer,
+    )?;
     (observer.is_in_past, commands.is_simulated) = (false, recordings.about.simulated().is_some());
     let first = std::mem::take(&mut observer.findings.violations).into_iter().next();
     observer.findings.violated.clear();
-    let later = later(prepared, &mut timeline, &mut replaying)?;
+    let restarts = later(prepared, &mut timeline, &mut replaying, &mut outcomes)?;
     let has_older_data = replaying.has_older_data();
     let (mut world, restarted) = replaying.finish();
+    if prepared.plan.clients.is_empty() && prepared.plan.script.command.is_empty() {
+        let later = LaterCommands::new(outcomes.commands.into_values().collect(), &mut world);
+        observer.recorded.extend(later.open());
+        observer.later = Some(later.into());
+    }
     let nodes = (0..world.nodes()).map(NodeId);
     let told = Past {
         at,
@@ -240,48 +277,37 @@ fn build<P: Subject>(
         is_simulated: commands.is_simulated,
         has_earlier_faults: Schedule::new(prepared.plan.generators.clone(), world.keys()).next() < at,
         unrecorded: nodes.clone().filter(|node| !recordings.folders.contains_key(node)).collect(),
-        commands: later.commands.len(),
+        commands: observer.later.as_ref().map_or(0, |later| later.count_from(at)),
         down: nodes.filter(|node| !View::is_up(&world, *node)).collect(),
         restarted,
         has_older_data,
         violation: first.map(|it| format!("{} at {}: {}", it.check, it.at.since(Time::ZERO), it.message)),
     };
-    for (when, node, id, command) in later.commands {
-        observer.recorded.insert((node, id));
-        world.command(when, node, id, command);
-    }
-    Ok((told, Built { world, observer, commands, restarts: later.restarts }))
+    Ok((told, Built { world, observer, commands, restarts }))
 }
 
-/// Reads on, for the messages that are under way and for all else that every future inherits.
+/// Reads on, for the messages that are under way and for all else that every future inherits. Returns when the
+/// nodes that are down start again.
 fn later<P: Subject>(
     prepared: &PreparedRun<P>,
     timeline: &mut Timeline<P>,
     replaying: &mut Replaying<P>,
-) -> Result<Later<P>, String> {
-    let has_clients = !(prepared.plan.clients.is_empty() && prepared.plan.script.command.is_empty());
+    outcomes: &mut Outcomes<P>,
+) -> Result<BTreeMap<NodeId, Time>, String> {
     let (end, arrivals_end) = (Time::ZERO + prepared.plan.duration, replaying.world().now() + UNDER_WAY_MAX);
-    let mut later = Later { commands: Vec::new(), restarts: BTreeMap::new() };
+    let mut restarts = BTreeMap::new();
     while let Some((at, node, entry)) = timeline.next(end.max(arrivals_end)).map_err(|it| it.to_string())? {
         match entry {
             Recorded::Began(..) if !View::is_up(replaying.world(), node) => {
-                _ = later.restarts.entry(node).or_insert(at)
+                _ = restarts.entry(node).or_insert(at)
             }
             Recorded::Step(_, Input::Members(members)) => replaying.expect_members(node, members),
-            Recorded::Step(_, Input::Command { id, command }) if !has_clients && at < end => {
-                later.commands.push((at, node, id, command));
-            }
+            Recorded::Step(_, Input::Command { id, command }) => outcomes.add(at, node, id, command),
             Recorded::Step(Step { origin: Some(origin), .. }, input) if at < arrivals_end => {
                 replaying.expect(at, node, origin, input);
             }
             _ => {}
         }
     }
-    Ok(later)
-}
-
-/// What the recordings hold after the end of the past.
-struct Later<P: Subject> {
-    commands: Vec<(Time, NodeId, CommandId, P::Command)>,
-    restarts: BTreeMap<NodeId, Time>,
+    Ok(restarts)
 }

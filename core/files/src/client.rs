@@ -128,7 +128,7 @@ impl Request {
 
 impl Files {
     pub(super) fn upload(&mut self, id: CommandId, name: String, seed: u64, size: u64, cx: &mut Cx<'_>) {
-        let file = Keyed::new(Content { seed, size }, self.config.parameters.flaw, &mut cx.dice);
+        let file = Keyed::new(Content { seed, size }, &self.config, &mut cx.dice);
         let (condition, metadata) = (Condition::None, file.metadata(&mut cx.dice));
         let command = if size > CHUNK as u64 {
             Entry::Begin { name, condition, metadata, tag: None }.into()
@@ -148,8 +148,7 @@ impl Files {
         if content.chunks() == 0 {
             return self.upload(id, name, content.seed, content.size, cx);
         }
-        let (assembly, command) =
-            Assembly::begin(name, Keyed::new(content, self.config.parameters.flaw, &mut cx.dice));
+        let (assembly, command) = Assembly::begin(name, Keyed::new(content, &self.config, &mut cx.dice));
         self.requests.insert(id, Request { assembly: Some(Box::new(assembly)), ..Request::default() });
         self.run(Waiter::Request(id), command, cx);
     }

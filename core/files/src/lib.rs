@@ -32,6 +32,7 @@ mod node;
 mod parameters;
 mod probe;
 mod reading;
+mod recorded;
 mod repair;
 mod reporting;
 mod scrub;

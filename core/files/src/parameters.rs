@@ -126,6 +126,8 @@ pub struct Config {
     /// The cluster keys, the present one first.
     pub keys: Vec<[u8; 32]>,
     pub(super) log: Arc<replication::Config<Parameters>>,
+    /// Whether the long files of workloads have bytes, too. Real links and disks need them.
+    pub(super) has_real_bytes: bool,
 }
 
 impl fmt::Debug for Config {
@@ -149,7 +151,16 @@ impl Config {
         let parameters = Parameters { cluster_key: String::new(), ..parameters.clone() };
         let log =
             replication::Config::new(&parameters.log, parameters.voters.min(nodes), parameters.clone())?;
-        Ok(Self { parameters, keys, log: Arc::new(log) })
+        Ok(Self { parameters, keys, log: Arc::new(log), has_real_bytes: false })
+    }
+
+    pub(super) fn with_real_bytes(&self) -> Self {
+        Self {
+            parameters: self.parameters.clone(),
+            keys: self.keys.clone(),
+            log: self.log.clone(),
+            has_real_bytes: true,
+        }
     }
 }
 

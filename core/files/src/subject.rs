@@ -1,18 +1,20 @@
 //! The store as a subject of experiments and clusters.
 
 use seedbed_contract::history::{Action, Operation, Outcome, Value};
-use seedbed_contract::settings::Probability;
+use seedbed_contract::settings::{Bytes, Probability};
 use seedbed_contract::users::{Grant, Level};
 use seedbed_contract::{self as contract, Check, Dice, Gauge, Metric, NodeId, Store, Subject, Turn};
 use seedbed_core_log as replication;
 
 use super::{
     Answer, Assignment, CLUSTER_KEY, Command, Condition, Config, Entry, FileError, Files, FilesProbe, Job,
-    JobOutcome, Load, NodeState, Notice, Parameters, Reply, probe,
+    JobOutcome, Load, NodeState, Notice, Parameters, Reply, probe, recorded,
 };
 
 /// The chunks that one job lists.
 const LISTED_MAX: usize = 8192;
+/// The bytes in all files of a workload on the real engine, whose nodes share one temporary folder.
+const REAL_BYTES_MAX: u64 = 2 << 30;
 
 const CATALOGUE_IS_BEHIND: &str = "the catalogue has lost changes that it had confirmed, so this node deletes no chunks: \
     put the voters' latest data back, or restart this node to accept the loss";
@@ -53,6 +55,15 @@ impl Subject for Files {
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         Config::new(parameters, nodes)
+    }
+
+    fn config_for_real_engine(config: &Config) -> Option<Config> {
+        Some(config.with_real_bytes())
+    }
+
+    fn promises_linearizability(_: &Config, load: &Load) -> bool {
+        // Views of shares are no operations.
+        load.views.is_none()
     }
 
     fn metrics() -> Vec<Metric> {
@@ -187,8 +198,33 @@ impl Subject for Files {
         })
     }
 
-    fn unreal(_: &Load) -> Option<(&'static str, String)> {
-        Some(("sizes", "most simulated files have no bytes: `seedbed up files` stores real ones".into()))
+    fn unreal(load: &Load) -> Option<(&'static str, String)> {
+        let sizes = load.sizes.iter().map(|size| size.0);
+        let first = sizes.clone().cycle().take(load.files as usize).fold(0, u64::saturating_add);
+        // A later upload may have any of the sizes.
+        let bytes = sizes.fold(first, u64::max);
+        (load.views.is_none() && bytes > REAL_BYTES_MAX).then(|| {
+            (
+                "sizes",
+                format!(
+                    "these files have {} together: lower `files` or `sizes` to at most {}",
+                    Bytes(bytes),
+                    Bytes(REAL_BYTES_MAX)
+                ),
+            )
+        })
+    }
+
+    fn issued_numbers(reply: &Reply) -> Vec<u64> {
+        recorded::issued_numbers(reply)
+    }
+
+    fn visit_numbers(command: &mut Command, visit: &mut dyn FnMut(&mut u64)) {
+        recorded::visit_numbers(command, visit);
+    }
+
+    fn is_same_result(recorded: &Reply, reply: &Reply) -> bool {
+        recorded::is_same_result(recorded, reply)
     }
 
     fn answer(reply: &Reply) -> contract::Answer {

@@ -5,7 +5,8 @@ use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    ActiveFault, CommandId, Keys, Life, NodeId, Observation, Protocol, Purpose, Subject, Time, View,
+    ActiveFault, BlobId, BlobState, CommandId, Keys, Life, NodeId, Observation, Protocol, Purpose, Subject,
+    Time, View,
 };
 use seedbed_runner::run::driver::ClientTarget;
 use seedbed_runner::run::driver::Observer;
@@ -16,6 +17,7 @@ use seedbed_sim::fault::{self, Action, Heal, Lasting, Scene, Timed};
 use seedbed_sim::network::{NodeSet, Traffic};
 use seedbed_sim::{Loss, Tally};
 
+use super::blobs::DiskView;
 use super::fault_policy::SimulatedNetwork;
 use super::life::{Disk, Lives};
 
@@ -46,6 +48,7 @@ pub(super) struct Member<P: Protocol> {
     pub(super) clock: (Time, Time),
     pub(super) skew: Skew,
     pub(super) is_paused: bool,
+    pub(super) disk_view: DiskView,
     /// Until when its disk does nothing, and whether it is full: it stays so from life to life.
     stalled_until: Option<Instant>,
     is_full: bool,
@@ -87,6 +90,7 @@ impl<P: Subject> Cluster<P> {
             clock: (Time::ZERO, Time::ZERO),
             skew,
             is_paused: false,
+            disk_view: DiskView::default(),
             stalled_until: None,
             is_full: false,
             may_fail: false,
@@ -237,6 +241,7 @@ impl<P: Subject> Cluster<P> {
     fn gone(&mut self, node: NodeId, observer: &mut Observer<P>) {
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
         member.is_paused = false;
+        member.disk_view.read(&self.lives.store(node));
         if member.state.take().is_some() {
             observer.observe(Observation::Down { node }, self);
         }
@@ -257,6 +262,7 @@ impl<P: Subject> Cluster<P> {
                 });
                 if loss == Loss::Everything {
                     let _ = std::fs::remove_dir_all(store);
+                    member.disk_view.is_replaced = true;
                 }
                 member.phase = Phase::Ending { restart: false };
             }
@@ -396,6 +402,15 @@ impl<P: Subject> View<P> for Cluster<P> {
     }
     fn linked(&self, from: NodeId, to: NodeId) -> bool {
         self.network.with(|network| network.is_linked(from, to))
+    }
+    fn lost_data(&self, node: NodeId) -> bool {
+        self.members.get(node.0 as usize).is_some_and(|member| member.disk_view.is_replaced)
+    }
+    fn blob(&self, node: NodeId, id: BlobId) -> Option<BlobState> {
+        Some(self.members.get(node.0 as usize)?.disk_view.state(id))
+    }
+    fn bytes(&self, node: NodeId, id: BlobId) -> Option<&[u8]> {
+        self.members.get(node.0 as usize)?.disk_view.bytes(id)
     }
     fn faults(&self) -> Vec<ActiveFault> {
         self.lasting.active(self, self.now)

@@ -154,11 +154,13 @@ impl<'a, P: Subject> RealRun<'a, P> {
         let (nodes, names) = (plan.setup.nodes, plan.setup.names.clone());
         let links = Arc::new(runtime.block_on(Links::new(nodes))?);
         let (tell, news) = channel();
+        let config = prepared.config_of(seed);
+        let config = P::config_for_real_engine(&config).map_or(config, Arc::new);
         let lives = Lives {
             runtime,
             folder,
             record: None,
-            config: prepared.config_of(seed),
+            config: config.clone(),
             keys: keys.clone(),
             key,
             began: Instant::now(),
@@ -180,7 +182,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
         Ok(Self {
             prepared,
             cluster: Cluster::new(lives, names, (0..nodes).map(skew).collect()),
-            observer: Observer::of_run(prepared, &prepared.config_of(seed), &keys),
+            observer: Observer::of_run(prepared, &config, &keys),
             conditions: Conditions::new(plan),
             faults: Schedule::new(plan.generators_of(&keys, plan.duration), &keys),
             news,
@@ -328,6 +330,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
                 self.streams.restart(node);
                 self.cluster.up(node, life);
                 self.observer.observe(Observation::Up { node, life }, &self.cluster);
+                self.cluster.members[node.0 as usize].disk_view.is_replaced = false;
             }
             Event::Begun(handle, disk) => self.cluster.begun(node, life, handle, disk),
             Event::Step(step) if self.cluster.lives(node, life) => self.step(node, at, *step),
@@ -365,12 +368,13 @@ impl<'a, P: Subject> RealRun<'a, P> {
     }
 
     fn step(&mut self, node: NodeId, at: Instant, step: Step<P>) {
-        let Step { state, clock, is_message, command, told } = step;
+        let Step { state, clock, is_message, command, blobs, told } = step;
         self.cluster.delivered += u64::from(is_message);
         self.tell(node, command.into_iter().collect());
         let now = Time(at.saturating_duration_since(self.cluster.lives.began).as_nanos() as u64);
         let member = &mut self.cluster.members[node.0 as usize];
         (member.state, member.clock) = (Some(state), (clock, now));
+        blobs.into_iter().for_each(|change| member.disk_view.apply(change));
         self.tell(node, told);
     }
 

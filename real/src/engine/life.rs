@@ -21,6 +21,7 @@ use seedbed_runtime::task;
 use seedbed_sim::distribution::Distribution;
 use tokio::runtime::Runtime;
 
+use super::blobs::with_listing;
 use super::conduct::{Event, NodeEvent};
 use super::fault_policy::{SimulatedFaults, SimulatedNetwork};
 use super::links::Links;
@@ -64,7 +65,7 @@ impl<P: Subject> Lives<P> {
         let setup = Setup {
             limits: Limits { jobs_max, ..self.limits.clone() },
             key: Some(self.key),
-            services: self.services.clone(),
+            services: with_listing(self.services.clone(), store.clone()),
             skew,
             ..Setup::new(node, self.config.clone())
         };

@@ -5,6 +5,7 @@
 //! the same probe looks on. Only time is real. One thread conducts a run: it takes note of what nodes tell, strikes with
 //! faults, and lets clients act, each when it is due.
 
+mod blobs;
 mod calibrate;
 mod cluster;
 mod conduct;

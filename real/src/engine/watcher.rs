@@ -3,9 +3,12 @@
 use std::collections::VecDeque;
 use std::sync::mpsc::Sender;
 
-use seedbed_contract::{CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Protocol, Tag, Time};
+use seedbed_contract::{
+    BlobInput, CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Protocol, Tag, Time,
+};
 use seedbed_runtime::host::{Moment, Watch};
 
+use super::blobs::BlobChange;
 use super::conduct::{Event, NodeEvent};
 use super::fault_policy::SimulatedNetwork;
 
@@ -27,6 +30,7 @@ pub(super) struct Watcher<P: Protocol> {
     /// A command that the step under way handles.
     command: Option<ObservedEvent<P>>,
     is_message: bool,
+    blobs: Vec<BlobChange>,
     /// What waits for the disk, each with the step that must be durable before.
     gated: VecDeque<(u64, ObservedEvent<P>)>,
     /// The last step that wrote something, while that is not durable.
@@ -36,7 +40,17 @@ pub(super) struct Watcher<P: Protocol> {
 impl<P: Protocol> Watcher<P> {
     pub(super) fn new(node: NodeId, life: Life, news: Sender<NodeEvent>, network: SimulatedNetwork) -> Self {
         let (command, gated) = (None, VecDeque::new());
-        Self { network, node, life, news, command, is_message: false, gated, written: None }
+        Self {
+            network,
+            node,
+            life,
+            news,
+            command,
+            is_message: false,
+            blobs: Vec::new(),
+            gated,
+            written: None,
+        }
     }
 
     fn tell(&self, event: Event<P>) {
@@ -64,6 +78,7 @@ impl<P: Protocol> Watch<P> for Watcher<P> {
             Input::Command { id, command } => {
                 self.command = Some(ObservedEvent::Command(*id, command.clone()))
             }
+            Input::Blob(BlobInput::Stored { id, .. }) => self.blobs.push(BlobChange::Synced(*id)),
             // What waited for the disk has been dropped.
             Input::Full { .. } => {
                 self.gated.clear();
@@ -95,12 +110,22 @@ impl<P: Protocol> Watch<P> for Watcher<P> {
                     self.gated.clear();
                     break;
                 }
+                Effect::StoreBlob { blob, .. } => self.blobs.push(BlobChange::Written(blob.clone())),
+                Effect::DropBlob { id } => self.blobs.push(BlobChange::Gone(*id)),
                 Effect::Persist { .. } | Effect::Checkpoint { .. } => self.written = Some(moment.step),
                 _ => {}
             }
         }
         let (command, is_message, clock) = (self.command.take(), self.is_message, moment.now);
-        self.tell(Event::Step(Box::new(Step { state: state.clone(), clock, is_message, command, told })));
+        let blobs = std::mem::take(&mut self.blobs);
+        self.tell(Event::Step(Box::new(Step {
+            state: state.clone(),
+            clock,
+            is_message,
+            command,
+            blobs,
+            told,
+        })));
     }
 
     fn durable(&mut self, step: u64) {
@@ -126,6 +151,7 @@ pub(super) struct Step<P: Protocol> {
     pub(super) is_message: bool,
     /// To be observed before it, in the state before.
     pub(super) command: Option<ObservedEvent<P>>,
+    pub(super) blobs: Vec<BlobChange>,
     /// To be observed after it.
     pub(super) told: Vec<ObservedEvent<P>>,
 }

@@ -34,6 +34,7 @@ mod modules;
 mod parameters;
 mod probe;
 mod questions;
+mod recorded;
 mod store;
 mod subject;
 mod work;

@@ -9,6 +9,7 @@ use seedbed_contract::settings::{Bytes, Probability, Rate};
 use seedbed_contract::{Duration, NodeId};
 use seedbed_core_log as replication;
 
+use super::recorded::RecordedJobs;
 use crate::hub::{self, CORES_MAX, Rules, TAGS_MAX};
 use crate::trust::{self, Comparator, Saboteur};
 
@@ -160,6 +161,7 @@ pub struct Config {
     /// For each node, its behaviour if it is a saboteur.
     saboteurs: Vec<Option<Saboteur>>,
     nodes: u32,
+    pub(super) recorded_jobs: RecordedJobs,
 }
 
 impl Config {
@@ -203,6 +205,7 @@ impl Config {
             saboteurs: saboteurs(&parameters.saboteur, replicas..nodes)?,
             parameters: parameters.clone(),
             nodes,
+            recorded_jobs: RecordedJobs::default(),
         })
     }
 

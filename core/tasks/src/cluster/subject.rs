@@ -5,7 +5,7 @@ use seedbed_contract::{Answer, Check, Dice, Duration, Gauge, Metric, Store, Subj
 use seedbed_core_log as replication;
 
 use super::messages::{Command, Job, JobOutcome, Notice, Refusal, Reply};
-use super::{Cluster, ClusterProbe, Config, Load, Parameters};
+use super::{Cluster, ClusterProbe, Config, Load, Parameters, recorded};
 use crate::call::stand_in;
 
 impl Subject for Cluster {
@@ -134,11 +134,30 @@ impl Subject for Cluster {
             .then(|| (spec.cores_to.unwrap_or(spec.cores), spec.speed))
     }
 
-    fn cost(_: &Config, job: &Job) -> Duration {
-        job.work
+    fn issued_numbers(reply: &Reply) -> Vec<u64> {
+        recorded::issued_numbers(reply)
     }
 
-    fn perform(_: &Config, job: &Job, _: &dyn Store) -> Option<JobOutcome> {
-        Some(JobOutcome::Answered(stand_in(&job.call.argument).into()))
+    fn visit_numbers(command: &mut Command, visit: &mut dyn FnMut(&mut u64)) {
+        recorded::visit_numbers(command, visit);
+    }
+
+    fn is_same_result(recorded: &Reply, reply: &Reply) -> bool {
+        recorded::is_same_result(recorded, reply)
+    }
+
+    fn recall_job(config: &mut Config, job: &Job, outcome: &JobOutcome, took: Duration) {
+        config.recorded_jobs.add(job, outcome, took);
+    }
+
+    fn cost(config: &Config, job: &Job) -> Duration {
+        config.recorded_jobs.find(job).map_or(job.work, |recorded| recorded.took)
+    }
+
+    fn perform(config: &Config, job: &Job, _: &dyn Store) -> Option<JobOutcome> {
+        Some(match config.recorded_jobs.find(job) {
+            Some(recorded) => recorded.outcome.clone(),
+            None => JobOutcome::Answered(stand_in(&job.call.argument).into()),
+        })
     }
 }

@@ -10,6 +10,7 @@ use seedbed_contract::{
 };
 use seedbed_sim::fault::{Impact, Scene, identities};
 
+use super::inputs::COMMANDS_BY_WORKLOAD;
 use super::persistent::Persistent;
 use super::prepare::{ArrivalPlan, ClientPlan};
 use super::recorder::Recorder;
@@ -254,6 +255,8 @@ impl Clients {
     /// Puts what was measured among the findings, for a run that is over at `end`. `open` names the metric that counts
     /// the commands that still wait.
     pub fn finish(self, end: Time, open: &'static str, findings: &mut Findings) {
+        let sent: Vec<String> = self.groups.iter().map(|group| group.sent.to_string()).collect();
+        findings.words.insert(COMMANDS_BY_WORKLOAD.name, sent.join(";"));
         let count = |of: &dyn Fn(&Group) -> u64| self.groups.iter().map(of).sum::<u64>() as f64;
         findings.number("commands", count(&|group| group.measured.sent));
         findings.number("answered", count(&|group| group.measured.answered));

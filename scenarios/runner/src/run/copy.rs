@@ -9,8 +9,9 @@ use std::sync::Arc;
 
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Problem, Value};
-use seedbed_sim::distribution::Files;
+use seedbed_sim::distribution::{Files, Reading};
 
+use super::inputs::Readings;
 use super::plan::{Experiment, Request};
 
 settings! {
@@ -90,12 +91,19 @@ pub(super) struct Remembered<'a> {
     read: RefCell<BTreeMap<String, String>>,
     /// What points of the sweep have made of the files.
     kept: RefCell<BTreeMap<String, Arc<dyn Any + Send + Sync>>>,
+    pub(super) readings: RefCell<Readings>,
 }
 
 impl<'a> Remembered<'a> {
     pub(super) fn new(files: &'a dyn Files, copies: Vec<CopiedFile>) -> Self {
         let copies = copies.into_iter().map(|file| (file.name, file.copy)).collect();
-        Self { files, copies, read: RefCell::default(), kept: RefCell::default() }
+        Self {
+            files,
+            copies,
+            read: RefCell::default(),
+            kept: RefCell::default(),
+            readings: RefCell::default(),
+        }
     }
 
     /// All that was read, by name.
@@ -123,6 +131,10 @@ impl Files for Remembered<'_> {
         };
         self.read.borrow_mut().insert(name.into(), text.clone());
         Ok(text)
+    }
+
+    fn note(&self, name: &str, reading: Reading) {
+        self.readings.borrow_mut().note(name, reading);
     }
 
     fn kept(&self, key: &str) -> Option<Arc<dyn Any + Send + Sync>> {

@@ -14,6 +14,7 @@ pub use super::{
     clients::{Clients, Earlier},
     conditions::Conditions,
     execute::{Encoding, PreparedRun},
+    later::{LaterCommands, RecordedCommand},
     no_effect::Evidence,
     observer::Observer,
     panics::caught,

@@ -74,6 +74,11 @@ impl<P: Protocol> JobRunner<P> {
         self
     }
 
+    /// Does a job on this thread. `None` if it fails, or if no service does it.
+    pub fn perform(&self, config: &P::Config, job: &P::Job, store: &dyn Store) -> Option<P::Outcome> {
+        self.find(job)?(config, job, store)
+    }
+
     fn find(&self, job: &P::Job) -> Option<Arc<Service<P>>> {
         let name = (self.choose)(job);
         self.named.iter().find(|(other, _)| *other == name).map(|(_, service)| Arc::clone(service))

@@ -1,0 +1,88 @@
+//! The blobs of real nodes, as probes and jobs see them.
+//!
+//! A deployed node may pack its blobs. Here, each is a file of the node's store, so that the faults of disks reach it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use seedbed_contract::{Blob, BlobId, BlobState, Store, Subject};
+use seedbed_runtime::host::JobRunner;
+use seedbed_runtime::store::log::{blob_ids, read_blob};
+
+/// Probes see the bytes of blobs up to this length.
+const SHOWN_MAX: u64 = 128 << 10;
+
+/// What a step has done with a blob, or has learned of it.
+#[derive(Debug)]
+pub(super) enum BlobChange {
+    /// It is on its way to the disk.
+    Written(Blob),
+    Synced(BlobId),
+    Gone(BlobId),
+}
+
+/// The disk of one node. The real one is ahead of what a probe has observed, so this follows the steps instead.
+#[derive(Default)]
+pub(super) struct DiskView {
+    synced: BTreeSet<BlobId>,
+    shown: BTreeMap<BlobId, Blob>,
+    /// Whether a fault has emptied it since its node last started.
+    pub(super) is_replaced: bool,
+}
+
+impl DiskView {
+    pub(super) fn apply(&mut self, change: BlobChange) {
+        match change {
+            BlobChange::Written(blob) if blob.length() <= SHOWN_MAX => _ = self.shown.insert(blob.id(), blob),
+            BlobChange::Written(_) => {}
+            BlobChange::Synced(id) => _ = self.synced.insert(id),
+            BlobChange::Gone(id) => {
+                self.synced.remove(&id);
+                self.shown.remove(&id);
+            }
+        }
+    }
+
+    /// Looks at a store that has been closed: the node's last writes and deletions may or may not have reached it.
+    pub(super) fn read(&mut self, store: &Path) {
+        // A lost disk has no folder.
+        self.synced = blob_ids(store).unwrap_or_default().into_iter().collect();
+        self.shown.retain(|id, _| self.synced.contains(id));
+    }
+
+    pub(super) fn state(&self, id: BlobId) -> BlobState {
+        if self.synced.contains(&id) { BlobState::Intact } else { BlobState::Absent }
+    }
+
+    pub(super) fn bytes(&self, id: BlobId) -> Option<&[u8]> {
+        self.shown.get(&id)?.bytes()
+    }
+}
+
+/// Lets the jobs of a node list the blobs of its store, if its protocol expects a pack.
+pub(super) fn with_listing<P: Subject>(jobs: JobRunner<P>, folder: PathBuf) -> JobRunner<P> {
+    if !P::PACKS_BLOBS {
+        return jobs;
+    }
+    JobRunner::none().with("perform", move |config, job, store| {
+        jobs.perform(config, job, &Listed { store, folder: &folder })
+    })
+}
+
+struct Listed<'a> {
+    store: &'a dyn Store,
+    folder: &'a Path,
+}
+
+impl Store for Listed<'_> {
+    fn blob(&self, id: BlobId) -> Option<Blob> {
+        self.store.blob(id)
+    }
+
+    fn list(&self, after: Option<BlobId>, limit: usize) -> Option<Vec<(BlobId, u64)>> {
+        let ids: BTreeSet<BlobId> =
+            blob_ids(self.folder).ok()?.into_iter().filter(|id| Some(*id) > after).collect();
+        let with_length = |id| Some((id, read_blob(self.folder, id).ok()??.length()));
+        Some(ids.into_iter().filter_map(with_length).take(limit).collect())
+    }
+}

@@ -291,3 +291,35 @@ fn single_messages_are_lost_and_staggered_dice_choose_the_leader() {
     let (_, outcome) = run_until("message", &text, |outcome| number(outcome, "elections") >= 2.0);
     assert_eq!(outcome.findings.numbers["elections"], 2.0);
 }
+
+const FILES: &str = r#"
+protocol = "files"
+cluster.nodes = 3
+run = { duration = "3s", heal = "2s" }
+fault = [{ kind = "crash", target = "follower", at = "2s", lasts = "200ms" }]
+check = [{ eventually = "all-files-whole" }]
+
+[workload]
+kind = "constant"
+start = "1s"
+every = "200ms"
+count = 15
+command = { files = 3, sizes = ["1100kB", "10kB", "1kB"] }
+"#;
+
+#[test]
+fn files_of_all_sizes_are_stored_and_read() {
+    let is_done =
+        |outcome: &RunOutcome| number(outcome, "uploads") == 3.0 && number(outcome, "downloads") > 5.0;
+    let (_, outcome) = run_until("files", FILES, is_done);
+    assert!(outcome.findings.violations.is_empty(), "{:?}", outcome.findings.violations);
+    assert_eq!(outcome.broken, []);
+    assert!(is_done(&outcome), "{:?}", outcome.findings.numbers);
+    assert_eq!(outcome.findings.numbers["files_lost"], 0.0);
+}
+
+#[test]
+fn files_that_would_fill_the_disk_are_refused() {
+    let refusal = load("huge-files", &FILES.replace("1100kB", "3GiB")).unwrap_err();
+    assert!(refusal.contains("at most 2GiB"), "{refusal}");
+}

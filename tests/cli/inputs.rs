@@ -1,4 +1,5 @@
-//! The points of a sweep share what they make of a file, unless they read it in different ways.
+//! The points of a sweep share what they make of a file, unless they read it in different ways. The results say how
+//! each file was read.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -116,4 +117,42 @@ fn points_that_read_a_file_in_different_ways_get_different_values() {
     let longest: Vec<f64> =
         column(&sweep, "latency_ms.max").iter().map(|ms| ms.parse().expect("a number")).collect();
     assert_eq!(longest.iter().map(|ms| ms.round()).collect::<Vec<_>>(), [82.0, 42.0, 84.0]);
+}
+
+#[test]
+fn terminal_and_report_say_how_each_file_was_read() {
+    let fixture = fixture("readings");
+    let done = fixture.write("s.toml", SCHEDULER).run("s.toml", "out", &["--seeds", "1"]);
+    let printed = done.out + &done.err;
+    for line in [
+        "map.csv: matrix, 2 regions, one way, bare numbers in ms; the runs used 100 %",
+        "times.csv: table, column 1, 2 samples, from 1ms to 2ms; the runs used 100 %",
+        "arrivals.csv: table, column 1, 2 arrivals over 1s; the runs used 100 %",
+        ", 1 outage over 1s; the runs used 100 %",
+        "workflow.xml: DAX, 1 task, 0 dependencies; the runs used 100 %",
+    ] {
+        assert!(printed.contains(line), "{line}: {printed}");
+        assert!(fixture.read("out/report.html").contains(line), "{line}");
+    }
+    assert!(!printed.contains("cut short"), "{printed}");
+}
+
+#[test]
+fn a_trace_that_is_cut_short_is_a_warning() {
+    let fixture = fixture("cut-short");
+    fixture.write("arrivals.csv", "1\n2\n3\n900\n").write("outages.csv", "node,down,up\n0,1,2\n0,900,901\n");
+    fixture.write("s.toml", SCHEDULER).run(
+        "s.toml",
+        "tasks",
+        &["--seeds", "1", "--set", "run.warmup=2500ms"],
+    );
+    fixture.write("s.toml", EDGES).run("s.toml", "cache", &["--set", "workload.count=4"]);
+    let about = fixture.read("tasks/about.csv") + &fixture.read("cache/about.csv");
+    for warning in [
+        "arrivals.csv is cut short: the runs used 3 of 4 arrivals (75 %)",
+        "outages.csv is cut short: the runs used 1 of 2 outages (50 %)",
+        "trace.csv is cut short: the runs used 4 of 10 requests (40 %)",
+    ] {
+        assert!(about.contains(&format!("note,warning,\"{warning}")), "{warning}: {about}");
+    }
 }

@@ -146,3 +146,27 @@ fn wrong_input_is_refused_with_its_cause() {
         assert!(said.contains(cause), "{line}: {said}");
     }
 }
+
+/// A hub that gets two submissions, and a question for the second task.
+const TASKS: &str = r#"
+protocol = "scheduler"
+cluster.nodes = 2
+run.duration = "9s"
+"#;
+const SUBMISSIONS: &str = r#"
+workload = { kind = "constant", every = "2s", count = 2, to = "hub" }
+command = [{ at = "4500ms", to = 0, what = { Await = { task = 1 } } }]
+"#;
+
+#[test]
+fn commands_follow_the_numbers_of_their_future_and_other_results_are_counted() {
+    let (fixture, _) = recorded("whatif-numbers", &[TASKS, SUBMISSIONS].concat());
+    let whatif = "whatif tape --at 1s --scenario world.toml --seeds 1 --out";
+    let calm = printed(fixture.write("world.toml", TASKS), 0, &format!("{whatif} calm"));
+    assert!(calm.contains("0 of 3 later commands ended otherwise"), "{calm}");
+    // The first submission is lost, so the second task gets its number.
+    let crash = "fault = [{ kind = 'crash', target = 'hub', at = '1900ms', lasts = '200ms' }]";
+    let faulty =
+        printed(fixture.write("world.toml", [TASKS, crash].concat()), 0, &format!("{whatif} faulty"));
+    assert!(faulty.contains("up to 1 of 3 later commands ended otherwise"), "{faulty}");
+}

@@ -176,3 +176,17 @@ fn an_upload_that_stops_half_way_leaves_the_old_file_and_no_chunks() {
     });
     assert_eq!(admin.send("GET /api/v1/files/a", "").1, "old");
 }
+
+#[test]
+fn a_recorded_upload_succeeds_in_other_futures() {
+    let fixture = Fixture::up_with("files-whatif", "cloud", FILE, &["--set", "record=true"]);
+    healthy(&fixture, 3, 4);
+    fixture.write("long", &content(2 * MIB + 5));
+    Client::of(&fixture, 3, ADMIN).done("files put long");
+    fixture.succeed(&["down", "--dir", "cloud"]);
+    // With this latency, each reply comes later than the recorded command that follows it.
+    let whatif = "whatif cloud --service files --at 100ms --seeds 1 --set network.latency=10ms --out futures";
+    fixture.succeed(&whatif.split(' ').collect::<Vec<_>>());
+    let log = fixture.succeed(&["replay", "futures/scenario.toml", "--seed", "0", "--log", "-"]);
+    assert!(log.contains("Answer(Written("));
+}

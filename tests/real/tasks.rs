@@ -252,3 +252,15 @@ fn compute_goes_on_with_an_old_copy_of_the_hub_and_a_repeated_submission_counts_
     validated(&fixture, 150);
     assert_eq!(summary(&fixture).expect("the hub")["submitted"], 150);
 }
+
+#[test]
+fn a_real_program_has_its_recorded_answer_in_other_futures() {
+    let fixture = Fixture::up_with("tasks-whatif", "compute", COMPUTE, &["--set", "record=true"]);
+    wait_for_workers(&fixture);
+    post(&fixture, &json!({ "service": "primes", "argument": "100000" }));
+    within("the answer", || fixture.text(HUB, "/api/v1/tasks/0").filter(|task| task.contains("\"9592\"")));
+    fixture.succeed(&["down", "--dir", "compute"]);
+    fixture.succeed(&["whatif", "compute", "--at", "1ms", "--seeds", "1", "--out", "futures"]);
+    let log = fixture.succeed(&["replay", "futures/scenario.toml", "--seed", "0", "--log", "-"]);
+    assert!(log.contains("Answered(b\"9592\")"));
+}

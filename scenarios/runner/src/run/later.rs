@@ -16,8 +16,13 @@ use super::plan::Experiment;
 use super::runs::{FinishedRun, value_columns};
 use super::target::ClientTarget;
 
-const RECORDED: Metric = Metric::number("recorded_commands", "", "commands whose recorded reply lies within this future");
-const OTHERWISE: Metric = Metric::number("ended_otherwise", "", "recorded commands that got another result in this future, or none");
+const RECORDED: Metric =
+    Metric::number("recorded_commands", "", "commands whose recorded reply lies within this future");
+const OTHERWISE: Metric = Metric::number(
+    "ended_otherwise",
+    "",
+    "recorded commands that got another result in this future, or none",
+);
 pub(super) const METRICS: [Metric; 2] = [RECORDED, OTHERWISE];
 
 /// A command in the recordings.
@@ -49,7 +54,9 @@ impl<P: Subject> RecordedCommand<P> {
         let outcome = |reply| P::operation(&self.command, Some(reply)).map(|operation| operation.outcome);
         // Versions are left out: they may be positions in a log.
         let is_same_outcome = match (outcome(recorded), outcome(reply)) {
-            (Some(Outcome::Value { value: recorded, .. }), Some(Outcome::Value { value, .. })) => recorded == value,
+            (Some(Outcome::Value { value: recorded, .. }), Some(Outcome::Value { value, .. })) => {
+                recorded == value
+            }
             (recorded, outcome) => recorded.as_ref().map(discriminant) == outcome.as_ref().map(discriminant),
         };
         is_same_outcome && P::answer(recorded) == P::answer(reply) && P::is_same_result(recorded, reply)
@@ -102,7 +109,9 @@ impl<P: Subject> LaterCommands<P> {
             P::visit_numbers(&mut recorded.command.clone(), &mut |number| numbers.push(*number));
             for &number in &numbers {
                 // What no later reply has handed out is from the past, and stays as it is.
-                let chain = chains.entry(number).or_insert_with(|| Chain { number: Some(number), ..Chain::default() });
+                let chain = chains
+                    .entry(number)
+                    .or_insert_with(|| Chain { number: Some(number), ..Chain::default() });
                 chain.open.insert((recorded.replied, place));
             }
             for number in recorded.reply.iter().flat_map(P::issued_numbers) {
@@ -117,8 +126,16 @@ impl<P: Subject> LaterCommands<P> {
             }
             named.push(numbers);
         }
-        let open = all.iter().enumerate().map(|(place, recorded)| ((recorded.node, recorded.id), place)).collect();
-        Self { is_as_recorded: vec![false; all.len()], all: all.into(), named: named.into(), chains, open, due }
+        let open =
+            all.iter().enumerate().map(|(place, recorded)| ((recorded.node, recorded.id), place)).collect();
+        Self {
+            is_as_recorded: vec![false; all.len()],
+            all: all.into(),
+            named: named.into(),
+            chains,
+            open,
+            due,
+        }
     }
 
     /// The nodes and ids of the commands that have not ended.
@@ -138,8 +155,12 @@ impl<P: Subject> LaterCommands<P> {
     /// Sends the commands that are due, unless they must wait for others.
     pub(super) fn act(&mut self, system: &mut dyn ClientTarget<P>) {
         let now = system.now();
-        while self.next() <= now && let Some((at, place)) = self.due.pop_first() {
-            if let Some(number) = self.named[place].iter().find(|number| self.chains[*number].blocks(place, at)) {
+        while self.next() <= now
+            && let Some((at, place)) = self.due.pop_first()
+        {
+            if let Some(number) =
+                self.named[place].iter().find(|number| self.chains[*number].blocks(place, at))
+            {
                 self.chains.entry(*number).or_default().waiting.insert(place);
                 continue;
             }
@@ -164,7 +185,9 @@ impl<P: Subject> LaterCommands<P> {
         for number in issued.iter().chain(&self.named[place]) {
             let chain = self.chains.entry(*number).or_default();
             chain.open.remove(&(recorded.replied, place));
-            while let Some(&next) = chain.waiting.first() && !chain.blocks(next, self.all[next].at) {
+            while let Some(&next) = chain.waiting.first()
+                && !chain.blocks(next, self.all[next].at)
+            {
                 chain.waiting.remove(&next);
                 self.due.insert((self.all[next].at, next));
             }
@@ -172,9 +195,11 @@ impl<P: Subject> LaterCommands<P> {
     }
 
     pub(super) fn finish(&self, end: Time, findings: &mut Findings) {
-        let compared = self.all.iter().zip(&self.is_as_recorded).filter(|(recorded, _)| recorded.replied < end);
+        let compared =
+            self.all.iter().zip(&self.is_as_recorded).filter(|(recorded, _)| recorded.replied < end);
         findings.number(RECORDED.name, compared.clone().count() as f64);
-        findings.number(OTHERWISE.name, compared.filter(|(_, is_as_recorded)| !**is_as_recorded).count() as f64);
+        findings
+            .number(OTHERWISE.name, compared.filter(|(_, is_as_recorded)| !**is_as_recorded).count() as f64);
     }
 }
 
@@ -192,7 +217,9 @@ pub(super) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Option<Abo
     let commands = recorded.into_iter().max().filter(|commands| *commands > 0)?;
     let differing = otherwise.iter().filter(|count| **count > 0);
     Some(match differing.clone().max() {
-        None => About::input(format!("recordings: 0 of {commands} later commands ended otherwise than recorded")),
+        None => {
+            About::input(format!("recordings: 0 of {commands} later commands ended otherwise than recorded"))
+        }
         Some(most) => About::warning(format!(
             "up to {most} of {commands} later commands ended otherwise than recorded, in {} of {} futures: see the column `{}` of runs.csv",
             differing.count(),

@@ -7,7 +7,7 @@ use seedbed_reports::{self as reports, Extent};
 
 use super::execute::RunOutcome;
 use super::registry::Entry;
-use super::{maelstrom, network_metrics};
+use super::{later, maelstrom, network_metrics};
 use crate::scenario::Scenario;
 
 /// A column, by what a run yields for it.
@@ -86,9 +86,11 @@ pub(super) fn columns(entry: &dyn Entry, measured: Measured) -> Vec<Column> {
     let traffic = if measured.has_traffic { network_metrics::of_traffic(entry) } else { Vec::new() };
     let overlay: &[Metric] = if measured.has_overlay { &network_metrics::OF_OVERLAY } else { &[] };
     let maelstrom: &[Metric] = if measured.has_maelstrom { &maelstrom::METRICS } else { &[] };
+    let later: &[Metric] = if measured.has_later_commands { &later::METRICS } else { &[] };
     own.iter()
         .chain(maelstrom)
         .chain(clients)
+        .chain(later)
         .chain(&EVERY_RUN)
         .chain(&traffic)
         .chain(overlay)
@@ -111,6 +113,7 @@ pub(super) struct Measured {
     pub(super) has_traffic: bool,
     pub(super) has_overlay: bool,
     pub(super) has_turnover: bool,
+    pub(super) has_later_commands: bool,
 }
 
 impl Measured {
@@ -120,6 +123,9 @@ impl Measured {
             has_maelstrom: scenario.maelstrom.is_some(),
             has_traffic: scenario.counts_traffic(),
             has_turnover: scenario.has_turnover(),
+            has_later_commands: scenario.past.is_some()
+                && scenario.workload.is_empty()
+                && scenario.script.command.is_empty(),
             has_overlay: scenario.overlay.is_some(),
         }
     }

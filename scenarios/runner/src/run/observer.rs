@@ -15,6 +15,7 @@ use super::agenda::FIRST_ID;
 use super::clients::Clients;
 use super::execute::PreparedRun;
 use super::failure::RunFailure;
+use super::later::LaterCommands;
 use super::maelstrom::{MaelstromPlan, Test, checks_with};
 use super::metrics::{EVERY_RUN, open_commands};
 use super::monitor::Monitor;
@@ -47,6 +48,8 @@ pub struct Observer<P: Subject> {
     pub(super) monitor: Arc<Monitor>,
     /// Commands from recordings that have no reply yet.
     pub recorded: BTreeSet<(NodeId, CommandId)>,
+    /// The recorded commands that a future gets again.
+    pub later: Option<Box<LaterCommands<P>>>,
     /// Whether all commands come from recordings.
     pub is_in_past: bool,
     /// The commands of `[[command]]` that have reached their nodes.
@@ -92,6 +95,7 @@ impl<P: Subject> Observer<P> {
             warm_up: None,
             monitor: Arc::default(),
             recorded: BTreeSet::new(),
+            later: None,
             is_in_past: false,
             delivered: BTreeSet::new(),
         }
@@ -119,7 +123,7 @@ impl<P: Subject> Observer<P> {
 
     /// What was found, with what every run counts; and what could not be found out.
     pub fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
-        let Self { mut findings, clients, maelstrom, recorder, warm_up, .. } = self;
+        let Self { mut findings, clients, maelstrom, recorder, warm_up, later, .. } = self;
         findings.censor_open_durations(end);
         // What every run counts is declared by no protocol.
         let declared = findings.declared.take();
@@ -132,6 +136,9 @@ impl<P: Subject> Observer<P> {
         if let Some(clients) = clients {
             clients.finish(end, open_commands(metrics), &mut findings);
         }
+        if let Some(later) = later {
+            later.finish(end, &mut findings);
+        }
         let failure = recorder.and_then(|recorder| recorder.finish(&mut findings));
         let undecided = maelstrom.and_then(|test| test.finish(end, open_commands(metrics), &mut findings));
         (findings, failure.or(undecided))
@@ -143,12 +150,15 @@ impl<P: Subject> Observer<P> {
         match (&self.clients, &self.maelstrom) {
             (Some(clients), _) => clients.next().min(self.sessions.next()),
             (None, Some(test)) => test.next(),
-            (None, None) => Time::MAX,
+            (None, None) => self.later.as_ref().map_or(Time::MAX, |later| later.next()),
         }
     }
 
     /// Lets the clients do what is due by now. Each group has its own kind of commands among the `loads`.
     pub fn let_clients_act(&mut self, loads: &[P::Load], system: &mut dyn ClientTarget<P>) {
+        if let Some(later) = &mut self.later {
+            later.act(system);
+        }
         if let Some(test) = &mut self.maelstrom {
             return test.act_on(system, &mut self.findings);
         }
@@ -302,6 +312,9 @@ impl<P: Subject> Watch<P> for Observer<P> {
         self.observe(Observation::Notice { node, notice }, world);
     }
     fn reply(&mut self, world: &World<P>, node: NodeId, id: CommandId, reply: &P::Reply) {
+        if let Some(later) = &mut self.later {
+            later.ended(node, id, Some(reply));
+        }
         let id = if self.recorded.remove(&(node, id)) { unique(node, id) } else { id };
         self.observe(Observation::Reply { node, id, reply }, world);
         if world.is_byzantine(node) {
@@ -309,7 +322,10 @@ impl<P: Subject> Watch<P> for Observer<P> {
         }
         self.replied(world.keys(), id, reply, world.now());
     }
-    fn refused(&mut self, world: &World<P>, _: NodeId, id: CommandId) {
+    fn refused(&mut self, world: &World<P>, node: NodeId, id: CommandId) {
+        if let Some(later) = &mut self.later {
+            later.ended(node, id, None);
+        }
         Self::refused(self, world.keys(), id, world.now());
     }
     fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {

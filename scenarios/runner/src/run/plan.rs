@@ -225,6 +225,7 @@ impl Experiment {
                 report.at_point(&point.labels, elsewhere.as_ref())
             });
             points.push(made?);
+            files.readings.borrow_mut().end_point();
         }
         add_columns(&mut columns, columns_of_verdicts(&points));
         let first: &Scenario = &points[0].scenario;
@@ -244,6 +245,7 @@ impl Experiment {
         let axes = assigned.axes.iter().map(|axis| axis.name().to_owned()).collect();
         let path = request.file.clone().unwrap_or_else(|| source.path.clone());
         let readings = Readings::of(&files);
+        add_columns(&mut columns, readings.column());
         let files = files.into_read();
         let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
         let workers = registry.loader().filter(|_| !guests.is_empty()).map(|loader| {
@@ -366,6 +368,7 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
         has_traffic: ["uplink", "downlink", "traffic"].iter().any(of_network),
         has_overlay: root("overlay").is_some(),
         has_turnover: false,
+        has_later_commands: false,
     };
     let plain = root("protocol").cloned();
     for node in axes.iter().flat_map(|axis| axis.values_of("protocol")).chain(plain) {

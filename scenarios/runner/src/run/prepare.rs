@@ -1,7 +1,7 @@
 //! From what a person wrote to what a world is made of; everything that can be wrong is found here, before a
 //! run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use seedbed_contract::import;
@@ -10,7 +10,7 @@ use seedbed_contract::settings::{Problem, Problems, Span, Spanned};
 use seedbed_contract::{Duration, Keys, NodeId, Purpose};
 use seedbed_reports::sample_columns;
 use seedbed_sim::clock::Clocks;
-use seedbed_sim::distribution::{Distribution, DistributionSpec, Files};
+use seedbed_sim::distribution::{Distribution, DistributionSpec, Files, Reading, RowsUsed};
 use seedbed_sim::fault::{Generator, Kind, Scene, Selector, When};
 use seedbed_sim::network::{Access, Link, Network};
 use seedbed_sim::table::{self, ARRIVALS_MAX, Columns};
@@ -341,6 +341,8 @@ impl Builder<'_> {
                 of[node.0 as usize] = *place as u16;
             }
         }
+        let inhabited: BTreeSet<usize> = of.iter().map(|region| used[usize::from(*region)]).collect();
+        files.note(map, file.reading().with_use(RowsUsed::Chosen(inhabited.len() as u64)));
         let key = format!("{source} {used:?} {:?}", file.needs_local().then_some(spec.local));
         let matrix =
             self.sound(files.shared(&key, || file.matrix(&used, spec.local).map(Arc::new).map_err(told)))?;
@@ -529,9 +531,10 @@ impl Builder<'_> {
             }
             Arrivals::Trace { file, columns } => {
                 let files = self.files;
-                let times = files.shared(&format!("{:?} {columns:?}", file.value), || {
-                    let times = arrival_times(file, &text(file, files)?, columns);
-                    times.map(Arc::from).map_err(|error| Problem::new(file.span, error))
+                let times = files.shared_reading(file, &format!("{:?} {columns:?}", file.value), || {
+                    let (times, reading) = arrival_times(file, &text(file, files)?, columns)
+                        .map_err(|error| Problem::new(file.span, error))?;
+                    Ok((Arc::from(times), reading.with_use(RowsUsed::Arrivals)))
                 });
                 ArrivalPlan::Trace(self.sound(times)?)
             }
@@ -596,15 +599,15 @@ pub(crate) fn figures(columns: &[Column]) -> Vec<String> {
 
 /// The times of a file: of a log in the Standard Workload Format, those at which jobs were submitted; else those of a
 /// table.
-fn arrival_times(file: &str, text: &str, columns: &Columns) -> Result<Vec<Duration>, String> {
+fn arrival_times(file: &str, text: &str, columns: &Columns) -> Result<(Vec<Duration>, Reading), String> {
     if !is_job_log(text) {
-        return table::arrivals(text, columns).map_err(|error| format!("{file}, {error}"));
+        return table::arrivals_with_reading(text, columns).map_err(|error| format!("{file}, {error}"));
     }
     let jobs = import::swf(text).map_err(|error| format!("{file}: {error}"))?;
     if jobs.is_empty() || jobs.len() > ARRIVALS_MAX || !jobs.is_sorted_by_key(|job| job.submit) {
         return Err(format!("{file}: expected 1 to {ARRIVALS_MAX} jobs in the order in which they came"));
     }
-    Ok(jobs.into_iter().map(|job| job.submit).collect())
+    Ok((jobs.iter().map(|job| job.submit).collect(), import::swf_reading(&jobs)))
 }
 
 /// Whether a text is in the Standard Workload Format: it begins with a comment after `;`, or with 18 numbers.

@@ -3,7 +3,8 @@
 use seedbed_contract::distribution::Files;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Answer, Check, CommandId, Dice, Findings, Gauge, Metric, Observation, Probe, Subject, Time, Turn, View,
+    Answer, Check, CommandId, Dice, Findings, Gauge, Metric, Observation, Probe, Stopwatch, Subject, Time,
+    Turn, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
@@ -33,7 +34,7 @@ impl Subject for Cache {
                 "ratio",
                 "one minus the requests to the origin for each answer to a client",
             ),
-            Metric::samples("purge_ms", "ms", "time until a purge is complete"),
+            Metric::samples("purge_ms", "ms", "time until a purge is complete; censored if it fails"),
         ]
     }
 
@@ -114,7 +115,7 @@ impl Subject for Cache {
 }
 
 /// Compares the age of each answer with the purges that were complete before its request.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct CacheProbe {
     fetched: OrderedMap<u64, Time>,
     /// For each path, when the latest complete purge began.
@@ -122,8 +123,23 @@ pub struct CacheProbe {
     /// The same for prefixes.
     purged_prefixes: OrderedMap<String, Time>,
     open: OrderedMap<CommandId, Open>,
+    purging: Stopwatch<CommandId>,
     answers: u64,
     log: LogProbe<Purges>,
+}
+
+impl Default for CacheProbe {
+    fn default() -> Self {
+        Self {
+            fetched: OrderedMap::new(),
+            purged: OrderedMap::new(),
+            purged_prefixes: OrderedMap::new(),
+            open: OrderedMap::new(),
+            purging: Stopwatch::new("purge_ms"),
+            answers: 0,
+            log: LogProbe::default(),
+        }
+    }
 }
 
 /// A command without an answer.
@@ -165,10 +181,11 @@ impl Probe<Cache> for CacheProbe {
             }
             Observation::Command { id, command: Command::Purge(purge), .. } => {
                 self.open.insert(id, Open::Purge { purge: purge.clone(), began: view.now() });
+                self.purging.begin(id, view.now(), findings);
             }
             Observation::Reply { node, id, reply } => match (self.open.remove(&id), reply) {
                 (Some(Open::Purge { purge, began }), Reply::Done) => {
-                    findings.sample("purge_ms", view.now().since(began).as_millis_f64());
+                    self.purging.end(&id, view.now(), findings);
                     let latest = match purge {
                         Purge::Path(path) => self.purged.entry(path).or_default(),
                         Purge::Prefix(prefix) => self.purged_prefixes.entry(prefix).or_default(),
@@ -176,6 +193,9 @@ impl Probe<Cache> for CacheProbe {
                         Purge::Tag(_) => return,
                     };
                     *latest = began.max(*latest);
+                }
+                (Some(Open::Purge { .. }), _) => {
+                    self.purging.give_up(&id, view.now(), findings);
                 }
                 (Some(Open::Get { path, purged }), Reply::Content(number)) => {
                     self.answers += 1;
@@ -188,12 +208,17 @@ impl Probe<Cache> for CacheProbe {
                 _ => {}
             },
             Observation::End => {
+                self.purging.give_up_all(view.now(), findings);
                 let (fetches, answers) = (self.fetched.len() as f64, self.answers as f64);
                 findings.number("origin_fetches", fetches);
                 findings.ratio("offload", answers - fetches, answers);
             }
             _ => {}
         }
+    }
+
+    fn not_judged(&self, check: &str, _: &dyn View<Cache>) -> Option<String> {
+        self.log.not_judged(check)
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Cache>) -> bool {

@@ -12,8 +12,8 @@ use std::marker::PhantomData;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    ActiveFault, Check, Duration, FaultKind, Findings, Metric, NodeId, Observation, Probe, Time, View,
-    all_follow_one_liar, unknown_condition,
+    ActiveFault, Check, Duration, FaultKind, Findings, Metric, NodeId, Observation, Probe, Stopwatch, Time,
+    View, all_follow_one_liar, unknown_condition,
 };
 
 use super::trial::{Leader, Trial};
@@ -66,7 +66,8 @@ pub const METRICS: &[Metric] = &[
     Metric::number(
         "settled_ms",
         "ms",
-        "from the first link failure to the last change of the leader that reaches a majority",
+        "from the first link failure to the last change of the leader that reaches a majority; censored if \
+         the outcome is stuck or unstable",
     ),
 ];
 
@@ -126,8 +127,8 @@ pub struct ElectionProbe<P> {
     unexplained: u32,
     /// The node that last became leader.
     newest: Option<NodeId>,
-    /// When that node crashed while it led.
-    bereft: Option<Time>,
+    /// Runs since that node crashed while it led.
+    election: Stopwatch<()>,
     leader_of: OrderedMap<u64, NodeId>,
     vote_of: OrderedMap<(NodeId, u64), NodeId>,
     nodes: Vec<NodeRecord>,
@@ -154,9 +155,9 @@ struct NodeRecord {
 }
 
 /// The intervals in which a condition holds.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug)]
 struct Stretches {
-    since: Option<Time>,
+    stopwatch: Stopwatch<()>,
     total_ms: f64,
 }
 
@@ -179,15 +180,15 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             successors: 0,
             unexplained: 0,
             newest: None,
-            bereft: None,
+            election: Stopwatch::new("election_ms"),
             leader_of: OrderedMap::new(),
             vote_of: OrderedMap::new(),
             nodes: vec![unseen; nodes as usize],
             effective: None,
             first_leader: None,
-            unavailable: Stretches { since: Some(Time::ZERO), total_ms: 0.0 },
-            failover: Stretches::default(),
-            split_brain: Stretches::default(),
+            unavailable: Stretches::new("unavailable_ms"),
+            failover: Stretches::new("failover_ms"),
+            split_brain: Stretches::new("split_brain_ms"),
             leaders: 0,
             trial: None,
             protocol: PhantomData,
@@ -195,6 +196,9 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
     }
 
     fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        if self.first_leader.is_none() {
+            self.unavailable.mark(true, Time::ZERO, findings);
+        }
         if matches!(what, Observation::Up { .. } | Observation::Down { .. } | Observation::Links) {
             (self.successors, self.unexplained) = (0, 0);
         }
@@ -218,7 +222,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             Observation::Down { node } => {
                 let led = self.nodes.get(node.0 as usize).is_some_and(|watched| watched.state == LEADER);
                 if led && self.newest == Some(node) {
-                    self.bereft = Some(view.now());
+                    self.election.begin((), view.now(), findings);
                 }
                 self.look(node, view, findings);
             }
@@ -233,7 +237,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             Observation::Sent { .. } | Observation::Command { .. } | Observation::Reply { .. } => {}
         }
         if may_depose && self.effective.is_none() {
-            self.failover.mark(true, "failover_ms", view.now(), findings);
+            self.failover.mark(true, view.now(), findings);
         }
     }
 
@@ -336,9 +340,7 @@ impl<P: Elector> ElectionProbe<P> {
                 self.successors += 1;
                 self.unexplained += 1;
                 self.newest = Some(node);
-                if let Some(crash) = self.bereft.take() {
-                    findings.sample("election_ms", view.now().since(crash).as_millis_f64());
-                }
+                self.election.end(&(), view.now(), findings);
                 if term > 0
                     && let Some(first) = self.leader_of.insert(term, node)
                 {
@@ -405,13 +407,13 @@ impl<P: Elector> ElectionProbe<P> {
             self.leaders = leaders;
             findings.series("leaders", now, f64::from(leaders));
         }
-        self.split_brain.mark(leaders > 1, "split_brain_ms", now, findings);
+        self.split_brain.mark(leaders > 1, now, findings);
         let effective = effective.map(|(term, node)| (node, term));
         if effective.is_some() {
             self.first_leader.get_or_insert(now);
-            self.failover.mark(false, "failover_ms", now, findings);
+            self.failover.mark(false, now, findings);
         }
-        self.unavailable.mark(effective.is_none(), "unavailable_ms", now, findings);
+        self.unavailable.mark(effective.is_none(), now, findings);
         if effective != self.effective {
             self.effective = effective;
             if let Some(trial) = self.trial.as_mut().filter(|trial| !trial.is_over) {
@@ -426,7 +428,14 @@ impl<P: Elector> ElectionProbe<P> {
             trial.is_over = true;
             findings.word("outcome", trial.outcome(now));
             let last = trial.changes.last().map_or(trial.cut, |&(at, _)| at);
-            findings.number("settled_ms", last.since(trial.cut).as_millis_f64());
+            match self.effective {
+                Some(_) if trial.is_settled(now) => {
+                    findings.number("settled_ms", last.since(trial.cut).as_millis_f64())
+                }
+                Some(_) => findings.unfinished("settled_ms", last.since(trial.cut).as_millis_f64()),
+                // The change to the next leader is still to come.
+                None => findings.unfinished("settled_ms", now.since(trial.cut).as_millis_f64()),
+            }
         }
     }
 
@@ -436,13 +445,14 @@ impl<P: Elector> ElectionProbe<P> {
         for (node, watched) in (0..).map(NodeId).zip(&self.nodes) {
             findings.span(node, watched.state, watched.since, now);
         }
-        self.unavailable.cut_off("unavailable_ms", now, findings);
-        self.failover.cut_off("failover_ms", now, findings);
+        self.unavailable.cut_off(now, findings);
+        self.failover.cut_off(now, findings);
         // After a split brain, the other leader goes on, and nobody waits for an election.
-        if let Some(crash) = self.bereft.filter(|_| self.effective.is_none()) {
-            findings.unfinished("election_ms", now.since(crash).as_millis_f64());
+        if self.effective.is_some() {
+            self.election.cancel(&(), findings);
         }
-        self.split_brain.cut_off("split_brain_ms", now, findings);
+        self.election.give_up_all(now, findings);
+        self.split_brain.cut_off(now, findings);
         findings.number("unavailable_total_ms", self.unavailable.total_ms);
         findings.number("split_brain_total_ms", self.split_brain.total_ms);
         match self.first_leader {
@@ -460,27 +470,25 @@ impl<P: Elector> ElectionProbe<P> {
 }
 
 impl Stretches {
-    fn mark(&mut self, holds: bool, metric: &'static str, now: Time, findings: &mut Findings) {
-        match (holds, self.since) {
-            (true, None) => self.since = Some(now),
-            (false, Some(since)) => {
-                self.since = None;
-                let length = now.since(since).as_millis_f64();
-                if length > 0.0 {
-                    self.total_ms += length;
-                    findings.sample(metric, length);
-                }
-            }
-            _ => {}
+    fn new(metric: &'static str) -> Self {
+        Self { stopwatch: Stopwatch::new(metric), total_ms: 0.0 }
+    }
+
+    fn mark(&mut self, holds: bool, now: Time, findings: &mut Findings) {
+        if holds {
+            self.stopwatch.begin((), now, findings);
+        } else if self.stopwatch.began(&()) == Some(now) {
+            self.stopwatch.cancel(&(), findings);
+        } else if let Some(length) = self.stopwatch.end(&(), now, findings) {
+            self.total_ms += length.as_millis_f64();
         }
     }
 
     /// The run is over, and nobody knows how long the interval would have been.
-    fn cut_off(&mut self, metric: &'static str, now: Time, findings: &mut Findings) {
-        if let Some(since) = self.since.take() {
-            let length = now.since(since).as_millis_f64();
-            self.total_ms += length;
-            findings.unfinished(metric, length);
+    fn cut_off(&mut self, now: Time, findings: &mut Findings) {
+        if let Some(since) = self.stopwatch.began(&()) {
+            self.total_ms += now.since(since).as_millis_f64();
+            self.stopwatch.give_up(&(), now, findings);
         }
     }
 }

@@ -15,13 +15,17 @@ pub(super) struct Trial {
 }
 
 impl Trial {
+    /// Whether nothing has changed in the second half of the time.
+    pub(super) fn is_settled(&self, end: Time) -> bool {
+        self.changes.last().is_none_or(|(at, _)| at.0 <= self.cut.0.midpoint(end.0))
+    }
+
     /// What follows the first link failure: `stable`, `live`, `stuck` or `unstable`. See the metric `outcome`.
     pub(super) fn outcome(&self, end: Time) -> &'static str {
         let half = Time(self.cut.0.midpoint(end.0));
         let early = self.changes.iter().take_while(|(at, _)| *at <= half);
         let settled = early.last().map_or(self.before, |&(_, leader)| leader);
-        let is_settled = self.changes.last().is_none_or(|(at, _)| *at <= half);
-        match (is_settled, settled) {
+        match (self.is_settled(end), settled) {
             (true, Some(_)) if self.changes.is_empty() => "stable",
             (true, Some(_)) => "live",
             (true, None) => "stuck",

@@ -1,17 +1,21 @@
 //! Watches the store from outside. It judges by what the disks really hold, not by what the nodes believe.
 
+mod outage;
+
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    BlobId, BlobState, Check, CommandId, Findings, Metric, NodeId, Observation, Probe, Time, View,
+    BlobId, BlobState, Check, CommandId, Findings, Metric, NodeId, Observation, Probe, Stopwatch, Time, View,
     unknown_condition,
 };
 use seedbed_core_log::LogProbe;
 
+use self::outage::Outage;
 use super::content::Content;
 use super::ledger::Ledger;
 use super::shared_metrics::{FORBIDDEN_DOWNLOADS, READABLE_FILES, STORED_BYTES, reveals};
 use super::{
-    Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, NodeState, Notice, Reply, Rules,
+    Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, NodeState, Notice, ObjectEntry,
+    Reply, Rules,
 };
 
 pub(super) const METRICS: &[Metric] = &[
@@ -69,10 +73,18 @@ pub(super) const CONDITIONS: &[Check] = &[
     Check { name: "no-orphans", about: "all chunks on the nodes that are up belong to files" },
 ];
 
+/// The checks that compare with the disks, each with what can keep the probe from doing so.
+const OF_DISKS: [(&str, &str); 4] = [
+    ("acknowledged-is-stored", "each file was gone again before its upload was acknowledged"),
+    ("no-file-lost", "no node that is up has the catalogue"),
+    ("encrypted-at-rest", "no simulated file of 16 B to 16 KiB was stored"),
+    ("health-is-true", "the catalogue had changed before each report arrived"),
+];
+
 type World<'a> = &'a dyn View<Files>;
 
 /// Watches the store.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct FilesProbe {
     rules: Rules,
     asked: OrderedMap<CommandId, (Time, Command)>,
@@ -80,24 +92,34 @@ pub struct FilesProbe {
     sizes: OrderedMap<(String, u64), u64>,
     /// Since when each node is down.
     down: OrderedMap<NodeId, Time>,
-    /// Those that the store has marked down since.
-    detected: OrderedSet<NodeId>,
+    /// Runs for those that the store has not marked down yet.
+    detection: Stopwatch<NodeId>,
     ledger: Ledger,
     /// The copies that their nodes have found damaged, and when.
     damaged: OrderedMap<(BlobId, NodeId), Time>,
-    /// None while all is well.
-    outage: Option<Outage>,
+    outage: Outage,
+    /// For each check that had something to judge, whether the probe could do so at least once.
+    judged: OrderedMap<&'static str, bool>,
     shares: OrderedMap<u64, Granted>,
     log: LogProbe<Catalogue>,
 }
 
-/// The time from a crash until repair has ended.
-#[derive(Clone, Copy, Debug)]
-struct Outage {
-    /// The first crash since all was well.
-    since: Time,
-    /// Whether a chunk has been copied since.
-    has_copied: bool,
+impl Default for FilesProbe {
+    fn default() -> Self {
+        Self {
+            rules: Rules::default(),
+            asked: OrderedMap::new(),
+            sizes: OrderedMap::new(),
+            down: OrderedMap::new(),
+            detection: Stopwatch::new("detection_ms"),
+            ledger: Ledger::default(),
+            damaged: OrderedMap::new(),
+            outage: Outage::default(),
+            judged: OrderedMap::new(),
+            shares: OrderedMap::new(),
+            log: LogProbe::default(),
+        }
+    }
 }
 
 /// The limit of a share, and the ids of the views that it has granted.
@@ -111,9 +133,17 @@ fn live(view: World<'_>) -> impl Iterator<Item = (NodeId, &Files)> {
     (0..view.nodes()).map(NodeId).filter_map(|node| Some((node, view.state(node)?)))
 }
 
-/// The nodes whose disks have a chunk intact.
+/// Whether the engine shows what disks hold.
+fn sees_disks(view: World<'_>) -> bool {
+    (0..view.nodes()).any(|node| view.blob(NodeId(node), BlobId([0; 32])).is_some())
+}
+
+/// The nodes whose disks have a chunk intact. If the engine cannot tell, those that believe so.
 fn intact(view: World<'_>, id: BlobId) -> impl Iterator<Item = NodeId> {
-    (0..view.nodes()).map(NodeId).filter(move |node| view.blob(*node, id) == Some(BlobState::Intact))
+    (0..view.nodes()).map(NodeId).filter(move |node| match view.blob(*node, id) {
+        Some(state) => state == BlobState::Intact,
+        None => view.state(*node).is_some_and(|state| state.inventory.chunks.contains_key(&id)),
+    })
 }
 
 fn orphans(catalogue: &Catalogue, view: World<'_>) -> usize {
@@ -172,15 +202,34 @@ impl Probe<Files> for FilesProbe {
             Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
             Observation::Down { node } => {
                 self.down.entry(node).or_insert(view.now());
-                self.outage.get_or_insert(Outage { since: view.now(), has_copied: false });
+                let catalogue = self.ledger.catalogue(1);
+                // The store cannot mark a node that it does not know, or that it takes for down already.
+                if catalogue.is_some_and(|it| {
+                    it.chunks.layout.count(&[node], |known| known.state == NodeState::Up) > 0
+                }) {
+                    self.detection.begin(node, view.now(), findings);
+                }
+                self.outage.on_down(catalogue, view, findings);
             }
             Observation::Up { node, .. } => {
                 self.down.remove(&node);
-                self.detected.remove(&node);
+                self.detection.give_up(&node, view.now(), findings);
+                self.outage.on_up(self.ledger.catalogue(1), view, findings);
             }
             Observation::End => self.finish(view, findings),
             _ => {}
         }
+    }
+
+    fn not_judged(&self, check: &str, view: World<'_>) -> Option<String> {
+        let Some((_, reason)) = OF_DISKS.into_iter().find(|(name, _)| *name == check) else {
+            return self.log.not_judged(check);
+        };
+        let is_judged = *self.judged.get(check)?;
+        if !sees_disks(view) {
+            return Some("only the simulator shows what disks hold".into());
+        }
+        (!is_judged).then(|| reason.into())
     }
 
     fn holds(&self, condition: &str, view: World<'_>) -> bool {
@@ -219,6 +268,21 @@ fn entry(command: &Command) -> Option<&Entry> {
     }
 }
 
+/// Whether this is the last command of an upload through a real gateway.
+fn completes_upload(command: &Command) -> bool {
+    let entry = if let Command::Write(entry, _) = command { Some(&**entry) } else { entry(command) };
+    matches!(
+        entry,
+        Some(
+            Entry::Put { .. }
+                | Entry::Finish { .. }
+                | Entry::Object(
+                    ObjectEntry::Put { .. } | ObjectEntry::Finish { .. } | ObjectEntry::Complete { .. }
+                )
+        )
+    )
+}
+
 impl FilesProbe {
     fn viewed(&mut self, share: u64, id: u64, now: Time, findings: &mut Findings) {
         let Granted { limit, views } = self.shares.entry(share).or_default();
@@ -230,23 +294,48 @@ impl FilesProbe {
         }
     }
 
-    /// Looks at the disks when a client learns that its file is stored.
-    fn uploaded(&self, name: &str, content: Content, version: u64, view: World<'_>, findings: &mut Findings) {
+    /// Looks at the disks when a client learns that its file is stored. Only of simulated uploads, it knows name and content.
+    fn uploaded(
+        &mut self,
+        known: Option<(&str, Content)>,
+        version: u64,
+        view: World<'_>,
+        findings: &mut Findings,
+    ) {
+        findings.add("uploads", 1.0);
+        for check in ["acknowledged-is-stored", "no-file-lost", "encrypted-at-rest"] {
+            self.judged.entry(check).or_default();
+        }
         let Some(catalogue) = self.ledger.catalogue(version) else { return };
+        let found = match known {
+            Some((name, _)) => catalogue.files.get(name).map(|file| (name, file)),
+            None => catalogue
+                .files
+                .iter()
+                .map(|(name, file)| (&**name, file))
+                .find(|(_, file)| file.version == version),
+        };
         // A late reply may be about a file that is gone again.
-        let Some(file) = catalogue.files.get(name).filter(|file| file.version == version) else { return };
+        let Some((name, file)) = found.filter(|(_, file)| file.version == version) else { return };
+        self.judged.insert("acknowledged-is-stored", true);
         let chunks: Vec<BlobId> = catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id).collect();
-        let copies = |index| chunks.get(index as usize).map_or(0, |id| self.ledger.made(*id));
-        let least = (0..content.chunks()).map(copies).min();
+        // A real node may be killed between a write and its notice.
+        let copies = |id: &BlobId| self.ledger.made(*id).max(intact(view, *id).count());
+        let needed = known.map_or(chunks.len(), |(_, content)| content.chunks() as usize);
+        let least = (0..needed).map(|index| chunks.get(index).map_or(0, copies)).min();
         if let Some(copies) = least.filter(|copies| *copies < self.rules.write_quorum.into()) {
             findings.violation("acknowledged-is-stored", view.now(), || {
                 format!("{name} is acknowledged with {copies} copies of a chunk")
             });
         }
-        let Some(plain) = content.part(0).into_bytes() else { return };
+        if !sees_disks(view) {
+            return;
+        }
+        let Some(plain) = known.and_then(|(_, content)| content.part(0).into_bytes()) else { return };
         let on_disks =
             chunks.iter().flat_map(|id| intact(view, *id).filter_map(|node| view.bytes(node, *id)));
         let Some(is_readable) = reveals(on_disks.chain([&file.inline[..]]), &plain) else { return };
+        self.judged.insert("encrypted-at-rest", true);
         findings.add("readable_files", is_readable.into());
         if is_readable {
             findings.violation("encrypted-at-rest", view.now(), || format!("a disk has {name} in the clear"));
@@ -254,7 +343,7 @@ impl FilesProbe {
     }
 
     fn replied(
-        &self,
+        &mut self,
         asked: Time,
         command: Command,
         reply: &Reply,
@@ -266,10 +355,13 @@ impl FilesProbe {
                 Command::Upload(name, seed, size) | Command::UploadInParts { name, seed, size },
                 Reply::Answer(Answer::Written(version, _)),
             ) => {
-                findings.add("uploads", 1.0);
-                self.uploaded(&name, Content { seed, size }, *version, view, findings);
+                self.uploaded(Some((&name, Content { seed, size })), *version, view, findings);
             }
             (Command::Upload(..) | Command::UploadInParts { .. }, _) => findings.add("upload_failed", 1.0),
+            (command, _) if completes_upload(&command) => match reply {
+                Reply::Answer(Answer::Written(version, _)) => self.uploaded(None, *version, view, findings),
+                _ => findings.add("upload_failed", 1.0),
+            },
             (Command::DownloadAs(name, grant), _) => {
                 let is_served = matches!(reply, Reply::Downloaded(..));
                 let is_allowed = name.starts_with(&grant.prefix);
@@ -305,7 +397,8 @@ impl FilesProbe {
     }
 
     /// What a health report claims beyond the truth.
-    fn untruth(&self, asked: Time, health: &Health, view: World<'_>) -> Option<String> {
+    fn untruth(&mut self, asked: Time, health: &Health, view: World<'_>) -> Option<String> {
+        self.judged.entry("health-is-true").or_default();
         let census = &health.census;
         if let Some(node) =
             census.counted.iter().find(|node| self.down.get(*node).is_some_and(|since| *since < asked))
@@ -319,6 +412,7 @@ impl FilesProbe {
         if self.ledger.catalogue(census.index + 1).is_some() {
             return None;
         }
+        self.judged.insert("health-is-true", true);
         let mut truth = vec![0; census.chunks.len()];
         for (id, _) in log.machine().chunks.all.iter() {
             let had_it = |node: &&NodeId| {
@@ -341,6 +435,7 @@ impl FilesProbe {
         match *notice {
             Notice::Stored(id) if view.blob(node, id) != Some(BlobState::Absent) => {
                 self.ledger.on_stored(id, node);
+                self.outage.look(self.ledger.catalogue(1), view);
             }
             Notice::Damaged(id) => {
                 findings.add("damaged", 1.0);
@@ -364,33 +459,32 @@ impl FilesProbe {
             }
             Notice::Copied(length) => {
                 findings.add("copied_bytes", length.into());
-                if let Some(Outage { since, has_copied: has_copied @ false }) = &mut self.outage {
-                    *has_copied = true;
-                    findings.sample("first_copy_ms", view.now().since(*since).as_millis_f64());
-                }
+                self.outage.on_copied(view.now(), findings);
+                self.outage.look(self.ledger.catalogue(1), view);
             }
             Notice::Storage { node, state: NodeState::Down } => {
-                if let Some(since) = self.down.get(&node).filter(|_| self.detected.insert(node)) {
-                    findings.sample("detection_ms", view.now().since(*since).as_millis_f64());
-                }
+                self.detection.end(&node, view.now(), findings);
             }
-            Notice::RepairEnded => {
-                if let Some(Outage { since, .. }) = self.outage.take() {
-                    findings.sample("repair_ms", view.now().since(since).as_millis_f64());
-                }
-            }
+            Notice::RepairEnded => self.outage.on_repair_ended(self.ledger.catalogue(1), view, findings),
             _ => {}
         }
     }
 
-    fn finish(&self, view: World<'_>, findings: &mut Findings) {
+    fn finish(&mut self, view: World<'_>, findings: &mut Findings) {
+        self.detection.give_up_all(view.now(), findings);
+        self.outage.finish(self.ledger.catalogue(1), view, findings);
         for metric in ["uploads", "upload_failed", "downloads", "download_failed", "copied_bytes", "damaged"]
         {
             findings.add(metric, 0.0);
         }
         let bytes = live(view).map(|(_, state)| state.inventory.holdings.bytes);
-        findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
+        let is_any_up = live(view).next().is_some();
+        if is_any_up {
+            findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
+        }
         let Some(catalogue) = self.ledger.catalogue(1) else { return };
+        self.judged.insert("no-file-lost", true);
+        let sees_disks = sees_disks(view);
         let mut lost = 0.0;
         for (name, file) in catalogue.files.iter() {
             let chunks = || catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id);
@@ -399,7 +493,7 @@ impl FilesProbe {
                     format!("the catalogue has freed chunks of {name}")
                 });
             }
-            let gone = chunks().filter(|id| intact(view, *id).next().is_none());
+            let gone = chunks().filter(|id| sees_disks && intact(view, *id).next().is_none());
             let Some(destroyed) = gone.map(|id| self.ledger.made(id)).min() else { continue };
             lost += 1.0;
             if destroyed < self.rules.write_quorum.into() {
@@ -408,8 +502,12 @@ impl FilesProbe {
                 });
             }
         }
-        findings.ratio("files_lost", lost, catalogue.files.len() as f64);
-        findings.number("orphans", orphans(catalogue, view) as f64);
+        if sees_disks {
+            findings.ratio("files_lost", lost, catalogue.files.len() as f64);
+        }
+        if is_any_up {
+            findings.number("orphans", orphans(catalogue, view) as f64);
+        }
         let held: Vec<u64> = live(view).map(|(_, state)| state.inventory.holdings.chunks).collect();
         findings.ratio(
             "imbalance",

@@ -202,6 +202,10 @@ impl Probe<FunctionNode> for ServicesProbe {
         }
     }
 
+    fn not_judged(&self, check: &str, _: &dyn View<FunctionNode>) -> Option<String> {
+        self.log.not_judged(check)
+    }
+
     fn holds(&self, condition: &str, view: &dyn View<FunctionNode>) -> bool {
         self.log.holds(condition, view)
     }

@@ -69,6 +69,10 @@ impl MachineSubject for Store {
         super::operation::named(command, reply)
     }
 
+    fn promises_linearizability(_: &Load) -> bool {
+        true
+    }
+
     fn judge(query: &Query, answer: &Answer) -> Option<(&'static str, String)> {
         let (Query::Changes { after, .. }, Answer::Changes { changes, upto }) = (query, answer) else {
             return None;

@@ -11,10 +11,10 @@ use super::probe::GroupProbe;
 /// Watches the [`Embedded`](super::Embedded) log of a protocol, as a part of that protocol's probe.
 ///
 /// The protocol declares [`PROMISES`](super::PROMISES) among its checks and [`CONDITIONS`](super::CONDITIONS) among its
-/// conditions. Its probe passes on every observation, and every condition that it does not know. The metrics of the log are
-/// left out, because the protocol has its own.
+/// conditions. Its probe passes on every observation, every condition that it does not know, and `not_judged`. The
+/// metrics of the log are left out, because the protocol has its own.
 ///
-/// A [volatile](super::Config::volatile) log is not checked: it has neither a second replica nor a disk.
+/// A [volatile](super::Config::volatile) log is not judged: it has neither a second replica nor a disk.
 #[derive(Clone, Debug)]
 pub struct LogProbe<M: Machine> {
     /// None until the first node with a log is seen.
@@ -54,6 +54,18 @@ impl<M: Machine> LogProbe<M> {
         if let Some(watched) = &mut self.watched {
             watched.observe(what, view);
             watched.pass_violations(findings);
+        }
+    }
+
+    /// See [`Probe::not_judged`](seedbed_contract::Probe::not_judged).
+    #[must_use]
+    pub fn not_judged(&self, check: &str) -> Option<String> {
+        match &self.watched {
+            Some(watched) => watched.probe.why_not_judged(check),
+            None => super::PROMISES
+                .iter()
+                .any(|own| own.name == check)
+                .then(|| "no node has kept a log on disk".into()),
         }
     }
 

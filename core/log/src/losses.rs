@@ -4,7 +4,7 @@
 //! because no node can recognise them: an old copy that was put back by hand while other nodes fail, and a majority of empty
 //! disks that founds a new log.
 
-use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Machine, NodeId, Time, View};
 use seedbed_core_elections::raft::Position;
 
@@ -22,6 +22,8 @@ pub(super) struct Losses {
     lagging: OrderedMap<NodeId, Loss>,
     /// Whether one of the two cases has forked the history. Raft promises nothing across a fork.
     is_forked: bool,
+    /// The checks that were broken since.
+    excused: OrderedSet<&'static str>,
 }
 
 /// What a disk is known to hold.
@@ -58,13 +60,26 @@ impl Loss {
 impl Losses {
     pub(super) fn new(nodes: u32, members: Membership) -> Self {
         let disks = vec![Durable::default(); nodes as usize];
-        Self { disks, members, lagging: OrderedMap::new(), is_forked: false }
+        Self { disks, members, lagging: OrderedMap::new(), is_forked: false, excused: OrderedSet::new() }
     }
 
     /// Whether a broken promise of Raft is the result of a fork that the group cannot prevent.
-    pub(super) fn excuses(&mut self, now: Time) -> bool {
+    pub(super) fn excuses(&mut self, check: &'static str, now: Time) -> bool {
         self.is_forked |= self.lagging.values().any(|loss| loss.is_excused(now));
+        if self.is_forked {
+            self.excused.insert(check);
+        }
         self.is_forked
+    }
+
+    /// Whether a fork has excused a violation of this check.
+    pub(super) fn has_excused(&self, check: &str) -> bool {
+        self.excused.contains(check)
+    }
+
+    /// Whether the log on the disk of a voter is known to reach this index.
+    pub(super) fn reaches(&self, index: u64) -> bool {
+        self.of_voters().any(|disk| disk.last.index >= index)
     }
 
     /// Whether a leader may still count on entries that this node has lost.

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, Time, View, all_follow_one_liar,
-    unknown_condition,
+    Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, Stopwatch, Time, View,
+    all_follow_one_liar, unknown_condition,
 };
 use seedbed_core_elections as election;
 use seedbed_core_elections::raft::{self, Position};
@@ -95,8 +95,12 @@ pub struct GroupProbe<M: Machine> {
     /// The questions that have no answer yet, if the machine makes promises about its answers.
     queries: OrderedMap<CommandId, M::Query>,
     leader: Option<NodeId>,
-    lost_leader: Option<Time>,
-    bereft: Option<Time>,
+    /// Whether any node has led yet.
+    has_had_leader: bool,
+    unavailable: Stopwatch<()>,
+    election: Stopwatch<()>,
+    /// The checks that could not be judged, each with the reason.
+    unjudged: OrderedMap<&'static str, &'static str>,
 }
 
 /// An entry that some log has held.
@@ -147,8 +151,13 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
         match what {
             Observation::Command {
                 id, command: Command::Query(query) | Command::ReadLocal(query), ..
-            } if !M::PROMISES.is_empty() && self.queries.len() < ENTRIES_MAX => {
-                self.queries.insert(id, query.clone());
+            } if !M::PROMISES.is_empty() => {
+                if self.queries.len() < ENTRIES_MAX {
+                    self.queries.insert(id, query.clone());
+                } else {
+                    let reason = "too many queries were open at once";
+                    self.unjudged.extend(M::PROMISES.iter().map(|check| (check.name, reason)));
+                }
             }
             Observation::Reply { node, id, reply } => {
                 let query = self.queries.remove(&id);
@@ -160,6 +169,10 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
             }
             other => self.watch(other, view, findings),
         }
+    }
+
+    fn not_judged(&self, check: &str, _: &dyn View<Group<M>>) -> Option<String> {
+        self.why_not_judged(check)
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Group<M>>) -> bool {
@@ -184,8 +197,10 @@ impl<M: Machine> GroupProbe<M> {
             noted: vec![Noted { durable: None, underway: None }; nodes as usize],
             queries: OrderedMap::new(),
             leader: None,
-            lost_leader: Some(Time::ZERO),
-            bereft: None,
+            has_had_leader: false,
+            unavailable: Stopwatch::new("unavailable_ms"),
+            election: Stopwatch::new("election_ms"),
+            unjudged: OrderedMap::new(),
         }
     }
 
@@ -196,6 +211,9 @@ impl<M: Machine> GroupProbe<M> {
         view: &dyn View<Group<M>>,
         findings: &mut Findings,
     ) {
+        if !self.has_had_leader {
+            self.unavailable.begin((), Time::ZERO, findings);
+        }
         match what {
             Observation::Sent { from, to, message } => {
                 if matches!(message, Message::Returned) {
@@ -219,7 +237,7 @@ impl<M: Machine> GroupProbe<M> {
                 self.look(node, view, findings);
             }
             Observation::Up { node, .. } => self.up(node, view),
-            Observation::Down { node } => self.down(node, view.now()),
+            Observation::Down { node } => self.down(node, view.now(), findings),
             Observation::Links => self.losses.disturb(None),
             Observation::End => self.finish(view, findings),
             Observation::Command { .. } | Observation::Reply { .. } | Observation::Healed => {}
@@ -236,6 +254,14 @@ impl<M: Machine> GroupProbe<M> {
     ) {
         self.look(node, view, findings);
         self.reply(index, view, findings);
+    }
+
+    /// Why a check could not be judged in this run.
+    pub(super) fn why_not_judged(&self, check: &str) -> Option<String> {
+        if self.losses.has_excused(check) {
+            return Some("an old copy of a disk, or a majority of empty ones, has forked the log".into());
+        }
+        self.unjudged.get(check).map(|reason| (*reason).into())
     }
 
     /// Whether one of the [`CONDITIONS`] holds.
@@ -262,7 +288,7 @@ impl<M: Machine> GroupProbe<M> {
             Notice::Election(election::Notice::Leading { term }) => {
                 self.on_leading(node, *term, view, findings)
             }
-            Notice::Election(election::Notice::SteppedDown { .. }) => self.lose(node, view.now()),
+            Notice::Election(election::Notice::SteppedDown { .. }) => self.lose(node, view.now(), findings),
             Notice::Election(election::Notice::Campaigning { .. }) => findings.add("elections", 1.0),
             Notice::Checkpoint { .. } => findings.add("checkpoints", 1.0),
             Notice::Installed { .. } => findings.add("installed", 1.0),
@@ -283,7 +309,7 @@ impl<M: Machine> GroupProbe<M> {
     fn on_leading(&mut self, node: NodeId, term: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let now = view.now();
         if let Some(other) = self.leaders.insert(term, node)
-            && !self.losses.excuses(now)
+            && !self.losses.excuses("election-safety", now)
         {
             findings.violation("election-safety", now, || {
                 format!("{node} becomes leader in term {term}, as {other} did")
@@ -292,12 +318,9 @@ impl<M: Machine> GroupProbe<M> {
         if self.leaders.len() > 1 {
             findings.add("leader_changes", 1.0);
         }
-        if let Some(since) = self.lost_leader.take() {
-            findings.sample("unavailable_ms", now.since(since).as_millis_f64());
-        }
-        if let Some(since) = self.bereft.take() {
-            findings.sample("election_ms", now.since(since).as_millis_f64());
-        }
+        self.unavailable.end(&(), now, findings);
+        self.election.end(&(), now, findings);
+        self.has_had_leader = true;
         self.leader = Some(node);
         let Some(state) = view.state(node) else { return };
         // A leader of an earlier term, whose votes arrive late, need not have them.
@@ -306,7 +329,7 @@ impl<M: Machine> GroupProbe<M> {
         if let Some((index, committed)) = earlier
             && index > state.log.base().index
             && state.log.term(index) != Some(committed)
-            && !self.losses.excuses(now)
+            && !self.losses.excuses("leader-completeness", now)
         {
             findings.violation("leader-completeness", now, || {
                 format!("{node} leads in term {term} without the committed entry {index} of term {committed}")
@@ -316,7 +339,7 @@ impl<M: Machine> GroupProbe<M> {
 
     fn vote(&mut self, term: u64, node: NodeId, to: NodeId, now: Time, findings: &mut Findings) {
         let first = *self.votes.entry((term, node)).or_insert(to);
-        if first != to && !self.losses.excuses(now) {
+        if first != to && !self.losses.excuses("one-vote", now) {
             findings
                 .violation("one-vote", now, || format!("{node} votes for {first} and {to} in term {term}"));
         }
@@ -349,9 +372,15 @@ impl<M: Machine> GroupProbe<M> {
             && let (last, has) = (leader.log.last(), successor.log.last())
             && successor.term() == term
             && has < last
-            && !self.losses.lags(to)
-            && !self.losses.excuses(view.now())
         {
+            if self.losses.lags(to) {
+                self.unjudged
+                    .insert("successor-caught-up", "a successor had lost data that its leader counted on");
+                return;
+            }
+            if self.losses.excuses("successor-caught-up", view.now()) {
+                return;
+            }
             findings.violation("successor-caught-up", view.now(), || {
                 format!(
                     "{from} hands the lead to {to}, which has {} of its {} entries",
@@ -361,10 +390,10 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    fn lose(&mut self, node: NodeId, now: Time) {
+    fn lose(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
         if self.leader == Some(node) {
             self.leader = None;
-            self.lost_leader.get_or_insert(now);
+            self.unavailable.begin((), now, findings);
         }
     }
 
@@ -418,12 +447,12 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    fn down(&mut self, node: NodeId, now: Time) {
+    fn down(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
         self.losses.disturb(Some(node));
         if self.leader == Some(node) {
-            self.bereft = Some(now);
+            self.election.begin((), now, findings);
         }
-        self.lose(node, now);
+        self.lose(node, now, findings);
     }
 
     /// Compares the log of a node with all others, as far as it has changed.
@@ -503,7 +532,7 @@ impl<M: Machine> GroupProbe<M> {
                 .entry((index, entry.term))
                 .or_insert_with(|| Known { entry: entry.clone(), term_before: before });
             let is_same = Arc::ptr_eq(&known.entry, entry) || known.entry == *entry;
-            if !(is_same && known.term_before == before || self.losses.excuses(view.now())) {
+            if !(is_same && known.term_before == before || self.losses.excuses("log-matching", view.now())) {
                 findings.violation("log-matching", view.now(), || {
                     format!("the entry {index} of term {} at {node} differs from that of another node, or the one before it", entry.term)
                 });
@@ -526,7 +555,7 @@ impl<M: Machine> GroupProbe<M> {
             let Some(term) = state.log.term(index) else { continue };
             let (known, _) = *self.committed.entry(index).or_insert((term, state.term()));
             self.ever_committed = self.ever_committed.max(index);
-            if known != term && !self.losses.excuses(view.now()) {
+            if known != term && !self.losses.excuses("state-machine-safety", view.now()) {
                 findings.violation("state-machine-safety", view.now(), || {
                     format!(
                         "{node} commits an entry of term {term} at index {index}, others one of term {known}"
@@ -547,7 +576,14 @@ impl<M: Machine> GroupProbe<M> {
         let committed = self.ever_committed;
         // A liar that leads commits before any correct node does, and the probe does not see that.
         let has_liars = || (0..view.nodes()).any(|node| view.is_byzantine(NodeId(node)));
-        if index > committed && !self.losses.excuses(view.now()) && !has_liars() {
+        if index > committed && !self.losses.excuses("nothing-lost", view.now()) {
+            if has_liars() {
+                self.unjudged.insert(
+                    "nothing-lost",
+                    "a client was told of an entry that only a liar may have committed",
+                );
+                return;
+            }
             findings.violation("nothing-lost", view.now(), || {
                 format!("a client was told of entry {index}, but only {committed} are committed")
             });
@@ -557,17 +593,20 @@ impl<M: Machine> GroupProbe<M> {
     fn finish(&mut self, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let committed = self.committed.last_key_value().map_or(0, |(index, _)| *index);
         findings.number("committed", committed as f64);
-        if let Some(since) = self.bereft {
-            findings.unfinished("election_ms", view.now().since(since).as_millis_f64());
-        }
-        if let Some(since) = self.lost_leader {
-            findings.unfinished("unavailable_ms", view.now().since(since).as_millis_f64());
+        self.election.give_up_all(view.now(), findings);
+        self.unavailable.give_up_all(view.now(), findings);
+        if !self.losses.reaches(self.told) && live(view).all(|(_, state)| state.log.last().index < self.told)
+        {
+            self.unjudged.insert(
+                "nothing-lost",
+                "only nodes that are down at the end may have the last acknowledged entry",
+            );
         }
         // A leader of an earlier term, whose votes have arrived late, need not have them.
         let latest = self.leaders.last_key_value().and_then(|(term, node)| Some((*term, view.state(*node)?)));
         if let Some((_, leader)) = latest.filter(|(term, it)| it.leads() && it.term() == *term)
             && leader.log.last().index < self.told
-            && !self.losses.excuses(view.now())
+            && !self.losses.excuses("nothing-lost", view.now())
         {
             let (last, told) = (leader.log.last().index, self.told);
             findings.violation("nothing-lost", view.now(), || {

@@ -59,6 +59,12 @@ pub trait MachineSubject: Machine<Output = Never> {
         None
     }
 
+    /// Whether the [operations](Self::operation) of this load are linearizable. By default, that is not promised.
+    fn promises_linearizability(load: &Self::Load) -> bool {
+        let _ = load;
+        false
+    }
+
     /// The name of the promise that this answer violates, if any, and what the node does wrong.
     fn judge(query: &Self::Query, answer: &Self::Answer) -> Option<(&'static str, String)> {
         let _ = (query, answer);
@@ -139,6 +145,10 @@ impl<M: MachineSubject> Subject for Group<M> {
 
     fn operation(command: &Self::Command, reply: Option<&Self::Reply>) -> Option<Operation> {
         M::operation(command, reply)
+    }
+
+    fn promises_linearizability(_: &Self::Config, load: &M::Load) -> bool {
+        M::promises_linearizability(load)
     }
 
     fn answer(reply: &Self::Reply) -> Answer {

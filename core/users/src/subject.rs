@@ -44,6 +44,10 @@ impl MachineSubject for Directory {
         load::operation(command, reply)
     }
 
+    fn promises_linearizability((): &()) -> bool {
+        true
+    }
+
     fn is_failure(answer: &Answer) -> bool {
         matches!(answer, Answer::Refused(_))
     }

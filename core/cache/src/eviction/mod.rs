@@ -28,7 +28,7 @@ seedbed_contract::choice! {
         S3Fifo,
         /// The adaptive replacement cache.
         Arc,
-        /// W-TinyLFU, with a window of 1 %.
+        /// W-TinyLFU, with a fixed window of 1 %, and exact counts instead of a sketch.
         WTinylfu,
         /// The one that is needed last. It knows the future, so it is a bound for all others.
         Belady,

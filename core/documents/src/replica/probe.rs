@@ -1,10 +1,13 @@
 //! The probe of replicas: it tracks acknowledged writes, finds lost ones, and measures convergence.
 
+mod witnesses;
+
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    CommandId, Findings, Life, NodeId, Observation, Probe, Time, View, unknown_condition,
+    CommandId, Findings, Life, NodeId, Observation, Probe, Stopwatch, Time, View, unknown_condition,
 };
 
+use self::witnesses::Witnesses;
 use super::messages::{Command, Notice, Reply};
 use super::{Config, Flaw, Replica};
 use crate::reconcile::SessionOutcome;
@@ -12,6 +15,9 @@ use crate::store::{Receipt, Store};
 use crate::{Deletes, DocumentId, DocumentState, Name, Stamp, VersionVector, Writer};
 
 type WorldView<'a> = &'a dyn View<Replica>;
+
+const NOTHING_LOST: &str = "nothing-acknowledged-is-lost";
+const NO_RESURRECTION: &str = "no-resurrection";
 
 /// The maximum number of acknowledged writes that are checked at the end.
 const RECEIPTS_MAX: usize = 200_000;
@@ -82,10 +88,11 @@ pub struct ReplicaProbe {
     doubts: Vec<Doubt>,
     /// The node that has just started. It reads its disk before the next event.
     starting: Option<NodeId>,
-    /// The time of the last write, or change of links or nodes.
-    stirred: Time,
-    /// Whether all replicas have converged since then.
-    is_settled: bool,
+    witnesses: Witnesses,
+    /// The checks that could not be judged, each with the reason.
+    unjudged: OrderedMap<&'static str, &'static str>,
+    /// Runs from the last write, or change of links or nodes, until all replicas have converged.
+    settling: Stopwatch<()>,
     /// From healing until convergence: the time of healing, and the bytes of sessions since then.
     reuniting: Option<(Time, f64)>,
 }
@@ -102,9 +109,9 @@ impl Probe<Replica> for ReplicaProbe {
             replaced: OrderedSet::new(),
             doubts: Vec::new(),
             starting: None,
-            stirred: Time(0),
-            // Nodes that start for the first time have nothing to agree on.
-            is_settled: true,
+            witnesses: Witnesses::default(),
+            unjudged: OrderedMap::new(),
+            settling: Stopwatch::new("settle_ms"),
             reuniting: None,
         }
     }
@@ -137,20 +144,28 @@ impl Probe<Replica> for ReplicaProbe {
             }
             Observation::Healed => {
                 self.reuniting = Some((view.now(), 0.0));
-                self.stir(view);
+                self.stir(view, findings);
             }
+            // Nodes that start for the first time have nothing to agree on.
             Observation::Up { life: Life(0), .. } if self.writes.is_empty() => {}
             Observation::Up { node, .. } => {
                 if view.lost_data(node) {
                     self.forget_lost(node, view);
                 }
                 self.starting = Some(node);
-                self.stir(view);
+                self.stir(view, findings);
             }
-            Observation::Links | Observation::Down { .. } => self.stir(view),
-            Observation::Sent { .. } => findings.add("sent", 1.0),
+            Observation::Links | Observation::Down { .. } => self.stir(view, findings),
+            Observation::Sent { from, to, .. } => {
+                findings.add("sent", 1.0);
+                self.witnesses.on_sent(from, to, view);
+            }
             Observation::End => self.finish(view, findings),
         }
+    }
+
+    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        self.unjudged.get(check).map(|reason| (*reason).into())
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
@@ -186,7 +201,7 @@ impl ReplicaProbe {
                 Reply::Written { id, stamp, .. },
             ) => {
                 findings.add("writes", 1.0);
-                self.stir(view);
+                self.stir(view, findings);
                 let key = (node, collection.clone(), *id);
                 let before = self.read.insert(key, *stamp).unwrap_or_default();
                 if before >= *stamp {
@@ -198,6 +213,9 @@ impl ReplicaProbe {
                     });
                 }
                 let has_room = self.receipts.len() < RECEIPTS_MAX;
+                if !has_room {
+                    self.unjudged.insert(NOTHING_LOST, "there are too many writes to look for all of them");
+                }
                 let receipt = view.state(node).and_then(|replica| receipt(replica, collection, *id, *stamp));
                 match receipt.filter(|_| has_room) {
                     Some(receipt) => {
@@ -209,7 +227,7 @@ impl ReplicaProbe {
             }
             (Command::DeleteDocument { collection, id, .. }, Reply::Deleted { stamp, .. }) => {
                 findings.add("deletions", 1.0);
-                self.stir(view);
+                self.stir(view, findings);
                 if self.writes.len() < 2 * RECEIPTS_MAX {
                     self.writes.insert((*id, *stamp), seen);
                 }
@@ -217,7 +235,9 @@ impl ReplicaProbe {
                     .state(node)
                     .and_then(|replica| life_without(replica.store(), collection, *id, *stamp));
                 if let Some(life) = life {
-                    let latest = self.deleted.entry((collection.clone(), life, *id)).or_default();
+                    let life = (collection.clone(), life, *id);
+                    self.witnesses.on_deleted(node, &life, *stamp, view);
+                    let latest = self.deleted.entry(life).or_default();
                     *latest = (*stamp).max(*latest);
                 }
             }
@@ -247,6 +267,7 @@ impl ReplicaProbe {
             .filter_map(|other| view.state(other).map(Replica::store))
             .collect();
         self.replaced.insert(node);
+        self.witnesses.on_disk_replaced(node);
         let (receipts, doubted_receipts) =
             std::mem::take(&mut self.receipts).into_iter().partition::<Vec<_>, _>(|receipt| {
                 let writer = receipt.stamp.writer.node();
@@ -255,7 +276,8 @@ impl ReplicaProbe {
                 is_on_disk || others.iter().any(|store| store.holds(receipt) == Some(true))
             });
         self.receipts = receipts;
-        // If no replica has the document any more, all have collected its tombstone. But a node that is down may have it.
+        // If the deletion has spread and no replica has the document any more, all have collected its tombstone.
+        // But a node that is down may have it.
         let all_up = !others.is_empty() && others.len() + 1 == view.nodes() as usize;
         let mut doubted_deletions = Vec::new();
         self.deleted.retain(|life, stamp| {
@@ -263,7 +285,7 @@ impl ReplicaProbe {
             let has_document = |store: &&Store| is_from_before(store, name, *id, *stamp);
             let is_kept = !self.replaced.contains(&stamp.writer.node())
                 || others.iter().any(|store| has_deletion(store, life, *stamp))
-                || all_up && !others.iter().any(has_document);
+                || all_up && self.witnesses.has_any(*stamp) && !others.iter().any(has_document);
             if !is_kept {
                 doubted_deletions.push((life.clone(), *stamp));
             }
@@ -292,17 +314,19 @@ impl ReplicaProbe {
         self.doubts.retain(|doubt| !doubt.unseen.is_empty());
     }
 
-    fn stir(&mut self, view: WorldView<'_>) {
-        self.stirred = view.now();
-        self.is_settled = false;
+    /// Begins a new wait for agreement. Nobody can tell any more how long the one before would have taken.
+    fn stir(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        if self.settling.began(&()) != Some(view.now()) {
+            self.settling.give_up(&(), view.now(), findings);
+            self.settling.begin((), view.now(), findings);
+        }
     }
 
     fn look_for_agreement(&mut self, view: WorldView<'_>, findings: &mut Findings) {
-        if self.is_settled || !is_converged(view) {
+        if self.settling.began(&()).is_none() || !is_converged(view) {
             return;
         }
-        self.is_settled = true;
-        findings.sample("settle_ms", view.now().since(self.stirred).as_millis_f64());
+        self.settling.end(&(), view.now(), findings);
         if let Some((healed, spent)) = self.reuniting.take() {
             findings.number("reunion_ms", view.now().since(healed).as_millis_f64());
             findings.number("reunion_bytes", spent);
@@ -313,10 +337,9 @@ impl ReplicaProbe {
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         // Metrics of events that never happened are 0.
         COUNTS.iter().for_each(|count| findings.add(count, 0.0));
-        if !self.is_settled {
-            findings.unfinished("settle_ms", view.now().since(self.stirred).as_millis_f64());
-        }
-        if let Some((healed, _)) = self.reuniting {
+        self.settling.give_up_all(view.now(), findings);
+        if let Some((healed, spent)) = self.reuniting {
+            findings.unfinished("reunion_bytes", spent);
             findings.unfinished("reunion_ms", view.now().since(healed).as_millis_f64());
         }
         let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
@@ -329,22 +352,28 @@ impl ReplicaProbe {
                 deleting.is_some_and(|it| it.unanswered > 0 || it.latest >= Some(receipt.epoch));
             let is_held =
                 replicas.iter().any(|replica| replica.store().holds(receipt).unwrap_or(may_be_gone));
-            if !is_held && all_up {
+            if !is_held && !all_up {
+                self.unjudged
+                    .insert(NOTHING_LOST, "only replicas that are down at the end may hold some writes");
+            } else if !is_held {
                 lost += 1.0;
-                findings.violation("nothing-acknowledged-is-lost", view.now(), || {
+                findings.violation(NOTHING_LOST, view.now(), || {
                     format!("no replica holds the write {} of {}", receipt.stamp, receipt.id)
                 });
             }
         }
-        findings.number("lost", lost);
-        let (superseded, outdated) = self.later(&replicas);
-        findings.number("superseded", superseded);
-        findings.number("outdated", outdated);
+        if !self.unjudged.contains_key(NOTHING_LOST) {
+            findings.number("lost", lost);
+        } else if lost > 0.0 {
+            findings.unfinished("lost", lost);
+        }
         let converged = is_converged(view);
         findings.number("converged", f64::from(u8::from(converged)));
-        let resurrected = if converged { self.resurrected(&replicas, view, findings) } else { 0.0 };
-        findings.number("resurrected", resurrected);
+        self.look_for_resurrections(&replicas, converged, view, findings);
         if let Some(replica) = replicas.first() {
+            let (superseded, outdated) = self.later(replica.store());
+            findings.number("superseded", superseded);
+            findings.number("outdated", outdated);
             let counts = replica.store().collections().map(|(name, _)| replica.store().count(name.as_str()));
             let (entries, tombstones) = counts.fold((0, 0), |sum, count| (sum.0 + count.0, sum.1 + count.1));
             findings.number("documents", (entries - tombstones) as f64);
@@ -354,8 +383,7 @@ impl ReplicaProbe {
 
     /// Counts the writes that lost a path to a concurrent write, and those that lost paths only to later
     /// writes that had seen them.
-    fn later(&self, replicas: &[&Replica]) -> (f64, f64) {
-        let Some(store) = replicas.first().map(|replica| replica.store()) else { return (0.0, 0.0) };
+    fn later(&self, store: &Store) -> (f64, f64) {
         let (mut superseded, mut outdated) = (0.0, 0.0);
         let deletions = self.deletions();
         for receipt in &self.receipts {
@@ -417,21 +445,42 @@ impl ReplicaProbe {
     }
 
     /// Counts the documents that exist although they were deleted, and not written again since.
-    fn resurrected(&self, replicas: &[&Replica], view: WorldView<'_>, findings: &mut Findings) -> f64 {
-        let mut count = 0.0;
-        let Some(store) = replicas.first().map(|replica| replica.store()) else { return count };
-        for ((collection, life, id), stamp) in &self.deleted {
-            let schema =
-                store.collections().find(|(name, _)| *name == collection).map(|(_, schema)| schema.deletes());
-            let is_same = life_without(store, collection, *id, Stamp::ZERO) == Some(*life);
-            if schema == Some(Deletes::Win) && is_same && is_from_before(store, collection, *id, *stamp) {
-                count += 1.0;
-                findings.violation("no-resurrection", view.now(), || {
-                    format!("{id} exists again, although it was deleted at {stamp}")
-                });
-            }
+    fn look_for_resurrections(
+        &mut self,
+        replicas: &[&Replica],
+        converged: bool,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        if replicas.len() < view.nodes() as usize && !self.deleted.is_empty() {
+            self.unjudged
+                .insert(NO_RESURRECTION, "a replica that is down at the end may have a deleted document");
+            return;
         }
-        count
+        let mut count = 0.0;
+        for ((collection, life, id), stamp) in &self.deleted {
+            let has_document = |store: &Store| {
+                let schema = store
+                    .collections()
+                    .find(|(name, _)| *name == collection)
+                    .map(|(_, schema)| schema.deletes());
+                let is_same = life_without(store, collection, *id, Stamp::ZERO) == Some(*life);
+                schema == Some(Deletes::Win) && is_same && is_from_before(store, collection, *id, *stamp)
+            };
+            if !replicas.iter().any(|replica| has_document(replica.store())) {
+                continue;
+            }
+            if !converged {
+                self.unjudged
+                    .insert(NO_RESURRECTION, "replicas differ at the end, and a deletion may be on its way");
+                return;
+            }
+            count += 1.0;
+            findings.violation(NO_RESURRECTION, view.now(), || {
+                format!("{id} exists again, although it was deleted at {stamp}")
+            });
+        }
+        findings.number("resurrected", count);
     }
 }
 

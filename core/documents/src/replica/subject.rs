@@ -105,8 +105,8 @@ impl Subject for Replica {
             Metric::samples(
                 "settle_ms",
                 "ms",
-                "from a write, or a change of links or nodes, until all replicas hold the same documents, \
-                 unless another write or change comes first",
+                "from a write, or a change of links or nodes, until all replicas hold the same documents; \
+                 censored if another write or change comes first",
             ),
             Metric::samples(
                 "sync_bytes",

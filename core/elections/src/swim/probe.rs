@@ -2,7 +2,8 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    Check, Duration, Findings, Metric, NodeId, Observation, Probe, Time, View, Wire, unknown_condition,
+    Check, Duration, Findings, Metric, NodeId, Observation, Probe, Stopwatch, Time, View, Wire,
+    unknown_condition,
 };
 
 use super::{Body, Config, Message, News, Notice, Standing, Swim};
@@ -58,6 +59,7 @@ pub struct SwimProbe {
     /// The opinions of live nodes that somebody is not alive: about whom, and whose.
     opinions: OrderedMap<(NodeId, NodeId), Standing>,
     crashes: OrderedMap<NodeId, Crash>,
+    waits: Waits,
     /// The receiver and time of each ping that has no answer yet, by its sender and number.
     pings: OrderedMap<(NodeId, u32), (NodeId, Time)>,
     sent: (u64, u64),
@@ -79,14 +81,23 @@ struct Watched {
 /// A crashed node.
 #[derive(Clone, Debug)]
 struct Crash {
-    at: Time,
-    is_suspected: bool,
-    is_found: bool,
     /// The nodes that have been up since the crash, and have not learned of it yet.
     unaware: OrderedSet<NodeId>,
     /// The live nodes that do not take it for dead, with the period in which they must. Among them are those that have started
     /// since the crash, and those that old news have misled.
     deadlines: OrderedMap<NodeId, u64>,
+}
+
+/// The times since each crash, by the crashed node.
+#[derive(Clone, Debug)]
+struct Waits {
+    suspicion: Stopwatch<NodeId>,
+    detection: Stopwatch<NodeId>,
+    dissemination: Stopwatch<NodeId>,
+    /// Whether there was a crash to be found.
+    has_begun: bool,
+    /// Whether all nodes have found some crash.
+    has_ended: bool,
 }
 
 const DOWN: &str = "down";
@@ -101,6 +112,13 @@ impl Probe<Swim> for SwimProbe {
             nodes: vec![unseen; nodes as usize],
             opinions: OrderedMap::new(),
             crashes: OrderedMap::new(),
+            waits: Waits {
+                suspicion: Stopwatch::new("suspicion_ms"),
+                detection: Stopwatch::new("detection_ms"),
+                dissemination: Stopwatch::new("dissemination_ms"),
+                has_begun: false,
+                has_ended: false,
+            },
             pings: OrderedMap::new(),
             sent: (0, 0),
         }
@@ -120,9 +138,8 @@ impl Probe<Swim> for SwimProbe {
                 }
             }
             Observation::Up { node, .. } => {
-                if let Some(crash) = self.crashes.remove(&node) {
-                    crash.cut_off(view.now(), findings);
-                }
+                self.crashes.remove(&node);
+                self.waits.cut_off(node, view.now(), findings);
                 for crash in self.crashes.values_mut() {
                     crash.deadlines.insert(node, self.periods_max);
                 }
@@ -135,6 +152,11 @@ impl Probe<Swim> for SwimProbe {
             Observation::End => self.finish(view, findings),
             _ => {}
         }
+    }
+
+    fn not_judged(&self, check: &str, _: &dyn View<Swim>) -> Option<String> {
+        (check == "crashes-are-found" && self.waits.has_begun && !self.waits.has_ended)
+            .then(|| "no crash lasted until all nodes had found it, or had to".into())
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Swim>) -> bool {
@@ -236,15 +258,14 @@ impl SwimProbe {
             _ => self.opinions.insert((about, node), standing),
         };
         if let Some(crash) = self.crashes.get_mut(&about) {
-            let since = now.since(crash.at).as_millis_f64();
-            if standing != Standing::Alive && !std::mem::replace(&mut crash.is_suspected, true) {
-                findings.sample("suspicion_ms", since);
+            if standing != Standing::Alive {
+                self.waits.suspicion.end(&about, now, findings);
             }
             if standing == Standing::Dead {
-                if !std::mem::replace(&mut crash.is_found, true) {
-                    findings.sample("detection_ms", since);
+                self.waits.detection.end(&about, now, findings);
+                if crash.learned(node) {
+                    self.waits.all_know(about, now, findings);
                 }
-                crash.learned(node, now, findings);
             } else if let Some(state) = view.state(node) {
                 crash.deadlines.entry(node).or_insert(state.periods() + self.periods_max);
             }
@@ -262,8 +283,10 @@ impl SwimProbe {
         let changed: Vec<NodeId> =
             self.opinions.keys().filter(|(_, whose)| *whose == node).map(|(about, _)| *about).collect();
         self.opinions.retain(|(_, whose), _| *whose != node);
-        for crash in self.crashes.values_mut() {
-            crash.learned(node, view.now(), findings);
+        for (crashed, crash) in self.crashes.iter_mut() {
+            if crash.learned(node) {
+                self.waits.all_know(*crashed, view.now(), findings);
+            }
         }
         let last = |state: &Swim| state.periods() + self.periods_max;
         let deadlines = (0..view.nodes()).map(NodeId).filter_map(|other| {
@@ -271,13 +294,30 @@ impl SwimProbe {
             Some((other, last(state)))
         });
         let deadlines: OrderedMap<_, _> = deadlines.collect();
-        let unaware = deadlines.keys().copied().collect();
-        // It may have been suspected or taken for dead before.
-        let worst = self.worst_opinion(node);
-        let (is_suspected, is_found) = (worst != Standing::Alive, worst == Standing::Dead);
-        self.crashes.insert(node, Crash { at: view.now(), is_suspected, is_found, unaware, deadlines });
+        let unaware: OrderedSet<NodeId> = deadlines.keys().copied().collect();
         // A node that has turned into a liar only looks down.
-        self.crashes.retain(|crashed, _| !view.is_byzantine(*crashed));
+        if !view.is_byzantine(node) {
+            // It may have been suspected or taken for dead before.
+            let worst = self.worst_opinion(node);
+            if worst == Standing::Alive {
+                self.waits.suspicion.begin(node, view.now(), findings);
+            }
+            if worst != Standing::Dead {
+                self.waits.detection.begin(node, view.now(), findings);
+            }
+            if !unaware.is_empty() {
+                self.waits.dissemination.begin(node, view.now(), findings);
+                self.waits.has_begun = true;
+            }
+            self.crashes.insert(node, Crash { unaware, deadlines });
+        }
+        self.crashes.retain(|crashed, _| {
+            let is_liar = view.is_byzantine(*crashed);
+            if is_liar {
+                self.waits.cut_off(*crashed, view.now(), findings);
+            }
+            !is_liar
+        });
         for node in changed.into_iter().chain([node]) {
             self.look(node, view, findings);
         }
@@ -310,7 +350,7 @@ impl SwimProbe {
         for (node, watched) in (0..).map(NodeId).zip(&self.nodes) {
             findings.span(node, watched.state, watched.since, now);
         }
-        self.crashes.values().for_each(|crash| crash.cut_off(now, findings));
+        self.crashes.keys().for_each(|crashed| self.waits.cut_off(*crashed, now, findings));
         ["false_positives", "slow_positives", "refutations"]
             .into_iter()
             .for_each(|name| findings.add(name, 0.0));
@@ -322,24 +362,30 @@ impl SwimProbe {
     }
 }
 
-impl Crash {
+impl Waits {
     /// The node is back, or the run is over: what has not happened yet would have taken longer.
-    fn cut_off(&self, now: Time, findings: &mut Findings) {
-        let waits = [
-            ("suspicion_ms", !self.is_suspected),
-            ("detection_ms", !self.is_found),
-            ("dissemination_ms", !self.unaware.is_empty()),
-        ];
-        for (metric, _) in waits.into_iter().filter(|(_, is_open)| *is_open) {
-            findings.unfinished(metric, now.since(self.at).as_millis_f64());
+    fn cut_off(&mut self, crashed: NodeId, now: Time, findings: &mut Findings) {
+        for stopwatch in [&mut self.suspicion, &mut self.detection, &mut self.dissemination] {
+            stopwatch.give_up(&crashed, now, findings);
         }
     }
 
-    /// A node knows of the crash, or is down itself.
-    fn learned(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
-        self.deadlines.remove(&node);
-        if self.unaware.remove(&node) && self.unaware.is_empty() && self.is_found {
-            findings.sample("dissemination_ms", now.since(self.at).as_millis_f64());
+    /// No node is left that has to learn of a crash.
+    fn all_know(&mut self, crashed: NodeId, now: Time, findings: &mut Findings) {
+        if self.detection.began(&crashed).is_some() {
+            // They all went down without having found it.
+            self.dissemination.give_up(&crashed, now, findings);
+        } else {
+            self.dissemination.end(&crashed, now, findings);
+            self.has_ended = true;
         }
+    }
+}
+
+impl Crash {
+    /// A node knows of the crash, or is down itself. Returns true if it was the last one that did not know.
+    fn learned(&mut self, node: NodeId) -> bool {
+        self.deadlines.remove(&node);
+        self.unaware.remove(&node) && self.unaware.is_empty()
     }
 }

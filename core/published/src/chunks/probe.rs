@@ -2,7 +2,8 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    Blob, BlobId, CommandId, Findings, NodeId, Observation, Probe, Time, View, unknown_condition,
+    Blob, BlobId, BlobState, CommandId, Findings, NodeId, Observation, Probe, Stopwatch, View,
+    unknown_condition,
 };
 use seedbed_core_files::shared_metrics::{STORED_BYTES, reveals};
 
@@ -18,8 +19,12 @@ pub struct ChunksProbe {
     asked: OrderedMap<CommandId, Command>,
     /// The digests of the stored files, by name.
     digests: OrderedMap<String, BlobId>,
-    /// When each node went down. A node is removed when the gateway marks it offline.
-    down: OrderedMap<NodeId, Time>,
+    /// Runs from the crash of a node until the gateway marks it offline.
+    detection: Stopwatch<NodeId>,
+    /// The nodes that are marked so.
+    offline: OrderedSet<NodeId>,
+    /// Whether a file was downloaded whose upload was never confirmed.
+    has_unknown_download: bool,
     lost: OrderedSet<(NodeId, BlobId)>,
     samples: Samples,
 }
@@ -42,7 +47,9 @@ impl Probe<Chunks> for ChunksProbe {
             uneven_split: config.parameters.uneven_split,
             asked: OrderedMap::new(),
             digests: OrderedMap::new(),
-            down: OrderedMap::new(),
+            detection: Stopwatch::new("detection_ms"),
+            offline: OrderedSet::new(),
+            has_unknown_download: false,
             lost: OrderedSet::new(),
             samples: Samples::default(),
         }
@@ -61,15 +68,28 @@ impl Probe<Chunks> for ChunksProbe {
                     self.answered(&command, reply, view, findings);
                 }
             }
-            Observation::Down { node } => {
-                self.down.insert(node, view.now());
+            Observation::Down { node: GATEWAY } => self.offline.clear(),
+            Observation::Down { node } if !self.offline.contains(&node) => {
+                self.detection.begin(node, view.now(), findings);
             }
             Observation::Up { node, .. } => {
-                self.down.remove(&node);
+                self.detection.give_up(&node, view.now(), findings);
             }
             Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
             Observation::End => self.finish(view, findings),
             _ => {}
+        }
+    }
+
+    fn not_judged(&self, check: &str, view: WorldView<'_>) -> Option<String> {
+        match check {
+            "no-silent-loss" if !sees_all_chunks(view) => {
+                Some("the gateway, or a node with chunks, is down at the end".into())
+            }
+            "downloads-are-right" if self.has_unknown_download => {
+                Some("a file was downloaded whose upload was never confirmed".into())
+            }
+            _ => None,
         }
     }
 
@@ -107,6 +127,7 @@ impl ChunksProbe {
             (Command::Download { name }, Reply::Downloaded { digest, .. }) => {
                 findings.add("downloads", 1.0);
                 // A file can exist although its upload was never confirmed.
+                self.has_unknown_download |= !self.digests.contains_key(name);
                 if self.digests.get(name).is_some_and(|stored| stored != digest) {
                     findings.violation("downloads-are-right", view.now(), || {
                         format!("{name} was downloaded with the wrong content {digest:?}")
@@ -123,13 +144,12 @@ impl ChunksProbe {
         match notice {
             Notice::Offline { node, silence } => {
                 findings.sample("silence_ms", silence.as_millis_f64());
-                if let Some(down) = self.down.remove(node) {
-                    findings.sample("detection_ms", view.now().since(down).as_millis_f64());
-                }
+                self.detection.end(node, view.now(), findings);
+                self.offline.insert(*node);
             }
             Notice::Started { .. } => self.look_for_losses(Some(node), view, findings),
             Notice::Ignored { .. } => findings.add("ignored", 1.0),
-            Notice::Online { .. } => {}
+            Notice::Online { node, .. } => _ = self.offline.remove(node),
         }
     }
 
@@ -140,7 +160,7 @@ impl ChunksProbe {
         for Placed { node, id, .. } in
             placed(gateway).filter(|placed| only.is_none_or(|node| node == placed.node))
         {
-            let lost = storage(view, *node).is_some_and(|storage| !storage.has(*id));
+            let lost = has_chunk(view, *node, *id) == Some(false);
             if lost && self.lost.insert((*node, *id)) {
                 *losses.entry(*node).or_default() += 1;
             }
@@ -155,8 +175,14 @@ impl ChunksProbe {
 
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         self.look_for_losses(None, view, findings);
-        let counts = ["uploads", "upload_failed", "downloads", "download_failed", "silent_losses", "ignored"];
+        let counts = ["uploads", "upload_failed", "downloads", "download_failed", "ignored"];
         counts.into_iter().for_each(|metric| findings.add(metric, 0.0));
+        self.detection.give_up_all(view.now(), findings);
+        if sees_all_chunks(view) {
+            findings.add("silent_losses", 0.0);
+        } else if !self.lost.is_empty() {
+            findings.unfinished("silent_losses", self.lost.len() as f64);
+        }
         if let Some(gateway) = gateway(view) {
             findings.number("orphans", orphans(gateway, view) as f64);
         }
@@ -164,7 +190,9 @@ impl ChunksProbe {
         let fullest = held.clone().max().unwrap_or_default();
         findings.ratio("imbalance", (fullest * held.clone().count()) as f64, held.sum::<usize>() as f64);
         let bytes = (1..view.nodes()).filter_map(|node| Some(storage(view, NodeId(node))?.bytes()));
-        findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
+        if let Some(bytes) = bytes.reduce(|sum, bytes| sum + bytes) {
+            findings.number(STORED_BYTES.name, bytes as f64);
+        }
         self.samples.finish(findings);
     }
 }
@@ -205,6 +233,19 @@ fn storage<'a>(view: WorldView<'a>, node: NodeId) -> Option<&'a Storage> {
 
 fn placed(gateway: &Gateway) -> impl Iterator<Item = &Placed> {
     gateway.catalogue().files().flat_map(|(_, filed)| &filed.file.chunks)
+}
+
+/// Whether a node has a chunk. For one that is down, its disk tells, if the engine shows it.
+fn has_chunk(view: WorldView<'_>, node: NodeId, id: BlobId) -> Option<bool> {
+    match storage(view, node) {
+        Some(storage) => Some(storage.has(id)),
+        None if view.is_byzantine(node) => None,
+        None => view.blob(node, id).map(|state| state != BlobState::Absent),
+    }
+}
+
+fn sees_all_chunks(view: WorldView<'_>) -> bool {
+    gateway(view).is_some_and(|gateway| placed(gateway).all(|it| has_chunk(view, it.node, it.id).is_some()))
 }
 
 /// Whether the node of each chunk is up and has the chunk.

@@ -2,7 +2,7 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    CommandId, Duration, Findings, NodeId, Observation, Probe, Time, View, unknown_condition,
+    CommandId, Duration, Findings, NodeId, Observation, Probe, Stopwatch, Time, View, unknown_condition,
 };
 
 use super::database::Database;
@@ -16,6 +16,7 @@ pub struct DistriProbe {
     servers: u32,
     /// The client of each open request, and when it sent the request.
     waiting: OrderedMap<CommandId, (u32, Time)>,
+    requests: Stopwatch<CommandId>,
     /// For each client, the sum of its response times.
     waited: OrderedMap<u32, Duration>,
     /// For each document, the last revision that a server confirmed to its client.
@@ -50,6 +51,7 @@ impl Probe<Distri> for DistriProbe {
         Self {
             servers: config.servers().count() as u32,
             waiting: OrderedMap::new(),
+            requests: Stopwatch::new("request_s"),
             waited: OrderedMap::new(),
             acknowledged: OrderedMap::new(),
             encrypts: false,
@@ -63,12 +65,20 @@ impl Probe<Distri> for DistriProbe {
             Observation::Notice { notice, .. } => self.noticed(notice, findings),
             Observation::Command { id, command: Command { client, .. }, .. } => {
                 self.waiting.insert(id, (*client, view.now()));
+                if self.encrypts {
+                    self.requests.begin(id, view.now(), findings);
+                }
             }
             Observation::Sent {
                 message: Message { from, body: Body::Request(Service::Encrypt), .. },
                 ..
             } => {
-                self.encrypts = true;
+                // Commands do not name their service, so the first ones are known as requests to `encrypt` only now.
+                if !std::mem::replace(&mut self.encrypts, true) {
+                    for (id, (_, since)) in &self.waiting {
+                        self.requests.begin(*id, *since, findings);
+                    }
+                }
                 self.asked.insert(*from, view.now());
             }
             Observation::Sent {
@@ -85,9 +95,7 @@ impl Probe<Distri> for DistriProbe {
                 if let Some((client, since)) = self.waiting.remove(&id) {
                     let waited = self.waited.entry(client).or_default();
                     *waited += view.now().since(since);
-                    if self.encrypts {
-                        findings.sample("request_s", view.now().since(since).as_secs_f64());
-                    }
+                    self.requests.end(&id, view.now(), findings);
                 }
             }
             Observation::End => self.finish(view, findings),
@@ -122,16 +130,19 @@ impl DistriProbe {
         }
     }
 
-    fn finish(&self, view: WorldView<'_>, findings: &mut Findings) {
+    fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         COUNTS.iter().for_each(|metric| findings.add(metric, 0.0));
         let latest = self.databases(view).max_by_key(|(node, database)| (database.version(), !node.0));
-        findings.number("documents", latest.map_or(0.0, |(_, database)| database.len() as f64));
+        if let Some((_, database)) = latest {
+            findings.number("documents", database.len() as f64);
+        }
         if let Some(diverged) = self.diverged(view) {
             findings.number("diverged", diverged as f64);
             findings.number("converged", f64::from(u8::from(diverged == 0)));
         }
         self.look_for_losses(view, findings);
-        self.waited.values().for_each(|waited| findings.sample("response_ms", waited.as_millis_f64()));
+        self.requests.give_up_all(view.now(), findings);
+        self.sum_responses(view.now(), findings);
         if self.encrypts {
             self.finish_load_test(view, findings);
         } else if let Some(published) = PublishedRun::of(self.servers, self.waited.len() as u32) {
@@ -139,6 +150,18 @@ impl DistriProbe {
             findings.number("published_failed", f64::from(published.failed));
             findings.number("published_response_ms", published.response_ms);
         }
+    }
+
+    /// Reports the time of all requests of each client. It is censored if one of them is open.
+    fn sum_responses(&self, now: Time, findings: &mut Findings) {
+        let mut finished = self.waited.clone();
+        let mut open = OrderedMap::new();
+        for (client, since) in self.waiting.values() {
+            *open.entry(*client).or_insert_with(|| finished.remove(client).unwrap_or_default()) +=
+                now.since(*since);
+        }
+        finished.values().for_each(|waited| findings.sample("response_ms", waited.as_millis_f64()));
+        open.values().for_each(|waited| findings.unfinished("response_ms", waited.as_millis_f64()));
     }
 
     fn finish_load_test(&self, view: WorldView<'_>, findings: &mut Findings) {
@@ -180,8 +203,8 @@ impl DistriProbe {
         };
         let lost = self.acknowledged.iter().filter(|&(&id, &revision)| !is_held(id, revision)).count();
         findings.number("lost", lost as f64);
-        let all_up = self.databases(view).count() == self.servers as usize;
-        if lost > 0 && all_up {
+        // Servers keep nothing on disk, so one that is down has no documents.
+        if lost > 0 {
             findings.violation("nothing-acknowledged-is-lost", view.now(), || {
                 format!(
                     "{lost} documents were saved according to the servers' replies, but no server has them"

@@ -84,7 +84,7 @@ impl Subject for Distri {
     fn checks() -> Vec<Check> {
         vec![Check {
             name: "nothing-acknowledged-is-lost",
-            about: "if all servers are up at the end, no document is missing that a client was told is saved",
+            about: "at the end, no document is missing that a client was told is saved",
         }]
     }
 

@@ -2,7 +2,7 @@
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Bar, Duration, Ending, Findings, NodeId, Observation, Probe, Time, View, unknown_condition,
+    Bar, Duration, Ending, Findings, NodeId, Observation, Probe, Stopwatch, Time, View, unknown_condition,
 };
 
 use super::board::{Board, Member};
@@ -20,8 +20,9 @@ pub struct DistriCloudProbe {
     nodes: u32,
     /// The time without an event after which an unfinished task counts as stuck: two orchestration passes.
     patience: Duration,
-    /// The tasks on the board, according to the hub's notices.
-    tasks: OrderedMap<TaskId, TaskTimes>,
+    /// The tasks on the board, according to the hub's notices, each with the time of its last event.
+    tasks: OrderedMap<TaskId, Time>,
+    response: Stopwatch<TaskId>,
     submitted: u64,
     /// The number of accepted answers of each node.
     answers: OrderedMap<NodeId, u64>,
@@ -31,18 +32,10 @@ pub struct DistriCloudProbe {
     last: Option<Time>,
 }
 
-/// The times of a task.
-#[derive(Clone, Copy, Debug)]
-struct TaskTimes {
-    submitted: Time,
-    /// The time of the last event of the task.
-    touched: Time,
-}
-
 type WorldView<'a> = &'a dyn View<DistriCloud>;
 
 /// The metrics that start at zero.
-const COUNTS: [&str; 12] = [
+const COUNTS: [&str; 11] = [
     "validated",
     "failed_validations",
     "purged",
@@ -54,7 +47,6 @@ const COUNTS: [&str; 12] = [
     "to_busy",
     "passed_over",
     "too_small",
-    "stuck",
 ];
 
 impl Probe<DistriCloud> for DistriCloudProbe {
@@ -65,6 +57,7 @@ impl Probe<DistriCloud> for DistriCloudProbe {
             nodes: nodes.saturating_sub(1),
             patience: config.parameters.orchestration * 2,
             tasks: OrderedMap::new(),
+            response: Stopwatch::new("response_s"),
             submitted: 0,
             answers: config.members().map(|node| (node, 0)).collect(),
             working: OrderedMap::new(),
@@ -83,6 +76,10 @@ impl Probe<DistriCloud> for DistriCloudProbe {
         }
     }
 
+    fn not_judged(&self, check: &str, view: WorldView<'_>) -> Option<String> {
+        (check == "no-stuck-task" && board(view).is_none()).then(|| "the hub is down at the end".into())
+    }
+
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
         match condition {
             "board-empty" => board(view).is_some_and(|board| board.tasks().next().is_none()),
@@ -97,7 +94,10 @@ impl DistriCloudProbe {
         match *notice {
             Notice::Submitted(task) => {
                 self.submitted += 1;
-                self.tasks.insert(task, TaskTimes { submitted: now, touched: now });
+                self.tasks.insert(task, now);
+                // A hub that has started again may use a number twice.
+                self.response.give_up(&task, now, findings);
+                self.response.begin(task, now, findings);
             }
             Notice::Assigned(task, to) => {
                 self.touch(task, now);
@@ -118,9 +118,8 @@ impl DistriCloudProbe {
                 findings.add("validated", 1.0);
                 findings.sample("support", support.value());
                 self.last = Some(now);
-                if let Some(seen) = self.tasks.remove(&task) {
-                    findings.sample("response_s", now.since(seen.submitted).as_secs_f64());
-                }
+                self.tasks.remove(&task);
+                self.response.end(&task, now, findings);
                 if output != task.right() {
                     findings.add("accepted_wrong", 1.0);
                     findings.violation("only-right-answers", now, || {
@@ -133,6 +132,7 @@ impl DistriCloudProbe {
                 findings.add("failed_validations", 1.0);
             }
             Notice::Purged(task) => {
+                self.response.give_up(&task, now, findings);
                 self.tasks.remove(&task);
                 findings.add("purged", 1.0);
             }
@@ -145,8 +145,8 @@ impl DistriCloudProbe {
     }
 
     fn touch(&mut self, task: TaskId, now: Time) {
-        if let Some(seen) = self.tasks.get_mut(&task) {
-            seen.touched = now;
+        if let Some(touched) = self.tasks.get_mut(&task) {
+            *touched = now;
         }
     }
 
@@ -172,13 +172,43 @@ impl DistriCloudProbe {
         }
         self.shares(findings);
         self.compare(findings);
+        self.cut_off(view, findings);
+    }
+
+    /// Censors all that depends on the open tasks.
+    fn cut_off(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        self.response.give_up_all(view.now(), findings);
+        if self.tasks.is_empty() {
+            return;
+        }
+        let so_far = view.now().since(Time::ZERO).as_secs_f64();
+        findings.unfinished("makespan_s", so_far);
+        if self.first.is_none() {
+            findings.unfinished("wait_min_s", so_far);
+        }
+        let unanswered = |task: &Task| task.assignments.len() - task.answers() + task.wanting();
+        let awaited: usize = self
+            .tasks
+            .keys()
+            .map(|id| board(view).and_then(|board| board.task(*id)).map_or(1, unanswered))
+            .sum();
+        for _ in 0..awaited {
+            findings.unfinished("wait_s", so_far);
+        }
+        for metric in ["mean_to_published", "max_to_published"] {
+            if awaited > 0
+                && let Some(&ratio) = findings.numbers.get(metric)
+            {
+                findings.unfinished(metric, ratio);
+            }
+        }
     }
 
     /// Counts stuck tasks: all assigned nodes have answered, but the hub neither ends the task nor assigns it
     /// to another node that could do it.
     fn look_for_stuck(&self, board: &Board, view: WorldView<'_>, findings: &mut Findings) {
         let rests = |id: &TaskId| {
-            self.tasks.get(id).is_some_and(|seen| view.now().since(seen.touched) > self.patience)
+            self.tasks.get(id).is_some_and(|touched| view.now().since(*touched) > self.patience)
         };
         let is_stuck = |id: &TaskId, task: &Task| {
             let answers = task.answers();

@@ -9,7 +9,7 @@ mod workflows;
 use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{Findings, NodeId, Observation, Probe, Time, View};
+use seedbed_contract::{Findings, NodeId, Observation, Probe, Stopwatch, Time, View};
 use seedbed_core_log::LogProbe;
 
 use super::hub_node::node;
@@ -40,8 +40,11 @@ pub struct ClusterProbe {
     acknowledged: u64,
     /// The current assignments: task, attempt and worker.
     assigned: OrderedSet<(TaskId, u32, Identity)>,
-    /// When the hub first registered each identity.
-    joined: OrderedMap<Identity, Time>,
+    /// The identities of saboteurs that the hub has registered.
+    joined: OrderedSet<Identity>,
+    blacklisting: Stopwatch<Identity>,
+    /// The checks that could not be judged, each with the reason.
+    unjudged: OrderedMap<&'static str, &'static str>,
     messages: u64,
     log: LogProbe<ReplicatedHub>,
 }
@@ -63,15 +66,17 @@ impl Probe<Cluster> for ClusterProbe {
     fn new(config: &Config, _: u32) -> Self {
         Self {
             config: Arc::new(config.clone()),
-            tasks: Tasks::default(),
+            tasks: Tasks::new(),
             machines: Machines::new(),
-            workflows: Workflows::default(),
+            workflows: Workflows::new(),
             told: OrderedMap::new(),
             ended: OrderedMap::new(),
             reported: OrderedSet::new(),
             acknowledged: 0,
             assigned: OrderedSet::new(),
-            joined: OrderedMap::new(),
+            joined: OrderedSet::new(),
+            blacklisting: Stopwatch::new("time_to_blacklist_s"),
+            unjudged: OrderedMap::new(),
             messages: 0,
             log: LogProbe::default(),
         }
@@ -101,13 +106,17 @@ impl Probe<Cluster> for ClusterProbe {
             }
             Observation::Down { node } if !self.config.is_hub(node) => {
                 for work in self.machines.down(node, view.now(), findings) {
-                    self.tasks.lost(work, view.now());
+                    self.tasks.lost(work, view.now(), findings);
                 }
             }
             Observation::Down { node } => self.reported.retain(|(hub, _)| *hub != node),
             Observation::End => self.finish(view, findings),
             _ => {}
         }
+    }
+
+    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        self.unjudged.get(check).map(|reason| (*reason).into()).or_else(|| self.log.not_judged(check))
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
@@ -138,17 +147,19 @@ impl ClusterProbe {
             return;
         }
         let (hub, now) = (hub_node.hub(), view.now());
-        self.tasks.arrive(hub, now);
+        self.tasks.arrive(hub, now, findings);
         match notice {
             Notice::Resumed { .. } => self.resumed(hub, now, findings),
-            Notice::Accepted { first, count } => self.workflows.arrive(*first, *count, hub, now),
+            Notice::Accepted { first, count } => self.workflows.arrive(*first, *count, hub, now, findings),
             Notice::Task { task, stage } => self.moved(*task, *stage, hub, now, findings),
             Notice::Assigned { attempt: None, .. } => findings.add("spot_checks", 1.0),
             Notice::Assigned { task, attempt: Some(attempt), worker, .. } => {
                 self.assign(*task, *attempt, *worker, hub, now, findings);
             }
             Notice::Joined { worker } => {
-                self.joined.entry(*worker).or_insert(now);
+                if self.config.saboteur(node(*worker)).is_some() && self.joined.insert(*worker) {
+                    self.blacklisting.begin(*worker, now, findings);
+                }
                 findings.series("workers_now", now, hub.worker_count() as f64);
             }
             Notice::Lost { worker } => {
@@ -165,16 +176,21 @@ impl ClusterProbe {
     fn resumed(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         self.compare(hub, now, findings);
         // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
-        if let Some(task) = self.tasks.reopened(hub).filter(|_| self.config.parameters.durable) {
-            findings.violation("accepted-once", now, || {
-                format!("task {} had ended, and the hub that begins to lead does not know that", task.0)
-            });
+        if let Some(task) = self.tasks.reopened(hub) {
+            if self.config.parameters.durable {
+                findings.violation("accepted-once", now, || {
+                    format!("task {} had ended, and the hub that begins to lead does not know that", task.0)
+                });
+            } else {
+                self.unjudged
+                    .insert("accepted-once", "a hub without a disk has forgotten which tasks had ended");
+            }
         }
-        self.start_again(hub);
+        self.start_again(hub, now, findings);
         for (task, stage) in self.tasks.unreported(hub) {
             self.moved(task, stage, hub, now, findings);
         }
-        self.workflows.start_again(hub);
+        self.workflows.start_again(hub, now, findings);
     }
 
     fn moved(&mut self, task: TaskId, stage: TaskStage, hub: &Hub, now: Time, findings: &mut Findings) {
@@ -201,6 +217,9 @@ impl ClusterProbe {
             findings.violation("accepted-answers-are-right", now, || {
                 format!("the accepted answer of task {} is wrong, although no worker lies", task.0)
             });
+        } else if self.tasks.is_wrong(task) {
+            self.unjudged
+                .insert("accepted-answers-are-right", "a wrong answer was accepted, but some workers lie");
         }
     }
 
@@ -236,9 +255,7 @@ impl ClusterProbe {
         let is_saboteur = self.config.saboteur(NodeId(worker.0 as u32)).is_some();
         if is_saboteur {
             findings.add("blacklisted", 1.0);
-            if let Some(joined) = self.joined.get(&worker) {
-                findings.sample("time_to_blacklist_s", now.since(*joined).as_secs_f64());
-            }
+            self.blacklisting.end(&worker, now, findings);
         } else {
             findings.add("blacklisted_falsely", 1.0);
         }
@@ -282,8 +299,8 @@ impl ClusterProbe {
     }
 
     /// Drops what the hub does not know any more, so that each loss is reported once.
-    fn start_again(&mut self, hub: &Hub) {
-        self.tasks.start_again(hub);
+    fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
+        self.tasks.start_again(hub, now, findings);
         self.assigned.retain(|(task, attempts, worker)| {
             hub.task(*task).is_some_and(|it| it.attempts == *attempts) && hub.is_asked(*worker, *task)
         });
@@ -292,15 +309,37 @@ impl ClusterProbe {
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         let now = view.now();
         self.machines.finish(now, findings);
-        if let Some(hub) = hub(&self.config, view) {
-            self.compare(hub, now, findings);
+        self.tasks.cut_off(now, findings);
+        self.blacklisting.give_up_all(now, findings);
+        if self.tasks.has_unverified() {
+            self.unjudged
+                .insert("accepted-answers-are-right", "only the right answers of `stand-in` are known");
         }
         // During an election, the hub that has applied most knows best.
         let hubs = self.config.hubs().filter_map(|node| view.state(node)?.hub());
         let latest = hubs.max_by_key(|hub_node| hub_node.log().applied());
-        let Some(hub_node) = leading(&self.config, view).or(latest) else { return };
+        let best = leading(&self.config, view).or(latest);
+        self.workflows.finish(best.map(HubNode::hub), now, findings);
+        let Some(hub_node) = best else {
+            let checks = ["nothing-acknowledged-is-lost", "the-hub-is-sound", "no-stuck-task"];
+            return self.unjudged.extend(checks.map(|check| (check, "no hub is up at the end")));
+        };
+        if hub_node.leads() {
+            self.compare(hub_node.hub(), now, findings);
+        } else {
+            // What this hub lacks may be in entries that it has not applied yet.
+            let mut lacking = Findings::default();
+            self.compare(hub_node.hub(), now, &mut lacking);
+            if !lacking.violations.is_empty() {
+                self.unjudged.insert("nothing-acknowledged-is-lost", "no hub leads at the end");
+            }
+        }
         // The invariants hold between entries.
         let (hub, is_applying) = (hub_node.hub(), hub_node.log().is_applying());
+        if is_applying {
+            let reason = "the hub is in the middle of an entry at the end";
+            self.unjudged.extend(["the-hub-is-sound", "no-stuck-task"].map(|check| (check, reason)));
+        }
         if !is_applying && let Err(breach) = hub.audit() {
             findings.violation("the-hub-is-sound", now, || breach.to_string());
         }
@@ -309,8 +348,7 @@ impl ClusterProbe {
                 format!("task {} is not assigned, and does not wait for a worker", task.0)
             });
         }
-        self.tasks.finish(hub, self.messages, now, findings);
-        self.workflows.finish(now, findings);
+        self.tasks.finish(hub, self.messages, findings);
         expected::figures(&self.config, findings);
     }
 }

@@ -21,8 +21,12 @@ pub(in crate::cluster) fn metrics() -> Vec<Metric> {
             "bounded slowdown: response time over work, where work counts as at least 10 s and the result as \
              at least 1",
         ),
-        total("late", "", "tasks validated after their deadline"),
-        number("jain", "", "Jain's fairness index of the users' mean slowdowns: 1 if all are equal"),
+        total("late", "", "tasks without an accepted answer at their deadline; censored while some are open"),
+        number(
+            "jain",
+            "",
+            "Jain's fairness index of the users' mean slowdowns, with those of open tasks so far: 1 if all are equal",
+        ),
         number("utilisation", "ratio", "share of the core-seconds of live workers that copies occupied"),
         series("utilisation_now", "ratio", "share of the cores of live workers that copies occupy"),
         series("workers_now", "", "workers that are registered at the hub"),

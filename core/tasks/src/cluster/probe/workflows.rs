@@ -1,7 +1,7 @@
 //! Measures workflows: tasks that were submitted together and depend on each other.
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{Duration, Findings, Time};
+use seedbed_contract::{Duration, Findings, Stopwatch, Time};
 
 use crate::dag::{self, Costs, Edge, Execution, Instance, Link, Network, Speed, TaskGraph};
 use crate::hub::{Hub, Profile, TaskId, TaskStage};
@@ -23,15 +23,27 @@ struct Workflow {
 }
 
 /// All workflows of a run, by their first tasks.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct Workflows {
     seen: u64,
+    makespan: Stopwatch<u64>,
     under_way: OrderedMap<u64, Workflow>,
 }
 
 impl Workflows {
+    pub(super) fn new() -> Self {
+        Self { seen: 0, makespan: Stopwatch::new("workflow_makespan_s"), under_way: OrderedMap::new() }
+    }
+
     /// Adds a submission, which may be a workflow.
-    pub(super) fn arrive(&mut self, first: TaskId, count: u32, hub: &Hub, now: Time) {
+    pub(super) fn arrive(
+        &mut self,
+        first: TaskId,
+        count: u32,
+        hub: &Hub,
+        now: Time,
+        findings: &mut Findings,
+    ) {
         let (first, end) = (first.0, first.0 + u64::from(count));
         if first < self.seen || !(1..=TASKS_MAX).contains(&u64::from(count)) {
             return;
@@ -57,16 +69,21 @@ impl Workflows {
             let open = end - first;
             let workflow = Workflow { began: now, open, has_failed: false, tasks, edges, profiles };
             self.under_way.insert(first, workflow);
+            self.makespan.begin(first, now, findings);
         }
     }
 
     /// Returns to the tasks that the hub has restored from its disk.
-    pub(super) fn start_again(&mut self, hub: &Hub) {
+    pub(super) fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         self.seen = self.seen.min(hub.submitted());
         self.under_way.retain(|first, workflow| {
             let ids = (*first..*first + workflow.tasks.len() as u64).map(TaskId);
             let is_open = |id: &TaskId| hub.stage(*id).is_some_and(|stage| !stage.is_final());
             workflow.open = ids.filter(is_open).count() as u64;
+            if workflow.open == 0 {
+                self.makespan.give_up(first, now, findings);
+                workflow.censor(Some(hub), now, findings);
+            }
             workflow.open > 0
         });
     }
@@ -91,25 +108,57 @@ impl Workflows {
         }
         if let Some(workflow) = self.under_way.remove(&first) {
             findings.add("workflows_failed", f64::from(u8::from(workflow.has_failed)));
-            if !workflow.has_failed {
+            if workflow.has_failed {
+                self.makespan.give_up(&first, now, findings);
+                workflow.censor(Some(hub), now, findings);
+            } else {
+                self.makespan.end(&first, now, findings);
                 workflow.measure(hub, now, findings);
             }
         }
     }
 
-    pub(super) fn finish(&self, now: Time, findings: &mut Findings) {
-        for workflow in self.under_way.values().filter(|workflow| !workflow.has_failed) {
-            findings.unfinished("workflow_makespan_s", now.since(workflow.began).as_secs_f64());
+    pub(super) fn finish(&mut self, hub: Option<&Hub>, now: Time, findings: &mut Findings) {
+        self.makespan.give_up_all(now, findings);
+        for workflow in self.under_way.values() {
+            workflow.censor(hub, now, findings);
         }
     }
 }
 
+/// What the makespan of a workflow is compared with.
+struct Baseline {
+    critical_path: Duration,
+    sequential: Duration,
+    processors: usize,
+}
+
 impl Workflow {
-    /// Reports schedule length ratio, speedup and efficiency on the cores of the workers that are registered
-    /// now.
-    fn measure(self, hub: &Hub, now: Time, findings: &mut Findings) {
+    /// Reports schedule length ratio, speedup and efficiency.
+    fn measure(&self, hub: &Hub, now: Time, findings: &mut Findings) {
         let makespan = now.since(self.began).as_secs_f64();
-        findings.sample("workflow_makespan_s", makespan);
+        if let Some(baseline) = self.baseline(hub)
+            && makespan > 0.0
+        {
+            findings.sample("slr", makespan / baseline.critical_path.as_secs_f64());
+            let speedup = baseline.sequential.as_secs_f64() / makespan;
+            findings.sample("speedup", speedup);
+            findings.sample("efficiency", speedup / baseline.processors as f64);
+        }
+    }
+
+    /// Reports their lower bounds, for a workflow whose last answer has not come.
+    fn censor(&self, hub: Option<&Hub>, now: Time, findings: &mut Findings) {
+        let so_far = now.since(self.began).as_secs_f64();
+        let baseline = hub.and_then(|hub| self.baseline(hub));
+        findings.unfinished("slr", baseline.map_or(0.0, |it| so_far / it.critical_path.as_secs_f64()));
+        // These fall as the makespan grows.
+        findings.unfinished("speedup", 0.0);
+        findings.unfinished("efficiency", 0.0);
+    }
+
+    /// The baseline on the cores of the workers that are registered now.
+    fn baseline(&self, hub: &Hub) -> Option<Baseline> {
         let cores = hub.workers().flat_map(|(who, worker)| {
             let speed = Speed((worker.capacity.speed.value() * Speed::ONE.0 as f64).round() as u64);
             std::iter::repeat_n((who, speed), worker.capacity.cores.min(1_024) as usize)
@@ -123,14 +172,13 @@ impl Workflow {
             None => Execution::Speeds(cores.into_iter().map(|(_, speed)| speed).collect()),
         };
         let costs = Costs { execution, network: Network::Uniform(Link::FREE) };
-        let Ok(graph) = TaskGraph::new(self.tasks, self.edges) else { return };
-        let Ok(instance) = Instance::new(&graph, &costs) else { return };
-        let path = instance.critical_path();
-        if path > Duration::ZERO && makespan > 0.0 {
-            findings.sample("slr", makespan / path.as_secs_f64());
-            let speedup = instance.sequential().as_secs_f64() / makespan;
-            findings.sample("speedup", speedup);
-            findings.sample("efficiency", speedup / processors as f64);
-        }
+        let graph = TaskGraph::new(self.tasks.clone(), self.edges.clone()).ok()?;
+        let instance = Instance::new(&graph, &costs).ok()?;
+        let critical_path = instance.critical_path();
+        (critical_path > Duration::ZERO).then(|| Baseline {
+            critical_path,
+            sequential: instance.sequential(),
+            processors,
+        })
     }
 }

@@ -57,7 +57,7 @@ enum Piece<'t> {
 
 /// A figure as it came out.
 struct Computed {
-    /// In its unit. An outcome in words has none.
+    /// In its unit. An outcome in words has none, and neither has a lower bound.
     value: Option<f64>,
     unit: Unit,
     text: String,
@@ -254,9 +254,27 @@ impl Figure {
         let text = column.map_or(self.formula.text(), |column| &column.name);
         let measure = Measure::new(text, false, Statistic::Mean, data, terms).ok()?;
         let unit = self.unit_from(&measure.unit).ok()?;
-        let (value, text) = self.reduce(&measure, &unit, data, terms, &runs)?;
-        let metrics = measure.metrics().into_iter().map(|metric| data.censored(metric, &runs));
-        let is_censored = censored::note(metrics).is_some() && self.reduction != Reduction::Count;
+        let (value, text) = match self.reduce(&measure, &unit, data, terms, &runs) {
+            Some((value, text)) => (Some(value), text),
+            None => {
+                let share = match self.reduction {
+                    Reduction::Statistic(statistic) => statistic.share(),
+                    Reduction::Min => Some(0.0),
+                    Reduction::Max | Reduction::Count => return None,
+                };
+                let bound = measure.pool(data, terms, &runs).lower_bound(share)?;
+                (
+                    None,
+                    censored::at_least(&estimate(
+                        unit.shown(measure.unit.in_base(bound)),
+                        None,
+                        false,
+                        unit.name(),
+                    )),
+                )
+            }
+        };
+        let is_censored = measure.censored(data, terms, &runs).is_any();
         let mut notes = Vec::new();
         if is_censored {
             notes.push(format!(
@@ -279,7 +297,7 @@ impl Figure {
         if !pooled.is_empty() && !is_constant && matches!(self.reduction, Reduction::Statistic(_)) {
             notes.push(format!("A figure pools the runs of all values of {}.", pooled.join(" and ")));
         }
-        Some(Computed { value: Some(value), unit, text: if is_censored { text + MARK } else { text }, notes })
+        Some(Computed { value, unit, text: if is_censored { text + MARK } else { text }, notes })
     }
 
     /// If its formula is just a metric with many values in each run: a figure of these, such as `max`.

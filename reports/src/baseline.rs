@@ -45,7 +45,7 @@ pub(crate) fn subtract<'e>(
         });
         let difference = measured(found.difference.value, found.difference.interval).replace('-', "\u{2212}");
         let first = if in_columns { &cells[*row][base] } else { &cells[base][*column] };
-        let censored = measure.censored(data, &[first.as_slice(), &cells[*row][*column]].concat());
+        let censored = measure.censored(data, terms, &[first.as_slice(), &cells[*row][*column]].concat());
         grid.rows[*row][column + 1] = Cell::from(censored.marked(difference) + &p);
     }
     if found.is_empty() {

@@ -2,7 +2,7 @@
 
 use crate::chart::grouped;
 
-/// What follows a figure in a table if some of its values are censored.
+/// What follows a figure in a table or a chart if some of its values are censored.
 pub(crate) const MARK: &str = "*";
 
 /// What censored values are, after their number.
@@ -33,6 +33,11 @@ impl Censored {
     pub(crate) fn share(self) -> String {
         format!("{} of {}", grouped(&self.count.to_string()), grouped(&self.all.to_string()))
     }
+}
+
+/// A figure that censored values leave open, by its lower bound.
+pub(crate) fn at_least(bound: &str) -> String {
+    format!("≥ {bound}")
 }
 
 /// Whether so many of all values are censored that their mean says too little.

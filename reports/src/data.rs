@@ -4,7 +4,7 @@ use crate::censored::Censored;
 use crate::quantity::sort_naturally;
 use crate::rows::{Column, Role, Run, Value};
 use crate::stats::{self, Pool};
-use crate::{Experiment, Quantity};
+use crate::{Experiment, Quantity, sample_columns, sample_values};
 use std::collections::{BTreeMap, BTreeSet};
 
 type RunId = (u32, u64);
@@ -84,10 +84,34 @@ impl<'e> Data<'e> {
                 (run.seed, finished, unfinished)
             }));
         }
-        // A metric with one number per run has a censored value instead where the run ended too early.
-        let numbers: Vec<Option<f64>> = runs.iter().map(|run| self.number(run, metric)).collect();
-        let all = runs.iter().zip(&numbers);
-        Pool::seeded(all.map(|(run, number)| (run.seed, number.as_slice(), sampled(run).1)))
+        // A column with one number per run has a censored value instead where the run ended too early.
+        let of_run = |run: &&'e Run| match self.lower_bound(run, metric) {
+            Some(bound) => [None, Some(bound)],
+            None => [self.number(run, metric), None],
+        };
+        let values: Vec<[Option<f64>; 2]> = runs.iter().map(of_run).collect();
+        let all = runs.iter().zip(&values);
+        Pool::seeded(all.map(|(run, [number, bound])| (run.seed, number.as_slice(), bound.as_slice())))
+    }
+
+    /// What the number of a run is at least, if it is censored itself, or is a figure that censored values leave open.
+    fn lower_bound(&self, run: &'e Run, column: &str) -> Option<f64> {
+        let samples = |metric: &str| self.samples.get(metric)?.get(&(run.point, run.seed));
+        let number = self.number(run, column);
+        if let Some([_, unfinished]) = samples(column) {
+            // Unlike the censored value, a total leaves out the warm-up.
+            return unfinished.first().map(|bound| number.unwrap_or(*bound));
+        }
+        if number.is_some() {
+            return None;
+        }
+        let (metric, _) = column.rsplit_once('.')?;
+        let values = samples(metric)?.concat();
+        let place = sample_columns(self.column(metric)?).iter().position(|own| own.name == column)?;
+        match sample_values(&values, &[])[place] {
+            Value::Number(bound) => Some(bound),
+            _ => None,
+        }
     }
 
     /// The metric whose values a column rests on, and how many of these are censored in some runs. `latency_ms.mean` rests
@@ -104,8 +128,10 @@ impl<'e> Data<'e> {
             if let Some([finished, unfinished]) = samples.get(&(run.point, run.seed)) {
                 censored.count += unfinished.len();
                 censored.all += finished.len() + unfinished.len();
+            } else {
+                censored.all +=
+                    usize::from(own.is_some_and(|at| matches!(run.values[*at], Value::Number(_))));
             }
-            censored.all += usize::from(own.is_some_and(|at| matches!(run.values[*at], Value::Number(_))));
         }
         (metric, censored)
     }

@@ -8,6 +8,7 @@ use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
 use crate::quantity::natural_order;
 use crate::rows::{Column, Role, Run, Statistic, Table, Value};
+use crate::stats::Pool;
 use crate::summary::Summary;
 use crate::terms::Terms;
 use crate::{Error, Result};
@@ -75,11 +76,13 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
             }
             let found = summary.iter().find(|row| row.metric == column.name);
             let (_, censored) = data.censored(&column.name, &runs);
-            row.push(found.map_or_else(|| "–".into(), |found| center(found, runs.len(), censored)).into());
+            let bound = |statistic| lower_bound(&data.pool(&column.name, &runs), statistic);
+            let center = found.map(|found| center(found, runs.len(), censored, || bound(Statistic::Median)));
+            row.push(center.unwrap_or_else(|| "–".into()).into());
             if column.role == Role::Sample {
                 let p95 = found
                     .and_then(|row| Some(ranged(row.quantiles[2]?, row.quantile_intervals.map(|i| i[1]))));
-                row.push(p95.unwrap_or_else(|| "–".into()).into());
+                row.push(censored.marked(p95.unwrap_or_else(|| bound(Statistic::P95))).into());
             }
         }
         rows.push(row);
@@ -100,19 +103,25 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
 }
 
 /// Where a metric lies at a point with so many runs: the mean, or the median if many values are censored.
-fn center(row: &Summary, runs: usize, censored: Censored) -> String {
+fn center(row: &Summary, runs: usize, censored: Censored, least_median: impl Fn() -> String) -> String {
     if is_censored(row) {
         let share = format!("{} censored{MARK}", censored.share());
         let interval = row.quantile_intervals.map(|intervals| intervals[0]);
         return match row.quantiles[1] {
             Some(median) => format!("{} median, {share}", ranged(median, interval)),
-            None => share,
+            None => format!("{} median, {share}", least_median()),
         };
     }
     let Some(mean) = row.mean else { return censored.marked("–".into()) };
     // A metric that is undefined in some runs describes the others.
     let of_some = if row.n < runs { format!(" ({} runs)", row.n) } else { String::new() };
     censored.marked(measured(mean, row.mean_interval) + &of_some)
+}
+
+/// What stands for a statistic that does not exist: its lower bound if values are censored, or else a dash.
+fn lower_bound(pool: &Pool, statistic: Statistic) -> String {
+    pool.lower_bound(statistic.share())
+        .map_or_else(|| "–".into(), |bound| censored::at_least(&measured(bound, None)))
 }
 
 fn is_censored(row: &Summary) -> bool {
@@ -176,8 +185,8 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
         }
         Some(_) => {}
     }
-    let metrics = measure.iter().flat_map(Measure::metrics);
-    if let Some(censored) = censored::note(metrics.map(|metric| data.censored(metric, &all))) {
+    let metrics = measure.iter().flat_map(|measure| measure.censored_by_metric(data, &terms, &all));
+    if let Some(censored) = censored::note(metrics) {
         note += &format!("{MARK} {censored} ");
     }
     if columns.len() > MATRIX_SIDE_MAX {
@@ -221,12 +230,13 @@ fn outcome<'e>(
                 (mean, _) => mean == Some(expected),
             };
             let is_right = expected.map(|text| text.parse().is_ok_and(is_near));
-            let mut text = mean.map_or("–".into(), |mean| measured(mean, interval));
-            // A formula has no value where it divides by zero.
-            if data.column(&table.cell).is_none() && (1..runs.len()).contains(&pool.runs()) {
+            let mut text =
+                mean.map_or_else(|| lower_bound(&pool, Statistic::Mean), |mean| measured(mean, interval));
+            // A formula has no value where it divides by zero, and a metric has none where it could not be taken.
+            if (1..runs.len()).contains(&pool.runs()) {
                 text += &format!(" ({} runs)", pool.runs());
             }
-            (measure.censored(data, runs).marked(text), is_right)
+            (measure.censored(data, terms, runs).marked(text), is_right)
         }
     };
     match (is_right, expected) {

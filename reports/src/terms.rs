@@ -40,6 +40,16 @@ impl<'d, 'e> Terms<'d, 'e> {
         formula.value(&|name, places| self.value(run, name, places)).map(|base| unit.shown(base))
     }
 
+    /// The runs from which a formula takes a name when it is computed for these runs, each once.
+    pub(crate) fn sources(&self, formula: &Formula, name: &str, runs: &[&'e Run]) -> Vec<&'e Run> {
+        let mut sources = BTreeMap::new();
+        for places in formula.places_of(name) {
+            let source = |run: &&'e Run| if places.is_empty() { Some(*run) } else { self.other(run, places) };
+            sources.extend(runs.iter().filter_map(source).map(|run| ((run.point, run.seed), run)));
+        }
+        sources.into_values().collect()
+    }
+
     /// The unit of a name, if it is a number.
     pub(crate) fn unit(&self, name: &str) -> Option<Unit> {
         let data = self.data;

@@ -191,3 +191,51 @@ fn a_check_that_broke_as_expected_has_not_held() {
         assert!(told.out.contains(&format!("\n{said}\n")), "{seen}: {}", told.out);
     }
 }
+
+/// With a loss of 1, no leader is ever elected.
+const LEADERLESS: &str = r#"
+protocol = "raft"
+question = "How long is there no leader?"
+answer = "Without messages {unavailable_ms[loss = 1.0] in s}."
+run = { duration = "2s", seeds = 2 }
+cluster.nodes = 3
+sweep = [{ key = "network.loss", name = "loss", values = [0.0, 0.001, 0.5, 1.0] }]
+table = [{ name = "longest", rows = "loss", cell = "unavailable_ms.max" }]
+chart = [
+    { name = "bars", kind = "bars", x = "loss", y = "unavailable_ms" },
+    { name = "line", kind = "line", x = "loss", y = "unavailable_ms.p95" },
+    { name = "box", kind = "box", x = "loss", y = "unavailable_ms" },
+    { name = "scatter", kind = "scatter", x = "elections", y = "first_leader_ms" },
+]
+"#;
+
+#[test]
+fn a_point_with_only_censored_values_shows_its_lower_bound() {
+    let fixture = Fixture::new("lower-bound");
+    fixture.write("a.toml", LEADERLESS);
+    let output = fixture.run("a.toml", "out", &[]).out;
+    assert!(output.contains("≥ 2000 median, 2 of 2 censored*"), "{output}");
+    let report = fixture.read("out/report.md");
+    assert!(report.contains("Without messages ≥ 2"), "{report}");
+    for chart in ["bars", "line", "box", "scatter"] {
+        assert!(fixture.read(&format!("out/charts/{chart}.svg")).contains('≥'), "{chart}");
+    }
+    assert!(fixture.read("out/charts/line.svg").contains(">1</text>"), "the last tick has its label");
+}
+
+#[test]
+fn a_formula_is_marked_for_the_censored_values_of_another_point() {
+    let fixture = Fixture::new("other-point");
+    fixture.write(
+        "a.toml",
+        &format!(
+            r#"{PAUSED}
+        question = "What do long pauses cost?"
+        answer = "{{latency_ms[pause = 1ms] / latency_ms[pause = 3s]}}"
+        "#
+        ),
+    );
+    let sweep = "sweep=[{ key = 'fault.0.lasts', name = 'pause', values = ['1ms', '3s'] }]";
+    fixture.run("a.toml", "out", &["--set", sweep, "--set", "chart=[]", "--set", "table=[]"]);
+    assert!(fixture.read("out/report.md").contains("Some values are censored"));
+}

@@ -184,6 +184,13 @@ impl Axis {
         Axis::new(Scale::Bands, -0.5, ticks.len().max(1) as f64 - 0.5, ticks, label)
     }
 
+    /// Whether all ticks are about equally far apart, so that a reader can count from one to the next.
+    pub(super) fn has_even_ticks(&self) -> bool {
+        const TOLERANCE: f64 = 1.5;
+        let gaps = self.ticks.windows(2).map(|pair| (self.at(pair[1].0) - self.at(pair[0].0)).abs());
+        gaps.clone().fold(0.0, f64::max) <= TOLERANCE * gaps.fold(f64::INFINITY, f64::min)
+    }
+
     pub(super) fn is_log(&self) -> bool {
         self.scale == Scale::Log
     }

@@ -10,6 +10,7 @@ pub(super) use bars::bars;
 pub(super) use boxes::boxes;
 
 use super::axis::{Axis, brief};
+use super::censoring::Censoring;
 use super::font::text_width;
 use super::frame::{Frame, Picture, Room, Slot, Swatch, fit_in_bands, reference_dashes};
 use super::palette::{BLACK, WHITE, hollow_marker};
@@ -72,6 +73,7 @@ struct Cell<'e> {
     series: usize,
     runs: Vec<&'e Run>,
     pool: Pool,
+    censoring: Censoring,
 }
 
 /// The cells of a chart and how they share their band.
@@ -143,7 +145,9 @@ impl<'e> Layout<'e> {
         for (at, group) in groups.iter().enumerate() {
             for (level, runs) in plot.data.by_key(plot.category, &group.runs) {
                 let Some(level) = levels.iter().position(|at| *at == level) else { continue };
-                cells.push(Cell { level, group: at, series: group.series, pool: plot.pool(&runs), runs });
+                let pool = plot.pool(&runs);
+                let censoring = Censoring::of(plot, &runs, &pool);
+                cells.push(Cell { level, group: at, series: group.series, pool, runs, censoring });
             }
         }
         Layout { levels, found, groups, cells, slots: slots(plot) }
@@ -154,8 +158,11 @@ impl<'e> Layout<'e> {
         if plot.chart.kind != ChartKind::Bars || plot.chart.values == Some(false) {
             return 0.0;
         }
-        let values = self.cells.iter().filter_map(|cell| plot.measure.center(&cell.pool));
-        values.map(|value| text_width(&brief(value), plot.sheet.tick().size, false)).fold(0.0, f64::max)
+        let values = self
+            .cells
+            .iter()
+            .filter_map(|cell| Some(cell.censoring.marked(brief(plot.measure.center_or_bound(&cell.pool)?))));
+        values.map(|value| text_width(&value, plot.sheet.tick().size, false)).fold(0.0, f64::max)
     }
 
     fn frame(&self, plot: &Plot<'_, '_>, slot: Slot, values: Axis) -> Frame {

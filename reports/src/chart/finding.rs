@@ -1,5 +1,6 @@
 //! What a chart says, in words: the question that it answers, and where its values are lowest and highest.
 
+use super::censoring::Censoring;
 use super::sheet::Sheet;
 use super::{Plot, TIME};
 use crate::censored::{self, MARK};
@@ -10,6 +11,8 @@ use crate::stats::Interval;
 
 /// With more series than this, one sentence speaks of all of them.
 const SERIES_SPOKEN_MAX: usize = 4;
+/// The most lower bounds that a sentence names.
+const BOUNDS_SPOKEN_MAX: usize = 4;
 
 /// A chart in words.
 pub(crate) struct Finding {
@@ -25,6 +28,8 @@ struct Place {
     center: f64,
     interval: Option<Interval>,
     text: String,
+    /// Whether the center is only a lower bound.
+    is_bound: bool,
 }
 
 /// The finding of a chart that has a metric with values. Charts over time have none.
@@ -69,7 +74,7 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
     if !pooled.is_empty() {
         notes.push(format!("The runs of all values of {} are pooled.", pooled.join(" and ")));
     }
-    let metrics = plot.measure.metrics().into_iter().map(|metric| data.censored(metric, &plot.selected));
+    let metrics = plot.measure.censored_by_metric(data, &plot.terms, &plot.selected);
     notes.extend(censored::note(metrics).map(|note| format!("{MARK} {note}")));
     let question = match keys.is_empty() {
         true => format!("What do the runs give for {name}?"),
@@ -83,31 +88,38 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
     let (bounds, cells) = (plot.bounds(), plot.data.by_keys(keys, runs));
     let place = |runs: &Vec<&'e Run>| {
         let pool = plot.pool(runs);
-        let (center, interval) = (plot.measure.center(&pool)?, plot.measure.interval(&pool, &bounds));
+        let center = plot.measure.center_or_bound(&pool)?;
+        let interval = plot.measure.interval(&pool, &bounds);
+        let censoring = Censoring::of(plot, runs, &pool);
         let is_mean = plot.measure.statistic == Statistic::Mean;
         let shown = if is_mean { pool.mean_interval() } else { interval };
-        let text = plot.measure.censored(plot.data, runs).marked(estimate(
+        let text = censoring.marked(estimate(center, shown, is_mean, plot.measure.unit.name()));
+        Some(Place {
+            name: plot.data.labels(keys, runs[0]),
             center,
-            shown,
-            is_mean,
-            plot.measure.unit.name(),
-        ));
-        Some(Place { name: plot.data.labels(keys, runs[0]), center, interval, text })
+            interval,
+            text,
+            is_bound: censoring == Censoring::LowerBound,
+        })
     };
-    let places: Vec<Place> = cells.iter().filter_map(place).collect();
-    let lowest = places.iter().min_by(|a, b| a.center.total_cmp(&b.center))?;
+    // A lower bound has no rank among the others, so it gets a sentence of its own.
+    let (open, places): (Vec<Place>, Vec<Place>) =
+        cells.iter().filter_map(place).partition(|place| place.is_bound);
+    let mut letters = subject.chars();
+    let subject: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
+    let Some(lowest) = places.iter().min_by(|a, b| a.center.total_cmp(&b.center)) else {
+        return lower_bounds(&open).map(|bounds| format!("{subject}: {bounds}."));
+    };
     let highest = places.iter().rev().max_by(|a, b| a.center.total_cmp(&b.center))?;
     let at = |place: &Place| match places.iter().filter(|other| other.center == place.center).count() - 1 {
         0 => format!("{} at {}", place.text, place.name),
         1 => format!("{} at {} and one other place", place.text, place.name),
         ties => format!("{} at {} and {ties} other places", place.text, place.name),
     };
-    let mut letters = subject.chars();
-    let subject: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
     let mut text = match places.len() {
         1 if keys.is_empty() => format!("{subject}: {}.", lowest.text),
         1 => format!("{subject}: {}.", at(lowest)),
-        _ if lowest.center == highest.center => {
+        _ if lowest.center == highest.center && open.is_empty() => {
             format!("{subject}: {}, whatever {}.", lowest.text, keys.join(" and "))
         }
         _ => format!("{subject}: from {} to {}.", at(lowest), at(highest)),
@@ -117,8 +129,25 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
     {
         text += " These intervals overlap, so the difference may be chance.";
     }
-    if places.len() < cells.len() {
-        text += &format!(" There is no value at {} of {} places.", cells.len() - places.len(), cells.len());
+    if let Some(bounds) = lower_bounds(&open) {
+        text += &format!(" It is {bounds}.");
+    }
+    let missing = cells.len() - places.len() - open.len();
+    if missing > 0 {
+        text += &format!(" There is no value at {missing} of {} places.", cells.len());
     }
     Some(text)
+}
+
+/// The first few places that have only a lower bound, if any has.
+fn lower_bounds(places: &[Place]) -> Option<String> {
+    let spoken = |place: &Place| match place.name.as_str() {
+        "" => place.text.clone(),
+        name => format!("{} at {name}", place.text),
+    };
+    let mut parts: Vec<String> = places.iter().take(BOUNDS_SPOKEN_MAX).map(spoken).collect();
+    if places.len() > parts.len() {
+        parts.push(format!("censored at {} places in all", places.len()));
+    }
+    (!parts.is_empty()).then(|| parts.join("; "))
 }

@@ -24,6 +24,8 @@ const UPRIGHT_MAX: f64 = 130.0;
 const ROW_NAMES_SHARE: f64 = 0.4;
 /// The numbers below a panel reach so far into the gap beside it.
 const TICK_OVERHANG: f64 = 5.0;
+/// The least space between the numbers at two ticks.
+const LABEL_GAP: f64 = 4.0;
 /// Marks reach so far beyond the limit of an axis, so that a marker upon the limit is whole.
 const OVERHANG: f64 = 4.5;
 
@@ -280,6 +282,7 @@ impl Frame {
     }
 
     /// Writes numbers at the ticks of x and gives their lower edge. If not all have room, every second, third, ... is written.
+    /// Of ticks at uneven distances, only those that would touch another one have no number.
     fn tick_labels(&mut self) -> f64 {
         let look = self.scene.sheet.tick();
         let mut labels: Vec<(Range<f64>, String)> = Vec::new();
@@ -293,7 +296,7 @@ impl Frame {
         labels.cold_sort_by(|a, b| (a.0.start + a.0.end).total_cmp(&(b.0.start + b.0.end)));
         let have_room = |labels: &[(Range<f64>, String)], every: usize| {
             let written: Vec<_> = labels.iter().step_by(every).collect();
-            written.windows(2).all(|pair| pair[0].0.end + 4.0 <= pair[1].0.start)
+            written.windows(2).all(|pair| pair[0].0.end + LABEL_GAP <= pair[1].0.start)
         };
         // A logarithmic axis keeps its powers of ten.
         let is_power =
@@ -305,7 +308,10 @@ impl Frame {
             labels.retain(is_power);
         }
         let every = (1..=labels.len()).find(|every| have_room(&labels, *every)).unwrap_or(1);
-        for (place, text) in labels.iter().step_by(every) {
+        let regular: Vec<_> = labels.iter().step_by(every).collect();
+        let fitting = with_room(&labels);
+        let written = if self.x.has_even_ticks() { regular } else { fitting };
+        for (place, text) in written {
             self.scene.text(((place.start + place.end) / 2.0, self.bottom + 17.0), text, Align::Middle, look);
         }
         self.bottom + 17.0
@@ -359,6 +365,21 @@ pub(super) const LINE: f64 = 13.0;
 /// Whether the names of categories can stand below bands of this width.
 pub(super) fn fit_in_bands(names: &[&str], sheet: Sheet, band: f64) -> bool {
     names.iter().all(|name| whole_lines(name, sheet.tick().size, band - 6.0, BAND_LINES_MAX).is_some())
+}
+
+/// The last of some labels, and from the left all others that touch none.
+fn with_room(labels: &[(Range<f64>, String)]) -> Vec<&(Range<f64>, String)> {
+    let Some((last, others)) = labels.split_last() else { return Vec::new() };
+    let mut written = Vec::new();
+    let mut free_from = f64::NEG_INFINITY;
+    for label @ (place, _) in others {
+        if free_from <= place.start && place.end + LABEL_GAP <= last.0.start {
+            free_from = place.end + LABEL_GAP;
+            written.push(label);
+        }
+    }
+    written.push(last);
+    written
 }
 
 /// A text as it is if it fits, so that the thin spaces of a number stay. Otherwise its lines.

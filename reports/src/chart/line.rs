@@ -1,6 +1,7 @@
 //! Means over a swept key with their confidence band, and series over time.
 
-use super::axis::Zero;
+use super::axis::{Axis, Zero};
+use super::censoring::Censoring;
 use super::frame::{Frame, Picture, Slot, Swatch, reference_dashes};
 use super::palette::{GREY, dashes, ink, marker};
 use super::scene::Point;
@@ -44,9 +45,17 @@ pub(super) fn over_key(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
         None => plot.banded(&levels),
     };
     let shown = reached(&lines, plot.chart.log_y).chain(points.map(|point| point.1));
+    let shown = shown.chain(pools.iter().flatten().filter_map(|pool| plot.measure.center_or_bound(pool)));
     let y = plot.y.axis(shown, Zero::IfNear, plot.measure.label(&plot.chart.y_label));
     let mut frame = Frame::new(slot, x, y);
     draw_lines(&mut frame, &groups, &lines, true);
+    for (group, pools) in groups.iter().zip(&pools) {
+        for ((x, pool), runs) in xs.iter().zip(pools).zip(runs_of(plot, group, &levels)) {
+            if let Some(y) = plot.measure.center_or_bound(pool) {
+                mark_censored(&mut frame, group.series, (*x, y), Censoring::of(plot, &runs, pool));
+            }
+        }
+    }
     let mut legend = legend(plot, &groups, Swatch::Line);
     draw_references(&mut frame, references, &mut legend);
     let pools: Vec<&Pool> = pools.iter().flatten().collect();
@@ -54,6 +63,19 @@ pub(super) fn over_key(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let lost = lines.iter().flatten().filter(|at| !frame.y.shows(at.center)).count();
     notes.extend(hidden(lost, "point"));
     frame.finish(legend, Counts::of("point", pools), notes)
+}
+
+/// Marks a point that rests on censored values. A lower bound is no part of its line, which would suggest a trend.
+pub(super) fn mark_censored(frame: &mut Frame, series: usize, (x, y): (f64, f64), censoring: Censoring) {
+    let is_on = |axis: &Axis, value: f64| axis.shows(value) && (0.0..=1.0).contains(&axis.at(value));
+    if !is_on(&frame.x, x) || !is_on(&frame.y, y) {
+        return;
+    }
+    let at = frame.point(x, y);
+    if censoring == Censoring::LowerBound {
+        marker(&mut frame.scene, series, at, 3.8);
+    }
+    censoring.draw(frame, at);
 }
 
 /// Draws reference curves, and adds them to a legend.

@@ -70,8 +70,8 @@ impl<'e> Measure<'e> {
     }
 
     /// How many of the values that it is computed from are censored in some runs.
-    pub(crate) fn censored(&self, data: &Data<'_>, runs: &[&Run]) -> Censored {
-        let all = self.metrics().into_iter().map(|metric| data.censored(metric, runs).1);
+    pub(crate) fn censored(&self, data: &Data<'e>, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> Censored {
+        let all = self.censored_by_metric(data, terms, runs).into_iter().map(|(_, censored)| censored);
         all.max_by_key(|censored| censored.count).unwrap_or_default()
     }
 
@@ -84,12 +84,21 @@ impl<'e> Measure<'e> {
         }
     }
 
-    /// The names that it is computed from.
-    pub(crate) fn metrics(&self) -> Vec<&str> {
+    /// The metrics that it is computed from, each with its censored values. A formula may take them from other points.
+    pub(crate) fn censored_by_metric(
+        &self,
+        data: &Data<'e>,
+        terms: &Terms<'_, 'e>,
+        runs: &[&'e Run],
+    ) -> Vec<(&str, Censored)> {
         match &self.source {
             Source::Named(_) => Vec::new(),
-            Source::Column(column) => vec![&column.name],
-            Source::Formula(formula) => formula.names(),
+            Source::Column(column) => vec![data.censored(&column.name, runs)],
+            Source::Formula(formula) => formula
+                .names()
+                .into_iter()
+                .map(|name| data.censored(name, &terms.sources(formula, name, runs)))
+                .collect(),
         }
     }
 
@@ -126,8 +135,14 @@ impl<'e> Measure<'e> {
         self.statistic.share().map_or_else(|| pool.mean(), |share| pool.quantile(share))
     }
 
+    /// The same, or its lower bound if censored values leave it open.
+    pub(crate) fn center_or_bound(&self, pool: &Pool) -> Option<f64> {
+        self.center(pool).or_else(|| pool.lower_bound(self.statistic.share()))
+    }
+
     /// Its 95 % interval; an end can be infinite.
     pub(crate) fn interval(&self, pool: &Pool, bounds: &Bounds) -> Option<Interval> {
+        self.center(pool)?;
         match self.statistic.share() {
             None => bounds.interval(pool.means()),
             Some(share) => pool.quantile_intervals([share]).map(|[interval]| interval),
@@ -144,6 +159,13 @@ impl<'e> Measure<'e> {
     ) -> String {
         if self.statistic == Statistic::Mean {
             let means: Vec<&[f64]> = pools.iter().map(|pool| pool.means()).collect();
+            if means.iter().all(|means| means.len() < 2)
+                && pools.iter().any(|pool| !pool.unfinished().is_empty())
+            {
+                return format!(
+                    "{marks} are means. Too few runs have finished values for a confidence interval."
+                );
+            }
             let of = self.figure().map_or(String::new(), |figure| format!(" of the runs' {figure}"));
             return bounds.note(&format!("{marks} are means{of}; {interval}"), &means);
         }

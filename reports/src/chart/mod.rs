@@ -2,6 +2,7 @@
 
 mod axis;
 mod bands;
+mod censoring;
 mod clip;
 mod distribution;
 mod finding;
@@ -355,8 +356,10 @@ impl<'d, 'e> Plot<'d, 'e> {
     /// What stands below every chart: what to look at, how many values there are from how many runs, how they
     /// are drawn, what was thrown together and what was left out.
     fn notes(&self, counts: &Counts, how: Vec<String>) -> Notes<'d> {
-        let metrics = self.along.iter().chain([&self.measure]).flat_map(Measure::metrics);
-        let censored = censored::note(metrics.map(|metric| self.data.censored(metric, &self.selected)));
+        let measures = self.along.iter().chain([&self.measure]);
+        let metrics =
+            measures.flat_map(|measure| measure.censored_by_metric(self.data, &self.terms, &self.selected));
+        let censored = censored::note(metrics).map(|note| format!("{} {note}", censored::MARK));
         if counts.is_empty() {
             return self
                 .captioned(["No run has a value to show.".into()].into_iter().chain(censored).collect());

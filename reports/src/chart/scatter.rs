@@ -1,8 +1,9 @@
 //! A metric along x: a dot for each run, or a line through the points of the sweep.
 
 use super::axis::{Zero, grouped};
+use super::censoring::Censoring;
 use super::frame::{Frame, Picture, Slot, Swatch};
-use super::line::{Curve, draw_references, legend};
+use super::line::{Curve, draw_references, legend, mark_censored};
 use super::measure::{Bounds, Measure};
 use super::palette::{dashes, ink, marker};
 use super::scene::Point;
@@ -53,6 +54,12 @@ pub(super) fn dots(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
                 true => marker(&mut frame.scene, group.series, at, radius),
                 false => lost += 1,
             }
+            mark_censored(
+                &mut frame,
+                group.series,
+                (mark.x, mark.y),
+                Censoring::of(plot, &mark.runs, &plot.pool(&mark.runs)),
+            );
         }
     }
     let mut legend = legend(plot, &groups, Swatch::Dot);
@@ -69,8 +76,10 @@ pub(super) fn dots(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
 
 /// The runs of a series that have both values.
 fn dots_of<'e>(plot: &Plot<'_, 'e>, group: &Group<'e>, levels: &[&str]) -> Vec<Mark<'e>> {
-    let mean =
-        |measure: &Measure<'e>, run: &'e Run| Some(measure.means(plot.data, &plot.terms, &[run]).first()?.1);
+    let mean = |measure: &Measure<'e>, run: &'e Run| {
+        let pool = measure.pool(plot.data, &plot.terms, &[run]);
+        pool.mean().or_else(|| pool.lower_bound(None))
+    };
     let dot = |(nth, run): (usize, &&'e Run)| {
         let x = match &plot.along {
             Some(along) => mean(along, run)?,
@@ -119,6 +128,9 @@ pub(super) fn lines(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let mut frame = Frame::new(slot, plot.x.axis(xs, Zero::IfNear, x_label), y);
     for (group, lines) in groups.iter().zip(&lines) {
         lines.iter().for_each(|line| draw_line(&mut frame, group.series, line));
+        for Stop { mark, pool, .. } in lines.iter().flatten() {
+            mark_censored(&mut frame, group.series, (mark.x, mark.y), Censoring::of(plot, &mark.runs, pool));
+        }
     }
     let mut legend = legend(plot, &groups, Swatch::Line);
     draw_references(&mut frame, curves, &mut legend);
@@ -152,7 +164,7 @@ fn lines_of<'e>(
     }
     let stop = |(_, runs): (&str, Vec<&'e Run>)| {
         let (xs, pool) = (along.pool(plot.data, &plot.terms, &runs), plot.pool(&runs));
-        let mark = Mark { x: xs.mean()?, y: plot.measure.center(&pool)?, runs };
+        let mark = Mark { x: along.center_or_bound(&xs)?, y: plot.measure.center_or_bound(&pool)?, runs };
         let (x_interval, y_interval) = (along.interval(&xs, &x_bounds), plot.measure.interval(&pool, bounds));
         Some(Stop { mark, pool, x_interval, y_interval })
     };

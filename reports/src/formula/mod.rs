@@ -118,6 +118,19 @@ impl Formula {
         names
     }
 
+    /// For each use of a name, its places.
+    pub(crate) fn places_of(&self, name: &str) -> Vec<&[Place]> {
+        let mut all = Vec::new();
+        self.root.visit(&mut |term| {
+            if let Term::Name(own, places) = term
+                && own == name
+            {
+                all.push(places.as_slice());
+            }
+        });
+        all
+    }
+
     /// All places in it.
     pub fn places(&self) -> Vec<&Place> {
         let mut all = Vec::new();

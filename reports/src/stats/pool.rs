@@ -177,6 +177,15 @@ impl Pool {
         })
     }
 
+    /// The mean, or the quantile of this share, if all unfinished values ended at once. The true one is at least as large.
+    pub(crate) fn lower_bound(&self, share: Option<f64>) -> Option<f64> {
+        if self.unfinished.is_empty() {
+            return None;
+        }
+        let all: Vec<f64> = self.values.iter().map(|at| at.value).collect();
+        share.map_or_else(|| mean(&all), |share| super::quantile(&all, share))
+    }
+
     /// The same values, each as if from a run of its own.
     pub fn apart(&self) -> Pool {
         let finished = self.ascending.iter().map(|value| (std::slice::from_ref(value), &[][..]));

@@ -2,6 +2,7 @@
 
 use super::{Edges, Layout};
 use crate::chart::axis::{Zero, brief};
+use crate::chart::censoring::Censoring;
 use crate::chart::font::text_width;
 use crate::chart::frame::{Frame, Picture, Slot};
 use crate::chart::palette::{BLACK, WHITE};
@@ -28,7 +29,7 @@ pub(in crate::chart) fn bars(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let layout = Layout::new(plot);
     let bounds = plot.bounds();
     let estimates = layout.cells.iter().map(|cell| Estimate {
-        center: plot.measure.center(&cell.pool),
+        center: plot.measure.center_or_bound(&cell.pool),
         interval: plot.measure.interval(&cell.pool, &bounds),
         references: layout.references(plot, cell),
     });
@@ -51,7 +52,10 @@ pub(in crate::chart) fn bars(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
             }
         }
         if widest > 0.0 && (plot.has_rows || widest <= edges.width() / FILL + VALUE_GAP) {
-            write_value(&mut frame, edges, estimate);
+            write_value(&mut frame, edges, estimate, cell.censoring);
+        } else {
+            let end = frame.spot(edges.middle(), frame.along_within(estimate.center.unwrap_or(0.0)));
+            cell.censoring.draw(&mut frame, end);
         }
     }
     let pools: Vec<&Pool> = layout.cells.iter().map(|cell| &cell.pool).collect();
@@ -67,9 +71,9 @@ pub(in crate::chart) fn bars(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
 }
 
 /// Writes the value of a bar behind the bar, its error bar, and the references that would cover the text.
-fn write_value(frame: &mut Frame, edges: Edges, estimate: &Estimate) {
+fn write_value(frame: &mut Frame, edges: Edges, estimate: &Estimate, censoring: Censoring) {
     let (look, has_rows) = (frame.scene.sheet.tick(), frame.y.is_banded());
-    let text = estimate.center.map_or_else(|| "–".into(), brief);
+    let text = censoring.marked(estimate.center.map_or_else(|| "–".into(), brief));
     // Pixels grow with the values along a row, and shrink with them upwards.
     let (sign, length) =
         if has_rows { (1.0, text_width(&text, look.size, false)) } else { (-1.0, look.size) };

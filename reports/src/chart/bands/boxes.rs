@@ -2,6 +2,7 @@
 
 use super::{Cell, Edges, Layout};
 use crate::chart::axis::Zero;
+use crate::chart::censoring::Censoring;
 use crate::chart::frame::{Frame, Picture, Slot};
 use crate::chart::palette::{BLACK, WHITE, ink};
 use crate::chart::{Plot, hidden, least_shown};
@@ -16,7 +17,9 @@ const FILL_IN_ROW: f64 = 0.86;
 /// Box and whiskers.
 pub(in crate::chart) fn boxes(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let layout = Layout::new(plot);
-    let ends = |pool: &Pool| [least_shown(pool, plot.chart.log_y), pool.quantile(1.0)];
+    let ends = |pool: &Pool| {
+        [least_shown(pool, plot.chart.log_y), pool.ascending().last().copied(), open_median(pool)]
+    };
     let shown = layout.cells.iter().flat_map(|cell| ends(&cell.pool)).flatten();
     let references = layout.cells.iter().flat_map(|cell| layout.references(plot, cell));
     let values = plot.y.axis(shown.chain(references), Zero::IfNear, plot.measure.label(&plot.chart.y_label));
@@ -25,18 +28,42 @@ pub(in crate::chart) fn boxes(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     for cell in &layout.cells {
         let edges = layout.edges(&frame, cell, if plot.has_rows { FILL_IN_ROW } else { FILL });
         left_out += draw_box(&mut frame, edges, cell);
+        mark_censored(&mut frame, edges, cell);
     }
     let mut notes = vec![
         "Box: first to third quartile. Line: median. Diamond: mean. Whiskers: the furthest values within 1.5 times the \
          interquartile range. Dots: values beyond."
             .to_owned(),
     ];
+    if layout.cells.iter().any(|cell| open_median(&cell.pool).is_some()) {
+        notes.push(
+            "A line without a box: the lower bound of the median, where censored values leave the box open."
+                .into(),
+        );
+    }
     if left_out > 0 {
         notes.push(format!("Dots that are not shown: {left_out}."));
     }
     let all = layout.cells.iter().flat_map(|cell| cell.pool.ascending());
     notes.extend(hidden(all.filter(|value| !frame.values().shows(**value)).count(), "value"));
     layout.finish(plot, frame, notes)
+}
+
+/// The lower bound of the median, if censored values leave the box open.
+fn open_median(pool: &Pool) -> Option<f64> {
+    if pool.quantile(0.75).is_some() { None } else { pool.lower_bound(Some(0.5)) }
+}
+
+/// Marks a box that rests on censored values, or draws a lower bound in its place.
+fn mark_censored(frame: &mut Frame, edges: Edges, cell: &Cell<'_>) {
+    if let Some(bound) = open_median(&cell.pool) {
+        let along = frame.along_within(bound);
+        let line = frame.crossing(edges, along);
+        frame.scene.line(&line, 2.6, ink(cell.series), &[]);
+        Censoring::LowerBound.draw(frame, frame.spot(edges.middle(), along));
+    } else if let Some(third) = cell.pool.quantile(0.75) {
+        cell.censoring.draw(frame, frame.spot(edges.from, frame.along_within(third)));
+    }
 }
 
 /// Draws one box and gives the number of outliers left out.

@@ -1,0 +1,52 @@
+//! The marks at points, bars and boxes that rest on censored values.
+
+use super::Plot;
+use super::frame::Frame;
+use super::scene::{Align, Point};
+use crate::censored::{self, MARK};
+use crate::rows::Run;
+use crate::stats::Pool;
+
+/// The space between the middle of a point and its mark.
+const GAP: f64 = 4.0;
+
+/// How censored values bear on what a chart shows at one place.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Censoring {
+    None,
+    /// There are some, and the statistic exists.
+    Partial,
+    /// They leave the statistic open, so the chart shows its lower bound.
+    LowerBound,
+}
+
+impl Censoring {
+    /// At the place of these runs, whose values are in `pool`.
+    pub(super) fn of<'e>(plot: &Plot<'_, 'e>, runs: &[&'e Run], pool: &Pool) -> Censoring {
+        let mut measures = plot.along.iter().chain([&plot.measure]);
+        if !pool.unfinished().is_empty() && plot.measure.center(pool).is_none() {
+            Censoring::LowerBound
+        } else if measures.any(|measure| measure.censored(plot.data, &plot.terms, runs).is_any()) {
+            Censoring::Partial
+        } else {
+            Censoring::None
+        }
+    }
+
+    /// A figure with its mark.
+    pub(super) fn marked(self, figure: String) -> String {
+        match self {
+            Censoring::None => figure,
+            Censoring::Partial => figure + MARK,
+            Censoring::LowerBound => censored::at_least(&figure) + MARK,
+        }
+    }
+
+    /// Draws the mark alone, above a point and to its left.
+    pub(super) fn draw(self, frame: &mut Frame, (x, y): Point) {
+        if self != Censoring::None {
+            let look = frame.scene.sheet.tick();
+            frame.scene.text((x - GAP, y - GAP), &self.marked(String::new()), Align::Right, look);
+        }
+    }
+}

@@ -4,11 +4,13 @@ mod built_in;
 mod churn;
 mod distri;
 mod districloud;
+mod every_check;
 mod failures;
 mod gantt;
 mod hostile;
 mod linearizable;
 mod phases;
+mod probes;
 mod reports;
 mod rules;
 #[cfg(feature = "real")]

@@ -90,7 +90,7 @@ fn run(case: &Case, parameters: &Parameters, seed: u64) -> (String, f64) {
     bench.run_for(secs(30));
     let findings = bench.finish();
     assert_eq!(findings.violated, BTreeMap::new(), "{} {parameters:?} {:?}", case.name, findings.violations);
-    (findings.words["outcome"].clone(), findings.numbers["settled_ms"])
+    (findings.words["outcome"].clone(), findings.numbers.get("settled_ms").copied().unwrap_or(f64::INFINITY))
 }
 
 #[test]

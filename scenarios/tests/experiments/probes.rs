@@ -1,0 +1,154 @@
+//! Built-in probes censor what has not ended, and say what they could not judge.
+
+use std::path::Path;
+
+use seedbed_core::contract::Findings;
+use seedbed_scenarios::format::Document;
+use seedbed_scenarios::run::{Experiment, Registry, Replay, Request, RunOutcome, Source, replay};
+
+/// The run of a scenario with the seed 0.
+fn outcome(text: &str, sets: &[(&str, &str)]) -> RunOutcome {
+    let source = Source::of(Document::parse("scenario", text).expect("TOML"), Path::new("scenario"));
+    let sets = sets.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
+    let experiment = Experiment::read(&source, &Registry::ours(), Request { sets, ..Request::default() });
+    let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
+    let (outcome, _) = replay(&experiment.points[0], 0, Replay::default());
+    assert!(outcome.failure.is_none(), "{:?}", outcome.failure);
+    outcome
+}
+
+pub(crate) fn findings(text: &str, sets: &[(&str, &str)]) -> Findings {
+    outcome(text, sets).findings
+}
+
+fn not_judged(outcome: &RunOutcome) -> Vec<String> {
+    outcome.not_judged().into_keys().collect()
+}
+
+/// The number of values of a metric, finished or censored.
+fn count(findings: &Findings, metric: &str) -> f64 {
+    [&findings.samples, &findings.unfinished].iter().filter_map(|all| all.get(metric)).flatten().count()
+        as f64
+}
+
+const OVERLOAD: &str = r#"
+protocol = "scheduler"
+run.duration = "5min"
+cluster.nodes = 2
+params.validation = "none"
+workload = { kind = "constant", every = "10s", count = 20, to = "hub", command = { deadline = "1min", work = "40s" } }
+"#;
+
+#[test]
+fn each_task_has_a_slowdown() {
+    let findings = findings(OVERLOAD, &[]);
+    assert_eq!(count(&findings, "slowdown"), 20.0);
+    assert_eq!(findings.unfinished["slowdown"].len() as f64, findings.numbers["open"]);
+    assert_eq!(findings.unfinished["makespan_s"].len(), 1);
+}
+
+#[test]
+fn an_overdue_task_is_late_before_it_ends() {
+    let whole = findings(OVERLOAD, &[("run.duration", "20min")]);
+    assert!(!whole.unfinished.contains_key("late"));
+    assert_eq!(findings(OVERLOAD, &[]).unfinished["late"], [whole.numbers["late"]]);
+}
+
+#[test]
+fn without_a_hub_tasks_are_censored_and_its_state_is_not_judged() {
+    let outcome = outcome(OVERLOAD, &[("fault", "[{ kind = 'crash', target = '0', at = '4min' }]")]);
+    assert_eq!(count(&outcome.findings, "response_s"), 20.0);
+    assert_eq!(not_judged(&outcome), ["no-stuck-task", "nothing-acknowledged-is-lost", "the-hub-is-sound"]);
+}
+
+#[test]
+fn an_open_workflow_censors_all_its_figures() {
+    let findings = findings(OVERLOAD, &[("workload.command.workflow", "{ shape = 'chain', length = 2 }")]);
+    for metric in ["workflow_makespan_s", "slr", "speedup", "efficiency"] {
+        assert_eq!(count(&findings, metric), 20.0, "{metric}");
+    }
+}
+
+const REPAIR: &str = r#"
+protocol = "files"
+run.duration = "20s"
+cluster.nodes = 4
+params.repair_after = "5s"
+workload = { kind = "constant", every = "200ms", start = "2s", count = 4, command.sizes = ["4MiB"] }
+fault = [{ kind = "crash", target = "3", at = "5s" }]
+"#;
+
+#[test]
+fn a_repair_is_censored_until_it_ends() {
+    assert_eq!(findings(REPAIR, &[("params.repair_rate", "100kB/s")]).unfinished["repair_ms"], [15_000.0]);
+    let fast = findings(REPAIR, &[]);
+    assert_eq!(fast.samples["repair_ms"].len(), 1);
+    assert!(!fast.unfinished.contains_key("repair_ms"));
+}
+
+#[test]
+fn a_node_that_returns_with_its_chunks_needs_no_repair() {
+    let findings = findings(REPAIR, &[("fault.0.lasts", "100ms")]);
+    assert_eq!(count(&findings, "repair_ms"), 0.0);
+    assert_eq!(findings.unfinished["detection_ms"], [100.0]);
+}
+
+#[test]
+fn files_without_bytes_say_nothing_about_encryption() {
+    assert_eq!(not_judged(&outcome(REPAIR, &[("run.duration", "6s")])), ["encrypted-at-rest"]);
+}
+
+#[test]
+fn purges_that_fail_or_wait_are_censored() {
+    let scenario = r#"
+        protocol = "cache"
+        run.duration = "20s"
+        cluster.nodes = 3
+        workload = { kind = "constant", every = "1s", start = "3s", count = 15, to = "0", command.purges = 1.0 }
+        fault = [{ kind = "crash", target = "1+2", at = "3s" }]
+    "#;
+    assert_eq!(findings(scenario, &[]).unfinished["purge_ms"].len(), 15);
+}
+
+#[test]
+fn each_write_has_a_time_to_settle() {
+    let scenario = r#"
+        protocol = "documents"
+        run.duration = "1min"
+        cluster.nodes = 3
+        params = { push = 0, every = "5s" }
+        workload = { kind = "poisson", every = "2s", command = { puts = 1.0, updates = 0.0 } }
+    "#;
+    let findings = findings(scenario, &[]);
+    assert_eq!(count(&findings, "settle_ms"), findings.numbers["writes"]);
+}
+
+/// Node 0 writes a document at 3 s and deletes it at 5 s, while it is cut off.
+const LONE_WRITER: &str = r#"
+protocol = "documents"
+run = { duration = "10s", heal = "20s" }
+cluster.nodes = 3
+network.latency = "3ms"
+workload = { kind = "closed", clients = 1, start = "1s", think = "2s", to = "0", command.script = ["put", "delete"] }
+fault = [
+    { kind = "partition", sides = ["0"], at = "1s", lasts = "8s" },
+    { kind = "old-copy", target = "0", at = "4s", lasts = "4s" },
+]
+"#;
+
+#[test]
+fn a_deletion_may_be_lost_with_its_only_disk() {
+    let outcome = outcome(LONE_WRITER, &[]);
+    assert_eq!(outcome.findings.numbers["documents"], 1.0);
+    assert_eq!(outcome.findings.violations, []);
+}
+
+#[test]
+fn a_write_that_only_an_absent_replica_may_hold_is_not_judged() {
+    let crash = ("fault.1", "{ kind = 'crash', target = '0', at = '4s' }");
+    let alone = outcome(LONE_WRITER, &[crash, ("run.heal", "0s")]);
+    assert_eq!(not_judged(&alone), ["nothing-acknowledged-is-lost"]);
+    assert_eq!(alone.findings.numbers.get("lost"), None);
+    let copied = outcome(LONE_WRITER, &[crash, ("run.heal", "0s"), ("fault.0.lasts", "1s")]);
+    assert_eq!(copied.findings.numbers["lost"], 0.0);
+}

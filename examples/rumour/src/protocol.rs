@@ -96,21 +96,22 @@ impl Subject for Gossip {
     }
 }
 
-/// Observes all nodes: the time of the command with each rumour, and the last reply of each node.
-#[derive(Clone, Default)]
+/// Observes all nodes: the rumours that are still spreading, and the last reply of each node.
+#[derive(Clone)]
 pub struct Watcher {
-    told: BTreeMap<Rumour, Time>,
+    /// What is still open at the end of the run becomes a censored value.
+    spreading: Stopwatch<Rumour>,
     answered: BTreeMap<NodeId, Rumour>,
 }
 
 impl Probe<Gossip> for Watcher {
     fn new(_: &(Parameters, u32), _: u32) -> Self {
-        Self::default()
+        Self { spreading: Stopwatch::new("spread_ms"), answered: BTreeMap::new() }
     }
 
     fn observe(&mut self, what: Observation<'_, Gossip>, view: &dyn View<Gossip>, findings: &mut Findings) {
         match what {
-            Observation::Command { command, .. } => _ = self.told.insert(*command, view.now()),
+            Observation::Command { command, .. } => self.spreading.begin(*command, view.now(), findings),
             Observation::Reply { node, reply, .. } => _ = self.answered.insert(node, *reply),
             Observation::Sent { from, message, .. } => {
                 if self.answered.get(&from) > Some(message) {
@@ -119,8 +120,9 @@ impl Probe<Gossip> for Watcher {
                 }
                 let known = (0..view.nodes()).filter_map(|node| Some(view.state(NodeId(node))?.latest));
                 let everywhere = known.min().unwrap_or_default();
-                while let Some(told) = self.told.first_entry().filter(|told| *told.key() <= everywhere) {
-                    findings.sample("spread_ms", view.now().since(told.remove()).as_millis_f64());
+                let spread = self.spreading.open().copied().take_while(|rumour| *rumour <= everywhere);
+                for rumour in spread.collect::<Vec<_>>() {
+                    self.spreading.end(&rumour, view.now(), findings);
                 }
             }
             _ => {}

@@ -1,6 +1,6 @@
 //! What Seedbed needs to measure Nakamoto consensus: stale blocks, the delay of blocks, and the revenue of selfish miners.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed::contract::*;
 
@@ -77,6 +77,8 @@ struct Mined {
     parent: BlockId,
     at: Time,
     is_selfish: bool,
+    /// The nodes that have got the block.
+    reached: BTreeSet<NodeId>,
 }
 
 impl Probe<Nakamoto> for Chain {
@@ -106,36 +108,57 @@ impl Probe<Nakamoto> for Chain {
                 let is_selfish = view.state(node).is_some_and(Nakamoto::is_selfish);
                 let id = match *notice {
                     Notice::Mined(block) => {
-                        self.blocks
-                            .insert(block.id, Mined { parent: block.parent, at: view.now(), is_selfish });
+                        self.blocks.insert(
+                            block.id,
+                            Mined {
+                                parent: block.parent,
+                                at: view.now(),
+                                is_selfish,
+                                reached: BTreeSet::new(),
+                            },
+                        );
                         block.id
                     }
                     Notice::Accepted(id) => id,
                 };
                 // The miner counts with a delay of zero, because it cannot compete with its own block.
                 self.arrivals += 1.0;
-                self.delays_s +=
-                    self.blocks.get(&id).map_or(0.0, |mined| view.now().since(mined.at).as_secs_f64());
+                if let Some(mined) = self.blocks.get_mut(&id) {
+                    self.delays_s += view.now().since(mined.at).as_secs_f64();
+                    mined.reached.insert(node);
+                }
                 if !is_selfish && id.height > self.tip.height {
                     self.tip = id;
                 }
             }
-            Observation::End => self.measure(findings),
+            Observation::End => self.measure(view, findings),
             _ => {}
         }
     }
 }
 
 impl Chain {
-    fn measure(&self, findings: &mut Findings) {
+    fn measure(&self, view: &dyn View<Nakamoto>, findings: &mut Findings) {
         let main_chain =
             std::iter::successors(self.blocks.get(&self.tip), |block| self.blocks.get(&block.parent));
-        let selfish = main_chain.filter(|block| block.is_selfish).count() as f64;
+        let selfish = main_chain.clone().filter(|block| block.is_selfish).count() as f64;
         let height = f64::from(self.tip.height);
         // A higher block is still secret, so it has neither won nor lost.
         let decided = self.blocks.keys().filter(|id| id.height <= self.tip.height).count() as f64;
         findings.ratio("stale", 100.0 * (decided - height), decided);
-        findings.ratio("propagation_s", self.delays_s, self.arrivals);
+        // Each live node still has to get the blocks of the main chain that it lacks. Till then, the mean is a lower bound.
+        let mut arrivals = self.arrivals;
+        let mut delays_s = self.delays_s;
+        for block in main_chain {
+            let lacks_it = |node: &NodeId| view.is_up(*node) && !block.reached.contains(node);
+            let waiting = (0..view.nodes()).map(NodeId).filter(lacks_it).count() as f64;
+            arrivals += waiting;
+            delays_s += waiting * view.now().since(block.at).as_secs_f64();
+        }
+        findings.ratio("propagation_s", delays_s, arrivals);
+        if arrivals > self.arrivals {
+            findings.unfinished("propagation_s", delays_s / arrivals);
+        }
         findings.ratio("selfish_revenue", 100.0 * selfish, height);
         findings.number("height", height);
     }

@@ -455,6 +455,7 @@ impl Judge {
             Maelstrom::Refuses => violation.line(),
             Maelstrom::Accepts => format!("{}. Maelstrom accepts this", violation.line()),
         });
+        crate::run::details::note_anomaly(check.name, violation);
         findings.evidence.insert(check.name, shown.iter().map(|operation| operation.id.command()).collect());
     }
 }

@@ -197,10 +197,6 @@ impl Column {
     }
 }
 
-/// A mean or a maximum is taken as known if less than one in so many values is censored, and none of these is the longest. Runs
-/// end in the middle of their clients' commands, so that no bound on these figures could hold otherwise.
-const NEGLIGIBLE_ONE_IN: usize = 100;
-
 /// A column of `runs.csv` that a bound names.
 pub(super) struct Figure<'a> {
     column: &'a Column,
@@ -245,19 +241,28 @@ impl<'a> Figure<'a> {
             return shown.map(Extent::exactly);
         };
         if !matches!(self.column, Column::Samples(_)) {
-            return Some(Extent::at_least(shown.unwrap_or(longest_censored)));
+            return Some(Extent::at_least(match shown {
+                // Only the number of a total leaves out the warm-up.
+                Some(total) if self.column.metric().is_total => total,
+                shown => shown.map_or(longest_censored, |shown| shown.max(longest_censored)),
+            }));
         }
-        let all = [finished, censored].concat();
+        let with = |censored: &[f64]| {
+            number(&reports::sample_values(&[finished, censored].concat(), &[])[self.place])
+        };
         // Each statistic can only grow from what it is with the censored values at their lengths so far.
-        let so_far = number(&reports::sample_values(&all, &[])[self.place])?;
-        let is_negligible = censored.len() * NEGLIGIBLE_ONE_IN < all.len()
-            && finished.iter().any(|value| *value >= longest_censored);
-        // The count includes censored values, and a quantile is shown only if the estimate of Kaplan and Meier reaches it.
-        let leaves_out_censored = self.name.ends_with(".mean") || self.name.ends_with(".max");
-        Some(match shown {
-            // What began just before the end is short only so far, and must not lower the figure of the tables.
-            Some(shown) if is_negligible || !leaves_out_censored => Extent::exactly(shown.max(so_far)),
-            _ => Extent::at_least(so_far),
-        })
+        let so_far = with(censored)?;
+        if self.name.ends_with(".mean") || self.name.ends_with(".max") {
+            return Some(Extent::at_least(so_far));
+        }
+        // What began just before the end is short only so far, and must not lower the quantile of the tables.
+        let mut extent = Extent::at_least(shown.map_or(so_far, |shown| shown.max(so_far)));
+        // A quantile has an upper limit if it does not depend on how far the censored values lie beyond all others.
+        let beyond = finished.iter().fold(longest_censored.abs(), |most, value| most.max(value.abs())) + 1.0;
+        let [near, far] = [beyond, 2.0 * beyond].map(|end| with(&vec![end; censored.len()]));
+        if near == far {
+            extent.high = near?.max(extent.low);
+        }
+        Some(extent)
     }
 }

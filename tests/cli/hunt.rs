@@ -16,7 +16,10 @@ fn a_shrunk_file_fails_with_any_seed_needs_each_line_and_is_the_same_for_any_job
     fixture
         .write("raft.toml", include_str!("../../scenarios/bugs/raft.toml"))
         .write("documents.toml", include_str!("../../scenarios/bugs/documents.toml"));
-    for bug in ["raft.toml --set flaw=vote-before-disk", "documents.toml --set flaw=answer-early"] {
+    for bug in [
+        "raft.toml --set flaw=vote-before-disk --set unchecked=[{check='terms-never-go-back'}]",
+        "documents.toml --set flaw=answer-early --set unchecked=[{check='monotone-reads'}]",
+    ] {
         let hunt = |jobs| {
             (
                 printed(&fixture, 1, &format!("hunt {bug} --runs 20000 --first --jobs {jobs}")),
@@ -28,7 +31,7 @@ fn a_shrunk_file_fails_with_any_seed_needs_each_line_and_is_the_same_for_any_job
     assert_eq!(fixture.files("found").len(), 2);
     for (_, text) in fixture.files("found") {
         let text = String::from_utf8(text).unwrap();
-        let blocks: Vec<_> = text.split("\n\n").collect();
+        let blocks: Vec<_> = text.split("\n\n").filter(|it| !it.starts_with("[[unchecked]]")).collect();
         assert!((3..=7).contains(&blocks.len()) && !text.contains("[[draw]]"), "{text}");
         for seed in [0, 77, 123_456] {
             printed(fixture.write("small.toml", &text), 1, &format!("replay small.toml --seed {seed}"));
@@ -50,7 +53,8 @@ fn a_finding_is_saved_and_printed_before_any_shrinking() {
     fixture.write("raft.toml", include_str!("../../scenarios/bugs/raft.toml"));
     let said =
         printed(&fixture, 1, "hunt raft.toml --set flaw=vote-before-disk --runs 20000 --first --no-shrink");
-    let file = "found/raft-one-vote-per-term.toml";
+    // The scenario does not name this check.
+    let file = "found/raft-terms-never-go-back.toml";
     assert!(
         said.starts_with("run ")
             && said.contains(&format!("saved as {file}"))

@@ -89,7 +89,7 @@ impl Explore {
         }
         // Strict mode asks only for the sorts of checks that a search without a clock can judge.
         let is_missed = |rule: &&Rule| {
-            why_unjudged(rule, &found.checks) == Some(AT_END)
+            why_unjudged(rule, &found.checks) == Some(OUT_OF_REACH)
                 && target.required_checks().contains(&rule.to_string())
         };
         let missed: Vec<&Rule> = target.rules().iter().filter(is_missed).collect();
@@ -114,7 +114,7 @@ struct Unjudged {
     why: &'static str,
 }
 
-const AT_END: &str = "it is decided at the end of a run, or no state has anything for it to judge";
+const OUT_OF_REACH: &str = "it needs a clock, the end of a run, or events that the search has not reached";
 
 fn applies(check: &Check, point: &Point) -> bool {
     check.is_for(&point.scenario.protocol)
@@ -126,7 +126,7 @@ fn why_unjudged(rule: &Rule, judged: &[String]) -> Option<&'static str> {
         Rule::Always(_, from) if !from.is_zero() => "`from` needs a clock",
         _ if judged.contains(&rule.to_string()) => return None,
         Rule::Promise(name) if name == LINEARIZABLE.name => "only a whole run has a history",
-        Rule::Promise(_) | Rule::Always(..) => AT_END,
+        Rule::Promise(_) | Rule::Always(..) => OUT_OF_REACH,
         Rule::Eventually(..) => "`eventually` needs a run that heals",
         Rule::Metric(_) => "only `run` measures metrics",
     })

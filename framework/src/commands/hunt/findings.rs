@@ -69,7 +69,9 @@ impl Interrupt {
 
 /// A failure's message in one line, and each setting that the hunt has changed.
 fn details(failure: &Failure, changes: &[String]) -> String {
-    let mut text = format!("    {}\n", failure.line());
+    // The operations of a history make one long line, and its last ones matter most.
+    let line = if failure.message.contains('\n') { failure.line() } else { failure.message.clone() };
+    let mut text = format!("    {line}\n");
     for change in changes {
         let _ = writeln!(text, "    the hunt has changed {change}");
     }

@@ -1,6 +1,6 @@
 //! Runs the steps of a protocol for the search, and numbers their states and inputs.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::hash::BuildHasher;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -48,6 +48,8 @@ pub(crate) struct TypedModel<'a, P: Subject> {
     decided_at_end: Vec<&'static str>,
     /// For each promise, whether the probe could judge it in some state.
     was_judged: Vec<AtomicBool>,
+    /// The promises whose verdict has depended on the clocks of the nodes.
+    need_clock: Mutex<BTreeSet<&'static str>>,
     declared: Arc<Declared>,
 }
 
@@ -109,6 +111,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             copies: (0..rayon::current_num_threads()).map(|_| Mutex::default()).collect(),
             was_judged: promises.iter().map(|_| AtomicBool::new(false)).collect(),
             promises,
+            need_clock: Mutex::default(),
             declared: Arc::new(Declared { metrics: Vec::new(), checks: description.checks() }),
             decided_at_end: Vec::new(),
         }
@@ -140,6 +143,10 @@ impl<'a, P: Subject> TypedModel<'a, P> {
                 was_judged.fetch_or(probe.not_judged(name, view).is_none(), Ordering::Relaxed);
             }
         }
+    }
+
+    pub(super) fn note_needs_clock(&self, promise: &'static str) {
+        lock(&self.need_clock).insert(promise);
     }
 
     fn number_local(&mut self, hash: u64, local: Option<Local<P>>) -> u32 {
@@ -319,7 +326,9 @@ impl<P: Subject> Model for TypedModel<'_, P> {
         let conditions = self.conditions().map(|name| format!("always {name}"));
         let promises = self.promises.iter().zip(&self.was_judged);
         let judged = promises.filter(|(name, was_judged)| {
-            was_judged.load(Ordering::Relaxed) && !self.decided_at_end.contains(name)
+            was_judged.load(Ordering::Relaxed)
+                && !lock(&self.need_clock).contains(**name)
+                && !self.decided_at_end.contains(name)
         });
         judged.map(|(name, _)| (*name).to_owned()).chain(conditions).collect()
     }

@@ -37,6 +37,8 @@ struct Scene<'a, P: Subject> {
     copies: &'a [StateCopy<P>],
     nodes: &'a [u32],
     depth: u32,
+    /// What the clocks of the nodes show.
+    clock: Time,
 }
 
 const fn place_of_copy(node: usize, local: u32) -> usize {
@@ -58,7 +60,7 @@ impl<P: Subject> View<P> for Scene<'_, P> {
             .as_ref()
     }
     fn clock(&self, _: NodeId) -> Time {
-        NOW
+        self.clock
     }
     fn linked(&self, _: NodeId, _: NodeId) -> bool {
         true
@@ -83,18 +85,40 @@ impl<P: Subject> TypedObserver<'_, P> {
     }
 
     fn scene<'s>(&'s self, nodes: &'s [u32]) -> Scene<'s, P> {
-        Scene { model: self.model, copies: &self.copies, nodes, depth: self.depth }
+        Scene { model: self.model, copies: &self.copies, nodes, depth: self.depth, clock: NOW }
     }
 
     /// A copy of a probe that has seen a step.
     fn after(&mut self, probe: usize, seen: Option<usize>, nodes: &[u32]) -> Result<Probes<P>, Stop> {
         self.make_room(nodes);
-        let (mut probe, scene) = (self.probes[probe].clone(), self.scene(nodes));
-        let Some(Seen { node, event, left }) = seen.map(|seen| &self.model.seen[seen]) else {
-            return Ok(probe);
-        };
+        let mut copy = self.probes[probe].clone();
+        let Some(seen) = seen.map(|seen| &self.model.seen[seen]) else { return Ok(copy) };
+        let mut violations = self.show(&mut copy, seen, &self.scene(nodes)).violations;
+        violations.retain(|it| self.model.promises.contains(&it.check));
+        if violations.is_empty() {
+            return Ok(copy);
+        }
+        // Timers fire although the clocks stand still. A violation that a later reading would not give may be due to that alone.
+        let later = Scene { clock: NOW + PAUSE, ..self.scene(nodes) };
+        let violated_later = self.show(&mut self.probes[probe].clone(), seen, &later).violated;
+        for violation in violations {
+            if violated_later.contains_key(violation.check) {
+                return Err(Stop::Violated(violation.check.into(), violation.message));
+            }
+            self.model.note_needs_clock(violation.check);
+        }
+        Ok(copy)
+    }
+
+    fn show(
+        &self,
+        probe: &mut Probes<P>,
+        Seen { node, event, left }: &Seen<P>,
+        scene: &Scene<'_, P>,
+    ) -> Findings {
         let mut findings = Findings::default();
-        let (node, mut show) = (*node, |what| probe.observe(what, &scene, &mut findings));
+        let node = *node;
+        let mut show = |what| probe.observe(what, scene, &mut findings);
         match (*event, self.model.inputs.get(*event as usize)) {
             (START, _) => show(Observation::Up { node, life: Life(0) }),
             (CRASH, _) => {
@@ -115,8 +139,7 @@ impl<P: Subject> TypedObserver<'_, P> {
                 _ => {}
             }
         }
-        let violation = findings.violations.into_iter().find(|it| self.model.promises.contains(&it.check));
-        violation.map_or(Ok(probe), |it| Err(Stop::Violated(it.check.into(), it.message)))
+        findings
     }
 
     /// Finds the promises that the probe decides when a run ends. A state of the search is no such end, because messages

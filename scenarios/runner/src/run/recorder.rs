@@ -147,7 +147,7 @@ impl<P: Subject> Recorder<P> {
             }
             Verdict::Violation(violation) => {
                 findings.violation(name, violation.at, || violation.line());
-note_anomaly(name, &violation);
+                note_anomaly(name, &violation);
                 findings.evidence.insert(name, commands_of(&violation, &self.history, &self.commands));
                 return None;
             }

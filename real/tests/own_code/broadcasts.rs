@@ -119,6 +119,19 @@ fn a_shrunk_file_of_crash_stop_leaves_the_crashed_node_down_and_shows_the_views(
 }
 
 #[test]
+fn shrinking_a_saved_file_does_not_keep_the_losses_of_a_crash_without_the_crash() {
+    let setting = crash_stop(
+        r#"fault = [
+            { kind = "cut", from = "0", to = "except(1)", both = false, at = "10ms", lasts = "1ns" },
+            { kind = "crash", target = "0", at = "10000001ns" },
+        ]"#,
+    );
+    let case = setting.target().seed(0);
+    let text = shrink(&setting.target(), &case, &case.failure().unwrap()).text;
+    assert!(text.contains(r#"kind = "crash""#), "{text}");
+}
+
+#[test]
 fn crash_points_follow_crash_stop() {
     for (relays, findings) in [(0, 1), (1, 0)] {
         let setting = crash_stop(&format!("params.relays = {relays}"));

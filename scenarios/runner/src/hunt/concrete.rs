@@ -7,6 +7,7 @@ use seedbed_contract::{CommandId, Duration, FaultKind, NodeId, Time};
 use seedbed_sim::fault::{Action, Selector, Timed, end_of};
 use seedbed_sim::network::{Disturbance, names};
 
+use super::sends::LossyCrash;
 use super::{Case, Line};
 use crate::run::maelstrom::RequestId;
 use crate::run::trial::{Happening, Listener};
@@ -41,10 +42,7 @@ pub(super) fn faults(case: &Case, all: &[Timed]) -> Vec<Line> {
         let what = what(action, all.get(index + 1).is_some_and(is_mirror), instances, has_partitions);
         lines.extend(what.map(|what| Line::Fault(what.into(), at.since(Time::ZERO), lasts)));
     }
-    let is_part = |line: &Line| {
-        case.lines.iter().any(|it| matches!(it, Line::LossyCrash(crash) if crash.has_part(line)))
-    };
-    lines.retain(|line| !is_part(line));
+    LossyCrash::join_parts(&mut lines, case.scenario.cluster.nodes);
     lines
 }
 

@@ -212,7 +212,7 @@ impl<'a> Reducer<'a> {
     fn write_out_faults(&mut self) {
         let faults = concrete::faults(&self.case, &self.case.run().faults);
         self.replace(
-            |line| matches!(line, Line::Fault(..)),
+            |line| matches!(line, Line::Fault(..) | Line::LossyCrash(_)),
             faults,
             FAULTS_MAX,
             |it| {

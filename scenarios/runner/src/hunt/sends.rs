@@ -47,14 +47,38 @@ impl LossyCrash {
         ]
     }
 
-    /// Whether a fault that is written out from a run is one of the two.
-    pub(super) fn has_part(&self, line: &Line) -> bool {
-        let Line::Fault(what, at, _) = line else { return false };
-        let node = Selector::Index(self.node);
-        match &**what {
-            What::Cut { from, .. } => from.value == node && *at == self.at,
-            What::Crash { target, .. } => target.value == node && *at == self.at + INSTANT,
-            _ => false,
+    /// The crash whose parts are these two faults, as they are written out from a run of so many nodes.
+    fn of(cut: &Line, crash: &Line, nodes: u32) -> Option<Self> {
+        let Line::Fault(cut, at, Some(INSTANT)) = cut else { return None };
+        let Line::Fault(crash, crash_at, lasts) = crash else { return None };
+        let What::Cut { from, to, both: false } = &**cut else { return None };
+        let What::Crash { target, disk } = &**crash else { return None };
+        let Selector::Index(node) = target.value else { return None };
+        if from.value != target.value || *crash_at != *at + INSTANT {
+            return None;
+        }
+        let is_cut_off = |other: u32| {
+            to.has(&|part| match *part {
+                Selector::Index(only) => only == other,
+                Selector::Range(first, last) => (first..=last).contains(&other),
+                _ => *part == Selector::All,
+            })
+        };
+        let reached = (0..nodes).filter(|other| !is_cut_off(*other)).collect();
+        Some(Self { node, at: *at, reached, disk: *disk, lasts: *lasts })
+    }
+
+    /// Makes one line of each pair of parts among faults that are in the order of their times.
+    pub(super) fn join_parts(faults: &mut Vec<Line>, nodes: u32) {
+        for cut in (0..faults.len()).rev() {
+            let Line::Fault(_, at, Some(INSTANT)) = faults[cut] else { continue };
+            let joined = (cut + 1..faults.len())
+                .take_while(|later| faults[*later].at() <= at + INSTANT)
+                .find_map(|crash| Some((crash, Self::of(&faults[cut], &faults[crash], nodes)?)));
+            if let Some((crash, whole)) = joined {
+                faults.remove(crash);
+                faults[cut] = Line::LossyCrash(whole);
+            }
         }
     }
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::failure::name_of;
 use super::line::{kind_of, kind_of_crash};
+use super::swarm::is_crash;
 use super::{Case, Line, Target};
 use crate::run::details::warnings;
 use crate::run::trial::Examined;
@@ -238,6 +239,7 @@ impl Tally {
         let mut lines = Vec::new();
         if let Some(crashes_max) = target.crash_stop() {
             let nodes = case.scenario.cluster.nodes;
+            let crashes_max = crashes_max.min(nodes);
             lines.push(format!("fault model: crash-stop, with at most {crashes_max} of {nodes} nodes"));
             if case.crashed_nodes(case.duration).is_none_or(|nodes| !nodes.is_empty()) {
                 let left = case.crashes_left(case.duration);
@@ -258,7 +260,14 @@ impl Tally {
             let is_added = target.added_faults().contains(&kind);
             let why = match kind {
                 _ if !is_added && !claimed.contains(&kind) => continue,
-                _ if !is_added && case.is_crash_stop() => " (outside the fault model)",
+                _ if !is_added
+                    && case.is_crash_stop()
+                    && !is_crash(kind)
+                    && kind != FaultKind::CrashInStep =>
+                {
+                    " (outside the fault model)"
+                }
+                _ if !is_added && target.crash_stop() == Some(0) => " (the fault model allows no crash)",
                 _ if !is_added => " (not in `hunt.faults`)",
                 _ if OF_DISKS.contains(&kind) && !self.has_used_disk => " (no node uses its disk)",
                 FaultKind::MinorityDown if case.heal.is_zero() => " (needs `run.heal`)",

@@ -13,7 +13,7 @@ pub(crate) fn with_swaps(net: &'static Net, request: &Message) -> Result<Option<
         *counter = json!([sum + request.body["delta"].as_i64().unwrap_or(0), updates + 1]);
         counter[0].clone()
     };
-    net.update(STORE, &json!("counter"), add).map(|sum| Some(json!({ "value": sum })))
+    net.update(STORE, &json!("counter"), add).map(|sum| Some(request.value_if_read(sum)))
 }
 
 /// Overwrites what others have added.
@@ -21,5 +21,5 @@ pub(crate) fn without_swaps(net: &'static Net, request: &Message) -> Result<Opti
     let sum = net.read(STORE, &json!("counter"))?.as_i64().unwrap_or(0)
         + request.body["delta"].as_i64().unwrap_or(0);
     net.call(STORE, json!({ "type": "write", "key": "counter", "value": sum }))?;
-    Ok(Some(json!({ "value": sum })))
+    Ok(Some(request.value_if_read(sum.into())))
 }

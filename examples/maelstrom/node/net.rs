@@ -24,6 +24,11 @@ pub(crate) struct Message {
 }
 
 impl Message {
+    /// The fields of its reply. Maelstrom refuses an `add_ok` with a value.
+    pub(crate) fn value_if_read(&self, value: Value) -> Value {
+        if self.kind() == "read" { json!({ "value": value }) } else { json!({}) }
+    }
+
     pub(crate) fn kind(&self) -> &str {
         self.body["type"].as_str().unwrap_or_default()
     }

@@ -66,7 +66,7 @@ pub(crate) fn gossiped() -> Handler {
         let mut set = set.lock().unwrap();
         set.extend(Vec::<u64>::deserialize(&request.body["set"]).unwrap_or_default());
         set.extend(request.body["element"].as_u64());
-        Ok((request.kind() != "merge").then(|| json!({ "value": *set })))
+        Ok((request.kind() != "merge").then(|| request.value_if_read(json!(*set))))
     })
 }
 
@@ -76,6 +76,6 @@ pub(crate) fn alone() -> Handler {
     Box::new(move |_, request| {
         let mut set = set.lock().unwrap();
         set.extend(request.body["element"].as_u64());
-        Ok(Some(json!({ "value": *set })))
+        Ok(Some(request.value_if_read(json!(*set))))
     })
 }

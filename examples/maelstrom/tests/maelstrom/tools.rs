@@ -72,7 +72,7 @@ fn only_commands_that_run_a_scenario_start_its_program_and_they_name_it() {
 fn real_time_gives_a_verdict_and_no_digest() {
     let folder = Folder::new("real");
     folder
-        .test("kv --pace real --time-limit 2 --rate 50 --latency 500")
+        .test("kv-at-n0 --pace real --time-limit 2 --rate 50 --latency 500")
         .expect(0, &["in real time", "\u{2713} linearizable"]);
     folder.run("hunt store/latest/lin-kv.toml").expect(2, &["a run in real time does not repeat"]);
     folder.test("nobody --pace real").expect(1, &["has ended (exit status: 2)", "there is no node `nobody`"]);

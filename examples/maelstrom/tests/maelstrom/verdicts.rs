@@ -21,10 +21,16 @@ fn an_error_does_not_serve_a_write() {
 #[test]
 fn a_finding_beyond_maelstrom_has_its_own_name_and_cuts_the_others_off() {
     let code = "handle = lambda body: {'txn': [[f, key, value or 0] for f, key, value in body['txn']]}";
-    let ran = Folder::new("zero").python(&format!("-w txn-rw-register --max-txn-length 1 {SMALL}"), code);
+    let folder = Folder::new("zero");
+    let ran = folder.python(&format!("-w txn-rw-register --max-txn-length 1 {SMALL}"), code);
     ran.expect(1, &["\u{2717} written-values", "Maelstrom accepts this"]);
     expect_unjudged(&ran, "isolation");
     expect_unjudged(&ran, "no-write-cycles");
+    folder.write(
+        "named.toml",
+        &(folder.read("store/latest/txn-rw-register.toml") + "[[check]]\ncheck = 'isolation'"),
+    );
+    folder.run("replay named.toml --seed 0").expect(1, &["\u{2717} isolation"]);
 }
 
 #[test]
@@ -54,7 +60,7 @@ handle = lambda body: others.get(body["type"]) or {"offset": body["msg"]}
 
 #[test]
 fn a_test_with_reads_alone_is_undecided() {
-    let ran = Folder::new("undecided").test("set -w g-set --node-count 1 --time-limit 0.3 --seed 0");
+    let ran = Folder::new("undecided").test("set -w g-set --node-count 1 --time-limit 0.3 --seed 2");
     ran.expect(3, &["\nundecided\n"]);
     expect_unjudged(&ran, "nothing-lost");
 }

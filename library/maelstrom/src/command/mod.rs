@@ -87,6 +87,7 @@ impl Test {
         let folder = self.keep(&folder, &name, &text)?;
         let point = &experiment.points[0];
         let mut verdict = Verdict::Undecided;
+        let mut undecided = 0;
         for seed in (self.seed..=u64::MAX).take(self.test_count as usize) {
             let run = || replay(point, seed, Replay::default()).0;
             let outcome = logs
@@ -109,6 +110,7 @@ impl Test {
                 verdict = Verdict::Holds;
                 "valid"
             } else {
+                undecided += 1;
                 "undecided"
             };
             print(&marked(&format!("{}\n{judgement}\n{word}\n", summary::figures(self, seed, &outcome))))?;
@@ -132,6 +134,9 @@ impl Test {
             if verdict == Verdict::Violated {
                 break;
             }
+        }
+        if undecided > 0 && self.test_count > 1 {
+            print(&format!("warning: {undecided} of these tests ended undecided\n"))?;
         }
         print(&format!("scenario, {HISTORY} and node logs: {}\n", folder.display()))?;
         Ok(verdict)

@@ -96,7 +96,7 @@ impl Test {
             opening: Opening::new(nature),
             requests: Requests::new(&plan.spec),
             services: Services::default(),
-            judge: Judge::new(&plan.spec, nature),
+            judge: Judge::new(plan, nature),
             next_request: Time::MAX,
             idle: (RequestId::FIRST_CLIENT..).take(plan.clients as usize).collect(),
             sent: BTreeMap::new(),

@@ -48,6 +48,8 @@ pub struct MaelstromPlan {
     clients: u32,
     /// The time of a message from a node to a service, or back.
     service_latency: Distribution,
+    /// Whether the scenario names `isolation` and not `written-values`. The first then includes the second, as released files expect.
+    names_isolation_alone: bool,
 }
 
 impl MaelstromPlan {
@@ -88,7 +90,11 @@ impl MaelstromPlan {
         // A service has no region, so it is near to each node.
         let near = if scenario.network.map.is_some() { scenario.network.local } else { Duration::ZERO };
         let service_latency = scenario.network.link(files).ok()?.latency.shifted(near);
-        Some(Self { spec, nodes, clients: clients as u32, service_latency })
+        let is_named =
+            |name: &str| scenario.check.iter().filter_map(|it| it.check.as_ref()).any(|it| it.value == name);
+        let names_isolation_alone =
+            is_named(checks::ISOLATION.name) && !is_named(checks::WRITTEN_VALUES.name);
+        Some(Self { spec, nodes, clients: clients as u32, service_latency, names_isolation_alone })
     }
 
     pub(super) const fn spec(&self) -> &MaelstromSpec {

@@ -79,10 +79,15 @@ impl StepTime {
     }
 
     fn charge(&mut self, threads: BTreeMap<Thread, Usage>, interval: Duration) {
+        let is_asleep = !threads[&self.thread].is_runnable;
+        let has_new_worker =
+            threads.iter().any(|(thread, usage)| usage.is_runnable && !self.last.contains_key(thread));
         if !threads.values().any(|usage| usage.is_runnable) {
             self.own += interval;
+        } else if is_asleep && has_new_worker && !self.last.is_empty() {
+            // Threads that live for less than an interval take their CPU times with them.
+            self.own += interval.mul_f64(share_of_core());
         } else if !self.last.is_empty() {
-            let is_asleep = !threads[&self.thread].is_runnable;
             for (thread, usage) in &threads {
                 // A thread that is new to the list may have computed long before this step.
                 let used =
@@ -116,7 +121,7 @@ impl Drop for StepTime {
     }
 }
 
-/// For systems without `/proc`: the share of a core that a thread of this process gets now. It spins, and sees how much of the time
+/// Where `/proc` does not tell: the share of a core that a thread of this process gets now. It spins, and sees how much of the time
 /// it was away.
 fn share_of_core() -> f64 {
     const SPIN: Duration = Duration::from_millis(50);

@@ -14,10 +14,11 @@ use super::checks::{
     NOTHING_LOST, RIGHT_SUM, SERVED, STABLE_LATENCY, UNIQUE_IDS, WELL_FORMED, WRITTEN_VALUES, checks_with,
     of_workload,
 };
-use super::export;
 use super::history::{Moment, Operation, Outcome, shortened};
 use super::id::Purpose;
 use super::json::Body;
+use super::{MaelstromPlan, export};
+use crate::run::details::note_anomaly;
 use crate::run::failure::{RunFailure, RunGuarantee};
 use crate::run::{Nature, unjudged, warn};
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
@@ -50,6 +51,8 @@ pub(super) struct Judge {
     has_programs: bool,
     /// Whether any reply has reached a client.
     has_replies: bool,
+    /// As in the plan.
+    names_isolation_alone: bool,
     /// The kinds of requests whose replies have had a field too many.
     with_extra_fields: BTreeSet<String>,
 }
@@ -83,6 +86,8 @@ fn cut_off(checks: &[Check], violated: Check, findings: &mut Findings) {
 fn violate(check: Check, at: Time, why: &str, shown_by: &[&Operation], findings: &mut Findings) {
     let operations: Vec<String> = shown_by.iter().map(ToString::to_string).collect();
     findings.violation(check.name, at, || format!("{why}: {}", operations.join("; ")));
+    // Shrinking renames the clients, so it must compare the reason alone.
+    note_anomaly(check.name, &Violation { why: why.into(), at, ..Violation::default() });
     findings
         .evidence
         .entry(check.name)
@@ -90,7 +95,8 @@ fn violate(check: Check, at: Time, why: &str, shown_by: &[&Operation], findings:
 }
 
 impl Judge {
-    pub(super) fn new(spec: &MaelstromSpec, nature: Nature) -> Self {
+    pub(super) fn new(plan: &MaelstromPlan, nature: Nature) -> Self {
+        let spec = &plan.spec;
         Self {
             spec: spec.clone(),
             operations: Vec::new(),
@@ -103,6 +109,7 @@ impl Judge {
             has_unread_logs: false,
             has_programs: nature != Nature::Values,
             has_replies: false,
+            names_isolation_alone: plan.names_isolation_alone,
             with_extra_fields: BTreeSet::new(),
         }
     }
@@ -406,6 +413,9 @@ impl Judge {
             }
             (Some(Object::Registers), "unexpected") => {
                 report(WRITTEN_VALUES, Maelstrom::Accepts);
+                if self.names_isolation_alone {
+                    report(main, Maelstrom::Accepts);
+                }
                 cut_off(checks, WRITTEN_VALUES, findings);
             }
             _ => {
@@ -455,7 +465,7 @@ impl Judge {
             Maelstrom::Refuses => violation.line(),
             Maelstrom::Accepts => format!("{}. Maelstrom accepts this", violation.line()),
         });
-        crate::run::details::note_anomaly(check.name, violation);
+        note_anomaly(check.name, violation);
         findings.evidence.insert(check.name, shown.iter().map(|operation| operation.id.command()).collect());
     }
 }

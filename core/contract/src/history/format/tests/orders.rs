@@ -183,6 +183,7 @@ fn files_are_judged_as_by_trying_every_order() {
         reader.read(text.as_bytes(), true).unwrap();
         match reader.judge().unwrap().verdict {
             Verdict::Linearizable => assert!(is_linearizable, "seed {seed}:\n{text}"),
+            Verdict::Undecided { .. } if operations.iter().all(|it| it.end.is_none()) => {}
             verdict => {
                 assert!(!is_linearizable && matches!(verdict, Verdict::Violation(_)), "seed {seed}:\n{text}")
             }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use seedbed_core::contract::Findings;
 use seedbed_scenarios::format::Document;
-use seedbed_scenarios::run::{Experiment, Registry, Replay, Request, RunOutcome, Source, replay};
+use seedbed_scenarios::run::{Experiment, Registry, Replay, Request, RunOutcome, Source, replay, unjudged};
 
 /// The run of a scenario with the seed 0.
 fn outcome(text: &str, sets: &[(&str, &str)]) -> RunOutcome {
@@ -22,7 +22,7 @@ pub(crate) fn findings(text: &str, sets: &[(&str, &str)]) -> Findings {
 }
 
 fn not_judged(outcome: &RunOutcome) -> Vec<String> {
-    outcome.not_judged().into_keys().collect()
+    unjudged::of(&outcome.findings).into_keys().collect()
 }
 
 /// The number of values of a metric, finished or censored.

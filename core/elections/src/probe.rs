@@ -241,6 +241,11 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
         }
     }
 
+    fn not_judged(&self, check: &str, _: &dyn View<P>) -> Option<String> {
+        let needs_leader = matches!(check, "one-leader-per-term" | "no-two-leases");
+        (needs_leader && self.leaderships == 0).then(|| "no node became leader".into())
+    }
+
     fn holds(&self, condition: &str, view: &dyn View<P>) -> bool {
         match condition {
             "one-leader" => has_one_leader(view),

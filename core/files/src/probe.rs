@@ -222,6 +222,10 @@ impl Probe<Files> for FilesProbe {
     }
 
     fn not_judged(&self, check: &str, view: World<'_>) -> Option<String> {
+        let needs_files = check != "views-are-limited" && PROMISES.iter().any(|own| own.name == check);
+        if needs_files && !self.judged.contains_key("acknowledged-is-stored") {
+            return Some("no upload was acknowledged".into());
+        }
         let Some((_, reason)) = OF_DISKS.into_iter().find(|(name, _)| *name == check) else {
             return self.log.not_judged(check);
         };

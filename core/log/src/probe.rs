@@ -261,7 +261,18 @@ impl<M: Machine> GroupProbe<M> {
         if self.losses.has_excused(check) {
             return Some("an old copy of a disk, or a majority of empty ones, has forked the log".into());
         }
-        self.unjudged.get(check).map(|reason| (*reason).into())
+        let reason = match check {
+            "election-safety" | "append-only" | "log-matching" | "successor-caught-up"
+                if !self.has_had_leader =>
+            {
+                "no node became leader"
+            }
+            "leader-completeness" | "state-machine-safety" | "nothing-lost" if self.ever_committed == 0 => {
+                "no entry was committed"
+            }
+            _ => *self.unjudged.get(check)?,
+        };
+        Some(reason.into())
     }
 
     /// Whether one of the [`CONDITIONS`] holds.

@@ -183,7 +183,10 @@ impl Pool {
             return None;
         }
         let all: Vec<f64> = self.values.iter().map(|at| at.value).collect();
-        share.map_or_else(|| mean(&all), |share| super::quantile(&all, share))
+        let Some(share) = share else { return mean(&all) };
+        // A higher quantile is shown beside the estimate of the median, and cannot lie below it.
+        let median = if share > 0.5 { self.quantile(0.5) } else { None };
+        super::quantile(&all, share).into_iter().chain(median).reduce(f64::max)
     }
 
     /// The same values, each as if from a run of its own.

@@ -44,7 +44,7 @@ fn each_task_has_a_slowdown() {
     let findings = findings(OVERLOAD, &[]);
     assert_eq!(count(&findings, "slowdown"), 20.0);
     assert_eq!(findings.unfinished["slowdown"].len() as f64, findings.numbers["open"]);
-    assert_eq!(findings.unfinished["makespan_s"].len(), 1);
+    assert_eq!(findings.unfinished["makespan_s"], [findings.numbers["makespan_s"]]);
 }
 
 #[test]
@@ -67,6 +67,7 @@ fn an_open_workflow_censors_all_its_figures() {
     for metric in ["workflow_makespan_s", "slr", "speedup", "efficiency"] {
         assert_eq!(count(&findings, metric), 20.0, "{metric}");
     }
+    assert!(!findings.samples.contains_key("speedup"));
 }
 
 const REPAIR: &str = r#"
@@ -151,4 +152,20 @@ fn a_write_that_only_an_absent_replica_may_hold_is_not_judged() {
     assert_eq!(alone.findings.numbers.get("lost"), None);
     let copied = outcome(LONE_WRITER, &[crash, ("run.heal", "0s"), ("fault.0.lasts", "1s")]);
     assert_eq!(copied.findings.numbers["lost"], 0.0);
+}
+
+#[test]
+fn a_run_in_which_nothing_happens_proves_nothing() {
+    let scenario = r#"
+        protocol = "raft"
+        run.duration = "1s"
+        cluster.nodes = 3
+        network.loss = 1.0
+    "#;
+    for (protocol, check) in
+        [("raft", "one-leader-per-term"), ("kv", "nothing-lost"), ("files", "no-file-lost")]
+    {
+        let checks = not_judged(&outcome(scenario, &[("protocol", protocol)]));
+        assert!(checks.contains(&check.into()), "{protocol}: {checks:?}");
+    }
 }

@@ -16,7 +16,7 @@ use seedbed_core::sync::replica::Replica;
 use seedbed_core::{access, cache, chunks, kv, objects, services, swim};
 use seedbed_scenarios::run::Registry;
 
-use self::trace::{Event, Moment, SCRIPT, Script, Trace, Violated};
+use self::trace::{Commands, Event, Moment, SCRIPT, Script, Trace, Violated};
 use crate::probes::findings;
 
 const WRONG_DIGEST: BlobId = BlobId([0; 32]);
@@ -68,7 +68,7 @@ fn violations(protocol: &str) -> Vec<Violated> {
         "raft" => of_raft(),
         "ring" => vec![Trace::<Ring>::of(SCRIPT).doubled()],
         "scheduler" => of_scheduler(),
-        "services" => of_embedded_log::<services::FunctionNode>(SCRIPT),
+        "services" => of_services(),
         "swim" => of_swim(),
         _ => Vec::new(),
     }
@@ -105,18 +105,19 @@ fn in_scenario(text: &str) -> Violated {
 }
 
 /// Histories that no single cluster can have: events twice, events undone, and two runs with the same terms.
-fn impossible_histories<P: Subject>(script: Script) -> Vec<Violated> {
-    let trace = Trace::<P>::of(Script { restart: Some(2), ..script });
+fn impossible_histories<P: Subject>(script: Script, commands: Commands<P>) -> Vec<Violated> {
+    let trace = Trace::<P>::with_commands(Script { restart: Some(2), ..script }, commands);
     let mut cases = vec![trace.doubled(), trace.undone()];
     for seed in 1..=2 {
-        let other = Trace::of(Script { seed, restart: Some(script.commands - 2), ..script });
+        let other =
+            Trace::with_commands(Script { seed, restart: Some(script.commands - 2), ..script }, commands);
         cases.extend([trace.followed_by(&other), other.followed_by(&trace)]);
     }
     cases
 }
 
 fn of_log<P: Subject>(script: Script, take_over: fn(u64) -> P::Message) -> Vec<Violated> {
-    let mut cases = impossible_histories::<P>(script);
+    let mut cases = impossible_histories::<P>(script, P::command);
     cases.push(Trace::<P>::of(script).falsified(|moment| {
         if let Event::Sent(_, message) = &mut moment.event {
             *message = take_over(1);
@@ -221,7 +222,7 @@ fn of_kv() -> Vec<Violated> {
 }
 
 fn of_raft() -> Vec<Violated> {
-    let mut cases = impossible_histories::<Raft>(SCRIPT);
+    let mut cases = impossible_histories::<Raft>(SCRIPT, <Raft as Subject>::command);
     let leased =
         Trace::<Raft>::of(Script { params: "pre_vote = true\nstickiness = true\nlease = true", ..SCRIPT });
     cases.push(leased.falsified(|moment| moment.node.0 = (moment.node.0 + 1) % SCRIPT.nodes));
@@ -252,9 +253,9 @@ fn of_scheduler() -> Vec<Violated> {
 
 /// A hub starts from a checkpoint in which a task wants no workers. The field is private, so each byte with its value is tried.
 fn of_damaged_hub() -> Violated {
-    const WANTED: u8 = 37;
+    const WANTED: u8 = 29;
     let trace = Trace::<Cluster>::of(Script {
-        params: "log.checkpoint = '1KiB'\nvalidation = 'districloud'\noverlap = 37",
+        params: "log.checkpoint = '1KiB'\nvalidation = 'districloud'\noverlap = 29",
         load: "tasks = 4\ntags = ['of-no-worker']",
         nodes: 2,
         restart: Some(SCRIPT.commands - 1),
@@ -283,6 +284,16 @@ fn of_damaged_hub() -> Violated {
         }
     }
     violated
+}
+
+fn of_services() -> Vec<Violated> {
+    let mut cases = of_embedded_log::<services::FunctionNode>(SCRIPT);
+    // Calls write nothing to the log.
+    cases.extend(impossible_histories::<services::FunctionNode>(SCRIPT, |_, _, dice| {
+        let entry = services::Entry::Remove(format!("function-{}", dice.below(100)));
+        Some(services::Command::Log(log::Command::Change { entry, key: None }))
+    }));
+    cases
 }
 
 fn of_swim() -> Vec<Violated> {

@@ -14,6 +14,10 @@ use seedbed_sim::{Down, JobRunner, Loss, Setup, Watch, World};
 /// The names of violated checks.
 pub(super) type Violated = BTreeSet<String>;
 
+/// Makes commands, as [`Subject::command`] does.
+pub(super) type Commands<P> =
+    fn(&<P as Subject>::Load, Turn, &mut Dice<'_>) -> Option<<P as Protocol>::Command>;
+
 /// An [`Observation`] that owns its parts.
 #[derive(Clone)]
 pub(super) enum Event<P: Subject> {
@@ -103,6 +107,11 @@ fn settings<S: Setting + Default>(text: &str) -> S {
 impl<P: Subject> Trace<P> {
     /// Records a run, which must violate nothing.
     pub(super) fn of(script: Script) -> Self {
+        Self::with_commands(script, P::command)
+    }
+
+    /// The same with other commands than those of simulated clients.
+    pub(super) fn with_commands(script: Script, commands: Commands<P>) -> Self {
         let config = Arc::new(P::config(&settings(script.params), script.nodes).expect("valid parameters"));
         let mut load = settings(script.load);
         P::supply(&mut load, &mut |name| Err(format!("no file {name}"))).expect("a load without files");
@@ -124,7 +133,7 @@ impl<P: Subject> Trace<P> {
             }
             let turn = Turn { number, client: 0, nth: number };
             let command =
-                P::command(&load, turn, &mut Dice::new(world.keys(), NodeId(script.nodes), Life(0), number));
+                commands(&load, turn, &mut Dice::new(world.keys(), NodeId(script.nodes), Life(0), number));
             if let Some(command) = command {
                 world.command(world.now(), NodeId(0), CommandId(number), command);
             }

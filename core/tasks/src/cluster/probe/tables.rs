@@ -11,7 +11,11 @@ pub(in crate::cluster) fn metrics() -> Vec<Metric> {
         total("failed_tasks", "", "tasks that failed"),
         total("cancelled", "", "tasks that users cancelled"),
         number("open", "", "tasks that are unfinished at the end of the run"),
-        number("makespan_s", "s", "from the first submission to the end of the last finished task"),
+        number(
+            "makespan_s",
+            "s",
+            "from the first submission to the end of the last task; censored while some are open",
+        ),
         number("throughput", "1/s", "validated tasks per second of the makespan"),
         samples("wait_s", "s", "from the moment when a task can run until its first assignment to a worker"),
         samples("response_s", "s", "from the submission of a task to its accepted answer"),

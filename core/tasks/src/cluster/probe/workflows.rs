@@ -123,6 +123,13 @@ impl Workflows {
         for workflow in self.under_way.values() {
             workflow.censor(hub, now, findings);
         }
+        // Quantiles assume that a censored value is like the larger finished ones, but the missing speedups are the smallest.
+        // So all values become lower bounds, and no figure rests on the fast workflows alone.
+        for metric in ["speedup", "efficiency"] {
+            if let Some(bounds) = findings.unfinished.get_mut(metric) {
+                bounds.extend(findings.samples.remove(metric).unwrap_or_default());
+            }
+        }
     }
 }
 

@@ -20,7 +20,7 @@ use seedbed_runtime::recording::{About, Recorded, Recordings, Step, Timeline};
 use seedbed_sim::fault::Schedule;
 use seedbed_sim::{JobRunner, RecordedLife, Replaying, Setup, Watch, World};
 
-use outcomes::{DoneJob, Outcomes};
+use outcomes::Outcomes;
 
 /// The most nodes that are replayed together: each has a file open.
 pub(crate) const RECORDED_NODES_MAX: u32 = 500;
@@ -111,16 +111,11 @@ fn replay<P: Subject>(
     replaying: &mut Replaying<P>,
     limit: Time,
     changes: Option<&Node>,
-    jobs: &[DoneJob<P>],
     watch: &mut dyn Watch<P>,
 ) -> Result<(u64, Earlier), String> {
     // A recording does not say when its node was killed. That was before its next timer ran out.
     let mut killed: BTreeMap<NodeId, Time> = BTreeMap::new();
     let (mut steps, mut commands) = (0, Earlier::default());
-    let with_jobs = |mut config: P::Config| {
-        jobs.iter().for_each(|done| P::recall_job(&mut config, &done.job, &done.outcome, done.took));
-        Arc::new(config)
-    };
     loop {
         let next = timeline.next(limit).map_err(|error| error.to_string())?;
         let now = next.as_ref().map_or(limit.min(timeline.end), |(at, ..)| *at);
@@ -141,8 +136,8 @@ fn replay<P: Subject>(
                 let ((config, old), (changed, new)) =
                     (configured(description, &about, None)?, configured(description, &about, changes)?);
                 let config = changes.and_then(|_| P::config_for_copies(&config)).unwrap_or(config);
-                let config = with_jobs(config);
-                let changed = (old != new).then(|| with_jobs(changed));
+                let config = Arc::new(config);
+                let changed = (old != new).then(|| Arc::new(changed));
                 replaying.begin(node, RecordedLife { life, keys: Keys::new(key), config, changed }, watch);
             }
             Some((_, node, Recorded::Step(step, input))) => {
@@ -196,8 +191,7 @@ fn replay_all<P: Subject>(
         (open::<P>(recordings)?, configured(description, &recordings.about, None)?);
     let setup = Setup { nodes: recordings.nodes(), ..Setup::default() };
     let mut replaying = Replaying::new(World::new(Arc::new(config), setup, JobRunner::none()));
-    or_panic(caught(|| replay(description, &mut timeline, &mut replaying, Time::MAX, None, &[], watch)))
-        .map(drop)
+    or_panic(caught(|| replay(description, &mut timeline, &mut replaying, Time::MAX, None, watch))).map(drop)
 }
 
 /// Lets all runs begin at a moment of these recordings.
@@ -207,16 +201,24 @@ pub(crate) fn with_past<P: Subject>(
     at: Duration,
     changes: &Node,
 ) -> Result<PreparedRun<P>, String> {
-    let (told, built) = or_panic(caught(|| build(&prepared, recordings, Time::ZERO + at, changes)))?;
+    let mut outcomes = Outcomes::new(Time::ZERO + at..Time::ZERO + prepared.plan.duration);
+    // If a later step cannot be replayed, the past is still good. The commands from there on have no replies to compare.
+    let _ = replay_all(&*prepared.description, recordings, &mut outcomes);
+    let config = Arc::get_mut(&mut prepared.config).expect("no run has begun");
+    outcomes.jobs.iter().for_each(|done| P::recall_job(config, &done.job, &done.outcome, done.took));
+    let (told, built) =
+        or_panic(caught(|| build(&prepared, recordings, Time::ZERO + at, changes, outcomes)))?;
     let is_repeated = |seed: &u64| {
         let mut run = prepared.begin(*seed, Encoding::AsConfigured, &mut Options::default(), None);
         run.start(&mut None);
         run.until(told.at, &mut None);
         run.world.has_nodes_of(&built.world)
     };
-    let seed = recordings.about.simulated().filter(|_| told.restarted.is_empty());
+    // A scenario without clients may repeat the past, but would leave out the later commands.
+    let seed =
+        if told.restarted.is_empty() && told.commands == 0 { recordings.about.simulated() } else { None };
     prepared.past = Some(match seed.filter(|seed| caught(|| is_repeated(seed)) == Ok(true)) {
-        Some(seed) => Prefix { told: Past { is_repeated: true, commands: 0, ..told }, way: Way::Seed(seed) },
+        Some(seed) => Prefix { told: Past { is_repeated: true, ..told }, way: Way::Seed(seed) },
         None => Prefix { told, way: Way::Built(Mutex::new(built).into()) },
     });
     prepared.plan.warmup = prepared.plan.warmup.max(at);
@@ -232,15 +234,13 @@ fn build<P: Subject>(
     recordings: &Recordings,
     at: Time,
     changes: &Node,
+    mut outcomes: Outcomes<P>,
 ) -> Result<(Past, Built<P>), String> {
     let mut timeline = open::<P>(recordings)?;
     if at > timeline.end || at == Time::ZERO {
         let length = Duration::from_millis(timeline.end.since(Time::ZERO).as_millis());
         return Err(format!("the recordings last {length}: choose a moment above 0s and up to that"));
     }
-    let mut outcomes = Outcomes::new(at..Time::ZERO + prepared.plan.duration);
-    // If a later step cannot be replayed, the past is still good. The commands from there on have no replies to compare.
-    let _ = replay_all(&*prepared.description, recordings, &mut outcomes);
     let run = prepared.begin(
         0,
         Encoding::AsConfigured,
@@ -249,15 +249,8 @@ fn build<P: Subject>(
     );
     let (mut replaying, mut observer) = (Replaying::new(run.world), run.observer);
     (observer.clients, observer.is_in_past) = (None, true);
-    let (steps, mut commands) = replay(
-        &*prepared.description,
-        &mut timeline,
-        &mut replaying,
-        at,
-        Some(changes),
-        &outcomes.jobs,
-        &mut observer,
-    )?;
+    let (steps, mut commands) =
+        replay(&*prepared.description, &mut timeline, &mut replaying, at, Some(changes), &mut observer)?;
     (observer.is_in_past, commands.is_simulated) = (false, recordings.about.simulated().is_some());
     let first = std::mem::take(&mut observer.findings.violations).into_iter().next();
     observer.findings.violated.clear();

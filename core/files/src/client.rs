@@ -114,7 +114,7 @@ impl Request {
                     let entry = Entry::Append {
                         upload,
                         index,
-                        size: blob.length() as u32,
+                        size: file.content.part(index).length() as u32,
                         checksum: Bytes::new(),
                         chunk: None,
                     };

@@ -71,6 +71,7 @@ pub(super) fn read(text: &str) -> Result<GraphFile, ImportError> {
         doubts::check_third_column(rows, layout.ends)?;
     }
     doubts::check_stray_lines(rows, layout.ends, &file)?;
+    doubts::check_numbers(rows, layout.ends, &file)?;
     file.columns = layout.names.into();
     Ok(file)
 }

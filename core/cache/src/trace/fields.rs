@@ -64,6 +64,8 @@ const SITES: [&str; 14] = [
     "authority",
     "domain",
 ];
+/// What a site is to a path, these are to a key.
+const BUCKETS: [&str; 3] = ["bucket", "bucket_name", "namespace"];
 /// These may also name a client, or where the line was written.
 const POSSIBLE_SITES: [&str; 2] = ["host", "site"];
 const TIMES: [&str; 8] =
@@ -82,8 +84,13 @@ pub(super) struct Fields {
     time: Option<usize>,
 }
 
+/// `query_string` and `queryString` have the same ones.
+fn letters(name: &str) -> impl Iterator<Item = char> {
+    name.chars().filter(|letter| *letter != '_').map(|letter| letter.to_ascii_lowercase())
+}
+
 fn place(titles: &[&str], known: &[&str]) -> Option<usize> {
-    known.iter().find_map(|known| titles.iter().position(|title| title.eq_ignore_ascii_case(known)))
+    known.iter().find_map(|known| titles.iter().position(|title| letters(title).eq(letters(known))))
 }
 
 impl Fields {
@@ -98,7 +105,11 @@ impl Fields {
             is_request_line: is_target && title == REQUEST_LINE,
             query: if is_target { place(titles, &QUERIES) } else { None },
             method: place(titles, &METHODS),
-            site: site_among(&SITES),
+            site: if keys.column.is_none() && !is_target {
+                place(titles, &BUCKETS)
+            } else {
+                site_among(&SITES)
+            },
             possible_site: site_among(&POSSIBLE_SITES),
             date: place(titles, &["date"]),
             time: place(titles, &TIMES),
@@ -107,9 +118,13 @@ impl Fields {
 
     fn find(titles: &[&str], keys: &TraceKeys) -> Result<Self, String> {
         let key = match (&keys.column, place(titles, &KEYS), place(titles, &TARGETS)) {
-            (Some(ColumnName::Title(title)), ..) => place(titles, &[title]).ok_or_else(|| {
-                format!("there is no field {:?}: the log has {}", excerpt(title), listed(titles))
-            })?,
+            (Some(ColumnName::Title(title)), ..) => titles
+                .iter()
+                .position(|known| known == title)
+                .or_else(|| place(titles, &[title]))
+                .ok_or_else(|| {
+                    format!("there is no field {:?}: the log has {}", excerpt(title), listed(titles))
+                })?,
             (_, Some(only), None) | (_, None, Some(only)) => only,
             _ if titles.len() == 1 => 0,
             _ => {
@@ -152,7 +167,13 @@ impl Fields {
         let is_absolute = target.starts_with("http://") || target.starts_with("https://");
         let site = if is_absolute { None } else { site };
         requests.add(
-            Request { operation, site, key: with_query.as_deref().unwrap_or(target), time: &time },
+            Request {
+                operation,
+                site,
+                key: with_query.as_deref().unwrap_or(target),
+                time: &time,
+                client: "",
+            },
             keys,
         );
     }

@@ -2,7 +2,7 @@
 
 use seedbed_contract::table::excerpt;
 
-use super::requests::{Request, Requests};
+use super::requests::{Request, Requests, is_address};
 use super::{Line, SAMPLE, Trace, TraceKeys, integer, sites};
 
 /// The operations of memcached that Twitter's traces have.
@@ -87,7 +87,14 @@ fn access(line: &str) -> Option<Entry<'_>> {
         return Some(Entry::NoRequest);
     };
     let key = target.rsplit_once(" HTTP/").map_or(target, |(target, _)| target);
-    Some(Entry::Request(Request { operation, site: sites::find(client, &rest[end + 2..]), key, time }))
+    let address = client.split(' ').find(|word| is_address(word)).unwrap_or_default();
+    Some(Entry::Request(Request {
+        client: address,
+        operation,
+        site: sites::find(client, &rest[end + 2..]),
+        key,
+        time,
+    }))
 }
 
 fn twitter(line: &str) -> Option<Entry<'_>> {
@@ -98,5 +105,5 @@ fn twitter(line: &str) -> Option<Entry<'_>> {
         [(); 6].map(|()| cells.next().unwrap_or_default());
     let has_numbers = [time, ttl, value_bytes, key_bytes].into_iter().all(|cell| integer(cell).is_some());
     (has_numbers && !key.is_empty() && TWITTER_OPERATIONS.contains(&operation))
-        .then_some(Entry::Request(Request { operation, site: None, key, time }))
+        .then_some(Entry::Request(Request { operation, site: None, client: "", key, time }))
 }

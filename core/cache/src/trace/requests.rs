@@ -1,5 +1,6 @@
 //! Collects the requests of a log or a table. Only all of them together tell whether the site belongs to the key.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use seedbed_contract::Duration;
@@ -14,6 +15,8 @@ pub(super) struct Request<'a> {
     pub(super) site: Option<Site<'a>>,
     pub(super) key: &'a str,
     pub(super) time: &'a str,
+    /// The address beside the site.
+    pub(super) client: &'a str,
 }
 
 /// A virtual host, with or without a port.
@@ -43,6 +46,8 @@ pub(super) struct Requests {
     certain: usize,
     possible: usize,
     has_ports: bool,
+    /// The hashes of each site and an address beside it.
+    pairs: BTreeSet<[u64; 2]>,
     skipped: usize,
     /// The earliest and the latest time, in nanoseconds.
     times: Option<[i64; 2]>,
@@ -77,16 +82,28 @@ impl Requests {
                 without_port(site)
             }
         };
+        if !request.client.is_empty() {
+            self.pairs.insert([site, request.client].map(key));
+        }
         if self.sites.len() < 2 && self.sites.iter().all(|known| known != site) {
             self.sites.push(site.into());
         }
         self.keys_with_sites.push(key(&format!("{site}{}", request.key)));
     }
 
+    /// Whether each name has an address of its own, as in a log with the name and the address of each client.
+    fn may_be_clients(&self) -> bool {
+        let is_unique = |side: usize| {
+            self.pairs.iter().map(|pair| pair[side]).collect::<BTreeSet<_>>().len() == self.pairs.len()
+        };
+        !self.has_ports && self.certain > 0 && self.pairs.len() > 1 && is_unique(0) && is_unique(1)
+    }
+
     pub(super) fn finish(self, form: &str, columns: Vec<String>, keys: &TraceKeys) -> Result<Trace, String> {
         if self.keys.is_empty() && !keys.operations.is_empty() {
             return Err("no request has one of the `operations`".into());
         }
+        let is_doubtful = keys.sites.is_none() && self.may_be_clients();
         let has_sites = match (keys.sites, self.sites.as_slice()) {
             (Some(true), []) => return Err("`sites` is true, but no request names a site".into()),
             (Some(has_sites), _) => has_sites,
@@ -98,6 +115,8 @@ impl Requests {
                     excerpt(other)
                 ));
             }
+            // Clients that come again would hardly all keep to sites of their own.
+            (None, _) if is_doubtful => self.certain < 2 * self.pairs.len(),
             (None, sites) => self.certain > 0 && (sites.len() > 1 || self.has_ports),
         };
         let mut trace = Trace::new(form, if has_sites { self.keys_with_sites } else { self.keys });
@@ -105,6 +124,12 @@ impl Requests {
         trace.reading.span = self.times.map(|[first, last]| Duration::from_nanos(last.abs_diff(first)));
         if has_sites {
             trace.reading.remarks.push("the site is part of the key".into());
+        }
+        if is_doubtful {
+            let guess = if has_sites { "sites" } else { "clients" };
+            trace.reading.doubts.push(format!(
+                "the names beside the addresses were taken for {guess}: say `sites = true` or `sites = false`"
+            ));
         }
         if self.skipped > 0 {
             trace.reading.remarks.push(format!("lines skipped: {}", self.skipped));

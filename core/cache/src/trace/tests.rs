@@ -233,6 +233,8 @@ fn logs_with_named_fields_are_known() {
         trace(r#"{"ts":{T},"method":"GET","path":"/a,{K}"}"#),
         trace(r#"{"ts":{T}.5,"request":{"host":"s{K}.example","uri":"/"}}"#)
             + r#"{"msg":"saved","path":"/etc"}"#,
+        trace(r#"{"path":"/a","queryString":"x={K}"}"#),
+        trace(r#"{"bucket":"b{K}","key":"a"}"#),
         trace(r#"{"RequestCount":{T},"RequestHost":"a.example","RequestPath":"/{K}"}"#),
         trace(r#"{"request":"GET /{K} HTTP/1.{T}","path":"/var/log/access.log"}"#),
     ] {
@@ -261,4 +263,12 @@ fn unknown_logs_are_no_lists_of_keys() {
         let error = read(text, &TraceKeys::default()).expect_err(text);
         assert!(error.contains(cause), "{error}");
     }
+}
+
+#[test]
+fn names_with_addresses_of_their_own_are_taken_for_clients() {
+    let log = trace(r#"c{K}.example 10.0.0.{K} - - [1 +0000] "GET /" 200 5"#);
+    let trace = super::read(&log, &TraceKeys::default()).expect("a log");
+    assert_eq!(trace.keys, [key("/"); OBJECTS.len()]);
+    assert_eq!(trace.reading.doubts.len(), 1);
 }

@@ -21,6 +21,8 @@ pub struct Reading {
     pub span: Option<Duration>,
     /// Further facts, such as the lines that were skipped.
     pub remarks: Vec<String>,
+    /// Guesses that may be wrong, each with the key that settles it. They become warnings.
+    pub doubts: Vec<String>,
     /// Which rows a run uses.
     pub used: RowsUsed,
 }

@@ -64,6 +64,9 @@ struct Facts {
     climbs: bool,
     /// Whether the numbers differ.
     varies: bool,
+    /// The sums of the steps up and down from one number to the next.
+    up: f64,
+    down: f64,
     /// Whether all are times since 1970; whole numbers.
     is_epoch: bool,
     is_whole: bool,
@@ -343,6 +346,8 @@ impl Facts {
             ascends: true,
             climbs: true,
             varies: false,
+            up: 0.0,
+            down: 0.0,
             is_epoch: true,
             is_whole: true,
         }
@@ -372,6 +377,10 @@ impl Facts {
             && if self.numbers == 0 { value == 0.0 || value == 1.0 } else { value == self.last + 1.0 };
         self.ascends &= value > self.last;
         self.varies |= self.numbers > 0 && value != self.last;
+        if self.numbers > 0 {
+            self.up += (value - self.last).max(0.0);
+            self.down += (self.last - value).max(0.0);
+        }
         self.climbs &= value >= self.last;
         self.is_epoch &= !has_unit && value >= EPOCH;
         self.is_whole &= !has_unit && libm::trunc(value) == value;

@@ -196,11 +196,17 @@ mod tests {
         for text in [
             "ts,request_time\n2024-03-01 10:00:00,3.5\n2024-03-01 10:00:05,1.2\n2024-03-01 10:00:09,9",
             "created,exec_time_seconds\n2024-03-01 10:00:00,1\n2024-03-01 10:00:05,4\n2024-03-01 10:00:09,8",
+            "request_time,last_modified\n0,2020-01-01 10:00:00\n5,2020-02-01 10:00:00\n9,2020-03-01 10:00:00",
             "when,time\n1700000000,12.5\n1700000005,11\n1700000009,14",
             "ts,status\n1700000005,200\n1700000000,200\n1700000009,200",
         ] {
             assert_eq!(read(text), [0.0, 5.0, 9.0], "{text:?}");
         }
+    }
+
+    #[test]
+    fn times_of_requests_may_step_back_a_little() {
+        assert_eq!(read("request_time\n0\n5\n3\n9\n12\n11"), [0.0, 3.0, 5.0, 9.0, 11.0, 12.0]);
     }
 
     #[test]

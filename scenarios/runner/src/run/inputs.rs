@@ -76,7 +76,13 @@ pub(super) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About>
             described.push(format!("in {} more ways", ways.len() - WAYS_MAX));
         }
         lines.push(About::input(format!("{name}: {}", described.join("; also "))));
-        let warnings: BTreeSet<String> = ways.iter().filter_map(|way| way.warning(name)).collect();
+        let doubts = points
+            .values()
+            .flatten()
+            .flat_map(|reading| &reading.doubts)
+            .map(|doubt| format!("{name}: {doubt}"));
+        let warnings: BTreeSet<String> =
+            ways.iter().filter_map(|way| way.warning(name)).chain(doubts).collect();
         lines.extend(warnings.into_iter().take(WAYS_MAX).map(About::warning));
     }
     lines.extend(later::about(experiment, runs));

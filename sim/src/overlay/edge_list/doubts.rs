@@ -220,3 +220,28 @@ pub(super) fn check_stray_lines(
         _ => Ok(()),
     }
 }
+
+/// Pandas writes `3.0` in a column that has gaps, and R writes `1e+05` and `NA`. Each would be one more node.
+pub(super) fn check_numbers(rows: &[Row<'_>], ends: [usize; 2], file: &GraphFile) -> Result<(), ImportError> {
+    const MISSING: [&str; 6] = ["NA", "N/A", "#N/A", "NaN", "null", "None"];
+    for row in rows {
+        let cells = ends.map(|end| row.cell(end));
+        for cell in cells {
+            if MISSING.iter().any(|word| word.eq_ignore_ascii_case(cell)) && cells.into_iter().any(is_number)
+            {
+                return Err(row.wrong(format!("{} is a missing value, expected a node", excerpt(cell))));
+            }
+            if cell.contains(['.', '+'])
+                && let Ok(number) = cell.parse::<f64>()
+                && libm::trunc(number) == number
+                && file.find(&number.to_string()).is_some()
+            {
+                return Err(row.wrong(format!(
+                    "{} and `{number}` are two spellings of one node: write integers",
+                    excerpt(cell)
+                )));
+            }
+        }
+    }
+    Ok(())
+}

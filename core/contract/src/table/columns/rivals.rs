@@ -71,8 +71,11 @@ impl Facts {
         self.moments > self.texts + self.numbers || self.is_epoch
     }
 
+    /// A log has its lines in the order of their ends, so its times of arrival may step back a little.
     const fn rises(&self) -> bool {
-        self.climbs && self.varies
+        const TREND_ROWS_MIN: usize = 5;
+        const UP_PER_DOWN: f64 = 3.0;
+        self.varies && (self.climbs || self.numbers >= TREND_ROWS_MIN && self.up >= UP_PER_DOWN * self.down)
     }
 }
 
@@ -147,6 +150,8 @@ impl Table<'_> {
         let is_duration = says(chosen, &DURATIONS) || says(chosen, &GAPS);
         match clocks[..] {
             [] => {}
+            // Such a date is that of the object, and not of the request.
+            [only] if chosen.rises() && says(only, &["modified", "expires"]) => {}
             [only] if (is_duration || !chosen.rises()) && !lacks_clock(only) && !says(only, &ENDS) => {
                 return Some(only.column);
             }

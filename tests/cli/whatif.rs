@@ -150,7 +150,7 @@ fn wrong_input_is_refused_with_its_cause() {
 /// A hub that gets two submissions, and a question for the second task.
 const TASKS: &str = r#"
 protocol = "scheduler"
-cluster.nodes = 2
+cluster.nodes = 4
 run.duration = "9s"
 "#;
 const SUBMISSIONS: &str = r#"

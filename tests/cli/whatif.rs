@@ -151,6 +151,7 @@ fn wrong_input_is_refused_with_its_cause() {
 const TASKS: &str = r#"
 protocol = "scheduler"
 cluster.nodes = 4
+params.validation = "m-first"
 run.duration = "9s"
 "#;
 const SUBMISSIONS: &str = r#"

@@ -39,6 +39,7 @@ def _install_chance() -> None:
     # Libraries such as networkx take the generator behind those functions.
     vars(random)["_inst"] = RANDOM
     random.Random.seed = _generators.seed_method(random.Random.seed)  # type: ignore[method-assign]
+    random.Random.setstate = _generators.setstate_method(random.Random.setstate)  # type: ignore[method-assign]
     _replace(os, "urandom", _urandom)
     # A pickle has the function under the name of its native module.
     _replace(sys.modules[os.name], "urandom", _urandom)

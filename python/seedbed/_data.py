@@ -5,10 +5,11 @@ import io
 import os
 import stat
 import sys
+import time
 from collections.abc import Callable
 from functools import wraps
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import LoadError
@@ -18,8 +19,8 @@ from ._paths import calling_line, is_users, shown_path
 _FILES_MAX = 10_000
 # These belong to the machine, like installed packages.
 _SYSTEM_FOLDERS = ("/dev/", "/etc/", "/proc/", "/sys/", "/usr/lib/", "/usr/share/", os.path.join(sys.base_prefix, "share", ""))
-_EVENTS = frozenset(["open", "sqlite3.connect", "os.listdir", "os.scandir"])
-_WRITES = os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_EXCL
+_EVENTS = frozenset(["open", "sqlite3.connect", "os.listdir", "os.scandir", "os.rename"])
+_WRITES = os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_CREAT
 
 # Those of the protocol that was imported or run last.
 _active: "DataFiles | None" = None
@@ -36,10 +37,28 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     name = os.fsdecode(arguments[0] or os.curdir)
     if event in ("os.listdir", "os.scandir"):
         _active.note_listing(name)
+    elif event == "os.rename":
+        if os.path.abspath(name) in _active.written:
+            _active.written.add(os.path.abspath(os.fsdecode(arguments[1])))
     elif event == "open" and arguments[2] & _WRITES:
         _active.written.add(os.path.abspath(name))
     else:
-        _active.note_read(name)
+        _active.note_read(name, may_write=event != "open" or bool(arguments[2] & os.O_RDWR))
+
+
+class _Version(NamedTuple):
+    inode: int
+    size: int
+    changed_ns: int
+
+
+def _version_of(path: str) -> _Version | None:
+    """None unless this is a regular file."""
+    try:
+        status = os.stat(path)
+    except (OSError, ValueError):
+        return None
+    return _Version(status.st_ino, status.st_size, status.st_ctime_ns) if stat.S_ISREG(status.st_mode) else None
 
 
 class DataFiles:
@@ -49,7 +68,10 @@ class DataFiles:
         self.folder = str(folder.resolve())
         self.written: set[str] = set()
         """What the code has written itself is no input."""
-        self._versions: dict[str, object] = {}
+        self._versions: dict[str, _Version] = {}
+        # The files that may turn out to be output when the run ends, with the names under which they were opened.
+        self._pending: dict[str, str] = {}
+        self._run_began_ns: int | None = None
         # By each path under which the code may look for a file or its folder.
         self._copies: dict[str, str] = {}
         try:
@@ -75,20 +97,40 @@ class DataFiles:
         is_ignored = path in self._targets or path in self.written or path.startswith(_SYSTEM_FOLDERS)
         return is_users(path) and not is_ignored
 
-    def note_read(self, name: str) -> None:
+    def begin_run(self) -> None:
+        self.activate()
+        self._run_began_ns = time.time_ns()
+
+    def end_run(self) -> None:
+        """SQLite and child processes write without an event, so only the file itself tells whether it is an input."""
+        for path, name in self._pending.items():
+            version = self._versions[path]
+            if _version_of(path) == version and not (self._run_began_ns or 0) <= version.changed_ns <= time.time_ns():
+                self._report(name, path)
+            else:
+                self.written.add(path)
+                _native.warn(
+                    f"{os.path.basename(path)!a} has changed during a run that opens it, so results take it for output: "
+                    "if the runs depend on it, they are not of one experiment"
+                )
+        self._pending.clear()
+        self._run_began_ns = None
+
+    def note_read(self, name: str, may_write: bool) -> None:
         path = os.path.abspath(name)
-        try:
-            status = os.stat(path)
-        except (OSError, ValueError):
-            # The code is about to get this error itself.
-            return
-        version = (status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns)
-        if self._versions.get(path) == version or not stat.S_ISREG(status.st_mode) or not self._is_data(path):
+        version = _version_of(path)
+        if version is None or path in self._pending or self._versions.get(path) == version or not self._is_data(path):
             return
         if len(self._versions) >= _FILES_MAX:
             _native.warn(f"the protocol reads more than {_FILES_MAX} data files, and results know only the first ones")
             return
         self._versions[path] = version
+        if may_write or self._run_began_ns is not None:
+            self._pending[path] = name
+        else:
+            self._report(name, path)
+
+    def _report(self, name: str, path: str) -> None:
         is_relative = not os.path.isabs(name)
         try:
             _native.note_data_file(os.path.relpath(path, os.curdir if is_relative else self.folder), is_relative, path)

@@ -1,10 +1,11 @@
 """The random generators that the user's code makes, and those of NumPy: they follow the run's seed, or give a warning."""
 
+import os
 import random
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
-from weakref import WeakSet
+from weakref import WeakKeyDictionary
 
 from . import _native
 from ._dice import RANDOM, WITHOUT_DICE, DiceRandom
@@ -16,9 +17,11 @@ _ADVICE = "make it without a seed, or use `cx.random`"
 
 # The seed of the run that is under way. None during an import.
 _run_seed: int | None = None
-# The generators without a seed of the user's. Those of NumPy are known by the entropy that they have got.
-_unseeded: WeakSet[random.Random] = WeakSet()
+# The generators without a seed of the user's, with the one that they have got. Those of NumPy are known by that alone.
+_unseeded: WeakKeyDictionary[random.Random, int] = WeakKeyDictionary()
 _entropies: set[int] = set()
+# The lines at which the present import has made such generators, by their seeds.
+_made_at_import: dict[object, str] = {}
 # The state of NumPy's global generator after it was last seeded.
 _numpy_start: object = None
 
@@ -27,15 +30,18 @@ def begin_import() -> None:
     """The top level of a file must make the same draws in all processes."""
     global _run_seed
     _run_seed = None
+    _made_at_import.clear()
     WITHOUT_DICE.seed(0)
     WITHOUT_DICE.is_importing = True
     _seed_numpy()
 
 
-def end_import(file: str) -> None:
+def end_import(file: str) -> dict[object, str]:
+    """Returns the lines that have made generators without a seed, by the seeds that these have got."""
     WITHOUT_DICE.is_importing = False
     if _numpy_start is not None and _numpy_start != state_of(_numpy_global()):
         WITHOUT_DICE.warn_of_draw_at_import(file)
+    return dict(_made_at_import)
 
 
 def begin_run(seed: int) -> None:
@@ -87,6 +93,29 @@ def is_unseeded(generator: Any) -> bool:
     return isinstance(entropy, int) and entropy in _entropies
 
 
+def lines_with_early_draws(made_at_import: dict[object, str], unseeded: Iterable[Any]) -> list[str]:
+    """A new seed comes too late for what the import has drawn, and cannot reach a generator that no global holds."""
+    untouched = set()
+    for generator in unseeded:
+        if isinstance(generator, random.Random):
+            seed = _unseeded[generator]
+            fresh = random.Random(seed)
+        else:
+            bits = _bit_generator(generator)
+            seed = bits._seed_seq.entropy
+            fresh = type(bits)(bits._seed_seq)
+        if state_of(generator) == state_of(fresh):
+            untouched.add(seed)
+    return [line for seed, line in made_at_import.items() if seed not in untouched]
+
+
+def warn_of_early_draws(line: str) -> None:
+    _native.warn(
+        f"draws from the generator that {line} makes at its import ignore the run's seed: make it in a handler or a probe. "
+        "If all runs should have the same ones, give it a seed"
+    )
+
+
 def reseed(generator: Any, number: int) -> None:
     """Gives the generator with this number a sequence of its own for the present run."""
     if isinstance(generator, random.Random):
@@ -116,7 +145,14 @@ def _note_seed(seed: object) -> None:
 
 def _new_seed(bits: int) -> int:
     """To make a generator is no draw of which an import should warn."""
-    return RANDOM.getrandbits(bits) if _native.has_dice() else random.Random.getrandbits(WITHOUT_DICE, bits)
+    if _native.has_dice():
+        return RANDOM.getrandbits(bits)
+    seed = random.Random.getrandbits(WITHOUT_DICE, bits)
+    line = calling_line() if _run_seed is None else None
+    # A saved class makes generators only to give them their pickled states.
+    if line is not None and os.path.join(".seedbed", "python", "") not in line:
+        _made_at_import[seed] = line
+    return seed
 
 
 def seed_method(real: Callable[..., None]) -> Callable[..., None]:
@@ -129,17 +165,26 @@ def seed_method(real: Callable[..., None]) -> Callable[..., None]:
             caller = caller.f_back
         if self is not WITHOUT_DICE and caller.f_globals.get("__name__") not in sys.stdlib_module_names:
             if a is not None:
-                _unseeded.discard(self)
+                _made_at_import.pop(_unseeded.pop(self, None), None)
                 _note_seed(a)
             elif is_importing_library():
                 # A library is imported once in each process, so it must not take draws from the run in which that happens.
                 a = 0
             else:
-                _unseeded.add(self)
-                a = _new_seed(_SEED_BITS)
+                a = _unseeded[self] = _new_seed(_SEED_BITS)
         real(self, a, version)
 
     return seed
+
+
+def setstate_method(real: Callable[..., None]) -> Callable[..., None]:
+    """The replacement of `random.Random.setstate`, by which a copy of a generator gets its sequence."""
+
+    def setstate(self: random.Random, state: tuple[Any, ...]) -> None:
+        real(self, state)
+        _note_seed(hash(state[1]))
+
+    return setstate
 
 
 def patch_numpy(numpy_random: Any) -> None:
@@ -193,9 +238,12 @@ class _NumpyHooks:
         finally:
             self._is_nested = False
 
-    def seed_legacy(self, bit_generator: object, seed: object) -> None:
+    def seed_legacy(self, bit_generator: Any, seed: object) -> None:
         """For `numpy.random.seed` and `RandomState`."""
         global _numpy_start
+        # `RandomState(7)` first makes a generator without a seed.
+        if getattr(bit_generator._seed_seq, "entropy", None) is self._last_entropy:
+            _made_at_import.pop(self._last_entropy, None)
         self._seed_legacy(bit_generator, seed)
         if seed is not None:
             _note_seed(seed)

@@ -142,7 +142,9 @@ class _Seeded(NamedTuple):
 class SharedState:
     """Hashes of all that nodes share, from before the runs."""
 
-    def __init__(self, namespaces: Namespaces) -> None:
+    def __init__(self, namespaces: Namespaces, generators_of_import: dict[object, str]) -> None:
+        self._generators_of_import = generators_of_import
+        self._early_draws: list[str] = []
         self.classes = _SharedClasses()
         """`state_hash` reads this attribute."""
         self._namespaces = namespaces
@@ -183,6 +185,9 @@ class SharedState:
         """Before a run."""
         if self._before is None:
             self._before = self._hashes()
+            self._early_draws = _generators.lines_with_early_draws(self._generators_of_import, self._unseeded.values())
+        for line in self._early_draws:
+            _generators.warn_of_early_draws(line)
         for number, generator in enumerate(self._unseeded.values()):
             _generators.reseed(generator, number)
 

@@ -68,12 +68,12 @@ class Source:
             self._modules: dict[str, ModuleType] = self._code.execute()
         except BaseException as error:
             raise LoadError(f"cannot import {file}: {_failures.headline(error)}\n{_failures.frames(error)}") from None
-        _generators.end_import(file)
+        generators = _generators.end_import(file)
         node = find_class(vars(self._modules[self._code.main]), self._class_name, file)
         self.description = Description(node, _annotations)
         namespaces = Namespaces(self._modules)
         self.classes = Classes(namespaces.classes)
-        self._shared = SharedState(namespaces)
+        self._shared = SharedState(namespaces, generators)
         # The parameters that the present run has used.
         self.values: dict[Setup, Any] = {}
 
@@ -89,12 +89,13 @@ class Source:
 
     def begin_run(self, seed: int) -> None:
         self._code.activate(self._modules)
-        self._data.activate()
+        self._data.begin_run()
         _generators.begin_run(seed)
         self._shared.begin()
 
     def end_run(self) -> None:
         """Warns of what the run has changed outside its nodes, and takes that back."""
+        self._data.end_run()
         self.values.clear()
         self._modules = self._code.imported()
         changed = self._shared.changed()

@@ -100,7 +100,8 @@ def declared_attributes(cls):
     """The public attributes that the class annotates or that its constructor sets. Only an instance has them."""
     names = list(inspect.get_annotations(cls))
     constructor = vars(cls).get("__init__")
-    if inspect.isfunction(constructor) and inspect.getsourcefile(constructor):
+    # The constructor of a dataclass has no source.
+    if inspect.isfunction(constructor) and "__dataclass_fields__" not in vars(cls) and inspect.getsourcefile(constructor):
         for node in ast.walk(ast.parse(textwrap.dedent(inspect.getsource(constructor)))):
             match node:
                 case ast.Attribute(value=ast.Name(id="self"), ctx=ast.Store()):

@@ -47,8 +47,8 @@ def test_generators_without_a_constant_seed_follow_the_run(folder):
 def test_each_generator_that_ignores_the_seed_is_named(folder):
     top = [
         "import random, numpy",
-        "OWN, NEW, UNUSED = random.Random(1), numpy.random.default_rng(1), random.Random(2)",
-        "EARLY = random.random() + numpy.random.random()",
+        "OWN, NEW, UNUSED = random.Random(1), numpy.random.default_rng(1), numpy.random.RandomState(2)",
+        "EARLY = random.random() + numpy.random.random() + numpy.random.default_rng().random()",
     ]
     draws = [
         "random.Random(cx.me).random()",
@@ -60,7 +60,14 @@ def test_each_generator_that_ignores_the_seed_is_named(folder):
     folder.protocol(drawing(top, draws))
     results = folder.run()
     assert same_in_both_runs(results, draws) == draws
-    places = ["mine.py:4 draws", "mine.py draws", "`OWN`", "`NEW`", *(f"mine.py:{line} seeds" for line in range(12, 16))]
+    places = [
+        "mine.py:4 draws",
+        "mine.py draws",
+        "mine.py:4 makes",
+        "`OWN`",
+        "`NEW`",
+        *(f"mine.py:{line} seeds" for line in range(12, 16)),
+    ]
     for place, warning in zip(places, results.warnings, strict=True):
         assert place in warning
     assert "all runs make the same draws" in results.report.read_text()

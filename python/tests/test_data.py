@@ -39,17 +39,30 @@ def test_results_keep_their_data_and_never_mix_two_versions(folder):
     assert "has changed" in folder.seedbed("run", "again/scenario.toml", code=2)
 
 
-def test_a_file_that_changes_during_the_experiment_gives_no_results(folder):
+def test_the_output_of_runs_is_no_input(folder):
     source = """
-    import os
+    import os, pathlib
     class Mine(seedbed.Node):
         def on_start(self, cx, log):
+            pathlib.Path("own.new").write_text("1")
+            os.replace("own.new", "own.txt")
+            open("own.txt").read()
             open("value.txt").read()
             os.system("echo more >> value.txt")
     """
     folder.protocol(source)
     folder.write("value.txt", "1")
-    assert "value.txt has changed between the runs" in folder.seedbed("run", "mine.toml", "--jobs", 1, code=2)
+    results = folder.run()
+    assert results.inputs == []
+    (warning,) = results.warnings
+    assert "'value.txt' has changed during a run" in warning
+
+
+def test_a_file_that_only_later_runs_read_gives_a_warning(folder):
+    folder.protocol("import os\nos.path.exists('new.txt') and open('new.txt').read()\nclass Mine(seedbed.Node): pass")
+    folder.run("--seeds", 1)
+    folder.write("new.txt", "1")
+    assert "has read the data file new.txt" in folder.seedbed("run", "mine.toml", "--out", "out")
 
 
 def test_what_results_do_not_keep_gives_a_warning(folder):

@@ -187,6 +187,8 @@ fn listed_in(results: &Path) -> Result<BTreeSet<DataFile>, String> {
 pub(super) struct DataStore {
     results: PathBuf,
     files: BTreeSet<DataFile>,
+    /// Whether the folder had runs before this command.
+    is_continued: bool,
     /// The first reason why the folder's runs cannot be trusted.
     problem: Option<String>,
 }
@@ -198,6 +200,13 @@ impl DataStore {
         for file in files {
             if self.files.contains(&file) {
                 continue;
+            }
+            if self.is_continued && self.files.iter().all(|known| known.name != file.name) {
+                guests::warn(format!(
+                    "no earlier run in {} has read the data file {}: if it is new, the results mix two experiments",
+                    self.results.display(),
+                    file.name.display()
+                ));
             }
             let copied = if self.files.iter().any(|known| known.conflicts_with(&file)) {
                 Err(file.two_versions())
@@ -262,7 +271,9 @@ impl Experiment {
         let Some(workers) = &self.workers else { return Ok(()) };
         self.check_data_of(results)?;
         let files = listed_in(results)?;
-        *lock(&workers.data) = Some(DataStore { results: results.into(), files, problem: None });
+        let is_continued = ["runs.csv", "runs.journal"].iter().any(|name| results.join(name).exists());
+        *lock(&workers.data) =
+            Some(DataStore { results: results.into(), files, is_continued, problem: None });
         Ok(())
     }
 

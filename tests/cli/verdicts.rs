@@ -122,3 +122,13 @@ sweep = [{ key = "cluster.nodes", name = "size", values = [3] }]
         assert_eq!(verdict(&fixture, "out", bound, "named").get(outcome), "1", "{bound}");
     }
 }
+
+#[test]
+fn retries_hide_no_stale_read_and_raise_no_false_alarm() {
+    let fixture = Fixture::new("retries");
+    fixture.write("a.toml", STALE);
+    let retries = ["--strict", "--set", "workload.attempts=3", "--set", "workload.patience=25ms"];
+    assert_eq!(run(&fixture, "stale", &retries).code, 1);
+    run(&fixture, "sound", &[&retries[..], &["--set", "params.flaw=none"]].concat());
+    assert_eq!(verdict(&fixture, "sound", "linearizable", "unnamed").get("held"), "4");
+}

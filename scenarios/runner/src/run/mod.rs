@@ -53,6 +53,7 @@ mod refuse;
 mod registration;
 mod registry;
 mod remarks;
+mod repeats;
 mod runs;
 mod scratch;
 mod sessions;

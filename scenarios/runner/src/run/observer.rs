@@ -183,6 +183,9 @@ impl<P: Subject> Observer<P> {
             return test.hear_reply::<P>(id, reply, now, &mut self.findings);
         }
         if let Some(clients) = self.clients.as_ref().filter(|_| self.sessions.has_sent(id)) {
+            if let Some(recorder) = &mut self.recorder {
+                recorder.attempt_ended(id, Some(reply));
+            }
             return self.sessions.replied(clients, keys, id, reply, now);
         }
         let at = self.clients.as_mut().and_then(|clients| clients.replied(keys, id, P::answer(reply), now));
@@ -212,6 +215,9 @@ impl<P: Subject> Observer<P> {
             return test.refused(id, now, &mut self.findings);
         }
         if let Some(clients) = self.clients.as_ref().filter(|_| self.sessions.has_sent(id)) {
+            if let Some(recorder) = &mut self.recorder {
+                recorder.attempt_ended(id, None);
+            }
             return self.sessions.refused(clients, keys, id, now);
         }
         let at = self.clients.as_mut().and_then(|clients| clients.refused(keys, id, now));

@@ -9,6 +9,7 @@ use super::details::note_anomaly;
 use super::failure::{RunFailure, RunGuarantee};
 use super::metrics::JUDGED_OPERATIONS;
 use super::prepare::Plan;
+use super::repeats::Repeats;
 use super::unjudged;
 use crate::scenario::{Rule, Scenario};
 
@@ -32,8 +33,8 @@ pub struct Recorder<P: Subject> {
     succeeded: u64,
     /// Whether the scenario names the check. A history that is too large for a verdict then fails its run.
     is_named: bool,
-    /// Whether clients repeat commands, although the promise covers only commands that are sent once.
-    excuses_repeats: bool,
+    /// Kept if clients repeat commands, although the promise covers only commands that are sent once.
+    repeats: Option<Repeats<P>>,
 }
 
 impl Plan {
@@ -91,7 +92,7 @@ impl<P: Subject> Recorder<P> {
             is_full: false,
             succeeded: 0,
             is_named,
-            excuses_repeats: has_repeats && !is_named && !checks.contains(&LINEARIZABLE),
+            repeats: (has_repeats && !is_named && !checks.contains(&LINEARIZABLE)).then(Repeats::new),
         }
     }
 
@@ -103,12 +104,26 @@ impl<P: Subject> Recorder<P> {
             let number = self.history.call(client, at, &operation);
             self.waiting.insert(id, (number, command.clone()));
             self.commands.push((number, id));
+            if let Some(repeats) = &mut self.repeats {
+                repeats.called(number, at, command, &operation);
+            }
         }
     }
 
     /// A client with memory sends a command for the operation that it has begun under another number.
     pub(super) fn attempted(&mut self, operation: CommandId, id: CommandId) {
-        self.commands.extend(self.waiting.get(&operation).map(|(number, _)| (*number, id)));
+        let Some((number, _)) = self.waiting.get(&operation) else { return };
+        self.commands.push((*number, id));
+        if let Some(repeats) = &mut self.repeats {
+            repeats.attempted(*number, id);
+        }
+    }
+
+    /// Such a command has got a reply, or else has found no node.
+    pub(super) fn attempt_ended(&mut self, id: CommandId, reply: Option<&P::Reply>) {
+        if let Some(repeats) = &mut self.repeats {
+            repeats.ended(id, reply);
+        }
     }
 
     /// The answer reaches the client.
@@ -137,14 +152,17 @@ impl<P: Subject> Recorder<P> {
     }
 
     /// Judges what was recorded. A failure says why there is no verdict.
-    pub(super) fn finish(self, findings: &mut Findings) -> Option<RunFailure> {
+    pub(super) fn finish(mut self, findings: &mut Findings) -> Option<RunFailure> {
         let name = LINEARIZABLE.name;
         findings.number(JUDGED_OPERATIONS.name, self.succeeded as f64);
-        let why = match self.history.judge() {
-            Verdict::Violation(_) if self.excuses_repeats => {
-                "no order explains the history, but its clients repeat commands, which may then take effect twice. \
-                 Name the check to see the violation".into()
-            }
+        let mut verdict = self.history.judge();
+        // Writes without an answer make the search slow, so they are added only if the history needs them.
+        if matches!(verdict, Verdict::Violation(_))
+            && self.repeats.is_some_and(|repeats| repeats.add_to(&mut self.history))
+        {
+            verdict = self.history.judge();
+        }
+        let why = match verdict {
             Verdict::Violation(violation) => {
                 findings.violation(name, violation.at, || violation.line());
                 note_anomaly(name, &violation);

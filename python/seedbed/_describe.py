@@ -15,7 +15,7 @@ D = TypeVar("D", bound=Declaration)
 # The results of a run have these columns already, or may have them.
 _COLUMNS = """
     point seed digest verdict violated no_effect sent delivered dropped crashes halts records_lost
-    commands answered failed latency_ms bytes not_judged also_violated judged_operations
+    commands answered failed latency_ms bytes
 """.split()  # noqa: SIM905
 # A method of a node with so similar a name is probably a misspelt handler.
 _SIMILARITY_MIN = 0.85

@@ -228,7 +228,7 @@ fn a_formula_is_marked_for_the_censored_values_of_another_point() {
     let fixture = Fixture::new("other-point");
     fixture.write(
         "a.toml",
-        &format!(
+        format!(
             r#"{PAUSED}
         question = "What do long pauses cost?"
         answer = "{{latency_ms[pause = 1ms] / latency_ms[pause = 3s]}}"

@@ -59,6 +59,17 @@ pub(super) const JUDGED_OPERATIONS: Metric = Metric::number(
     "successful operations in the history that `linearizable` has judged",
 );
 
+/// The name of one of these columns in an experiment. A protocol's own metric of that name keeps its meaning.
+pub(super) fn free_name(metric: Metric, columns: &[Column]) -> &'static str {
+    let is_taken =
+        columns.iter().any(|column| column.metric().name == metric.name && *column.metric() != metric);
+    match metric {
+        NOT_JUDGED if is_taken => "checks_not_judged",
+        ALSO_VIOLATED if is_taken => "checks_also_violated",
+        _ => metric.name,
+    }
+}
+
 /// What a run with clients yields, if its protocol has these metrics.
 fn with_clients(own: &[Metric]) -> [Metric; 5] {
     [

@@ -275,6 +275,12 @@ impl WarmUp {
                 (findings.numbers.get_mut(total.name), self.numbers.get(total.name))
             {
                 *number -= before;
+                findings
+                    .unfinished
+                    .get_mut(total.name)
+                    .into_iter()
+                    .flatten()
+                    .for_each(|least| *least = *number);
             }
         }
         for (metric, (part, whole)) in &findings.ratios {

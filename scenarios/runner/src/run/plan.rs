@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 
+use seedbed_contract::Metric;
 use seedbed_contract::settings::{Aliases, Problem, Problems, Setting, Spanned, Value};
 use seedbed_sim::distribution::Files;
 
@@ -227,7 +228,8 @@ impl Experiment {
             points.push(made?);
             files.readings.borrow_mut().end_point();
         }
-        add_columns(&mut columns, columns_of_verdicts(&points));
+        let of_verdicts = columns_of_verdicts(&points, &columns);
+        add_columns(&mut columns, of_verdicts);
         let first: &Scenario = &points[0].scenario;
         add_columns(&mut measured, columns.iter().copied());
         references::check(
@@ -381,11 +383,12 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
 }
 
 /// The columns that say what the verdict of a run rests on. They come last, so that older columns keep their places.
-fn columns_of_verdicts(points: &[Point]) -> Vec<Column> {
+fn columns_of_verdicts(points: &[Point], others: &[Column]) -> Vec<Column> {
     let has_history = |point: &Point| {
         point.scenario.maelstrom.is_none() && point.ready.rules().iter().any(super::recorder::is_asked)
     };
-    let mut columns = vec![Column::Word(metrics::NOT_JUDGED), Column::Word(metrics::ALSO_VIOLATED)];
+    let list = |metric| Column::Word(Metric { name: metrics::free_name(metric, others), ..metric });
+    let mut columns = vec![list(metrics::NOT_JUDGED), list(metrics::ALSO_VIOLATED)];
     if points.iter().any(has_history) {
         columns.push(Column::Number(metrics::JUDGED_OPERATIONS));
     }

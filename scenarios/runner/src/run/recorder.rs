@@ -154,7 +154,7 @@ impl<P: Subject> Recorder<P> {
     /// Judges what was recorded. A failure says why there is no verdict.
     pub(super) fn finish(mut self, findings: &mut Findings) -> Option<RunFailure> {
         let name = LINEARIZABLE.name;
-        findings.number(JUDGED_OPERATIONS.name, self.succeeded as f64);
+        findings.numbers.entry(JUDGED_OPERATIONS.name).or_insert(self.succeeded as f64);
         let mut verdict = self.history.judge();
         // Writes without an answer make the search slow, so they are added only if the history needs them.
         if matches!(verdict, Verdict::Violation(_))

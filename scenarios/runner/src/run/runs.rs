@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::checks::NamedCheck;
 use super::experiment::{Job, JudgedResults, Results, samples_max, thinned, thinned_alike};
 use super::failure::RunGuarantee;
-use super::metrics::{ALSO_VIOLATED, NOT_JUDGED};
+use super::metrics::{ALSO_VIOLATED, NOT_JUDGED, free_name};
 use super::plan::Experiment;
 use super::tables;
 
@@ -179,6 +179,8 @@ impl Runs {
         let flaws: BTreeSet<(u32, u64, &str)> =
             tables.flaws.iter().map(|flaw| (flaw.point, flaw.seed, flaw.check.as_str())).collect();
         let mut runs = BTreeMap::new();
+        let not_judged = free_name(NOT_JUDGED, &experiment.columns);
+        let also_violated = free_name(ALSO_VIOLATED, &experiment.columns);
         let mut renamed = BTreeMap::new();
         for run in &tables.runs {
             let keys: Vec<&str> = run.keys.iter().map(String::as_str).collect();
@@ -194,17 +196,17 @@ impl Runs {
                 let list = places.get(column).map(|place| format!(";{};", run.values[*place]));
                 list.is_some_and(|list| list.contains(&format!(";{label};")))
             };
-            let stall = Some(RunGuarantee::Machine).filter(|owed| lists(NOT_JUDGED.name, owed.name()));
+            let stall = Some(RunGuarantee::Machine).filter(|owed| lists(not_judged, owed.name()));
             let failed = run.violated.iter().find_map(|name| RunGuarantee::named(name)).or(stall);
             let held = |check: &NamedCheck| {
                 let is_violated = match check.role? {
                     CheckRole::Named => run.violated.contains(&check.label),
                     CheckRole::Expected => flaws.contains(&(run.point, run.seed, check.label.as_str())),
                     // Older folders say nothing of unnamed checks.
-                    _ if !places.contains_key(ALSO_VIOLATED.name) => return None,
-                    _ => lists(ALSO_VIOLATED.name, &check.label),
+                    _ if !places.contains_key(also_violated) => return None,
+                    _ => lists(also_violated, &check.label),
                 };
-                let is_judged = is_violated || (failed.is_none() && !lists(NOT_JUDGED.name, &check.label));
+                let is_judged = is_violated || (failed.is_none() && !lists(not_judged, &check.label));
                 is_judged.then_some(!is_violated)
             };
             let values =

@@ -9,7 +9,7 @@ use seedbed_reports::{
 
 use super::experiment::seconds;
 use super::judgement::{CheckOutcome, JudgedCheck};
-use super::metrics::{ALSO_VIOLATED, JUDGED_OPERATIONS, NOT_JUDGED};
+use super::metrics::{ALSO_VIOLATED, JUDGED_OPERATIONS, NOT_JUDGED, free_name};
 use super::plan::Experiment;
 use super::runs::{FinishedRun, value_columns};
 use super::tables::replay_command;
@@ -99,7 +99,8 @@ pub(super) fn fill_columns(experiment: &Experiment, runs: &mut [FinishedRun]) {
         }
         not_judged.extend(run.failed.filter(|owed| experiment.is_stall(*owed)).map(|owed| owed.name()));
         for (column, labels) in [(NOT_JUDGED, not_judged), (ALSO_VIOLATED, also_violated)] {
-            let Some(place) = columns.iter().position(|name| name == column.name) else { continue };
+            let column = free_name(column, &experiment.columns);
+            let Some(place) = columns.iter().position(|name| name == column) else { continue };
             run.run.values[place] = match labels.is_empty() {
                 true => reports::Value::Empty,
                 false => reports::Value::Text(labels.join(";")),

@@ -125,6 +125,7 @@ pub struct CacheProbe {
     open: OrderedMap<CommandId, Open>,
     purging: Stopwatch<CommandId>,
     answers: u64,
+    has_answer_after_purge: bool,
     log: LogProbe<Purges>,
 }
 
@@ -137,6 +138,7 @@ impl Default for CacheProbe {
             open: OrderedMap::new(),
             purging: Stopwatch::new("purge_ms"),
             answers: 0,
+            has_answer_after_purge: false,
             log: LogProbe::default(),
         }
     }
@@ -199,6 +201,7 @@ impl Probe<Cache> for CacheProbe {
                 }
                 (Some(Open::Get { path, purged }), Reply::Content(number)) => {
                     self.answers += 1;
+                    self.has_answer_after_purge |= purged > Time::ZERO;
                     if let Some(at) = self.fetched.get(number).filter(|at| **at < purged) {
                         findings.violation("purged-is-gone", view.now(), || {
                             format!("{node} serves {path} of {at}, purged at {purged}")
@@ -218,6 +221,9 @@ impl Probe<Cache> for CacheProbe {
     }
 
     fn not_judged(&self, check: &str, _: &dyn View<Cache>) -> Option<String> {
+        if check == "purged-is-gone" && !self.has_answer_after_purge {
+            return Some("no request was answered after a purge of its path".into());
+        }
         self.log.not_judged(check)
     }
 

@@ -133,7 +133,8 @@ pub struct ElectionProbe<P> {
     vote_of: OrderedMap<(NodeId, u64), NodeId>,
     nodes: Vec<NodeRecord>,
     effective: Option<Leader>,
-    first_leader: Option<Time>,
+    has_had_leader: bool,
+    first_leader: Stopwatch<()>,
     unavailable: Stretches,
     failover: Stretches,
     split_brain: Stretches,
@@ -185,7 +186,8 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             vote_of: OrderedMap::new(),
             nodes: vec![unseen; nodes as usize],
             effective: None,
-            first_leader: None,
+            has_had_leader: false,
+            first_leader: Stopwatch::new("first_leader_ms"),
             unavailable: Stretches::new("unavailable_ms"),
             failover: Stretches::new("failover_ms"),
             split_brain: Stretches::new("split_brain_ms"),
@@ -196,7 +198,8 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
     }
 
     fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
-        if self.first_leader.is_none() {
+        if !self.has_had_leader && self.first_leader.began(&()).is_none() {
+            self.first_leader.begin((), Time::ZERO, findings);
             self.unavailable.mark(true, Time::ZERO, findings);
         }
         if matches!(what, Observation::Up { .. } | Observation::Down { .. } | Observation::Links) {
@@ -415,7 +418,8 @@ impl<P: Elector> ElectionProbe<P> {
         self.split_brain.mark(leaders > 1, now, findings);
         let effective = effective.map(|(term, node)| (node, term));
         if effective.is_some() {
-            self.first_leader.get_or_insert(now);
+            self.has_had_leader = true;
+            self.first_leader.end(&(), now, findings);
             self.failover.mark(false, now, findings);
         }
         self.unavailable.mark(effective.is_none(), now, findings);
@@ -433,13 +437,13 @@ impl<P: Elector> ElectionProbe<P> {
             trial.is_over = true;
             findings.word("outcome", trial.outcome(now));
             let last = trial.changes.last().map_or(trial.cut, |&(at, _)| at);
+            let mut settling = Stopwatch::new("settled_ms");
+            settling.begin((), trial.cut, findings);
             match self.effective {
-                Some(_) if trial.is_settled(now) => {
-                    findings.number("settled_ms", last.since(trial.cut).as_millis_f64())
-                }
-                Some(_) => findings.unfinished("settled_ms", last.since(trial.cut).as_millis_f64()),
+                Some(_) if trial.is_settled(now) => settling.end_all(last, findings),
+                Some(_) => settling.give_up_all(last, findings),
                 // The change to the next leader is still to come.
-                None => findings.unfinished("settled_ms", now.since(trial.cut).as_millis_f64()),
+                None => settling.give_up_all(now, findings),
             }
         }
     }
@@ -460,10 +464,7 @@ impl<P: Elector> ElectionProbe<P> {
         self.split_brain.cut_off(now, findings);
         findings.number("unavailable_total_ms", self.unavailable.total_ms);
         findings.number("split_brain_total_ms", self.split_brain.total_ms);
-        match self.first_leader {
-            Some(first) => findings.number("first_leader_ms", first.since(Time::ZERO).as_millis_f64()),
-            None => findings.unfinished("first_leader_ms", now.since(Time::ZERO).as_millis_f64()),
-        }
+        self.first_leader.give_up(&(), now, findings);
         findings.number("elections", self.campaigns as f64);
         findings.number("leader_changes", self.leaderships.saturating_sub(1) as f64);
         findings.number("messages", self.sent_of(&[Class::Ask, Class::Answer]) as f64);

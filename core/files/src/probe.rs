@@ -226,6 +226,9 @@ impl Probe<Files> for FilesProbe {
         if needs_files && !self.judged.contains_key("acknowledged-is-stored") {
             return Some("no upload was acknowledged".into());
         }
+        if check == "downloads-are-right" && !self.judged.contains_key(check) {
+            return Some("no download has succeeded".into());
+        }
         let Some((_, reason)) = OF_DISKS.into_iter().find(|(name, _)| *name == check) else {
             return self.log.not_judged(check);
         };
@@ -376,6 +379,7 @@ impl FilesProbe {
             }
             (Command::Download(name), &Reply::Downloaded(seed, digest)) => {
                 findings.add("downloads", 1.0);
+                self.judged.insert("downloads-are-right", true);
                 if self
                     .sizes
                     .get(&(name.clone(), seed))

@@ -203,6 +203,9 @@ impl Probe<FunctionNode> for ServicesProbe {
     }
 
     fn not_judged(&self, check: &str, _: &dyn View<FunctionNode>) -> Option<String> {
+        if check == "at-most-once" && self.calls.values().all(|runs| runs.count == 0) {
+            return Some("no call has run".into());
+        }
         self.log.not_judged(check)
     }
 

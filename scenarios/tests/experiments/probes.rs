@@ -48,6 +48,13 @@ fn each_task_has_a_slowdown() {
 }
 
 #[test]
+fn fairness_is_censored_with_the_slowdowns() {
+    let findings = findings(OVERLOAD, &[("workload.command.users", "2")]);
+    assert_eq!(findings.unfinished["jain"], [0.5]);
+    assert_eq!(findings.numbers.get("jain"), None);
+}
+
+#[test]
 fn an_overdue_task_is_late_before_it_ends() {
     let whole = findings(OVERLOAD, &[("run.duration", "20min")]);
     assert!(!whole.unfinished.contains_key("late"));
@@ -96,7 +103,7 @@ fn a_node_that_returns_with_its_chunks_needs_no_repair() {
 
 #[test]
 fn files_without_bytes_say_nothing_about_encryption() {
-    assert_eq!(not_judged(&outcome(REPAIR, &[("run.duration", "6s")])), ["encrypted-at-rest"]);
+    assert!(not_judged(&outcome(REPAIR, &[("run.duration", "6s")])).contains(&"encrypted-at-rest".into()));
 }
 
 #[test]
@@ -162,9 +169,17 @@ fn a_run_in_which_nothing_happens_proves_nothing() {
         cluster.nodes = 3
         network.loss = 1.0
     "#;
-    for (protocol, check) in
-        [("raft", "one-leader-per-term"), ("kv", "nothing-lost"), ("files", "no-file-lost")]
-    {
+    for (protocol, check) in [
+        ("raft", "one-leader-per-term"),
+        ("kv", "nothing-lost"),
+        ("files", "no-file-lost"),
+        ("documents", "nothing-acknowledged-is-lost"),
+        ("scheduler", "accepted-once"),
+        ("cache", "purged-is-gone"),
+        ("services", "at-most-once"),
+        ("chunks", "downloads-are-right"),
+        ("districloud", "only-right-answers"),
+    ] {
         let checks = not_judged(&outcome(scenario, &[("protocol", protocol)]));
         assert!(checks.contains(&check.into()), "{protocol}: {checks:?}");
     }

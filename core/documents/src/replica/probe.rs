@@ -4,7 +4,7 @@ mod witnesses;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    CommandId, Findings, Life, NodeId, Observation, Probe, Stopwatch, Time, View, unknown_condition,
+    CommandId, Findings, Life, NodeId, Observation, Probe, Stopwatch, View, unknown_condition,
 };
 
 use self::witnesses::Witnesses;
@@ -89,12 +89,16 @@ pub struct ReplicaProbe {
     /// The node that has just started. It reads its disk before the next event.
     starting: Option<NodeId>,
     witnesses: Witnesses,
+    /// Whether any write or deletion was acknowledged.
+    has_written: bool,
     /// The checks that could not be judged, each with the reason.
     unjudged: OrderedMap<&'static str, &'static str>,
     /// Runs from the last write, or change of links or nodes, until all replicas have converged.
     settling: Stopwatch<()>,
-    /// From healing until convergence: the time of healing, and the bytes of sessions since then.
-    reuniting: Option<(Time, f64)>,
+    /// Runs from healing until convergence.
+    reunion: Stopwatch<()>,
+    /// The bytes of sessions since healing.
+    reunion_bytes: f64,
 }
 
 impl Probe<Replica> for ReplicaProbe {
@@ -110,9 +114,11 @@ impl Probe<Replica> for ReplicaProbe {
             doubts: Vec::new(),
             starting: None,
             witnesses: Witnesses::default(),
+            has_written: false,
             unjudged: OrderedMap::new(),
             settling: Stopwatch::new("settle_ms"),
-            reuniting: None,
+            reunion: Stopwatch::new("reunion_ms"),
+            reunion_bytes: 0.0,
         }
     }
 
@@ -135,15 +141,15 @@ impl Probe<Replica> for ReplicaProbe {
             }
             Observation::Notice { notice, .. } => {
                 noticed(notice, findings);
-                if let (Some((_, spent)), Notice::Reconciled { cost, bytes, .. }) =
-                    (&mut self.reuniting, notice)
-                {
-                    *spent += (cost.bytes + bytes) as f64;
+                if let Notice::Reconciled { cost, bytes, .. } = notice {
+                    self.reunion_bytes += (cost.bytes + bytes) as f64;
                 }
                 self.look_for_agreement(view, findings);
             }
             Observation::Healed => {
-                self.reuniting = Some((view.now(), 0.0));
+                self.reunion.cancel(&(), findings);
+                self.reunion.begin((), view.now(), findings);
+                self.reunion_bytes = 0.0;
                 self.stir(view, findings);
             }
             // Nodes that start for the first time have nothing to agree on.
@@ -165,6 +171,9 @@ impl Probe<Replica> for ReplicaProbe {
     }
 
     fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        if check != "converged" && !self.has_written {
+            return Some("no write was acknowledged".into());
+        }
         self.unjudged.get(check).map(|reason| (*reason).into())
     }
 
@@ -193,6 +202,7 @@ impl ReplicaProbe {
                 deleting.latest = deleting.latest.max(Some(*stamp));
             }
         }
+        self.has_written |= matches!(reply, Reply::Written { .. } | Reply::Deleted { .. });
         match (&command, reply) {
             (
                 Command::PutDocument { collection, .. }
@@ -327,9 +337,8 @@ impl ReplicaProbe {
             return;
         }
         self.settling.end(&(), view.now(), findings);
-        if let Some((healed, spent)) = self.reuniting.take() {
-            findings.number("reunion_ms", view.now().since(healed).as_millis_f64());
-            findings.number("reunion_bytes", spent);
+        if self.reunion.end(&(), view.now(), findings).is_some() {
+            findings.number("reunion_bytes", self.reunion_bytes);
         }
     }
 
@@ -338,9 +347,9 @@ impl ReplicaProbe {
         // Metrics of events that never happened are 0.
         COUNTS.iter().for_each(|count| findings.add(count, 0.0));
         self.settling.give_up_all(view.now(), findings);
-        if let Some((healed, spent)) = self.reuniting {
-            findings.unfinished("reunion_bytes", spent);
-            findings.unfinished("reunion_ms", view.now().since(healed).as_millis_f64());
+        if self.reunion.began(&()).is_some() {
+            self.reunion.give_up(&(), view.now(), findings);
+            findings.unfinished("reunion_bytes", self.reunion_bytes);
         }
         let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
         let all_up = replicas.len() == view.nodes() as usize;

@@ -23,6 +23,7 @@ pub struct ChunksProbe {
     detection: Stopwatch<NodeId>,
     /// The nodes that are marked so.
     offline: OrderedSet<NodeId>,
+    has_download: bool,
     /// Whether a file was downloaded whose upload was never confirmed.
     has_unknown_download: bool,
     lost: OrderedSet<(NodeId, BlobId)>,
@@ -49,6 +50,7 @@ impl Probe<Chunks> for ChunksProbe {
             digests: OrderedMap::new(),
             detection: Stopwatch::new("detection_ms"),
             offline: OrderedSet::new(),
+            has_download: false,
             has_unknown_download: false,
             lost: OrderedSet::new(),
             samples: Samples::default(),
@@ -86,6 +88,8 @@ impl Probe<Chunks> for ChunksProbe {
             "no-silent-loss" if !sees_all_chunks(view) => {
                 Some("the gateway, or a node with chunks, is down at the end".into())
             }
+            "no-silent-loss" if self.digests.is_empty() => Some("no upload was acknowledged".into()),
+            "downloads-are-right" if !self.has_download => Some("no download has succeeded".into()),
             "downloads-are-right" if self.has_unknown_download => {
                 Some("a file was downloaded whose upload was never confirmed".into())
             }
@@ -126,6 +130,7 @@ impl ChunksProbe {
             (Command::Upload { .. }, Reply::Refused(_)) => findings.add("upload_failed", 1.0),
             (Command::Download { name }, Reply::Downloaded { digest, .. }) => {
                 findings.add("downloads", 1.0);
+                self.has_download = true;
                 // A file can exist although its upload was never confirmed.
                 self.has_unknown_download |= !self.digests.contains_key(name);
                 if self.digests.get(name).is_some_and(|stored| stored != digest) {

@@ -103,6 +103,11 @@ impl Probe<Distri> for DistriProbe {
         }
     }
 
+    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        (check == "nothing-acknowledged-is-lost" && self.acknowledged.is_empty())
+            .then(|| "no write was acknowledged".into())
+    }
+
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
         match condition {
             "converged" => self.diverged(view) == Some(0),

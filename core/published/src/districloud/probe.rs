@@ -24,6 +24,7 @@ pub struct DistriCloudProbe {
     tasks: OrderedMap<TaskId, Time>,
     response: Stopwatch<TaskId>,
     submitted: u64,
+    has_accepted: bool,
     /// The number of accepted answers of each node.
     answers: OrderedMap<NodeId, u64>,
     /// The task that each node works on, and when it started.
@@ -59,6 +60,7 @@ impl Probe<DistriCloud> for DistriCloudProbe {
             tasks: OrderedMap::new(),
             response: Stopwatch::new("response_s"),
             submitted: 0,
+            has_accepted: false,
             answers: config.members().map(|node| (node, 0)).collect(),
             working: OrderedMap::new(),
             first: None,
@@ -77,7 +79,12 @@ impl Probe<DistriCloud> for DistriCloudProbe {
     }
 
     fn not_judged(&self, check: &str, view: WorldView<'_>) -> Option<String> {
-        (check == "no-stuck-task" && board(view).is_none()).then(|| "the hub is down at the end".into())
+        match check {
+            "no-stuck-task" if board(view).is_none() => Some("the hub is down at the end".into()),
+            "no-stuck-task" if self.submitted == 0 => Some("no task was submitted".into()),
+            "only-right-answers" if !self.has_accepted => Some("no answer was accepted".into()),
+            _ => None,
+        }
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
@@ -116,6 +123,7 @@ impl DistriCloudProbe {
             Notice::Late(..) => findings.add("late", 1.0),
             Notice::Validated { task, output, support } => {
                 findings.add("validated", 1.0);
+                self.has_accepted = true;
                 findings.sample("support", support.value());
                 self.last = Some(now);
                 self.tasks.remove(&task);

@@ -116,7 +116,8 @@ impl Probe<Cluster> for ClusterProbe {
     }
 
     fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
-        self.unjudged.get(check).map(|reason| (*reason).into()).or_else(|| self.log.not_judged(check))
+        let reason = self.unjudged.get(check).copied().or_else(|| self.tasks.lacking_for(check));
+        reason.map(String::from).or_else(|| self.log.not_judged(check))
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {

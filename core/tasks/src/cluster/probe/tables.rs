@@ -29,7 +29,7 @@ pub(in crate::cluster) fn metrics() -> Vec<Metric> {
         number(
             "jain",
             "",
-            "Jain's fairness index of the users' mean slowdowns, with those of open tasks so far: 1 if all are equal",
+            "Jain's fairness index of the users' mean slowdowns: 1 if all are equal; censored if a slowdown is",
         ),
         number("utilisation", "ratio", "share of the core-seconds of live workers that copies occupied"),
         series("utilisation_now", "ratio", "share of the cores of live workers that copies occupy"),

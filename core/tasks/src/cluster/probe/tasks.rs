@@ -40,6 +40,8 @@ pub(super) struct Tasks {
     useful: Duration,
     spent: Duration,
     jobs: u64,
+    ends: u64,
+    accepted: u64,
     wrong: u64,
     /// The accepted answers of real services, which the probe cannot compute.
     unverified: u64,
@@ -62,6 +64,8 @@ impl Tasks {
             useful: Duration::ZERO,
             spent: Duration::ZERO,
             jobs: 0,
+            ends: 0,
+            accepted: 0,
             wrong: 0,
             unverified: 0,
         }
@@ -104,6 +108,21 @@ impl Tasks {
     /// Whether an answer was accepted that may be right or wrong.
     pub(super) fn has_unverified(&self) -> bool {
         self.unverified > 0
+    }
+
+    /// Why a check of the scheduler has had nothing to look at.
+    pub(super) fn lacking_for(&self, check: &str) -> Option<&'static str> {
+        match check {
+            "nothing-acknowledged-is-lost" | "no-stuck-task" => {
+                self.first.is_none().then_some("no task was submitted")
+            }
+            "no-double-assignment" | "dependencies-are-respected" | "capacity-is-respected" => {
+                (self.jobs == 0).then_some("no task was assigned")
+            }
+            "accepted-once" => (self.ends == 0).then_some("no task has ended"),
+            "accepted-answers-are-right" => (self.accepted == 0).then_some("no answer was accepted"),
+            _ => None,
+        }
     }
 
     /// A task that has ended, and that this hub takes for unfinished or has never seen.
@@ -154,10 +173,12 @@ impl Tasks {
             return;
         }
         task.has_ended = true;
+        self.ends += 1;
         self.last = Some(now);
         if !matches!(stage, TaskStage::Validated(_)) {
             return self.give_up(id, now, findings);
         }
+        self.accepted += 1;
         // The task needs no further worker, and a hub that has stopped may not have reported its first one.
         self.recovery.cancel(&id, findings);
         self.wait.cancel(&id, findings);
@@ -264,7 +285,10 @@ impl Tasks {
         findings.ratio("wasted", wasted.as_secs_f64(), self.spent.as_secs_f64());
         let means: Vec<f64> = self.slowdowns.values().map(|(sum, count)| sum / *count as f64).collect();
         let (sum, squares) = means.iter().fold((0.0, 0.0), |(sum, squares), x| (sum + x, squares + x * x));
-        if squares > 0.0 {
+        if means.len() > 1 && findings.unfinished.contains_key("slowdown") {
+            // The index has its least value if the slowdown of one user grows without limit.
+            findings.unfinished("jain", 1.0 / means.len() as f64);
+        } else if squares > 0.0 {
             findings.number("jain", sum * sum / (means.len() as f64 * squares));
         }
     }

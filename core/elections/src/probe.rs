@@ -133,8 +133,7 @@ pub struct ElectionProbe<P> {
     vote_of: OrderedMap<(NodeId, u64), NodeId>,
     nodes: Vec<NodeRecord>,
     effective: Option<Leader>,
-    has_had_leader: bool,
-    first_leader: Stopwatch<()>,
+    first_leader: Option<Time>,
     unavailable: Stretches,
     failover: Stretches,
     split_brain: Stretches,
@@ -186,8 +185,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             vote_of: OrderedMap::new(),
             nodes: vec![unseen; nodes as usize],
             effective: None,
-            has_had_leader: false,
-            first_leader: Stopwatch::new("first_leader_ms"),
+            first_leader: None,
             unavailable: Stretches::new("unavailable_ms"),
             failover: Stretches::new("failover_ms"),
             split_brain: Stretches::new("split_brain_ms"),
@@ -198,8 +196,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
     }
 
     fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
-        if !self.has_had_leader && self.first_leader.began(&()).is_none() {
-            self.first_leader.begin((), Time::ZERO, findings);
+        if self.first_leader.is_none() {
             self.unavailable.mark(true, Time::ZERO, findings);
         }
         if matches!(what, Observation::Up { .. } | Observation::Down { .. } | Observation::Links) {
@@ -418,8 +415,7 @@ impl<P: Elector> ElectionProbe<P> {
         self.split_brain.mark(leaders > 1, now, findings);
         let effective = effective.map(|(term, node)| (node, term));
         if effective.is_some() {
-            self.has_had_leader = true;
-            self.first_leader.end(&(), now, findings);
+            self.first_leader.get_or_insert(now);
             self.failover.mark(false, now, findings);
         }
         self.unavailable.mark(effective.is_none(), now, findings);
@@ -437,13 +433,13 @@ impl<P: Elector> ElectionProbe<P> {
             trial.is_over = true;
             findings.word("outcome", trial.outcome(now));
             let last = trial.changes.last().map_or(trial.cut, |&(at, _)| at);
-            let mut settling = Stopwatch::new("settled_ms");
-            settling.begin((), trial.cut, findings);
             match self.effective {
-                Some(_) if trial.is_settled(now) => settling.end_all(last, findings),
-                Some(_) => settling.give_up_all(last, findings),
+                Some(_) if trial.is_settled(now) => {
+                    findings.number("settled_ms", last.since(trial.cut).as_millis_f64())
+                }
+                Some(_) => findings.unfinished("settled_ms", last.since(trial.cut).as_millis_f64()),
                 // The change to the next leader is still to come.
-                None => settling.give_up_all(now, findings),
+                None => findings.unfinished("settled_ms", now.since(trial.cut).as_millis_f64()),
             }
         }
     }
@@ -464,7 +460,10 @@ impl<P: Elector> ElectionProbe<P> {
         self.split_brain.cut_off(now, findings);
         findings.number("unavailable_total_ms", self.unavailable.total_ms);
         findings.number("split_brain_total_ms", self.split_brain.total_ms);
-        self.first_leader.give_up(&(), now, findings);
+        match self.first_leader {
+            Some(first) => findings.number("first_leader_ms", first.since(Time::ZERO).as_millis_f64()),
+            None => findings.unfinished("first_leader_ms", now.since(Time::ZERO).as_millis_f64()),
+        }
         findings.number("elections", self.campaigns as f64);
         findings.number("leader_changes", self.leaderships.saturating_sub(1) as f64);
         findings.number("messages", self.sent_of(&[Class::Ask, Class::Answer]) as f64);

@@ -4,7 +4,7 @@ mod witnesses;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    CommandId, Findings, Life, NodeId, Observation, Probe, Stopwatch, View, unknown_condition,
+    CommandId, Findings, Life, NodeId, Observation, Probe, Stopwatch, Time, View, unknown_condition,
 };
 
 use self::witnesses::Witnesses;
@@ -95,10 +95,8 @@ pub struct ReplicaProbe {
     unjudged: OrderedMap<&'static str, &'static str>,
     /// Runs from the last write, or change of links or nodes, until all replicas have converged.
     settling: Stopwatch<()>,
-    /// Runs from healing until convergence.
-    reunion: Stopwatch<()>,
-    /// The bytes of sessions since healing.
-    reunion_bytes: f64,
+    /// From healing until convergence: the time of healing, and the bytes of sessions since then.
+    reuniting: Option<(Time, f64)>,
 }
 
 impl Probe<Replica> for ReplicaProbe {
@@ -117,8 +115,7 @@ impl Probe<Replica> for ReplicaProbe {
             has_written: false,
             unjudged: OrderedMap::new(),
             settling: Stopwatch::new("settle_ms"),
-            reunion: Stopwatch::new("reunion_ms"),
-            reunion_bytes: 0.0,
+            reuniting: None,
         }
     }
 
@@ -141,15 +138,15 @@ impl Probe<Replica> for ReplicaProbe {
             }
             Observation::Notice { notice, .. } => {
                 noticed(notice, findings);
-                if let Notice::Reconciled { cost, bytes, .. } = notice {
-                    self.reunion_bytes += (cost.bytes + bytes) as f64;
+                if let (Some((_, spent)), Notice::Reconciled { cost, bytes, .. }) =
+                    (&mut self.reuniting, notice)
+                {
+                    *spent += (cost.bytes + bytes) as f64;
                 }
                 self.look_for_agreement(view, findings);
             }
             Observation::Healed => {
-                self.reunion.cancel(&(), findings);
-                self.reunion.begin((), view.now(), findings);
-                self.reunion_bytes = 0.0;
+                self.reuniting = Some((view.now(), 0.0));
                 self.stir(view, findings);
             }
             // Nodes that start for the first time have nothing to agree on.
@@ -337,8 +334,9 @@ impl ReplicaProbe {
             return;
         }
         self.settling.end(&(), view.now(), findings);
-        if self.reunion.end(&(), view.now(), findings).is_some() {
-            findings.number("reunion_bytes", self.reunion_bytes);
+        if let Some((healed, spent)) = self.reuniting.take() {
+            findings.number("reunion_ms", view.now().since(healed).as_millis_f64());
+            findings.number("reunion_bytes", spent);
         }
     }
 
@@ -347,9 +345,9 @@ impl ReplicaProbe {
         // Metrics of events that never happened are 0.
         COUNTS.iter().for_each(|count| findings.add(count, 0.0));
         self.settling.give_up_all(view.now(), findings);
-        if self.reunion.began(&()).is_some() {
-            self.reunion.give_up(&(), view.now(), findings);
-            findings.unfinished("reunion_bytes", self.reunion_bytes);
+        if let Some((healed, spent)) = self.reuniting {
+            findings.unfinished("reunion_bytes", spent);
+            findings.unfinished("reunion_ms", view.now().since(healed).as_millis_f64());
         }
         let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
         let all_up = replicas.len() == view.nodes() as usize;

@@ -38,7 +38,7 @@ class Verdict:
         text = ", ".join(f"{outcome} in {count} run{'s' * (count != 1)}" for outcome, count in counts.items() if count)
         if self.role == "expected":
             return f"{'✓' if self.violated else '✗'} {self.check}, expected to break: {text or 'not judged'}{reason}"
-        mark = {"held": "✓", "violated": "✗", "not judged": "–"}[self.outcome]
+        mark = {"held": "✓", "violated": "✗", "not judged": "?"}[self.outcome]
         return f"{mark} {self.check}: {text or 'not judged'}{reason}"
 
 

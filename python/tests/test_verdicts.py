@@ -34,8 +34,8 @@ def test_nodes_and_probes_say_what_they_cannot_judge(folder):
     """
     folder.protocol(source)
     assert list(map(str, folder.run().verdicts)) == [
-        "– of-node: not judged in 2 runs (no write)",
-        "– of-probe: not judged in 2 runs (no read)",
+        "? of-node: not judged in 2 runs (no write)",
+        "? of-probe: not judged in 2 runs (no read)",
     ]
     with pytest.warns(UserWarning, match="not judged"), pytest.raises(AssertionError, match="judged in no run"):
         seedbed.check("mine.toml", jobs=1, strict=True)

@@ -127,6 +127,7 @@ function draw() {
 // The text that a string literal of Rust stands for, without the colour codes of a terminal.
 function unquoted(literal) {
   const meaning = (_, code, letter) => (code ? String.fromCodePoint(parseInt(code, 16)) : ({ t: "\t", n: "\n", r: "", 0: "" }[letter] ?? letter));
+  // oxlint-disable-next-line no-control-regex -- the escape character begins the colours of a terminal
   return literal.slice(1, -1).replace(/\\(?:u\{(\w+)\}|(.))/g, meaning).replace(/\x1b\[[\d;]*m/g, "");
 }
 

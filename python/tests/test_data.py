@@ -72,3 +72,11 @@ def test_what_results_do_not_keep_gives_a_warning(folder):
     assert "no copy of the data file .env" in hidden
     assert "mine.py:4 lists a folder" in listed
     assert list(folder.path.glob("out/**/.env")) == []
+
+
+def test_results_warn_of_a_file_that_only_later_runs_read(folder):
+    folder.protocol(READER)
+    folder.write("data/first.txt", "1000")
+    folder.run()
+    (folder.path / "data/second.bin").write_bytes(b"\xff")
+    assert any("mix two experiments" in warning for warning in folder.run("--seeds", 4).warnings)

@@ -56,6 +56,7 @@ pub(super) fn read(text: &str) -> Result<GraphFile, ImportError> {
     let Some(first) = rows.first() else { return Err(ImportError::text(1, 1, "the file has no edges")) };
     let comment = text.lines().take(first.line - 1).filter_map(|line| line.strip_prefix(['#', '%'])).last();
     let layout = titles::find(&rows, &cells(comment.unwrap_or_default(), separator))?;
+    let titles = rows[..layout.first].last();
     let rows = &rows[layout.first..];
     // KONECT names the kind of a graph in its first line.
     let kind = text.trim_start().strip_prefix('%').and_then(|rest| rest.split_whitespace().next());
@@ -69,9 +70,11 @@ pub(super) fn read(text: &str) -> Result<GraphFile, ImportError> {
     let mut file = graph(rows, layout.ends)?;
     if !is_certain {
         doubts::check_third_column(rows, layout.ends)?;
+        titles.map_or(Ok(()), |titles| doubts::check_kinds(titles, rows, layout.ends))?;
     }
     doubts::check_stray_lines(rows, layout.ends, &file)?;
     doubts::check_numbers(rows, layout.ends, &file)?;
+    file.doubts.extend(titles.and_then(|titles| doubts::of_weights(titles, rows)));
     file.columns = layout.names.into();
     Ok(file)
 }

@@ -23,6 +23,8 @@ pub struct GraphFile {
     form: &'static str,
     /// The columns with the ends, in a list of edges.
     pub(super) columns: Vec<String>,
+    /// What may have been read otherwise than it is meant.
+    pub(super) doubts: Vec<String>,
 }
 
 impl GraphFile {
@@ -56,9 +58,11 @@ impl GraphFile {
     /// How the file was read.
     #[must_use]
     pub fn reading(&self) -> Reading {
-        Reading::new(self.form, self.links.len(), "edge")
+        let mut reading = Reading::new(self.form, self.links.len(), "edge")
             .with_columns(self.columns.clone())
-            .with_remark(format!("{} nodes", self.nodes()))
+            .with_remark(format!("{} nodes", self.nodes()));
+        reading.doubts.clone_from(&self.doubts);
+        reading
     }
 
     /// Whether the file says that some of its links have a direction. An overlay ignores that.

@@ -211,6 +211,7 @@ fn the_files_of_other_tools_give_their_graph() {
 fn other_formats_do_not_pass_for_lists_of_edges() {
     for (text, cause) in [
         ("1 -> 2\n2 -> 3\n", "an arrow"),
+        ("user_id,item_id\n1,1\n2,1\n2,2\n", "two kinds of nodes"),
         ("1-2\n2-3\n", "one node without a link"),
         ("1,2\n2,3\n3 4\n", "several numbers"),
         ("3 2\n3 1\n1 2\n", "count the nodes or links"),
@@ -260,4 +261,10 @@ proptest! {
             prop_assert!(GraphFile::parse(&text).err().is_none_or(|error| error.starts_with("line ")), "{text}");
         }
     }
+}
+
+#[test]
+fn a_weight_of_zero_raises_a_doubt() {
+    let file = GraphFile::parse("source,target,weight\n1,2,1\n1,3,0\n").expect("a list of edges");
+    assert_eq!(file.reading().doubts.len(), 1);
 }

@@ -7,7 +7,7 @@ use seedbed_contract::table::{ColumnName, excerpt};
 
 use super::columns::Separator;
 use super::requests::{Request, Requests, Site, is_address};
-use super::{Line, SAMPLE, Trace, TraceKeys, listed};
+use super::{Line, SAMPLE, Trace, TraceKeys, integer, listed};
 
 // In each list, the first name that a log has counts. Case does not matter.
 /// Fields with a key that is no address.
@@ -66,6 +66,11 @@ const SITES: [&str; 14] = [
 ];
 /// What a site is to a path, these are to a key.
 const BUCKETS: [&str; 3] = ["bucket", "bucket_name", "namespace"];
+/// These name a disk beside the address of a block, and may mean something else beside other keys.
+const DEVICES: [&str; 7] = ["device", "device_id", "volume", "volume_id", "disk", "disk_id", "disk_number"];
+const BLOCKS: [&str; 5] = ["lba", "lbn", "block", "sector", "offset"];
+/// Fields that say for how many requests a row stands.
+const COUNTS: [&str; 6] = ["count", "hits", "requests", "views", "frequency", "request_count"];
 /// These may also name a client, or where the line was written.
 const POSSIBLE_SITES: [&str; 2] = ["host", "site"];
 const TIMES: [&str; 8] =
@@ -80,6 +85,7 @@ pub(super) struct Fields {
     method: Option<usize>,
     site: Option<usize>,
     possible_site: Option<usize>,
+    count: Option<usize>,
     date: Option<usize>,
     time: Option<usize>,
 }
@@ -106,11 +112,12 @@ impl Fields {
             query: if is_target { place(titles, &QUERIES) } else { None },
             method: place(titles, &METHODS),
             site: if keys.column.is_none() && !is_target {
-                place(titles, &BUCKETS)
+                place(titles, if place(&[title], &BLOCKS).is_some() { &DEVICES } else { &BUCKETS })
             } else {
                 site_among(&SITES)
             },
             possible_site: site_among(&POSSIBLE_SITES),
+            count: if keys.column.is_none() { place(titles, &COUNTS) } else { None },
             date: place(titles, &["date"]),
             time: place(titles, &TIMES),
         }
@@ -150,6 +157,7 @@ impl Fields {
     pub(super) fn add(&self, cells: &[&str], requests: &mut Requests, keys: &TraceKeys) {
         let cell = |field: Option<usize>| cells.get(field?).copied().filter(|cell| !is_missing(cell));
         let mut operation = cell(self.method).unwrap_or_default();
+        requests.has_counts |= cell(self.count).and_then(integer).is_some_and(|count| count > 1);
         let mut target = cells[self.key];
         if self.is_request_line
             && let Some((method, rest)) = target.split_once(' ')

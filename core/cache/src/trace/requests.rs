@@ -46,6 +46,8 @@ pub(super) struct Requests {
     certain: usize,
     possible: usize,
     has_ports: bool,
+    /// Whether some row seems to stand for several requests.
+    pub(super) has_counts: bool,
     /// The hashes of each site and an address beside it.
     pairs: BTreeSet<[u64; 2]>,
     skipped: usize,
@@ -88,7 +90,13 @@ impl Requests {
         if self.sites.len() < 2 && self.sites.iter().all(|known| known != site) {
             self.sites.push(site.into());
         }
-        self.keys_with_sites.push(key(&format!("{site}{}", request.key)));
+        // Block 23 of disk 1 is not block 3 of disk 12.
+        let joint = if request.key.starts_with(char::is_alphanumeric) && !request.key.contains("://") {
+            "/"
+        } else {
+            ""
+        };
+        self.keys_with_sites.push(key(&format!("{site}{joint}{}", request.key)));
     }
 
     /// Whether each name has an address of its own, as in a log with the name and the address of each client.
@@ -130,6 +138,13 @@ impl Requests {
             trace.reading.doubts.push(format!(
                 "the names beside the addresses were taken for {guess}: say `sites = true` or `sites = false`"
             ));
+        }
+        if self.has_counts {
+            trace.reading.doubts.push(
+                "each row counts as one request, although a column seems to count several: write a row for each request, or name the \
+                 `column` of the keys"
+                    .into(),
+            );
         }
         if self.skipped > 0 {
             trace.reading.remarks.push(format!("lines skipped: {}", self.skipped));

@@ -29,6 +29,10 @@ fn before_time(text: &str) -> Option<Site<'_>> {
     // The name of a user may have blanks.
     let ident = words[..=usual].iter().rposition(|word| *word == "-").unwrap_or(usual);
     let prefix = &words[..ident.checked_sub(1)?];
+    // With several files, `grep` puts the name of each before its lines. Sites often have a file each.
+    if let Some((file, _)) = words[0].split_once(".log:").filter(|_| prefix.is_empty()) {
+        return Some(Site::Possible(file));
+    }
     let start = prefix.iter().rposition(|word| ends_header(word)).map_or(0, |end| end + 1);
     let own = &prefix[start..];
     // Numbers are ports or times, and addresses are those of proxies.

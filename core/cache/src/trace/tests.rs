@@ -272,3 +272,20 @@ fn names_with_addresses_of_their_own_are_taken_for_clients() {
     assert_eq!(trace.keys, [key("/"); OBJECTS.len()]);
     assert_eq!(trace.reading.doubts.len(), 1);
 }
+
+#[test]
+fn the_disk_is_part_of_the_key_of_a_block() {
+    assert_read(&format!("device_id,lba\n{}", trace("d{K}x,512")), &TraceKeys::default());
+}
+
+#[test]
+fn a_column_of_counts_raises_a_doubt() {
+    let trace = super::read("url,hits\n/a,500\n/b,30\n", &TraceKeys::default()).expect("a table");
+    assert_eq!(trace.reading.doubts.len(), 1);
+}
+
+#[test]
+fn the_names_of_log_files_may_be_sites() {
+    let log = trace(r#"s{K}.example-access.log:10.0.0.1 - - [1 +0000] "GET /" 200 5"#);
+    assert!(read(&log, &TraceKeys::default()).expect_err("a question").contains("may be sites"));
+}

@@ -49,7 +49,10 @@ const OTHERS: [&str; 40] = [
 /// Words of titles for the share of the values below each row.
 const SHARES: [&str; 7] =
     ["percentile", "percentiles", "perzentil", "quantile", "quantiles", "quantil", "cdf"];
-/// Titles for such shares, and for how often a value occurs.
+/// Titles for the number of arrivals in an interval.
+const ARRIVAL_COUNTS: [&str; 9] =
+    ["requests", "num_requests", "request_count", "arrivals", "hits", "invocations", "events", "rps", "qps"];
+/// Titles for shares, and for how often a value occurs.
 const COUNTS: [&str; 13] = [
     "count",
     "counts",
@@ -124,7 +127,8 @@ impl Table<'_> {
         if !wanted.besides.is_empty() {
             return Ok(());
         }
-        if let Some(other) = (0..self.width()).find(|other| *other != column && self.is_summed(body, *other))
+        if let Some(other) =
+            (0..self.width()).find(|other| *other != column && self.is_summed(body, wanted, *other))
         {
             let problem = format!(
                 "the column {} says that a row stands for several values: write a row for each value, or say `column = \
@@ -137,7 +141,7 @@ impl Table<'_> {
     }
 
     /// Whether a column says how many values each row stands for.
-    fn is_summed(&self, body: &Body, column: usize) -> bool {
+    fn is_summed(&self, body: &Body, wanted: &Wanted<'_>, column: usize) -> bool {
         let title = body.title(column);
         if has_any(&words(title), &SHARES) {
             return true;
@@ -147,7 +151,7 @@ impl Table<'_> {
             _ => None,
         });
         // A count may also number the rows, or be 1 in each.
-        let is_count = COUNTS.iter().any(|known| known.eq_ignore_ascii_case(title));
+        let is_count = has_any(&[title], &COUNTS) || wanted.is_moment && has_any(&[title], &ARRIVAL_COUNTS);
         let Some(first) = numbers.next().filter(|_| is_count) else { return false };
         let mut last = first;
         let goes_on = |number: f64| {

@@ -13,6 +13,9 @@ use crate::distribution::Reading;
 /// The greatest number of arrivals in a table.
 pub const ARRIVALS_MAX: usize = 10_000_000;
 
+/// Times that go back more often than once in so many rows are in no order.
+const ROWS_PER_STEP_BACK_MIN: usize = 3;
+
 /// What a point in time looks like, for messages.
 pub(super) const EXPECTED: &str = "a time in seconds or a date such as `2024-01-31 10:54:00`";
 
@@ -61,9 +64,12 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
     let is_date = rows.first().is_some_and(|row| is_moment(table.text(*row, column)));
     let mut nanos = if is_date || halves.is_some() {
         dates(&table, column, &rows, halves)?
+    } else if let Some(nanos) = compact_dates(&table, column, &rows).filter(|_| keys.unit.is_none()) {
+        nanos
     } else {
         numbers(&table, column, &rows, keys.unit.or(body.moment_unit(column)))?
     };
+    let steps_back = nanos.windows(2).filter(|pair| pair[1] < pair[0]).count();
     nanos.cold_sort();
     let times: Vec<Duration> =
         nanos.into_iter().map(|time| Duration::from_nanos(time.unsigned_abs())).collect();
@@ -77,7 +83,31 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
     if missing > 0 {
         reading.remarks.push(format!("rows without a time: {missing}"));
     }
+    // Durations go back in half of their rows, and the times of a log in few.
+    if keys.column.is_none() && !is_date && steps_back > times.len() / ROWS_PER_STEP_BACK_MIN {
+        reading.doubts.push(format!(
+            "the times are in no order, so they may be durations: say `column = {}` if they are times of arrival",
+            body.name(column)
+        ));
+    }
     Ok((times, reading))
+}
+
+/// Dates such as `20240131105400`, with or without seconds, from the first of them on. `None` unless all rows have one.
+fn compact_dates(table: &Table<'_>, column: usize, rows: &[usize]) -> Option<Vec<i64>> {
+    let read = |row: &usize| {
+        let text = table.text(*row, column);
+        let is_recent = text.starts_with("19") || text.starts_with("20");
+        if !is_recent || !matches!(text.len(), 12 | 14) || !text.bytes().all(|byte| byte.is_ascii_digit()) {
+            return None;
+        }
+        let [month, day, hour, minute, second] =
+            [4, 6, 8, 10, 12].map(|at| text.get(at..at + 2).unwrap_or("00"));
+        Dates::DayFirst.read(&format!("{}-{month}-{day} {hour}:{minute}:{second}", &text[..4]))
+    };
+    let nanos: Vec<i64> = rows.iter().map(read).collect::<Option<_>>()?;
+    let first = *nanos.iter().min()?;
+    Some(nanos.iter().map(|time| time - first).collect())
 }
 
 /// Dates and times of day, from the first of them on. `halves` are the columns of the date and of the time of day, if
@@ -182,6 +212,7 @@ mod tests {
             "Date,Time,Size\n2024-01-31,10:54:00,3\n2024-01-31,10:54:05,4\n2024-01-31,10:54:09,9",
             "timestamp,user\n01/31/2024 10:54:00,12\n01/31/2024 10:54:05,17\n01/31/2024 10:54:09,31",
             "Zeit;Nutzer\n31.01.2024 10:54:00;12\n31.01.2024 10:54:05;17\n31.01.2024 10:54:09;31",
+            "time\n20240131105958\n20240131110003\n20240131110007",
             "time,size\n10:54:00,64\n10:54:05,128\n10:54:09,256",
             "2024-01-31 10:54:00,000 INFO a\n2024-01-31 10:54:05,000 INFO b\n2024-01-31 10:54:09,000 INFO c",
         ] {
@@ -210,10 +241,18 @@ mod tests {
     }
 
     #[test]
+    fn times_in_no_order_raise_a_doubt() {
+        let doubts = |text| arrivals_with_reading(text, &Columns::default()).expect(text).1.doubts.len();
+        assert_eq!(doubts("time_to_first_token\n0.5\n0.2\n0.9\n0.3\n0.7\n0.1"), 1);
+        assert_eq!(doubts("time\n0.1\n0.3\n0.2\n0.5\n0.7\n0.9"), 0);
+    }
+
+    #[test]
     fn a_doubtful_column_must_be_named() {
         for text in [
             "path,response_time\n/a,3.5\n/a,1.2\n/a,9",
             "offset,render_time\n0.5,3.5\n7,1.2\n9,9",
+            "date,offset_s\n2024-03-01,0\n2024-03-01,10\n2024-03-01,25",
             "inter_arrival_time\n3.5\n1.2\n9",
             "created,end_time\n1700000000,1700000007\n1700000005,1700000008",
             "date,ts\n2024-03-01,1709287200\n2024-03-01,1709287205",
@@ -237,6 +276,7 @@ mod tests {
             ),
             ("time,user\n1/2/2024,12\n1/3/2024,17\n", "may begin with the day or the month"),
             ("time,user\n23:59:59,12\n00:00:01,17\n", "line 3, column 1: this time of day is before"),
+            ("timestamp,requests\n0,500\n10,30\n20,90\n", "says that a row stands for several"),
             ("minute,count\n1,5\n2,3\n3,9\n", "the column \"count\" says that a row stands for several"),
         ] {
             let error = arrivals(text, &Columns::default()).unwrap_err().to_string();

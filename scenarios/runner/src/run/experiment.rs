@@ -110,7 +110,8 @@ fn run_in_worker(experiment: &Experiment, workers: &Workers, job: Job) -> Finish
             finish(experiment, job, RunOutcome { failure, ..RunOutcome::default() })
         })
     };
-    let finished = run(None);
+    let mut finished = run(None);
+    finished.warnings.extend(workers.take_data_warnings());
     if finished.failed.is_some() || !is_repeated(experiment, job) {
         return finished;
     }

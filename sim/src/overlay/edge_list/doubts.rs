@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use seedbed_contract::import::{ImportError, excerpt};
+use seedbed_contract::table::words;
 
 use super::{GraphFile, Row, SEPARATORS, is_number};
 
@@ -185,6 +186,32 @@ pub(super) fn check_third_column(rows: &[Row<'_>], ends: [usize; 2]) -> Result<(
     Err(rows[0].wrong(format!(
         "{problem}, {EXPECTED}: add a title for each column, such as `source`, `target` and `weight`"
     )))
+}
+
+/// Refuses titles such as `user_id` and `item_id` above the same numbers: user 1 need not be item 1.
+pub(super) fn check_kinds(titles: &Row<'_>, rows: &[Row<'_>], ends: [usize; 2]) -> Result<(), ImportError> {
+    let names_kind =
+        |end: usize| matches!(words(titles.cell(end))[..], [_, id] if id.eq_ignore_ascii_case("id"));
+    let [first, second] = ends.map(|end| column(rows, end));
+    if ends.into_iter().all(names_kind) && !first.is_disjoint(&second) {
+        return Err(titles.wrong(
+            "the columns may number two kinds of nodes: replace the titles by the line `% bip` if they do, or else by `source` and `target`",
+        ));
+    }
+    Ok(())
+}
+
+/// A matrix in long form has a row for each pair of nodes, with the weight 0 where there is no link.
+pub(super) fn of_weights(titles: &Row<'_>, rows: &[Row<'_>]) -> Option<String> {
+    let is_weight = |title: &&str| ["weight", "value"].iter().any(|known| known.eq_ignore_ascii_case(title));
+    let weights = titles.cells.iter().position(is_weight)?;
+    let zeros = rows.iter().filter(|row| row.cell(weights).parse() == Ok(0.0_f64)).count();
+    (zeros > 0).then(|| {
+        format!(
+            "rows with the weight 0 count as links ({zeros} of {}): remove them if they are none",
+            rows.len()
+        )
+    })
 }
 
 /// Refuses lines with a single cell that is rather an edge, and a single word among numbers.

@@ -61,6 +61,8 @@ const ENDS: [&str; 10] = [
     "modified",
     "expires",
 ];
+/// Words of titles for the time within the day of another column.
+const PARTS_OF_DAYS: [&str; 8] = ["time", "offset", "hour", "minute", "second", "seconds", "zeit", "uhrzeit"];
 /// Words that make something else than a duration of `response` or `ping`.
 const PROPERTIES: [&str; 10] =
     ["code", "status", "size", "bytes", "length", "id", "seq", "count", "loss", "timestamp"];
@@ -138,7 +140,9 @@ impl Table<'_> {
         let clocks: Vec<&Facts> = rivals.iter().copied().filter(is_clock).collect();
         if chosen.is_calendar() {
             let has_better = |facts: &&Facts| facts.is_calendar() || says(facts, &ARRIVALS);
-            let is_doubtful = (says(chosen, &ENDS) || lacks_clock(chosen)) && rivals.iter().any(has_better);
+            let is_within_day = |facts: &&Facts| says(facts, &PARTS_OF_DAYS) && !says(facts, &DURATIONS);
+            let is_doubtful = (says(chosen, &ENDS) || lacks_clock(chosen)) && rivals.iter().any(has_better)
+                || lacks_clock(chosen) && rivals.iter().any(is_within_day);
             return (!is_doubtful).then_some(chosen.column);
         }
         let title = words(body.title(chosen.column));

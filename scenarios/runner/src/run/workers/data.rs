@@ -189,6 +189,8 @@ pub(super) struct DataStore {
     files: BTreeSet<DataFile>,
     /// Whether the folder had runs before this command.
     is_continued: bool,
+    /// These become warnings of the next runs, so that the results keep them.
+    pub(super) warnings: Vec<String>,
     /// The first reason why the folder's runs cannot be trusted.
     problem: Option<String>,
 }
@@ -202,9 +204,8 @@ impl DataStore {
                 continue;
             }
             if self.is_continued && self.files.iter().all(|known| known.name != file.name) {
-                guests::warn(format!(
-                    "no earlier run in {} has read the data file {}: if it is new, the results mix two experiments",
-                    self.results.display(),
+                self.warnings.push(format!(
+                    "no earlier run in this folder has read the data file {}: if it is new, the results mix two experiments",
                     file.name.display()
                 ));
             }
@@ -272,8 +273,13 @@ impl Experiment {
         self.check_data_of(results)?;
         let files = listed_in(results)?;
         let is_continued = ["runs.csv", "runs.journal"].iter().any(|name| results.join(name).exists());
-        *lock(&workers.data) =
-            Some(DataStore { results: results.into(), files, is_continued, problem: None });
+        *lock(&workers.data) = Some(DataStore {
+            results: results.into(),
+            files,
+            is_continued,
+            warnings: Vec::new(),
+            problem: None,
+        });
         Ok(())
     }
 
@@ -304,6 +310,8 @@ impl Experiment {
             // Its nodes run in this process.
             store.add(take_read(), None);
         }
+        // No run has taken those of `merge` and of the real engine.
+        store.warnings.into_iter().for_each(guests::warn);
         if let Some(problem) = store.problem {
             return Err(problem);
         }

@@ -120,6 +120,12 @@ impl Workers {
         answer
     }
 
+    /// The warnings about the data files of the result folder since the last call.
+    pub(crate) fn take_data_warnings(&self) -> Vec<String> {
+        let mut store = self.data.lock().unwrap_or_else(PoisonError::into_inner);
+        store.as_mut().map(|store| std::mem::take(&mut store.warnings)).unwrap_or_default()
+    }
+
     /// Lets two different processes carry out the same order, one after the other.
     ///
     /// # Errors

@@ -128,4 +128,8 @@ impl Probe<Gossip> for Watcher {
             _ => {}
         }
     }
+
+    fn not_judged(&self, check: &str, _: &dyn View<Gossip>) -> Option<String> {
+        (check == "word-is-kept" && self.answered.is_empty()).then(|| "no node has replied".into())
+    }
 }

@@ -124,6 +124,8 @@ fn verdict(experiment: &Experiment, verdicts: &Verdicts, points: usize) -> Strin
     let violated = experiment.runs.iter().filter(|run| run.verdict == Verdict::Violated).count();
     match (checks.len(), violated) {
         (0, 0) => format!("{size}; the scenario has no checks."),
+        // Results before version 4 do not tell whether a check was judged.
+        (_, 0) if has_all_held && verdicts.checks.is_empty() => format!("{size}; no check was violated."),
         (_, 0) if has_all_held => format!("{size}; every check held."),
         (_, 0) => format!("{size}; checks: {results}."),
         (_, runs) => {

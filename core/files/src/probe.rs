@@ -15,7 +15,7 @@ use super::ledger::Ledger;
 use super::shared_metrics::{FORBIDDEN_DOWNLOADS, READABLE_FILES, STORED_BYTES, reveals};
 use super::{
     Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, NodeState, Notice, ObjectEntry,
-    Reply, Rules,
+    Query, Reply, Rules,
 };
 
 pub(super) const METRICS: &[Metric] = &[
@@ -101,6 +101,10 @@ pub struct FilesProbe {
     /// For each check that had something to judge, whether the probe could do so at least once.
     judged: OrderedMap<&'static str, bool>,
     shares: OrderedMap<u64, Granted>,
+    /// A real gateway reads a file by several commands, of which none tells that the download is complete.
+    has_real_reads: bool,
+    /// Whether a file is lost by more faults than the store tolerates.
+    has_destroyed_file: bool,
     log: LogProbe<Catalogue>,
 }
 
@@ -117,6 +121,8 @@ impl Default for FilesProbe {
             outage: Outage::default(),
             judged: OrderedMap::new(),
             shares: OrderedMap::new(),
+            has_real_reads: false,
+            has_destroyed_file: false,
             log: LogProbe::default(),
         }
     }
@@ -187,6 +193,10 @@ impl Probe<Files> for FilesProbe {
                 if let Some(Entry::Share(id, share)) = entry(command) {
                     self.shares.entry(*id).or_default().limit = share.views;
                 }
+                self.has_real_reads |= matches!(
+                    command,
+                    Command::Read(_) | Command::Log(seedbed_core_log::Command::Query(Query::Open(_)))
+                );
                 self.asked.insert(id, (view.now(), command.clone()));
             }
             Observation::Reply { id, reply, .. } => {
@@ -226,8 +236,25 @@ impl Probe<Files> for FilesProbe {
         if needs_files && !self.judged.contains_key("acknowledged-is-stored") {
             return Some("no upload was acknowledged".into());
         }
-        if check == "downloads-are-right" && !self.judged.contains_key(check) {
-            return Some("no download has succeeded".into());
+        let excuse = match check {
+            "downloads-are-right" if self.has_real_reads => {
+                Some("the probe cannot follow the downloads of a real gateway".into())
+            }
+            "downloads-are-right" if !self.judged.contains_key(check) => {
+                Some("no download has succeeded".into())
+            }
+            "views-are-limited" if self.shares.values().all(|share| share.views.is_empty()) => {
+                Some("no view was granted".into())
+            }
+            "no-file-lost" if self.has_destroyed_file => {
+                Some("faults have destroyed all copies of a chunk".into())
+            }
+            // The check knows only the files that the catalogue still has.
+            "no-file-lost" => self.log.not_judged("nothing-lost"),
+            _ => None,
+        };
+        if excuse.is_some() {
+            return excuse;
         }
         let Some((_, reason)) = OF_DISKS.into_iter().find(|(name, _)| *name == check) else {
             return self.log.not_judged(check);
@@ -481,9 +508,12 @@ impl FilesProbe {
     fn finish(&mut self, view: World<'_>, findings: &mut Findings) {
         self.detection.give_up_all(view.now(), findings);
         self.outage.finish(self.ledger.catalogue(1), view, findings);
-        for metric in ["uploads", "upload_failed", "downloads", "download_failed", "copied_bytes", "damaged"]
-        {
+        for metric in ["uploads", "upload_failed", "copied_bytes", "damaged"] {
             findings.add(metric, 0.0);
+        }
+        if !self.has_real_reads {
+            findings.add("downloads", 0.0);
+            findings.add("download_failed", 0.0);
         }
         let bytes = live(view).map(|(_, state)| state.inventory.holdings.bytes);
         let is_any_up = live(view).next().is_some();
@@ -508,6 +538,8 @@ impl FilesProbe {
                 findings.violation("no-file-lost", view.now(), || {
                     format!("{name} is lost, although faults destroyed only {destroyed} copies")
                 });
+            } else {
+                self.has_destroyed_file = true;
             }
         }
         if sees_disks {

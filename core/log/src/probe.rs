@@ -172,6 +172,9 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
     }
 
     fn not_judged(&self, check: &str, _: &dyn View<Group<M>>) -> Option<String> {
+        if self.ever_committed == 0 && M::PROMISES.iter().any(|own| own.name == check) {
+            return Some("no entry was committed".into());
+        }
         self.why_not_judged(check)
     }
 
@@ -270,6 +273,7 @@ impl<M: Machine> GroupProbe<M> {
             "leader-completeness" | "state-machine-safety" | "nothing-lost" if self.ever_committed == 0 => {
                 "no entry was committed"
             }
+            "one-vote" if !self.has_had_leader && self.votes.is_empty() => "no node has voted",
             _ => *self.unjudged.get(check)?,
         };
         Some(reason.into())
@@ -429,6 +433,7 @@ impl<M: Machine> GroupProbe<M> {
             && !self.losses.keeps(Position { term, index })
         {
             self.committed.remove(&index);
+            self.unjudged.insert("nothing-lost", "faults have destroyed all copies of a committed entry");
             self.told = self.told.min(index - 1);
         }
         let latest = self.losses.latest_term();

@@ -69,3 +69,7 @@ class CLASS(seedbed.Node):
         def on_sent(self, view: seedbed.View, sender: int, receiver: int, message: dict[str, Any]) -> None:
             if message["number"] < self.acknowledged.get(sender, 0):
                 CLASS.word_is_kept.fail(f"n{sender} has forgotten the rumour {self.acknowledged[sender]}")
+
+        def on_end(self, view: seedbed.View) -> None:
+            if not self.acknowledged:
+                CLASS.word_is_kept.not_judged("no rumour was acknowledged")

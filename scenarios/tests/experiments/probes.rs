@@ -184,3 +184,23 @@ fn a_run_in_which_nothing_happens_proves_nothing() {
         assert!(checks.contains(&check.into()), "{protocol}: {checks:?}");
     }
 }
+
+#[test]
+fn nothing_holds_after_the_loss_of_all_disks() {
+    let scenario = r#"
+        protocol = "kv"
+        run.duration = "7s"
+        cluster.nodes = 3
+        workload = { kind = "constant", every = "100ms", start = "2s", stop = "3s" }
+        fault = [{ kind = "crash", target = "all", disk = "everything", at = "4s", lasts = "100ms" }]
+    "#;
+    for (protocol, check) in
+        [("kv", "nothing-lost"), ("files", "no-file-lost"), ("documents", "nothing-acknowledged-is-lost")]
+    {
+        let reasons = unjudged::of(&outcome(scenario, &[("protocol", protocol)]).findings);
+        assert!(
+            reasons.get(check).is_some_and(|reason| !reason.ends_with("acknowledged")),
+            "{protocol}: {reasons:?}"
+        );
+    }
+}

@@ -86,6 +86,8 @@ pub struct ReplicaProbe {
     /// The nodes whose disks a fault has replaced.
     replaced: OrderedSet<NodeId>,
     doubts: Vec<Doubt>,
+    /// The acknowledged writes that only replaced disks had.
+    destroyed: Vec<Receipt>,
     /// The node that has just started. It reads its disk before the next event.
     starting: Option<NodeId>,
     witnesses: Witnesses,
@@ -110,6 +112,7 @@ impl Probe<Replica> for ReplicaProbe {
             read: OrderedMap::new(),
             replaced: OrderedSet::new(),
             doubts: Vec::new(),
+            destroyed: Vec::new(),
             starting: None,
             witnesses: Witnesses::default(),
             has_written: false,
@@ -318,7 +321,8 @@ impl ReplicaProbe {
                 *latest = stamp.max(*latest);
             }
         }
-        self.doubts.retain(|doubt| !doubt.unseen.is_empty());
+        let settled = self.doubts.extract_if(.., |doubt| doubt.unseen.is_empty());
+        self.destroyed.extend(settled.flat_map(|doubt| doubt.receipts));
     }
 
     /// Begins a new wait for agreement. Nobody can tell any more how long the one before would have taken.
@@ -340,6 +344,14 @@ impl ReplicaProbe {
         }
     }
 
+    /// Whether one of these replicas has a write, or what has replaced it.
+    fn is_held(&self, receipt: &Receipt, replicas: &[&Replica]) -> bool {
+        // A deletion from before the epoch of a write cannot remove it.
+        let deleting = self.deleting.get(&(receipt.collection.clone(), receipt.id));
+        let may_be_gone = deleting.is_some_and(|it| it.unanswered > 0 || it.latest >= Some(receipt.epoch));
+        replicas.iter().any(|replica| replica.store().holds(receipt).unwrap_or(may_be_gone))
+    }
+
     /// Checks all acknowledged writes.
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         // Metrics of events that never happened are 0.
@@ -353,12 +365,7 @@ impl ReplicaProbe {
         let all_up = replicas.len() == view.nodes() as usize;
         let mut lost = 0.0;
         for receipt in &self.receipts {
-            // A deletion from before the epoch of a write cannot remove it.
-            let deleting = self.deleting.get(&(receipt.collection.clone(), receipt.id));
-            let may_be_gone =
-                deleting.is_some_and(|it| it.unanswered > 0 || it.latest >= Some(receipt.epoch));
-            let is_held =
-                replicas.iter().any(|replica| replica.store().holds(receipt).unwrap_or(may_be_gone));
+            let is_held = self.is_held(receipt, &replicas);
             if !is_held && !all_up {
                 self.unjudged
                     .insert(NOTHING_LOST, "only replicas that are down at the end may hold some writes");
@@ -373,6 +380,13 @@ impl ReplicaProbe {
             findings.number("lost", lost);
         } else if lost > 0.0 {
             findings.unfinished("lost", lost);
+        }
+        let mut excused = self.destroyed.iter().chain(self.doubts.iter().flat_map(|doubt| &doubt.receipts));
+        if excused.any(|receipt| !self.is_held(receipt, &replicas)) {
+            self.unjudged.insert(
+                NOTHING_LOST,
+                "faults have destroyed all copies of some writes, which `lost` does not count",
+            );
         }
         let converged = is_converged(view);
         findings.number("converged", f64::from(u8::from(converged)));

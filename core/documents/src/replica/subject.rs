@@ -52,7 +52,7 @@ impl Subject for Replica {
             metric(
                 "lost",
                 "",
-                "acknowledged writes that no replica holds at the end, and that no later write replaced",
+                "acknowledged writes that no replica holds at the end, unless a later write replaced them or faults destroyed all their disks",
             ),
             metric(
                 "superseded",

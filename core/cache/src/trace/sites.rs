@@ -6,16 +6,24 @@ use super::requests::{Site, is_address, without_port};
 
 /// `before` is what precedes the time, and `after` what follows the request.
 pub(super) fn find<'a>(before: &'a str, after: &'a str) -> Option<Site<'a>> {
-    before_time(before).or_else(|| {
-        let cells = Separator::Blanks.cells(after).into_iter();
-        let mut values = cells.map(|cell| match cell.split_once('=') {
-            Some((name, value)) if name.chars().all(|letter| letter.is_alphabetic() || letter == '_') => {
-                value.trim_matches('"')
-            }
-            _ => cell,
-        });
-        values.rfind(|value| is_domain(value)).map(Site::Possible)
-    })
+    before_time(before).or_else(|| after_request(after)).or_else(|| log_file(before))
+}
+
+/// With several files, `grep` puts the name of each before its lines. Sites often have a file each.
+fn log_file(text: &str) -> Option<Site<'_>> {
+    let first_word = text.split_whitespace().next()?;
+    first_word.split_once(".log:").map(|(file, _client)| Site::Possible(file))
+}
+
+fn after_request(after: &str) -> Option<Site<'_>> {
+    let cells = Separator::Blanks.cells(after).into_iter();
+    let mut values = cells.map(|cell| match cell.split_once('=') {
+        Some((name, value)) if name.chars().all(|letter| letter.is_alphabetic() || letter == '_') => {
+            value.trim_matches('"')
+        }
+        _ => cell,
+    });
+    values.rfind(|value| is_domain(value)).map(Site::Possible)
 }
 
 /// The words end with `HOST IDENT USER`.
@@ -29,10 +37,6 @@ fn before_time(text: &str) -> Option<Site<'_>> {
     // The name of a user may have blanks.
     let ident = words[..=usual].iter().rposition(|word| *word == "-").unwrap_or(usual);
     let prefix = &words[..ident.checked_sub(1)?];
-    // With several files, `grep` puts the name of each before its lines. Sites often have a file each.
-    if let Some((file, _)) = words[0].split_once(".log:").filter(|_| prefix.is_empty()) {
-        return Some(Site::Possible(file));
-    }
     let start = prefix.iter().rposition(|word| ends_header(word)).map_or(0, |end| end + 1);
     let own = &prefix[start..];
     // Numbers are ports or times, and addresses are those of proxies.

@@ -289,3 +289,9 @@ fn the_names_of_log_files_may_be_sites() {
     let log = trace(r#"s{K}.example-access.log:10.0.0.1 - - [1 +0000] "GET /" 200 5"#);
     assert!(read(&log, &TraceKeys::default()).expect_err("a question").contains("may be sites"));
 }
+
+#[test]
+fn the_name_of_a_log_file_hides_no_site() {
+    let log = trace(r#"access.log:10.0.0.1 - - [1 +0000] "GET /" 200 5 "s{K}.example""#);
+    assert_read(&log, &TraceKeys { sites: Some(true), ..TraceKeys::default() });
+}

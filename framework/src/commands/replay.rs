@@ -110,9 +110,9 @@ impl Replay {
 
     fn run(&self, seed: u64, registry: &Registry) -> Done {
         let seeds = Some(Seeds(seed..seed.saturating_add(1)));
-        let (sets, is_quick) = (super::with_strict(&self.set, self.strict), self.quick);
+        let sets = super::with_strict(&self.set, self.strict);
         let engine = self.engine.map_or(Engine::Sim, Engine::from);
-        let request = Request { sets, is_quick, seeds, engine, program: program(), file: None };
+        let request = Request { sets, is_quick: self.quick, seeds, engine, program: program(), file: None };
         let experiment = Experiment::load(&self.file, registry, request)?;
         super::check::warn(&experiment);
         let [point] = experiment.points.as_slice() else {

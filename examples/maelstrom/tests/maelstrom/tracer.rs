@@ -28,7 +28,8 @@ for name in {path:?}, "link":
     with contextlib.suppress(ConnectionRefusedError):
         socket(AF_UNIX, SOCK_DGRAM).sendto(b"one", name)
 # Its own socket does get one.
-socket(AF_INET, SOCK_DGRAM).sendto(b"own", ("127.0.0.1", udp.getsockname()[1]))
+_, own_port = udp.getsockname()
+socket(AF_INET, SOCK_DGRAM).sendto(b"own", ("127.0.0.1", own_port))
 assert udp.recv(9) == b"own"
 "#
     );

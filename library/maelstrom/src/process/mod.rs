@@ -48,6 +48,10 @@ pub(crate) enum FaultKind {
     /// Seedbed or the system cannot run it, so nothing is known of the program itself.
     CannotRun,
     Exit,
+    #[cfg_attr(
+        not(all(target_os = "linux", target_arch = "x86_64")),
+        allow(dead_code, reason = "only the tracer sees a hang")
+    )]
     Hang,
     Limit,
     WrongLine,

@@ -21,7 +21,11 @@ function deliver(me, neighbour, message) {
 
 readline.createInterface({ input: process.stdin }).on("line", (line) => {
   const { src, dest: me, body } = JSON.parse(line);
-  const reply = { type: `${body.type}_ok`, in_reply_to: body.msg_id, message: body.message };
+  const reply = { type: `${body.type}_ok`, in_reply_to: body.msg_id };
+  // Only nodes get this field: Maelstrom's clients refuse it.
+  if (src.startsWith("n")) {
+    reply.message = body.message;
+  }
   if (body.type === "broadcast_ok") {
     clearTimeout(timers.get(`${src} ${body.message}`));
     timers.delete(`${src} ${body.message}`);

@@ -27,7 +27,10 @@ async def deliver(me: str, neighbour: str, message: int) -> None:
 
 def handle(me: str, src: str, body: dict[str, Any]) -> None:
     message: int = body.get("message", 0)
-    reply = {"type": body["type"] + "_ok", "in_reply_to": body.get("msg_id"), "message": message}
+    reply = {"type": body["type"] + "_ok", "in_reply_to": body.get("msg_id")}
+    # Only nodes get this field: Maelstrom's clients refuse it.
+    if src.startswith("n"):
+        reply["message"] = message
     if body["type"] == "broadcast_ok":
         if delivery := deliveries.pop((src, message), None):
             delivery.cancel()

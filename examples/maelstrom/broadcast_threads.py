@@ -32,7 +32,10 @@ def deliver(me: str, neighbour: str, message: int) -> None:
 
 
 def handle(me: str, src: str, body: dict[str, Any]) -> None:
-    reply = {"type": body["type"] + "_ok", "in_reply_to": body.get("msg_id"), "ticket": body.get("ticket")}
+    reply = {"type": body["type"] + "_ok", "in_reply_to": body.get("msg_id")}
+    # Only nodes get this field: Maelstrom's clients refuse it.
+    if "ticket" in body:
+        reply["ticket"] = body["ticket"]
     if body["type"] == "broadcast_ok":
         waiting.get(body["ticket"], threading.Event()).set()
         return

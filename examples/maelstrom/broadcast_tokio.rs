@@ -53,7 +53,10 @@ async fn main() -> std::io::Result<()> {
                 continue;
             }
             "broadcast" => {
-                reply["message"] = message.into();
+                // Only nodes get this field: Maelstrom's clients refuse it.
+                if src.starts_with('n') {
+                    reply["message"] = message.into();
+                }
                 let is_new = state.seen.insert(message);
                 for neighbour in state.neighbours.iter().filter(|neighbour| is_new && *neighbour != src) {
                     tokio::spawn(deliver(shared.clone(), me.clone(), neighbour.clone(), message));

@@ -21,6 +21,7 @@ def digest(seedbed, folder, command, seed):
         test = [seedbed, "maelstrom", "test", "--no-repeat", *FLAGS, f"--seed={seed}", "--out", out, "--bin", *command]
         done = subprocess.run(test, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"{command}:\n{done.stdout}{done.stderr}"
+    assert "warning:" not in done.stdout + done.stderr, f"{command}:\n{done.stdout}{done.stderr}"
     return re.search(r"digest (\w+)", done.stdout)[1]
 
 

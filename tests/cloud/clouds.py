@@ -37,11 +37,16 @@ class Machine:
     """`prefix` is put before each command, for a machine in a network namespace."""
 
     def __init__(self, cloud, name, host, prefix=()):
-        self.cloud, self.name, self.host, self.prefix = cloud, name, host, [*prefix]
+        self.cloud, self.name, self.prefix = cloud, name, [*prefix]
         self.folder = cloud.folder / f"{name}-{host}"
         self.log = self.folder.with_name(f"{self.folder.name}.log")
         self.process = None
-        self.api, self.s3 = (f"{cloud.scheme}://{host}:{port}" for port in (API_PORT, S3_PORT))
+        self.move_to(host)
+
+    def move_to(self, host):
+        """Lets clients use another address for this machine."""
+        self.host = host
+        self.api, self.s3 = (f"{self.cloud.scheme}://{host}:{port}" for port in (API_PORT, S3_PORT))
 
     def start(self, *arguments):
         """Starts `seedbed` with these arguments, or else the node that the folder has."""

@@ -156,8 +156,8 @@ class Ledger:
     def submit(self, client, name):
         response = client.request("POST", "tasks", {"name": name, "service": "sha256", "argument": name})
         if response.is_success():
-            task = json.loads(response.body)
-            item = Item(Kind.TASK, name, f"tasks/{task['task']}", [Write(name.encode())])
+            task = json.loads(response.body)["first"]
+            item = Item(Kind.TASK, name, f"tasks/{task}", [Write(name.encode())])
             assert item.path not in self.items, f"two acknowledged tasks are both {item.path}"
             self.items[item.path] = item
             self.acknowledge(item.writes[0])

@@ -12,6 +12,7 @@ use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Validity};
 
+use super::log_hook::LogHooks;
 use super::service::{self, ServiceTable};
 use super::{Address, Limits, NodeRunner};
 
@@ -154,6 +155,8 @@ pub struct NodePlan {
     pub record: Option<PathBuf>,
     /// Whether one of its protocols encrypts the data of users.
     pub(super) has_cluster_key: bool,
+    /// The hooks of its protocols that have a replicated log.
+    pub(super) logs: LogHooks,
     /// To show what is wrong.
     document: Document,
 }
@@ -183,8 +186,9 @@ impl NodePlan {
             &mut problems,
         );
         let has_cluster_key = file.protocols().any(|run| run.has_cluster_key(registry));
+        let logs = LogHooks::of(&file, registry);
         match problems.is_empty() {
-            true => Ok(Self { file, home, alone: false, record: None, has_cluster_key, document }),
+            true => Ok(Self { file, home, alone: false, record: None, has_cluster_key, logs, document }),
             false => Err(document.report(problems)),
         }
     }
@@ -308,7 +312,7 @@ pub(super) fn check_protocol(
 }
 
 /// How many nodes a system has to begin with: those that join later are called otherwise.
-fn nodes(file: &NodeFile) -> u32 {
+pub(super) fn nodes(file: &NodeFile) -> u32 {
     let first = file.member.iter().map(|member| *member.index).filter(|index| *index < FIRST_JOINED);
     first.max().map_or(1, |last| last + 1)
 }

@@ -7,10 +7,11 @@ use seedbed_contract::{Machine, NodeId, Tag};
 use seedbed_core_elections::raft::{self, Position};
 
 use super::disk::part;
+use super::entry::{Entry, Payload};
 use super::group::{Group, VOTES};
 use super::members::Membership;
 use super::messages::Record;
-use super::state::State;
+use super::state::{Part, State};
 
 /// The machine and the remembered answers of a group, after one committed entry.
 #[derive(Clone, Debug)]
@@ -24,6 +25,44 @@ impl<M: Machine> Group<M> {
         let State { at, unfinished, .. } = &self.state;
         let is_whole = unfinished.is_none() && self.halted.is_none();
         (is_whole && at.term >= term && at.index >= index).then(|| Snapshot(self.state.clone()))
+    }
+
+    /// The last entry of this replica, unless it may have lost entries. Among a majority of the voters, the one with the greatest
+    /// position has all committed entries.
+    #[must_use]
+    pub fn last_position(&self) -> Option<Position> {
+        (self.halted.is_none() && !self.is_recovering()).then(|| self.log.last())
+    }
+
+    /// The state after the [last entry](Self::last_position), committed or not. It needs no leader: it is the state that this
+    /// replica would reach if it were elected.
+    #[must_use]
+    pub fn snapshot_at_end(&self) -> Option<Snapshot<M>> {
+        let last = self.last_position()?;
+        let mut state = self.state.clone();
+        let mut parts = Vec::new();
+        for index in self.state.at.index + 1..=last.index {
+            let entry = self.log.get(index)?;
+            let whole = match &entry.payload {
+                Payload::Part(part) => {
+                    parts.extend_from_slice(part);
+                    continue;
+                }
+                Payload::LastPart { request, draw, rest } => {
+                    parts.extend_from_slice(rest);
+                    let change = postcard::from_bytes(&parts).ok()?;
+                    let payload = Payload::Change { request: *request, draw: *draw, entry: change };
+                    Arc::new(Entry { term: entry.term, at: entry.at, payload })
+                }
+                _ => Arc::clone(entry),
+            };
+            parts.clear();
+            // A machine may apply a long entry in several steps.
+            while state.at.index < index {
+                state.apply(index, &whole, &mut Vec::new());
+            }
+        }
+        Some(Snapshot(state))
     }
 }
 
@@ -51,6 +90,21 @@ impl<M: Machine> Snapshot<M> {
         &mut self.0.machine
     }
 
+    /// Copies one of the [pages](Self::into_pages), and passes it through `change` if it is a page of the machine. Returns `None` if
+    /// this program cannot read it.
+    pub fn map_page(page: &[u8], change: impl FnOnce(&[u8]) -> Option<Bytes>) -> Option<Bytes> {
+        match postcard::from_bytes::<Part<M::Answer>>(page).ok()? {
+            Part::Machine(inner) => Self::wrap_page(change(&inner)?),
+            _ => Some(Bytes::copy_from_slice(page)),
+        }
+    }
+
+    /// Turns a page of the machine into a page of a snapshot.
+    #[must_use]
+    pub fn wrap_page(page: Bytes) -> Option<Bytes> {
+        postcard::to_allocvec(&Part::<M::Answer>::Machine(page)).ok().map(Bytes::from)
+    }
+
     /// Encodes it, one page at a time.
     pub fn into_pages(mut self) -> impl Iterator<Item = Bytes> {
         let mut place = Some(Bytes::new());
@@ -68,10 +122,30 @@ pub fn founding_records<E>(
     pages: Vec<Bytes>,
     voter: NodeId,
 ) -> impl Iterator<Item = (Tag, Record<E>)> {
-    let generation = 1;
-    let vote = Record::Vote(raft::Record { term: at.term, voted_for: None });
-    let members = Box::new(Membership::of([voter]));
-    let end = Record::Checkpoint { generation, at, pages: pages.len() as u32, members };
-    let checkpoint = pages.into_iter().map(move |bytes| Record::Page { generation, bytes }).chain([end]);
-    [(VOTES, vote)].into_iter().chain(checkpoint.map(move |record| (part(generation), record)))
+    let end = Record::founding_end(at, pages.len() as u32, voter);
+    [Record::founding_vote(at)].into_iter().chain(pages.into_iter().map(Record::founding_page)).chain([end])
+}
+
+/// The generation of the checkpoint with which a new group begins.
+const FOUNDING: u32 = 1;
+
+impl<E> Record<E> {
+    /// The first of the [`founding_records`], for a caller that has one page at a time.
+    #[must_use]
+    pub const fn founding_vote(at: Position) -> (Tag, Self) {
+        (VOTES, Self::Vote(raft::Record { term: at.term, voted_for: None }))
+    }
+
+    /// The one of the [`founding_records`] that holds this page.
+    #[must_use]
+    pub const fn founding_page(bytes: Bytes) -> (Tag, Self) {
+        (part(FOUNDING), Self::Page { generation: FOUNDING, bytes })
+    }
+
+    /// The last of the [`founding_records`], after this number of pages.
+    #[must_use]
+    pub fn founding_end(at: Position, pages: u32, voter: NodeId) -> (Tag, Self) {
+        let members = Box::new(Membership::of([voter]));
+        (part(FOUNDING), Self::Checkpoint { generation: FOUNDING, at, pages, members })
+    }
 }

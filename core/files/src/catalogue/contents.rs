@@ -3,8 +3,9 @@
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{BlobId, NodeId};
 
+use super::relocation::layout_of_one;
 use super::{Catalogue, Chunks, File, Location, PartKey};
-use crate::{Layout, NodeState, StorageNode};
+use crate::Layout;
 
 impl Catalogue {
     /// All files, in the order of their names.
@@ -52,8 +53,7 @@ impl Catalogue {
     pub fn move_to(&mut self, node: NodeId) {
         let needed: OrderedSet<BlobId> = self.needed_chunks().map(|(_, chunk)| chunk.id).collect();
         let before = std::mem::take(&mut self.chunks);
-        let only = StorageNode { state: NodeState::Down, since: self.now, ..StorageNode::default() };
-        self.chunks = Chunks::of(Layout { nodes: [(node, only)].into_iter().collect(), ..before.layout });
+        self.chunks = Chunks::of(layout_of_one(before.layout, node, self.now));
         for (id, chunk) in before.all.iter().filter(|(id, _)| needed.contains(*id)) {
             let mut chunk = chunk.clone();
             chunk.holders = [node].into_iter().collect();

@@ -12,11 +12,11 @@ use super::{Bucket, Catalogue, Expiry, File, Multipart, PartKey, Rules, Segment,
 use crate::{Holdings, Layout};
 
 /// A page takes no further item once it has so many bytes.
-const PAGE: usize = 48 << 10;
+pub(super) const PAGE: usize = 48 << 10;
 
 /// A page is a list of items. Its first item is also its place.
 #[derive(Deserialize, Serialize)]
-enum Item {
+pub(super) enum Item {
     Head { identity: u64, index: u64, now: Time, freed: Time, rules: Rules, layout: Layout },
     Quota(String, u64),
     File(Arc<str>, Arc<File>),
@@ -131,34 +131,38 @@ impl Catalogue {
         while !page.is_empty() {
             let item;
             (item, page) = postcard::take_from_bytes(page).ok()?;
-            match item {
-                Item::Head { identity, index, now, freed, rules, mut layout } => {
-                    // The chunks that follow add up to the holdings again.
-                    for node in layout.nodes.values_mut() {
-                        node.holdings = Holdings::default();
-                    }
-                    (self.identity, self.index, self.now, self.freed) = (identity, index, now, freed);
-                    (self.rules, self.chunks.layout) = (rules, layout);
-                }
-                Item::Quota(folder, limit) => _ = self.usage.limits.insert(folder, limit),
-                Item::File(name, file) => _ = self.link(&name, Arc::unwrap_or_clone(file)),
-                Item::Upload(id, upload) => {
-                    self.usage.add(&upload.name, upload.bytes);
-                    self.uploads.insert(id, upload);
-                }
-                Item::Part(key, part) => _ = self.parts.insert(key, part),
-                Item::Chunk(id, chunk) => self.chunks.insert(id, chunk),
-                Item::Expiring(key) => _ = self.expiring.insert(key),
-                Item::Share(id, share) => _ = self.shares.insert(id, share),
-                Item::Bucket(bucket) => _ = self.objects.buckets.insert(bucket.name.clone(), bucket),
-                Item::Multipart(id, multipart) => {
-                    self.usage.add(&multipart.name, multipart.metadata.size);
-                    self.objects.multiparts.insert(id, multipart);
-                }
-                Item::Segment(key, segment) => _ = self.objects.segments.insert(key, segment),
-                Item::HeldUntil(time) => self.held_until = Some(time),
-            }
+            self.load_item(item);
         }
         Some(())
+    }
+
+    pub(super) fn load_item(&mut self, item: Item) {
+        match item {
+            Item::Head { identity, index, now, freed, rules, mut layout } => {
+                // The chunks that follow add up to the holdings again.
+                for node in layout.nodes.values_mut() {
+                    node.holdings = Holdings::default();
+                }
+                (self.identity, self.index, self.now, self.freed) = (identity, index, now, freed);
+                (self.rules, self.chunks.layout) = (rules, layout);
+            }
+            Item::Quota(folder, limit) => _ = self.usage.limits.insert(folder, limit),
+            Item::File(name, file) => _ = self.link(&name, Arc::unwrap_or_clone(file)),
+            Item::Upload(id, upload) => {
+                self.usage.add(&upload.name, upload.bytes);
+                self.uploads.insert(id, upload);
+            }
+            Item::Part(key, part) => _ = self.parts.insert(key, part),
+            Item::Chunk(id, chunk) => self.chunks.insert(id, chunk),
+            Item::Expiring(key) => _ = self.expiring.insert(key),
+            Item::Share(id, share) => _ = self.shares.insert(id, share),
+            Item::Bucket(bucket) => _ = self.objects.buckets.insert(bucket.name.clone(), bucket),
+            Item::Multipart(id, multipart) => {
+                self.usage.add(&multipart.name, multipart.metadata.size);
+                self.objects.multiparts.insert(id, multipart);
+            }
+            Item::Segment(key, segment) => _ = self.objects.segments.insert(key, segment),
+            Item::HeldUntil(time) => self.held_until = Some(time),
+        }
     }
 }

@@ -55,14 +55,19 @@ impl Manifest {
             Err(error) => return Err(failed(&path)(error)),
         }
         let bytes = fs::read(&path).map_err(failed(&path))?;
-        let text = std::str::from_utf8(&bytes).unwrap_or_default();
+        Self::decode(&bytes, path).map(Some)
+    }
+
+    /// The marker in the bytes of the file at this path.
+    pub(super) fn decode(bytes: &[u8], path: PathBuf) -> Result<Self, StoreError> {
+        let text = std::str::from_utf8(bytes).unwrap_or_default();
         if version(text).is_some_and(|version| version > VERSION) {
             return Err(StoreError::Later { path });
         }
         let manifest = Self::parse(text);
         // What is not written exactly as we write it was not written by us.
         match manifest.filter(|manifest| manifest.render().as_bytes() == bytes) {
-            Some(manifest) => Ok(Some(manifest)),
+            Some(manifest) => Ok(manifest),
             None => Err(damaged(&path, unreadable())),
         }
     }
@@ -73,7 +78,7 @@ impl Manifest {
         files::place(&path.with_extension(files::TEMPORARY), &path, self.render().as_bytes())
     }
 
-    fn render(&self) -> String {
+    pub(super) fn render(&self) -> String {
         let Self { id, lives, first, last, synced } = self;
         let id = u128::from_be_bytes(id.0);
         let text = format!(

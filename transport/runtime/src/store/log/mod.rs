@@ -19,10 +19,12 @@
 mod blobs;
 mod copy;
 mod entry;
+mod image;
 mod manifest;
 mod prefix;
 mod recover;
 mod segment;
+mod stopped;
 #[cfg(test)]
 mod tests;
 mod writer;
@@ -36,10 +38,12 @@ use seedbed_contract::{Blob, BlobId, Life, Tag};
 
 use self::blobs::Blobs;
 pub use self::blobs::{blob_ids, import_blob, read_blob};
-pub use self::copy::copy;
+pub use self::copy::{copy, read_live};
 use self::entry::Kind;
+pub use self::image::Image;
 use self::manifest::{Manifest, StoreId};
 use self::prefix::Prefix;
+pub use self::stopped::StoppedStore;
 use self::writer::Writer;
 use super::files::{self, damaged, failed, refused};
 use super::pack::Pack;

@@ -44,10 +44,22 @@ pub(super) struct Last {
 
 /// Reads all segments.
 pub(super) fn recover(folder: &Path, manifest: &Manifest) -> Result<RecoveredLog, StoreError> {
+    recover_with(folder, manifest, &mut |number| segment::read(folder, manifest.id, number))
+}
+
+/// A segment with all its bytes.
+type SegmentResult = Result<(Header, Vec<u8>), StoreError>;
+
+/// The same with segments that `read` provides by their numbers.
+pub(super) fn recover_with(
+    folder: &Path,
+    manifest: &Manifest,
+    read: &mut dyn FnMut(u64) -> SegmentResult,
+) -> Result<RecoveredLog, StoreError> {
     let mut recovered = RecoveredLog { next: 1, ..RecoveredLog::default() };
     for number in manifest.first..=manifest.last {
         let path = segment::path(folder, number);
-        let (header, bytes) = segment::read(folder, manifest.id, number)?;
+        let (header, bytes) = read(number)?;
         if number == manifest.first {
             recovered.next = header.first;
         } else if header.first != recovered.next {
@@ -71,7 +83,7 @@ pub(super) fn recover(folder: &Path, manifest: &Manifest) -> Result<RecoveredLog
 
 impl RecoveredLog {
     /// Takes the entries of a segment in turn; gives the place of the first that is none.
-    fn scan(&mut self, path: &Path, header: &Header, bytes: &[u8]) -> Result<usize, StoreError> {
+    pub(super) fn scan(&mut self, path: &Path, header: &Header, bytes: &[u8]) -> Result<usize, StoreError> {
         let mut at = START as usize;
         while let Some(entry) = bytes.get(at..).and_then(|bytes| Entry::decode(bytes, header.salt())) {
             if entry.kind == Kind::Mark || entry.sequence != self.next {

@@ -93,7 +93,7 @@ impl Header {
         base.wrapping_add(step.wrapping_mul(self.number))
     }
 
-    fn encode(&self) -> [u8; HEADER] {
+    pub(super) fn encode(&self) -> [u8; HEADER] {
         let mut bytes = [0; HEADER];
         bytes[..8].copy_from_slice(MAGIC);
         bytes[8..12].copy_from_slice(&VERSION.to_le_bytes());
@@ -140,25 +140,37 @@ pub(super) fn read(folder: &Path, id: StoreId, number: u64) -> Result<(Header, V
     })?;
     let mut bytes = Vec::new();
     Read::take(&mut file, START).read_to_end(&mut bytes).map_err(failed(&path))?;
-    if bytes.get(..8).is_some_and(|magic| magic == MAGIC) && half(&bytes, 8) > VERSION {
-        return Err(StoreError::Later { path });
-    }
-    let header = Header::decode(&bytes).filter(|header| (START..=LENGTH_MAX).contains(&header.length));
-    let Some(header) = header else {
-        return Err(damaged(&path, format!("its header is damaged. {ADVICE}")));
-    };
-    if header.id != id || header.number != number {
-        return Err(damaged(&path, "it belongs to another store: restore the original file"));
-    }
     let length = file.metadata().map_err(failed(&path))?.len();
-    if length != header.length {
-        let what = format!("it has {length} bytes instead of {}. {ADVICE}", header.length);
-        return Err(damaged(&path, what));
-    }
+    let header = check_header(&path, &bytes, length, id, number)?;
     Read::take(&mut file, header.length - bytes.len() as u64)
         .read_to_end(&mut bytes)
         .map_err(failed(&path))?;
     Ok((header, bytes))
+}
+
+/// The header in the first bytes of a file of this length, if it is that of the expected segment.
+pub(super) fn check_header(
+    path: &Path,
+    bytes: &[u8],
+    length: u64,
+    id: StoreId,
+    number: u64,
+) -> Result<Header, StoreError> {
+    if bytes.get(..8).is_some_and(|magic| magic == MAGIC) && half(bytes, 8) > VERSION {
+        return Err(StoreError::Later { path: path.into() });
+    }
+    let header = Header::decode(bytes).filter(|header| (START..=LENGTH_MAX).contains(&header.length));
+    let Some(header) = header else {
+        return Err(damaged(path, format!("its header is damaged. {ADVICE}")));
+    };
+    if header.id != id || header.number != number {
+        return Err(damaged(path, "it belongs to another store: restore the original file"));
+    }
+    if length != header.length {
+        let what = format!("it has {length} bytes instead of {}. {ADVICE}", header.length);
+        return Err(damaged(path, what));
+    }
+    Ok(header)
 }
 
 /// A new file, all zeros behind the header, and on disk.

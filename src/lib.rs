@@ -58,4 +58,6 @@ pub use seedbed_reports as reports;
 pub use seedbed_scenarios as scenarios;
 pub use seedbed_sim as sim;
 #[cfg(feature = "real")]
+pub use seedbed_system_log::{hook::LogAccess, voters};
+#[cfg(feature = "real")]
 pub use seedbed_transport as transport;

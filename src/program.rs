@@ -6,11 +6,14 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use seedbed_core::contract::Subject;
+use seedbed_core::replication::{Group, MachineSubject};
 use seedbed_framework::Check;
 use seedbed_library::Library;
 use seedbed_library::opaque::Program;
 use seedbed_scenarios::run::Registry;
 use seedbed_scenarios::run::guests::Loader;
+#[cfg(feature = "real")]
+use seedbed_system_log::{hook::LogAccess, voters::Replicated};
 #[cfg(feature = "real")]
 use seedbed_transport::{host::JobRunner, http::Resources};
 
@@ -32,6 +35,44 @@ impl Cli {
     pub fn protocol<P: Subject>(mut self, name: &'static str) -> Self {
         self.registry = self.registry.with::<P>(name);
         self
+    }
+
+    /// Adds a state machine that Raft replicates, under this name.
+    ///
+    /// As a service of a cloud, it is part of backups, restores, rescues, the status and changes of members.
+    #[must_use]
+    pub fn machine<M: MachineSubject>(self, name: &'static str) -> Self {
+        #[cfg(feature = "real")]
+        {
+            self.protocol_with_log::<Group<M>, M, ()>(
+                name,
+                LogAccess::machine(),
+                Resources::none(),
+                JobRunner::registered(),
+            )
+        }
+        #[cfg(not(feature = "real"))]
+        {
+            self.protocol::<Group<M>>(name)
+        }
+    }
+
+    /// Like [`protocol_with`](Self::protocol_with), for a protocol with a replicated log. Clouds treat that log like the one of a
+    /// [`machine`](Self::machine).
+    #[cfg(feature = "real")]
+    #[must_use]
+    pub fn protocol_with_log<P: Replicated<Owner>, M: seedbed_core::contract::Machine, Owner: 'static>(
+        self,
+        name: &'static str,
+        log: LogAccess<P, M>,
+        resources: Resources<P>,
+        jobs: JobRunner<P>,
+    ) -> Self {
+        Self {
+            registry: self
+                .registry
+                .register(|registry| log.register::<Owner>(registry, name, resources, jobs)),
+        }
     }
 
     /// Adds a library under this name.

@@ -15,7 +15,7 @@ use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::http::Resources;
 use seedbed_runtime::recording::{self, Messages, RecordingError, Recordings, ReplayReport};
 
-use crate::deploy::{NodePlan, NodeRunner, Operations, Plain};
+use crate::deploy::{LogHook, NodePlan, NodeRunner, Operations, Plain};
 use crate::{engine, recorded, recorder};
 
 /// A protocol, with what it needs outside the simulator.
@@ -26,6 +26,8 @@ pub struct Registration<P: Subject> {
     resources: Option<Resources<P>>,
     jobs: JobRunner<P>,
     operations: &'static dyn Operations,
+    /// The log of the registration of the same type that this one has replaced.
+    inherited_log: Option<&'static dyn LogHook>,
     views: &'static str,
     attachment: Attachment,
 }
@@ -42,6 +44,7 @@ impl<P: Subject> Default for Registration<P> {
             resources: None,
             jobs: JobRunner::registered(),
             operations: &Plain,
+            inherited_log: None,
             views: "",
             attachment: Attachment(|entry| Some(entry.downcast_ref::<driver::Registration<P>>()?)),
         }
@@ -76,7 +79,11 @@ impl<P: Subject> Registration<P> {
     /// Adds the protocol to a registry. A name given before means this one from now on.
     #[must_use]
     pub fn add_to(self, registry: Registry, name: &'static str) -> Registry {
-        registry.with_driver(name, Arc::new(self))
+        // A program may register a built-in protocol again, to give it other jobs. Its data must stay in the backups.
+        let replaced =
+            find(&registry, name).filter(|entry| (*entry as &dyn Any).is::<driver::Registration<P>>());
+        let inherited_log = replaced.and_then(Entry::log);
+        registry.with_driver(name, Arc::new(Self { inherited_log, ..self }))
     }
 }
 
@@ -114,6 +121,10 @@ pub trait Entry: run::Entry {
     fn host(&self, params: &Node, nodes: u32, plan: &NodePlan) -> Result<NodeRunner, Problems>;
     /// What the commands for clusters must know of its data.
     fn operations(&self) -> &'static dyn Operations;
+    /// Its replicated log, if it has registered one.
+    fn log(&self) -> Option<&'static dyn LogHook> {
+        self.operations().log()
+    }
     /// The script that adds its views to the page of a cloud.
     fn views(&self) -> &'static str;
 }
@@ -231,6 +242,11 @@ impl<P: Subject> Entry for driver::Registration<P> {
 
     fn operations(&self) -> &'static dyn Operations {
         registered(self).operations
+    }
+
+    fn log(&self) -> Option<&'static dyn LogHook> {
+        let registration = registered(self);
+        registration.operations.log().or(registration.inherited_log)
     }
 
     fn views(&self) -> &'static str {

@@ -10,7 +10,7 @@ use seedbed_runtime::http::axum::Router;
 use seedbed_runtime::http::{HostedNode, Inside, Token};
 use seedbed_runtime::store::StoreError;
 
-use super::{Change, Run, Site, StoredService, StoredVoters};
+use super::{Change, LogHook, Run, Site, StoredService, StoredVoters};
 
 /// A protocol whose [secret](seedbed_contract::Subject::SECRET) has this name encrypts the data of users with it. `seedbed up`
 /// keeps that secret in a file of its own, and other machines can reach the nodes only with TLS.
@@ -24,12 +24,17 @@ pub trait Operations: Send + Sync {
         false
     }
 
-    /// The voters that the logs on the disks of a stopped cluster name.
+    /// Its replicated log. With it, backups, rescues and changes of members of a cloud include the protocol.
+    fn log(&self) -> Option<&dyn LogHook> {
+        None
+    }
+
+    /// The voters that the logs on the disks of a stopped cluster name. By default, those of its [`log`](Self::log).
     ///
     /// # Errors
     /// If no log can be read.
-    fn voters(&self, _stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
-        Ok(None)
+    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
+        self.log().map_or(Ok(None), |log| log.stored_voters(stored))
     }
 
     /// Adds a problem if the data cannot do without the nodes that a change leaves out.

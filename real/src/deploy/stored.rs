@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use seedbed_contract::{BlobId, NodeId};
+use seedbed_contract::{BlobId, NodeId, Protocol};
 use seedbed_runtime::store::{StoreError, log, pack};
 use serde::de::DeserializeOwned;
 
+use super::format::{DataFormat, FormatError};
 use super::service::{self, Run};
 
 /// The data of one protocol or service, on all nodes that have any.
@@ -48,6 +49,14 @@ impl StoredService {
     /// The path of the store on each node.
     pub fn stores(&self) -> impl Iterator<Item = PathBuf> {
         self.folders.iter().map(|(_, folder)| folder.join("store"))
+    }
+
+    /// Checks that this program's version of `P`, which is registered as `protocol`, can read the folder of a service.
+    ///
+    /// # Errors
+    /// If a later version or another protocol has written it.
+    pub fn check_format<P: Protocol>(folder: &Path, protocol: &str) -> Result<(), FormatError> {
+        DataFormat::check(folder, protocol, (P::OLDEST, P::VERSION)).map(drop)
     }
 
     /// The records in one of the [`stores`](Self::stores).

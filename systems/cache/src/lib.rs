@@ -3,20 +3,25 @@
 mod commands;
 pub mod proxy;
 
+use std::sync::LazyLock;
+
 use clap::Subcommand;
-use seedbed_contract::Protocol;
 use seedbed_core_cache::{Cache, NAME};
 use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
-use seedbed_real::deploy::{Operations, Proxy, ProxyError, StoredService, StoredVoters};
+use seedbed_real::deploy::{LogHook, Operations, Proxy, ProxyError};
 use seedbed_runner::run::Registry;
 use seedbed_runtime::http::{HostedNode, Token};
-use seedbed_runtime::store::StoreError;
-use seedbed_system_log::stored::stored_voters;
+use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = include_str!("page.js");
+
+/// The REST resource for the members of the log.
+const VOTERS: &str = "/api/v1/cache/voters";
+
+static LOG: LazyLock<ReplicatedLog> = LazyLock::new(|| LogAccess::<Cache, _>::embedded(Some).at(VOTERS));
 
 /// Adds `cache` to a registry.
 #[must_use]
@@ -49,8 +54,8 @@ impl Commands for Command {
 struct CacheOperations;
 
 impl Operations for CacheOperations {
-    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
-        stored_voters::<<Cache as Protocol>::Record, _>(stored, Some)
+    fn log(&self) -> Option<&dyn LogHook> {
+        Some(&*LOG)
     }
 
     fn start_proxy(

@@ -6,11 +6,14 @@ mod operations;
 pub mod rest;
 mod s3;
 
+use std::sync::LazyLock;
+
 use clap::Subcommand;
 use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_runner::run::Registry;
+use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 pub use content::crypto::key_of_file;
 
@@ -22,6 +25,12 @@ pub const VIEWS: &str = concat!(
     include_str!("preview.js"),
     include_str!("shares.js"),
 );
+
+/// The REST resource for the members of the log.
+const VOTERS: &str = "/api/v1/storage/voters";
+
+static LOG: LazyLock<ReplicatedLog> =
+    LazyLock::new(|| LogAccess::<seedbed_core_files::Files, _>::embedded(operations::of_log).at(VOTERS));
 
 /// Adds `files` to a registry.
 #[must_use]

@@ -3,19 +3,24 @@
 mod commands;
 pub mod rest;
 
+use std::sync::LazyLock;
+
 use clap::Subcommand;
-use seedbed_contract::Protocol;
 use seedbed_core_functions::{FunctionNode, NAME};
 use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
-use seedbed_real::deploy::{Operations, StoredService, StoredVoters};
 use seedbed_runner::run::Registry;
-use seedbed_runtime::store::StoreError;
-use seedbed_system_log::stored::stored_voters;
+use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = include_str!("page.js");
+
+/// The REST resource for the members of the log.
+const VOTERS: &str = "/api/v1/calls/voters";
+
+static LOG: LazyLock<ReplicatedLog> =
+    LazyLock::new(|| LogAccess::<FunctionNode, _>::embedded(Some).at(VOTERS));
 
 /// Adds `services` with the built-in functions to a registry.
 #[must_use]
@@ -32,7 +37,7 @@ pub fn register_with(registry: Registry, functions: rest::Functions) -> Registry
         .resources(rest::resources())
         .views(VIEWS)
         .jobs(functions.jobs())
-        .operations(&FunctionOperations)
+        .operations(&*LOG)
         .add_to(registry, NAME)
 }
 
@@ -53,13 +58,5 @@ impl Commands for Command {
             Self::Function(command) => settle(command.execute()),
             Self::Call(command) => settle(command.execute()),
         }
-    }
-}
-
-struct FunctionOperations;
-
-impl Operations for FunctionOperations {
-    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
-        stored_voters::<<FunctionNode as Protocol>::Record, _>(stored, Some)
     }
 }

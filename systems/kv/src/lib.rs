@@ -3,28 +3,28 @@
 mod commands;
 pub mod rest;
 
+use std::sync::LazyLock;
+
 use clap::Subcommand;
-use seedbed_contract::Protocol;
 use seedbed_core_kv::Kv;
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
-use seedbed_real::deploy::{Operations, StoredService, StoredVoters};
 use seedbed_runner::run::Registry;
-use seedbed_runtime::store::StoreError;
-use seedbed_system_log::stored::stored_voters;
+use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = include_str!("page.js");
+
+/// The REST resource for the members of the log.
+const VOTERS: &str = "/api/v1/voters";
+
+static LOG: LazyLock<ReplicatedLog> = LazyLock::new(|| LogAccess::<Kv, _>::machine().at(VOTERS));
 
 /// Adds `kv` to a registry.
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    Registration::default()
-        .resources(rest::resources())
-        .views(VIEWS)
-        .operations(&KvOperations)
-        .add_to(registry, "kv")
+    Registration::default().resources(rest::resources()).views(VIEWS).operations(&*LOG).add_to(registry, "kv")
 }
 
 /// The commands of this system.
@@ -41,13 +41,5 @@ impl Commands for Command {
         match self {
             Self::Kv(command) => command.execute(),
         }
-    }
-}
-
-struct KvOperations;
-
-impl Operations for KvOperations {
-    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
-        stored_voters::<<Kv as Protocol>::Record, _>(stored, Some)
     }
 }

@@ -4,7 +4,13 @@ use clap::{Args, Subcommand};
 use seedbed_real::commands::client::Endpoint;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Done, Verdict, print};
+use seedbed_runner::run::Registry;
 use serde_json::{Value, json};
+
+use crate::hook::ReplicatedLog;
+use crate::voters::path_of;
+
+const DEFAULT_SERVICE: &str = "kv";
 
 /// List, add and remove the members of a replicated log, while the cluster runs.
 #[derive(Args, Debug)]
@@ -22,8 +28,8 @@ Exit codes:
 pub struct Members {
     #[command(subcommand)]
     verb: Verb,
-    /// In a cloud: the service whose log is meant.
-    #[arg(long, global = true, value_name = "NAME", default_value = "kv", value_parser = ["kv", "access", "files", "cache", "services", "tasks"])]
+    /// In a cloud: the service whose log is meant: kv, access, files, cache, services, tasks, or the protocol of your own.
+    #[arg(long, global = true, value_name = "NAME", default_value = DEFAULT_SERVICE)]
     service: String,
 }
 
@@ -72,9 +78,9 @@ pub fn node(text: &str) -> Result<u32, String> {
 }
 
 impl Members {
-    pub(crate) fn execute(&self) -> Done {
+    pub(crate) fn execute(&self, registry: &Registry) -> Done {
         let protocol = if self.service == "tasks" { "scheduler" } else { &self.service };
-        let path = crate::voters::path_of(protocol);
+        let path = voters_path(registry, protocol)?;
         settle(match &self.verb {
             Verb::List { endpoint, json } => list(endpoint, path, *json),
             Verb::Add { endpoint, node, learner: false } => change(endpoint, path, &json!({ "add": node })),
@@ -83,6 +89,21 @@ impl Members {
             Verb::Lead { endpoint, node } => lead(endpoint, path, *node),
         })
     }
+}
+
+fn voters_path(registry: &Registry, protocol: &str) -> anyhow::Result<&'static str> {
+    if let Some(log) = ReplicatedLog::of(registry, protocol) {
+        return Ok(log.voters_path());
+    }
+    // A program without the built-in systems can still be the client of a cloud that has them.
+    if protocol == DEFAULT_SERVICE || path_of(protocol) != path_of(DEFAULT_SERVICE) {
+        return Ok(path_of(protocol));
+    }
+    let known: Vec<_> = registry.names().filter(|name| ReplicatedLog::of(registry, name).is_some()).collect();
+    anyhow::bail!(
+        "{protocol:?} registers no log in this program: for --service, choose one of {}",
+        known.join(", ")
+    )
 }
 
 fn list(endpoint: &Endpoint, path: &str, json: bool) -> Done {

@@ -1,6 +1,8 @@
-//! What all systems on a replicated log share: the REST resource and the command for its members, and a reader of its stores.
+//! What all systems on a replicated log share: the hook that registers it, the REST resource and the command for its members, and
+//! a reader of its stores.
 
 pub mod commands;
+pub mod hook;
 pub mod stored;
 pub mod voters;
 
@@ -17,9 +19,9 @@ pub enum Command {
 impl Commands for Command {
     const HEADING: Heading = Heading::Clusters;
 
-    fn execute(self, _: &Cli) -> Done {
+    fn execute(self, cli: &Cli) -> Done {
         match self {
-            Self::Members(command) => command.execute(),
+            Self::Members(command) => command.execute(cli.registry()),
         }
     }
 }

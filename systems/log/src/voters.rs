@@ -13,7 +13,9 @@ use serde_json::{Value, json};
 
 type Answered = Result<Response, Problem>;
 
-/// The path of both routes for a built-in protocol with a log.
+/// The path of both routes for a built-in protocol with a log, for clients without a registry.
+///
+/// [`ReplicatedLog::voters_path`](crate::hook::ReplicatedLog::voters_path) knows the path of every registered log.
 #[must_use]
 pub fn path_of(protocol: &str) -> &'static str {
     match protocol {

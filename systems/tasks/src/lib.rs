@@ -4,17 +4,29 @@ mod commands;
 pub mod compute;
 pub mod rest;
 
+use std::sync::LazyLock;
+
 use clap::Subcommand;
-use seedbed_core_tasks::cluster::Record;
+use seedbed_core_tasks::cluster::{Cluster, Record};
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
-use seedbed_real::deploy::{Operations, StoredService, StoredVoters};
+use seedbed_real::deploy::{LogHook, Operations};
 use seedbed_runner::run::Registry;
-use seedbed_runtime::store::StoreError;
-use seedbed_system_log::stored::stored_voters;
+use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = include_str!("page.js");
+
+/// The REST resource for the members of the log.
+const VOTERS: &str = "/api/v1/hubs/voters";
+
+static LOG: LazyLock<ReplicatedLog> = LazyLock::new(|| {
+    let log_record = |record| match record {
+        Record::Log(record) => Some(record),
+        _ => None,
+    };
+    LogAccess::<Cluster, _>::embedded(log_record).at(VOTERS)
+});
 
 /// Adds `scheduler` to a registry.
 #[must_use]
@@ -48,11 +60,8 @@ impl Commands for Command {
 struct HubOperations;
 
 impl Operations for HubOperations {
-    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
-        stored_voters(stored, |record: Record| match record {
-            Record::Log(record) => Some(record),
-            _ => None,
-        })
+    fn log(&self) -> Option<&dyn LogHook> {
+        Some(&*LOG)
     }
 
     fn has_hubs(&self) -> bool {

@@ -1,5 +1,6 @@
 //! The REST resources that manage the cache: its status, its purges and its voters.
 
+use crate::VOTERS;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -11,7 +12,6 @@ use seedbed_runtime::http::{ApiState, Body, Operation, Problem, Resources, Route
 use seedbed_system_log::voters::{self, Replicated};
 use serde_json::{Value, json};
 
-const VOTERS: &str = "/api/v1/cache/voters";
 const ROUTES: &[Route<ApiState<Cache>>] = &[
     Route {
         operation: Operation::read(

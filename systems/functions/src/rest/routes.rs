@@ -9,9 +9,9 @@ use seedbed_runtime::http::{Answer, ApiState, Body, Operation, Parameter, Place,
 use seedbed_system_log::voters;
 
 use super::handlers;
+use crate::VOTERS;
 
 const FUNCTION: &str = "/api/v1/services/{name}";
-const VOTERS: &str = "/api/v1/calls/voters";
 const BYTES: Body = Body::Bytes("application/octet-stream");
 const UNKNOWN: Answer = (404, "There is no such function.", Body::Problem);
 const CHANGED: &[Answer] =

@@ -9,13 +9,13 @@ use seedbed_system_log::voters;
 use serde_json::{Value, json};
 
 use super::{changes, handlers};
+use crate::VOTERS;
 
 const KEYS: &str = "/api/v1/kv";
 const KEY: &str = "/api/v1/kv/{*key}";
 const CHANGES: &str = "/api/v1/kv-changes";
 const LEASES: &str = "/api/v1/leases";
 const LEASE: &str = "/api/v1/leases/{lease}";
-const VOTERS: &str = "/api/v1/voters";
 
 const NO_KEY: Answer = (404, "There is no such key.", Body::Problem);
 const NO_LEASE: Answer = (404, "There is no such lease: it has ended.", Body::Problem);

@@ -14,9 +14,9 @@ use seedbed_system_log::voters;
 use serde_json::{Value, json};
 
 use super::{handlers, submission};
+use crate::VOTERS;
 
 const TASKS: &str = "/api/v1/tasks";
-const VOTERS: &str = "/api/v1/hubs/voters";
 const TASK: &str = "/api/v1/tasks/{task}";
 const RESULT: &str = "/api/v1/tasks/{task}/result";
 const MODULES: &str = "/api/v1/modules";

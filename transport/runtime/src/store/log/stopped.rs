@@ -1,0 +1,108 @@
+//! Reads the store of a stopped node. It opens no file for writing, so the disk may be mounted read-only.
+
+use std::fs::{File, TryLockError};
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use seedbed_contract::Tag;
+
+use super::manifest::Manifest;
+use super::recover::{RecoveredLog, recover};
+use super::{ADVICE, segment, segments};
+use crate::store::StoreError;
+use crate::store::files::{self, damaged, failed};
+
+const LOCK: &str = "lock";
+
+/// A store that no node has open. None can open it while this value exists.
+#[derive(Debug)]
+pub struct StoppedStore {
+    dir: PathBuf,
+    /// None for a copy without the lock file.
+    lock: Option<File>,
+}
+
+impl StoppedStore {
+    /// Locks the store in a folder for reading.
+    ///
+    /// # Errors
+    /// If it is in use, or its lock cannot be read.
+    pub fn lock(dir: &Path) -> Result<Self, StoreError> {
+        let path = dir.join(LOCK);
+        let lock = match File::open(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            opened => Some(opened.map_err(failed(&path))?),
+        };
+        match lock.as_ref().map_or(Ok(()), File::try_lock_shared) {
+            Ok(()) => Ok(Self { dir: dir.into(), lock }),
+            Err(TryLockError::WouldBlock) => Err(StoreError::InUse { path: dir.into() }),
+            Err(TryLockError::Error(error)) => Err(failed(&path)(error)),
+        }
+    }
+
+    /// Its folder.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        &self.dir
+    }
+
+    /// A copy without the lock file cannot keep a node from starting. That node creates the file, which this detects.
+    ///
+    /// # Errors
+    /// If a node has opened the store since [`lock`](Self::lock).
+    pub fn check_unused(&self) -> Result<(), StoreError> {
+        if self.lock.is_none() && self.dir.join(LOCK).exists() {
+            return Err(StoreError::InUse { path: self.dir.clone() });
+        }
+        Ok(())
+    }
+
+    /// The records that the node would find at its start, oldest first.
+    ///
+    /// # Errors
+    /// If the store is damaged or missing. A torn end is not damage.
+    pub fn records(&self) -> Result<Vec<(Tag, Vec<u8>)>, StoreError> {
+        let read = || {
+            let manifest =
+                Manifest::load(&self.dir)?.ok_or_else(|| damaged(&self.dir, "it holds no store"))?;
+            Ok(recover(&segments(&self.dir), &manifest)?.replay.into_records())
+        };
+        read().map_err(without_advice)
+    }
+
+    /// The records before the first damage. Older ones may be missing too, if a checkpoint after the damage has replaced them.
+    #[must_use]
+    pub fn records_before_damage(&self) -> Vec<(Tag, Vec<u8>)> {
+        let Ok(Some(manifest)) = Manifest::load(&self.dir) else { return Vec::new() };
+        let folder = segments(&self.dir);
+        let mut recovered = RecoveredLog::default();
+        for number in manifest.first..=manifest.last {
+            let Ok((header, bytes)) = segment::read(&folder, manifest.id, number) else { break };
+            if number == manifest.first {
+                recovered.next = header.first;
+            }
+            if header.first != recovered.next || recovered.scan(&folder, &header, &bytes).is_err() {
+                break;
+            }
+        }
+        recovered.replay.into_records()
+    }
+
+    /// When its records were last written, according to the file system.
+    #[must_use]
+    pub fn modified(&self) -> Option<SystemTime> {
+        let paths = files::list(&segments(&self.dir)).ok()?;
+        paths.iter().filter_map(|path| path.metadata().ok()?.modified().ok()).max()
+    }
+}
+
+/// The advice to remove the folder is for a node whose cluster runs. This folder may be the last one.
+fn without_advice(error: StoreError) -> StoreError {
+    match error {
+        StoreError::Damaged { path, what } => {
+            damaged(&path, what.trim_end_matches(ADVICE).trim_end_matches(". "))
+        }
+        other => other,
+    }
+}

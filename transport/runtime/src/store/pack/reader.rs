@@ -1,0 +1,61 @@
+//! Reads the pack of a stopped node. It opens no file for writing, and repairs nothing.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use seedbed_contract::{Blob, BlobId};
+use seedbed_sort::ColdSort;
+
+use super::UNREADABLE;
+use super::segment::{self, EXTENSION, Extent};
+use crate::store::StoreError;
+use crate::store::files::{self, failed};
+
+/// The blobs in a pack that no node has open.
+#[derive(Debug, Default)]
+pub struct PackReader {
+    /// The `segment` of an extent is an index into these.
+    paths: Vec<PathBuf>,
+    /// In the order of the ids. A blob that was stored again after damage has several extents.
+    extents: Vec<(BlobId, Extent)>,
+    failures: Vec<StoreError>,
+}
+
+impl PackReader {
+    /// Reads the tables of all segments in a folder, also of those that the node has set aside as unreadable.
+    #[must_use]
+    pub fn open(dir: &Path) -> Self {
+        let mut reader = Self::default();
+        match files::list(dir) {
+            Ok(paths) => reader.paths = paths,
+            Err(error) => reader.failures.push(error),
+        }
+        reader
+            .paths
+            .retain(|path| [EXTENSION, UNREADABLE].iter().any(|end| segment::number(path, end).is_some()));
+        for (index, path) in (0..).zip(&reader.paths) {
+            match File::open(path).and_then(|file| segment::table(&file, index)) {
+                Ok(table) => reader.extents.extend(table),
+                Err(error) => reader.failures.push(failed(path)(error)),
+            }
+        }
+        reader.extents.cold_sort_by_key(|(id, _)| *id);
+        reader
+    }
+
+    /// Why tables could not be read.
+    #[must_use]
+    pub fn failures(&self) -> &[StoreError] {
+        &self.failures
+    }
+
+    /// The blob, if the pack has an intact copy that the disk can read.
+    #[must_use]
+    pub fn load(&self, id: BlobId) -> Option<Blob> {
+        let first = self.extents.partition_point(|(other, _)| *other < id);
+        self.extents[first..].iter().take_while(|(other, _)| *other == id).find_map(|(_, extent)| {
+            let file = File::open(&self.paths[extent.segment as usize]).ok()?;
+            extent.read(&file, id).ok()?
+        })
+    }
+}

@@ -44,6 +44,9 @@ pub struct HubNode {
     pub(super) log: Embedded<ReplicatedHub, CommandId>,
     /// Whether this hub leads, and knows everything that was decided before.
     leads: bool,
+    /// Whether it has logged the latest rules since it began to lead.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_upgraded_rules: bool,
     /// The workers, as long as this hub leads.
     watch: Watch,
     /// The workers that have sent a heartbeat since then. Each learns again who leads, because the first message may be lost.
@@ -109,6 +112,7 @@ impl HubNode {
             config: Arc::clone(config),
             log: Embedded::boot(&config.log, me),
             leads: false,
+            has_upgraded_rules: false,
             watch: Watch::default(),
             greeted: OrderedSet::new(),
             looks_at: None,
@@ -192,6 +196,9 @@ impl HubNode {
             _ => {}
         }
         if self.leads && self.log.is_followed(cx.now) {
+            if self.log.term() > 1 {
+                self.upgrade_rules(cx);
+            }
             self.check_clock(cx);
             self.set_silence_timer(cx);
         }
@@ -256,7 +263,11 @@ impl HubNode {
     }
 
     /// Calls a method of the log, and carries out everything that follows from it.
-    fn with_log(&mut self, run: impl FnOnce(&mut HubLog, &mut Context<'_, HubLog>), cx: &mut Cx<'_>) {
+    pub(super) fn with_log(
+        &mut self,
+        run: impl FnOnce(&mut HubLog, &mut Context<'_, HubLog>),
+        cx: &mut Cx<'_>,
+    ) {
         let stepped = self.log.run(run, cx);
         self.on_log(stepped, cx);
     }
@@ -307,6 +318,9 @@ impl HubNode {
     }
 
     fn write(&mut self, change: Change, cx: &mut Cx<'_>) {
+        if self.may_lose_copies(&change) {
+            self.upgrade_rules(cx);
+        }
         self.with_log(|log, cx| log.change(Arc::new(change), cx), cx);
     }
 
@@ -314,6 +328,7 @@ impl HubNode {
     fn lead(&mut self, cx: &mut Cx<'_>) {
         (self.leads, self.is_converting) = (true, false);
         self.watch = Watch::default();
+        self.has_upgraded_rules = false;
         self.greeted.clear();
         self.looks_at = None;
         let hub = self.log.machine().hub();

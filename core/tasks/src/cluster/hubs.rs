@@ -89,6 +89,7 @@ impl HubNode {
     pub(super) fn step_with_worker(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
         match input {
             Input::Members(members) if self.config.parameters.any_hub => self.on_members(&members, cx),
+            Input::Members(members) if self.is_replicated() => self.name_first_voters(members.epoch, &[], cx),
             Input::Blob(BlobInput::Loaded { .. } | BlobInput::Stored { .. } | BlobInput::Refused { .. })
             | Input::Link { .. }
                 if self.worker.is_some() =>
@@ -156,10 +157,20 @@ impl HubNode {
         if let Some(worker) = &mut self.worker {
             worker.nodes = Some(Arc::clone(&nodes));
         }
-        if self.has_log() {
-            // The log begins with node 0 alone, whoever votes in the other services.
-            let others = nodes.iter().filter(|node| **node != HUB).copied().collect();
-            self.step_log(Input::Members(Members { epoch: members.epoch, voters: [HUB].into(), others }), cx);
+        self.name_first_voters(members.epoch, &nodes, cx);
+    }
+
+    /// Tells the log with which voters it begins, whoever votes in the other services, and which nodes may become hubs.
+    fn name_first_voters(&mut self, epoch: u64, possible_hubs: &[NodeId], cx: &mut Cx<'_>) {
+        if !self.has_log() {
+            return;
         }
+        let voters: Arc<[NodeId]> = match self.config.parameters.replicas {
+            1 => [HUB].into(),
+            // The log must not wait for a hub that was retired.
+            _ => self.config.hubs().filter(|hub| self.is_in_cluster(*hub)).collect(),
+        };
+        let others = possible_hubs.iter().filter(|node| !voters.contains(node)).copied().collect();
+        self.step_log(Input::Members(Members { epoch, voters, others }), cx);
     }
 }

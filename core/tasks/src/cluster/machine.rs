@@ -140,6 +140,7 @@ impl ReplicatedHub {
         let mut progress = self.unfinished.take().map_or_else(Progress::default, |progress| *progress);
         self.rest = None;
         if work(self, &mut progress) {
+            debug_assert!(self.begun.len() <= self.hub.worker_count(), "only registered workers have a life");
             return Some(progress.reply);
         }
         self.unfinished = Some(Box::new(progress));

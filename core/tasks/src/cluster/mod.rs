@@ -37,6 +37,7 @@ mod questions;
 mod recorded;
 mod store;
 mod subject;
+mod upgrade;
 mod work;
 mod worker;
 
@@ -97,7 +98,8 @@ impl Cluster {
 }
 
 impl Protocol for Cluster {
-    const VERSION: u16 = 3;
+    const VERSION: u16 = 4;
+    const OLDEST: u16 = 3;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use seedbed_contract::choice;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Probability, Rate};
-use seedbed_contract::{Duration, NodeId};
+use seedbed_contract::{Duration, FaultKind, NodeId};
 use seedbed_core_log as replication;
 
 use super::recorded::RecordedJobs;
@@ -196,9 +196,9 @@ impl Config {
             Flaw::AnswerEarly => replication::Flaw::Unsynced,
             _ => parameters.log.flaw,
         };
-        // The log begins with node 0 alone, which then lets the others join.
         let log = replication::Parameters { flaw, ..parameters.log.clone() };
-        let log = replication::Config::new(&log, 1, rules.clone())?.growing_to(replicas);
+        // A new log begins with all hubs. An existing one may have fewer voters, because `replicas` can be raised.
+        let log = replication::Config::new(&log, replicas, rules.compatible())?.growing_to(replicas);
         Ok(Self {
             rules: Arc::new(rules),
             log: Arc::new(if parameters.durable { log } else { log.volatile() }),
@@ -219,6 +219,25 @@ impl Config {
     #[must_use]
     pub fn is_honest(&self) -> bool {
         self.saboteurs.iter().all(Option::is_none)
+    }
+
+    /// The faults that this cluster tolerates.
+    pub(super) fn tolerated_faults(&self) -> Vec<FaultKind> {
+        let replicas = self.parameters.replicas;
+        let mut faults = FaultKind::USUAL.to_vec();
+        // Any other planted bug of the log switches off its recovery.
+        let recovers =
+            matches!(self.log.parameters.flaw, replication::Flaw::None | replication::Flaw::HastyRecovery);
+        if replicas > 1 && recovers {
+            faults.push(FaultKind::LostDisk);
+        }
+        // A minority of all nodes must leave a majority of the hubs, and a worker.
+        let minority = (self.nodes - 1) / 2;
+        let hubs_compute = self.parameters.hubs_compute || self.nodes == replicas;
+        if minority > 0 && 2 * minority < replicas && hubs_compute {
+            faults.push(FaultKind::MinorityDown);
+        }
+        faults
     }
 
     /// The kinds of all workers.

@@ -1,7 +1,7 @@
 //! Hub and workers as a subject of experiments.
 
 use seedbed_contract::distribution::Files;
-use seedbed_contract::{Answer, Check, Dice, Duration, Gauge, Metric, Store, Subject, Turn};
+use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Gauge, Metric, Store, Subject, Turn};
 use seedbed_core_log as replication;
 
 use super::messages::{Command, Job, JobOutcome, Notice, Refusal, Reply};
@@ -38,6 +38,10 @@ impl Subject for Cluster {
 
     fn roles() -> &'static [&'static str] {
         &["hub", "standby", "worker", "saboteur", "halted"]
+    }
+
+    fn bears(config: &Config) -> Vec<FaultKind> {
+        config.tolerated_faults()
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {

@@ -186,6 +186,14 @@ impl Worker {
             }
             _ => {}
         }
+        debug_assert_eq!(
+            self.running.len(),
+            self.occupied.len() + self.queue.len(),
+            "each copy is started or queued"
+        );
+        debug_assert!(self.fetching.len() <= self.occupied.len(), "only started copies receive data");
+        debug_assert!(self.running.len() <= COPIES_MAX, "the copies are bounded");
+        debug_assert!(self.done.len() <= DONE_MAX, "the finished copies are bounded");
     }
 
     fn begin(&mut self, cx: &mut Cx<'_>) {

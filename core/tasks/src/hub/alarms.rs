@@ -9,13 +9,10 @@ use super::entry::{CORES_MAX, Capacity, CopyId, CopyOutcome, Output, TaskId, are
 use super::queue::{LaneId, QueuePolicy};
 use super::stage::{TaskFailure, TaskStage};
 use super::state::{Alarm, SlotState, State};
+use super::stranded::LOST_MAX;
 use super::window::STALE_MAX;
 use super::workers::Worker;
 use crate::trust::Identity;
-
-/// A task whose workers were lost gets so many attempts beyond its `retries`. One that makes every worker crash must not get
-/// more and more.
-const LOST_MAX: u32 = 3;
 
 /// How far the hub has come with the timeouts that are due.
 #[derive(Clone, Debug, Default)]
@@ -60,6 +57,7 @@ impl Transition<'_> {
         let is_barred = state.book.standing(who).blacklisted;
         state.workers.insert(who, Worker::new(capacity.clone(), state.now, is_barred));
         self.workers_with_room.insert(who);
+        self.review_tasks_of(who);
         self.outputs.push(Output::Joined { worker: who });
     }
 
@@ -69,6 +67,7 @@ impl Transition<'_> {
         self.outputs.push(Output::Lost { worker: who });
         self.clear_line(who, &worker.line);
         for copy in worker.copies {
+            self.note_lost_copy(copy);
             let Some(assignment) = self.state.copies.get(&copy) else { continue };
             if assignment.worker != who {
                 self.break_up(copy);
@@ -79,6 +78,7 @@ impl Transition<'_> {
                 self.lapse(copy, SlotState::Gone);
             }
         }
+        self.review_queue();
     }
 
     /// Handles a heartbeat: the worker is alive, and has the copies in `running`.
@@ -89,6 +89,7 @@ impl Transition<'_> {
         self.beat(who);
         let running: OrderedSet<CopyId> = running.iter().copied().collect();
         for copy in self.state.dropped(who, &running) {
+            self.note_lost_copy(copy);
             self.end(copy);
         }
     }
@@ -97,6 +98,7 @@ impl Transition<'_> {
     pub(super) fn drop_copies(&mut self, who: Identity, copies: &[CopyId]) {
         let dropped = self.state.dropped(who, &OrderedSet::new());
         for copy in dropped.into_iter().filter(|copy| copies.contains(copy)) {
+            self.note_lost_copy(copy);
             self.end(copy);
         }
     }
@@ -169,7 +171,7 @@ impl Transition<'_> {
 
     /// Whether a registered worker could take a task if it were idle. For tasks that no worker has had, the
     /// result is the same for all tasks of a lane, and `claims` remembers it.
-    fn is_claimable(&self, id: TaskId, claims: &mut OrderedMap<LaneId, bool>) -> bool {
+    pub(super) fn is_claimable(&self, id: TaskId, claims: &mut OrderedMap<LaneId, bool>) -> bool {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id) else { return false };
         let is_new = task.votes.seats().next().is_none();

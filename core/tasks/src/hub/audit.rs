@@ -6,6 +6,7 @@ use super::entry::{CopyId, TaskId};
 use super::queue::Key;
 use super::stage::TaskStage;
 use super::state::{SlotState, Task};
+use super::workers::Worker;
 use super::{Hub, QueuePolicy};
 use crate::trust::Identity;
 
@@ -75,26 +76,31 @@ impl Hub {
 
     fn audit_workers(&self) -> Result<(), Breach> {
         for (who, worker) in self.state.workers.iter() {
-            for (_, id) in &worker.line {
-                if !self.state.tasks.get(id).is_some_and(|task| task.is_bound(who)) {
-                    return Err(Breach::Line(*id));
-                }
-            }
-            let share = |copy: &CopyId| {
-                let assignment = self.state.copies.get(copy)?;
-                let further = self.state.extras.parts.get(copy).into_iter().flatten();
-                let mut parts = further.copied().chain([(assignment.worker, assignment.needs.cores)]);
-                let (_, cores) = parts.find(|(part, _)| *part == who)?;
-                Some((u64::from(cores), assignment.needs.ram.0))
-            };
-            let shares = worker.copies.iter().filter_map(share);
-            let (cores, ram) = shares.fold((0, 0), |sum, share| (sum.0 + share.0, sum.1 + share.1));
-            let all = (u64::from(worker.capacity.cores), worker.capacity.ram.0);
-            if (cores + u64::from(worker.free_cores), ram + worker.free_ram) != all {
-                return Err(Breach::Reservation(who));
-            }
+            self.audit_worker(who, worker)?;
         }
         if self.state.workers.is_sound() { Ok(()) } else { Err(Breach::Workers) }
+    }
+
+    pub(super) fn audit_worker(&self, who: Identity, worker: &Worker) -> Result<(), Breach> {
+        for (_, id) in &worker.line {
+            if !self.state.tasks.get(id).is_some_and(|task| task.is_bound(who)) {
+                return Err(Breach::Line(*id));
+            }
+        }
+        let share = |copy: &CopyId| {
+            let assignment = self.state.copies.get(copy)?;
+            let further = self.state.extras.parts.get(copy).into_iter().flatten();
+            let mut parts = further.copied().chain([(assignment.worker, assignment.needs.cores)]);
+            let (_, cores) = parts.find(|(part, _)| *part == who)?;
+            Some((u64::from(cores), assignment.needs.ram.0))
+        };
+        let shares = worker.copies.iter().filter_map(share);
+        let (cores, ram) = shares.fold((0, 0), |sum, share| (sum.0 + share.0, sum.1 + share.1));
+        let all = (u64::from(worker.capacity.cores), worker.capacity.ram.0);
+        if (cores + u64::from(worker.free_cores), ram + worker.free_ram) != all {
+            return Err(Breach::Reservation(who));
+        }
+        Ok(())
     }
 
     fn audit_copies(&self) -> Result<(), Breach> {
@@ -116,7 +122,7 @@ impl Hub {
         Ok(())
     }
 
-    fn audit_task(&self, id: TaskId, task: &Task, is_queued: bool) -> Result<(), Breach> {
+    pub(super) fn audit_task(&self, id: TaskId, task: &Task, is_queued: bool) -> Result<(), Breach> {
         let is_begun =
             task.stage.is_ready() || matches!(task.stage, TaskStage::Resting | TaskStage::Validated(_));
         let is_waiting = task.stage == TaskStage::Waiting;

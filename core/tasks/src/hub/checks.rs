@@ -63,6 +63,7 @@ impl Transition<'_> {
                 // A task that the hub cannot compute is not tried again in this attempt.
                 if let Some(task) = task {
                     task.checks = CHECKS_MAX;
+                    self.maybe_stranded.insert(id);
                 }
                 return;
             }
@@ -154,6 +155,7 @@ impl Transition<'_> {
             self.outputs.push(Output::Blacklisted { worker });
             let line = self.state.workers.worker(worker).map(|worker| worker.line.clone());
             self.clear_line(worker, &line.unwrap_or_default());
+            self.review_queue();
         }
         // The earlier answers of this worker now count more, or no longer count.
         let tasks = self.state.seats.get(&worker).into_iter().flatten().copied();

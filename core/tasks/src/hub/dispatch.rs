@@ -373,6 +373,8 @@ impl Transition<'_> {
         }
         let bytes = data.saturating_add(task.spec.output.0);
         let data = Bytes(data);
+        debug_assert!(task.stage.is_ready(), "{id:?} is assigned in the stage {:?}", task.stage);
+        debug_assert_eq!(task.pending_dependencies, 0, "{id:?} is assigned before its dependencies");
         task.live += 1;
         task.extra = task.extra.saturating_sub(1);
         state.seats.entry(who).or_default().insert(id);

@@ -1,12 +1,15 @@
 //! The life of a task: from its first attempt to its end.
 
+use seedbed_contract::Duration;
+
 use super::Transition;
 use super::cascade::Cascade;
 use super::entry::{CopyId, CopyOutcome, Output, TaskId};
 use super::queue::QueuePolicy;
 use super::stage::{TaskFailure, TaskStage};
 use super::state::{Alarm, Assignment, SlotState};
-use crate::trust::{AcceptedAnswer, Identity, Seat, Verdict, Votes};
+use super::stranded::LOST_MAX;
+use crate::trust::{AcceptedAnswer, Identity, Reason, Seat, Verdict, Votes};
 
 impl Transition<'_> {
     /// Queues a task whose dependencies are all validated.
@@ -58,6 +61,9 @@ impl Transition<'_> {
     /// The same, without what follows for other tasks if this one ends.
     fn apply_verdict(&mut self, id: TaskId) -> Option<Cascade> {
         let task = self.state.tasks.get(&id).filter(|task| task.stage.is_ready())?;
+        if task.has_lost {
+            self.maybe_stranded.insert(id);
+        }
         let answered = |(_, seat): (Identity, &Seat)| matches!(seat, Seat::Answered { .. });
         let is_forgotten = self.rules.hub.forgets_lost_copies
             && task.has_lost
@@ -71,6 +77,10 @@ impl Transition<'_> {
                 self.want(id, wanted);
             }
             Verdict::Accept(accepted) => return self.accept(id, accepted),
+            // Lost copies have used up seats.
+            Verdict::Fail(Reason::Exhausted) if task.has_lost && self.rules.retries_stranded() => {
+                return self.end_attempt(id, TaskFailure::Invalid(Reason::Exhausted), LOST_MAX);
+            }
             Verdict::Fail(reason) => return self.fail_attempt(id, TaskFailure::Invalid(reason)),
         }
         let task = self.state.tasks.get(&id)?;
@@ -110,14 +120,21 @@ impl Transition<'_> {
 
     /// The same for a task that may have so many more attempts than its `retries` allow.
     pub(super) fn end_attempt(&mut self, id: TaskId, failure: TaskFailure, more: u32) -> Option<Cascade> {
-        let (state, rules) = (&mut *self.state, self.rules);
-        let task = state.tasks.get_mut(&id)?;
+        let task = self.state.tasks.get(&id)?;
         if task.attempt >= task.spec.retries.saturating_add(more) {
             return Some(Cascade::give_up(id, TaskStage::Failed(failure)));
         }
-        let doubled = rules.hub.backoff * 1_u64.checked_shl(task.attempt).unwrap_or(u64::MAX);
+        let doubled = self.rules.hub.backoff * 1_u64.checked_shl(task.attempt).unwrap_or(u64::MAX);
+        self.rest(id, doubled);
+        None
+    }
+
+    /// Ends an attempt. The next one begins after a pause.
+    pub(super) fn rest(&mut self, id: TaskId, pause: Duration) {
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
         task.attempt += 1;
-        let until = state.now + doubled.min(rules.hub.backoff_max);
+        let until = state.now + pause.min(self.rules.hub.backoff_max);
         state.alarms.insert((until, Alarm::Rest(id)));
         self.stop(id);
         if let Some(task) = self.state.tasks.get_mut(&id) {
@@ -125,7 +142,6 @@ impl Transition<'_> {
             (task.extra, task.checks, task.has_lost) = (0, 0, false);
         }
         self.enter(id, TaskStage::Resting);
-        None
     }
 
     pub(super) fn finish(&mut self, id: TaskId, stage: TaskStage) {
@@ -138,6 +154,7 @@ impl Transition<'_> {
         }
         let Some(task) = state.tasks.get(&id) else { return };
         state.queue.close(task.lane);
+        debug_assert!(state.open > 0, "{id:?} ends, and was not counted as open");
         state.open = state.open.saturating_sub(1);
         state.ended[match stage {
             TaskStage::Validated(_) => 0,
@@ -271,6 +288,7 @@ impl Transition<'_> {
             task.votes.vacate(assignment.worker);
             state.seats.entry(assignment.worker).or_default().remove(&id);
         }
+        debug_assert!(task.live > 0, "{copy:?} had a lease that its task did not count");
         task.live = task.live.saturating_sub(1);
         task.has_lost |= slot == SlotState::Gone;
         let policy = self.rules.policy(task.spec.validation);

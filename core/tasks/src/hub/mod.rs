@@ -40,7 +40,7 @@
 //!           alarms (leases, silence, rest, patience)         checks (answers that the hub knows)
 //! ```
 //!
-//! `audit` checks the invariants that must hold after each entry.
+//! `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.
 
 mod alarms;
 mod audit;
@@ -52,6 +52,7 @@ mod entry;
 mod finished;
 mod health;
 mod history;
+mod invariants;
 mod life;
 mod line;
 mod node;
@@ -65,6 +66,7 @@ mod sliced;
 mod span;
 mod stage;
 mod state;
+mod stranded;
 mod submit;
 mod tasks;
 #[cfg(test)]
@@ -126,6 +128,8 @@ struct Transition<'a> {
     unassigned: OrderedSet<(Key, TaskId)>,
     /// The pairs of tasks and workers that were refused in this entry.
     refused: OrderedSet<(TaskId, Identity)>,
+    /// Tasks that may have no worker left since this entry.
+    maybe_stranded: OrderedSet<TaskId>,
     /// Whether the hub goes through the queue in order in this entry.
     in_order: bool,
     /// Whether a task has left the queue, so that later ones may have their turn.
@@ -218,6 +222,7 @@ impl Hub {
             workers_with_room: OrderedSet::new(),
             unassigned: OrderedSet::new(),
             refused: OrderedSet::new(),
+            maybe_stranded: OrderedSet::new(),
             in_order: false,
             has_left: false,
             holds: Holds::default(),

@@ -90,7 +90,10 @@ settings! {
 /// - 2: under `fifo`, no task overtakes another. The data of a planned task are on their way before it starts.
 /// - 3: a task whose workers have been lost is tried again, even without `retries`.
 /// - 4: a task that leaves its plan before its turn may go to the planned worker at once.
-const DECISIONS: u32 = 4;
+/// - 5: a task that has lost copies, and has no worker left, gets its next attempt without waiting for `patience`.
+const DECISIONS: u32 = 5;
+/// The latest decisions that hubs of the previous release know. They would apply later ones like these, and diverge.
+const COMPATIBLE_DECISIONS: u32 = 4;
 
 /// The parameters in the form that the hub uses.
 #[derive(Clone, Debug)]
@@ -131,6 +134,16 @@ impl Rules {
     #[must_use]
     pub fn of_early_logs(&self) -> Self {
         Self { decisions: 0, ..self.clone() }
+    }
+
+    /// These parameters, with decisions that hubs of the previous release make alike.
+    pub(crate) fn compatible(&self) -> Self {
+        Self { decisions: COMPATIBLE_DECISIONS, ..self.clone() }
+    }
+
+    /// Whether stranded tasks get their next attempt at once. That would hide DistriCloud's flaw.
+    pub(super) const fn retries_stranded(&self) -> bool {
+        self.decisions >= 5 && !self.hub.forgets_lost_copies
     }
 
     /// The rules as an event for the log.

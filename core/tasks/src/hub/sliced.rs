@@ -22,6 +22,7 @@ pub(crate) struct SlicedEvent {
     workers_with_room: OrderedSet<Identity>,
     unassigned: OrderedSet<(Key, TaskId)>,
     refused: OrderedSet<(TaskId, Identity)>,
+    maybe_stranded: OrderedSet<TaskId>,
     in_order: bool,
     has_left: bool,
     drawn: Option<u64>,
@@ -61,6 +62,7 @@ impl SlicedEvent {
                 hub.rules = Arc::new(rules);
             }
         }
+        let first_output = outputs.len();
         let mut step = hub.transition(at, draw, outputs);
         self.exchange(&mut step);
         let mut next = std::mem::take(&mut self.next);
@@ -74,6 +76,9 @@ impl SlicedEvent {
         self.next = next;
         self.exchange(&mut step);
         *outputs = step.outputs;
+        if is_done {
+            hub.assert_invariants(&outputs[first_output..]);
+        }
         is_done
     }
 
@@ -81,6 +86,7 @@ impl SlicedEvent {
         swap(&mut self.workers_with_room, &mut step.workers_with_room);
         swap(&mut self.unassigned, &mut step.unassigned);
         swap(&mut self.refused, &mut step.refused);
+        swap(&mut self.maybe_stranded, &mut step.maybe_stranded);
         swap(&mut self.in_order, &mut step.in_order);
         swap(&mut self.has_left, &mut step.has_left);
         swap(&mut self.drawn, &mut step.dice.drawn);
@@ -120,14 +126,19 @@ impl Transition<'_> {
                     .extend(command.map(|command| Output::Reply { command, reply: Reply::Cancelled }));
                 Next::Dispatch
             }
-            Next::Dispatch if self.dispatch(BUDGET) => Next::Done,
-            Next::ContinueDispatch if self.continue_dispatch(BUDGET) => Next::Done,
+            Next::Dispatch if self.dispatch(BUDGET) => self.after_dispatch(),
+            Next::ContinueDispatch if self.continue_dispatch(BUDGET) => self.after_dispatch(),
             Next::Dispatch | Next::ContinueDispatch => {
                 *budget = 0;
                 Next::ContinueDispatch
             }
             Next::Done => Next::Done,
         }
+    }
+
+    /// A stranded task leaves the queue, so those behind it may have their turn.
+    fn after_dispatch(&mut self) -> Next {
+        if self.retry_stranded() { Next::Dispatch } else { Next::Done }
     }
 
     fn take(&mut self, event: &Event) -> Next {
@@ -153,7 +164,7 @@ impl Transition<'_> {
             Event::ReferenceComputed { copy, outcome } => self.reference_computed(*copy, outcome),
             Event::Resumed { next_copy } => self.state.next_copy = self.state.next_copy.max(next_copy.0),
             Event::Clock { epoch } => self.state.epoch = *epoch,
-            Event::Rules { .. } => {}
+            Event::Rules { .. } => self.review_queue(),
             Event::Registered { worker, capacity } => self.register(*worker, capacity),
             Event::Dropped { worker, copies } => self.drop_copies(*worker, copies),
             Event::Led => self.begin_watch(),

@@ -79,6 +79,7 @@ impl Watch {
                 silent.push(who);
             }
         }
+        debug_assert_eq!(self.looks.len(), self.workers.len(), "each watched worker has one timeout");
         silent
     }
 }

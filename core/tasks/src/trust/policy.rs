@@ -293,6 +293,21 @@ impl Policy {
         }
     }
 
+    /// Whether the workers that have the task cannot decide it, whatever they answer.
+    pub(crate) fn needs_further_worker(
+        &self,
+        book: &TrustBook,
+        votes: &Votes,
+        comparator: &Comparator,
+    ) -> bool {
+        if self.validation == Validation::Quorum {
+            // It asks the whole overlap, but a majority of that is enough.
+            let tally = VoteCounts::of(book, votes, comparator);
+            return tally.groups.first().map_or(0, size) + tally.out <= self.wanted(votes, self.overlap) / 2;
+        }
+        matches!(self.verdict(book, votes, comparator), Verdict::Ask(1..))
+    }
+
     /// Accepts a worker's answer, and judges all workers that have answered so far. Later calls judge those
     /// that have answered since; each worker is judged once. Returns the judgements, in ascending order of
     /// workers; none if that worker has not answered.

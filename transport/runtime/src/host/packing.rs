@@ -16,7 +16,7 @@ const BATCH: usize = 256;
 /// While several clients write blobs up to this size, the writer waits for more of them, for as long as its last commit took.
 const SHORT: usize = 256 << 10;
 const DELAY_MAX: Duration = Duration::from_millis(2);
-/// The pause before another attempt to read, or to free room.
+/// The pause before another attempt to read, to free room, or to find lost segments.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// The node's side of the threads, which end with it.
@@ -69,7 +69,12 @@ fn read(pack: &Pack, shared: &Shared, tag: Tag, id: BlobId) {
 
 fn write(pack: &Pack, shared: &Shared, tasks: &Receiver<BlobTask>) -> Result<(), StoreError> {
     let (mut batch, mut delay) = (Vec::new(), Duration::ZERO);
+    let mut checked = Instant::now();
     loop {
+        if checked.elapsed() >= PAUSE {
+            checked = Instant::now();
+            report_lost(shared, pack.check_next_segments());
+        }
         // What cannot be freed is listed again in the next life, which deletes it anew.
         let pause = if pack.reclaim().unwrap_or(false) { Duration::ZERO } else { PAUSE };
         if batch.is_empty() {
@@ -90,8 +95,16 @@ fn write(pack: &Pack, shared: &Shared, tasks: &Receiver<BlobTask>) -> Result<(),
     }
 }
 
+/// Tells the node's own protocol of lost blobs, although it has not loaded them.
+fn report_lost(shared: &Shared, lost: Vec<BlobId>) {
+    for id in lost {
+        shared.report(Report::Blob(BlobInput::Damaged { tag: Tag::default(), id }));
+    }
+}
+
 /// Carries out tasks with one sync. Returns the number of blobs among them.
 fn commit(pack: &Pack, shared: &Shared, tasks: Vec<BlobTask>) -> Result<usize, StoreError> {
+    report_lost(shared, pack.check_open_segment());
     let mut results = Vec::new();
     for task in tasks {
         match task {

@@ -4,6 +4,8 @@
 //! unsynced writes, so a node verifies only its blobs at the start, and those of a segment that somebody has restored.
 
 mod appender;
+mod losses;
+mod reader;
 mod segment;
 
 use std::collections::BTreeMap;
@@ -16,6 +18,8 @@ use rustix::io::Errno;
 use seedbed_contract::{Blob, BlobId};
 
 use self::appender::Appender;
+use self::losses::{Lengths, needed_length};
+pub use self::reader::PackReader;
 use self::segment::{EXTENSION, Extent, SIZE, TABLE};
 use super::StoreError;
 use super::files::{self, damaged, failed, refused};
@@ -46,6 +50,7 @@ struct Writer {
     used: BTreeMap<u32, usize>,
     /// What is deleted, and still on disk.
     deleted: BTreeMap<u32, Vec<Extent>>,
+    lengths: Lengths,
 }
 
 /// Whether a new blob goes into the page cache.
@@ -109,8 +114,11 @@ pub fn listed(dir: &Path) -> Result<Vec<BlobId>, StoreError> {
 /// The blobs of a segment. If its last writes may be torn, it loses the blobs that do not have their hashes.
 fn recover(dir: &Path, number: u32, may_be_torn: bool) -> io::Result<Vec<(BlobId, Extent)>> {
     let file = segment::open(dir, number)?;
-    let table = segment::table(&file, number)?;
+    let mut table = segment::table(&file, number)?;
     if !may_be_torn {
+        // Somebody may have truncated it.
+        let length = file.metadata()?.len();
+        table.retain(|(_, extent)| needed_length(*extent) <= length);
         return Ok(table);
     }
     let mut whole = Vec::new();
@@ -157,6 +165,7 @@ impl Pack {
             writer.deleted.entry(number).or_default();
         }
         for (id, extent) in table {
+            writer.lengths.include(extent);
             if let Some(older) = index.insert(id, extent) {
                 writer.deleted.entry(older.segment).or_default().push(older);
             }
@@ -248,6 +257,7 @@ impl Pack {
             }
         };
         let extent = open.append(blob, caching).map_err(refused(&self.dir))?;
+        writer.lengths.include(extent);
         *writer.used.entry(extent.segment).or_default() += 1;
         if let Some(older) = lock(&self.index).insert(blob.id(), extent) {
             writer.deleted.entry(older.segment).or_default().push(older);

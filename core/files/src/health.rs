@@ -52,6 +52,20 @@ pub struct Progress {
     pub(super) delay: Duration,
 }
 
+/// Whether a node has room for writes. It knows that before the catalogue does, and also if the log cannot take its report.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Room {
+    /// The node.
+    pub node: NodeId,
+    /// Whether its disk has no room for a chunk.
+    pub is_disk_full: bool,
+    /// Whether its disk refuses the records of the log.
+    pub is_log_full: bool,
+    /// Whether the catalogue refuses new content; none if the node has no vote, so that its replica may be missing or old.
+    pub is_catalogue_full: Option<bool>,
+}
+
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Survey {
     pub(super) waiter: Waiter,
@@ -63,6 +77,18 @@ pub(super) struct Survey {
 }
 
 impl Files {
+    /// Whether this node has room for writes.
+    #[must_use]
+    pub fn room(&self) -> Room {
+        let free = self.inventory.disk.map(|disk| disk.saturating_sub(self.inventory.holdings.bytes));
+        Room {
+            node: self.me,
+            is_disk_full: free.is_some_and(|free| free < super::CHUNK as u64),
+            is_log_full: self.log.is_full(),
+            is_catalogue_full: self.log.members().is_voter(self.me).then(|| self.log.machine().is_full()),
+        }
+    }
+
     pub(super) fn own_health(&self) -> NodeHealth {
         NodeHealth {
             incarnation: self.reporting.incarnation.filter(|_| self.reporting.lost.is_empty()),

@@ -151,6 +151,12 @@ struct Candidate<'a> {
 }
 
 impl Layout {
+    /// The copies of a chunk that must be on disk before its write is acknowledged.
+    #[must_use]
+    pub const fn write_quorum(&self) -> u8 {
+        self.write_quorum
+    }
+
     /// The question that counts the good copies on these nodes alone, as they run now.
     #[must_use]
     pub fn census_of(&self, is_counted: impl Fn(NodeId) -> bool) -> super::Query {

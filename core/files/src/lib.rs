@@ -31,6 +31,7 @@ mod messages;
 mod node;
 mod parameters;
 mod probe;
+mod quorum;
 mod reading;
 mod recorded;
 mod repair;
@@ -43,14 +44,14 @@ mod writing;
 
 pub use catalogue::{
     Answer, Catalogue, Census, Condition, Entry, File, FileError, Listing, Location, Metadata, NAME_MAX,
-    NewChunk, Output, Part, Person, Query, Quota, Receipt, Report, Rules, Share, Upload, VIEW_SECONDS,
-    VIEWS_MAX, Viewer, check_name,
+    NewChunk, Output, Part, Person, Query, Quota, Receipt, Relocation, Report, Rules, Share, Upload,
+    VIEW_SECONDS, VIEWS_MAX, Viewer, check_name,
 };
 pub use catalogue::{
     BUCKET_MAX, Bucket, Chosen, Deletion, FirstSegment, KEY_MAX, ListedMultipart, Multipart, ObjectAnswer,
     ObjectEntry, ObjectError, ObjectQuery, PlacedSegment, SEGMENTS_MAX, Segment,
 };
-pub use health::{Health, NodeHealth, Progress};
+pub use health::{Health, NodeHealth, Progress, Room};
 pub use layout::{Assignment, Holdings, Layout, NodeState, StorageNode, WEIGHT_MAX, ZONE_MAX};
 pub use messages::{Command, Job, JobOutcome, Message, Notice, Record, Reply, Timer};
 pub use node::Files;

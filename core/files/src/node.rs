@@ -38,11 +38,13 @@ const COMMANDS_MAX: usize = 4096;
 pub struct Files {
     #[serde(skip)]
     pub(super) config: Arc<Config>,
+    #[serde(skip)]
+    pub(super) me: NodeId,
     pub(super) log: Embedded<Catalogue, Waiter>,
     /// The number of this node's latest request to the log.
     last_asked: u64,
     /// The nodes that may lead.
-    peers: OrderedSet<NodeId>,
+    pub(super) peers: OrderedSet<NodeId>,
     /// The leader that has last answered a heartbeat.
     pub(super) leader: Option<HeardLeader>,
     /// What it has said, and at which entry.
@@ -155,6 +157,7 @@ impl Protocol for Files {
     fn boot(config: &Arc<Config>, me: NodeId) -> Self {
         Self {
             config: Arc::clone(config),
+            me,
             log: Embedded::boot(&config.log, me),
             last_asked: 0,
             peers: config.log.voters.iter().copied().collect(),
@@ -321,10 +324,14 @@ impl Files {
             Message::Heartbeat(incarnation) => self.on_heartbeat(from, incarnation, cx),
             Message::Layout(index, ..) if index < self.layout_index => {}
             Message::Layout(index, layout, progress) => {
+                let needs_fewer_copies = layout.write_quorum == 1 && self.layout.write_quorum > 1;
                 (self.layout_index, self.layout, self.progress) = (index, layout, progress);
                 self.reporting.compare_with(index, self.layout.nodes.get(&cx.me));
                 self.leader = Some(HeardLeader { node: from, at: cx.now });
                 self.with_log(|log, cx| log.suggest_leader(from, cx), cx);
+                if needs_fewer_copies {
+                    self.advance_writes(cx);
+                }
             }
             Message::Store => {
                 if let Some(blob) = blob {
@@ -361,6 +368,7 @@ impl Files {
         self.tick_comparison(cx);
         self.report(cx);
         self.coordinate(cx);
+        self.adjust_write_quorum(cx);
     }
 
     /// Sends a heartbeat to the leader, or to all nodes if it has not answered the last one.
@@ -394,6 +402,8 @@ impl Files {
         if self.log.leads() != self.coordinator.is_some() {
             self.coordinator = self.log.leads().then(Box::default);
         }
+        let have_nodes_changed =
+            stepped.outputs.iter().any(|(_, output)| matches!(output, Output::State(..)));
         for (origin, output) in stepped.outputs {
             if let Output::State(node, state) = output
                 && origin != Origin::Restored
@@ -406,6 +416,10 @@ impl Files {
         }
         for (waiter, outcome) in stepped.answers {
             self.reply(waiter, outcome.into(), cx);
+        }
+        if have_nodes_changed {
+            // At once, so that no write that begins after a second node has registered commits with one copy.
+            self.adjust_write_quorum(cx);
         }
     }
 }

@@ -21,10 +21,11 @@ settings! {
     pub struct Parameters {
         /// Copies of each chunk.
         pub copies: u8 = 3, in 1..=9;
-        /// A write is acknowledged when so many copies are on disk, or all if `copies` is smaller.
+        /// A write is acknowledged when so many copies are on disk, or all if `copies` is smaller. One copy is enough while
+        /// the store has a single voter, and no other node with a weight.
         pub write_quorum: u8 = 2, in 1..=9;
-        /// If true, the store may begin with fewer nodes than `copies`, because the others join later. It takes files above 4 KiB
-        /// once it has `write_quorum` nodes.
+        /// If true, the store may begin with fewer nodes than `copies`, because the others join later. A node then counts
+        /// from its first start on.
         pub growing: bool = false;
         /// Zone, weight and capacity of node 0, node 1 and so on. Further nodes have the defaults.
         pub node: Vec<Assignment> = Vec::new(), in 0..=1024;
@@ -126,6 +127,8 @@ pub struct Config {
     /// The cluster keys, the present one first.
     pub keys: Vec<[u8; 32]>,
     pub(super) log: Arc<replication::Config<Parameters>>,
+    /// The number of nodes at the start.
+    pub(super) nodes: u32,
     /// Whether the long files of workloads have bytes, too. Real links and disks need them.
     pub(super) has_real_bytes: bool,
 }
@@ -151,7 +154,7 @@ impl Config {
         let parameters = Parameters { cluster_key: String::new(), ..parameters.clone() };
         let log =
             replication::Config::new(&parameters.log, parameters.voters.min(nodes), parameters.clone())?;
-        Ok(Self { parameters, keys, log: Arc::new(log), has_real_bytes: false })
+        Ok(Self { parameters, keys, log: Arc::new(log), nodes, has_real_bytes: false })
     }
 
     pub(super) fn with_real_bytes(&self) -> Self {
@@ -159,6 +162,7 @@ impl Config {
             parameters: self.parameters.clone(),
             keys: self.keys.clone(),
             log: self.log.clone(),
+            nodes: self.nodes,
             has_real_bytes: true,
         }
     }

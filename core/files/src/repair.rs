@@ -37,6 +37,9 @@ pub(super) struct Coordinator {
     misplaced: OrderedSet<BlobId>,
     progress: Progress,
     is_repairing: bool,
+    /// The write quorum that it has last proposed, beside that at the start of its term.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) proposed_quorum: Option<u8>,
 }
 
 /// The order to copy a chunk.

@@ -5,7 +5,7 @@ use seedbed_contract::{BlobId, Time};
 use serde::Serialize;
 
 use super::node::Waiter;
-use super::{Answer, Cx, Entry, FileError, Files, Flaw, Notice, Reply, Report, StorageNode};
+use super::{Answer, CHUNK, Cx, Entry, FileError, Files, Flaw, Notice, Reply, Report, StorageNode};
 
 /// The chunks in one report.
 const REPORTED_MAX: usize = 256;
@@ -130,7 +130,11 @@ impl Files {
         let is_verified = reporting.is_compared && reporting.lost.len() <= REPORTED_MAX;
         let is_news = self.layout.nodes.get(&cx.me).is_some_and(|known| {
             let (old, new) = (known.disk.unwrap_or(u64::MAX), inventory.disk.unwrap_or(u64::MAX));
-            is_verified && !known.is_verified || old.abs_diff(new) > old.min(new) / DISK_PARTS
+            // On a large disk, the last free bytes are too small a share to count as a change of its size.
+            let is_full = |disk: u64| disk.saturating_sub(known.holdings.bytes) < CHUNK as u64;
+            is_verified && !known.is_verified
+                || is_full(old) != is_full(new)
+                || old.abs_diff(new) > old.min(new) / DISK_PARTS
         });
         if ids.is_empty() && !is_news {
             return None;

@@ -100,6 +100,13 @@ impl Files {
         self.advance_write(id, cx);
     }
 
+    /// Proposes the writes that have enough receipts, after the quorum has fallen.
+    pub(super) fn advance_writes(&mut self, cx: &mut Cx<'_>) {
+        for id in self.writes.keys().copied().collect::<Vec<_>>() {
+            self.advance_write(id, cx);
+        }
+    }
+
     fn advance_write(&mut self, id: BlobId, cx: &mut Cx<'_>) {
         let Some(write) = self.writes.get_mut(&id) else { return };
         let (receipts, quorum) = (write.receipts(), usize::from(self.layout.write_quorum.max(1)));

@@ -1,6 +1,7 @@
 // The health of the store, below the files: their copies, the progress of repair, and the nodes that hold them.
 
-const COPIES_STATES = { healthy: "complete", migrating: "complete, and moving", degraded: "some are missing", unavailable: "some files unreadable" };
+const COPIES_STATES = { healthy: "complete", migrating: "complete, and moving", degraded: "some are missing", unavailable: "some files unreadable",
+  unwritable: "complete, but no writes" };
 const STORAGE_STATES = { up: "ready", silent: "does not answer", down: "does not answer", checking: "checks its disk", out: "given up" };
 
 function copiesSection(health) {
@@ -9,7 +10,7 @@ function copiesSection(health) {
   const lacking = health.chunks_by_copies.slice(0, wanted).map((chunks, good) =>
     [`parts with ${good ? `only ${counted(good, "copy", "copies")}` : "no copy"}`, chunks > 0 && `${count(chunks)} of ${count(parts)}`]);
   const bar = { "aria-label": "Repair", value: String(health.copied_bytes), max: health.copied_bytes + health.missing_bytes };
-  const style = { healthy: "good", migrating: "good", unavailable: "bad" }[health.state] ?? "wait";
+  const style = { healthy: "good", migrating: "good", unavailable: "bad", unwritable: "bad" }[health.state] ?? "wait";
   return [
     copiesFinding(health, wanted),
     heading("Storage"),
@@ -30,10 +31,11 @@ function copiesSection(health) {
   ];
 }
 
-function copiesFinding({ state, undecryptable_files: undecryptable, remaining_s: remainingS }, wanted) {
+function copiesFinding({ state, undecryptable_files: undecryptable, remaining_s: remainingS, write_problem: writeProblem }, wanted) {
   const listing = "`seedbed files health --damaged` lists them.";
   if (undecryptable) return finding("bad", `No cluster key opens ${counted(undecryptable, "file")}. Put the old key back; ${listing}`);
   if (state === "unavailable") return finding("bad", `Some files cannot be read. Start the nodes that are down; ${listing}`);
+  if (writeProblem) return finding("bad", `Files cannot be written, because ${writeProblem}.`);
   if (state !== "degraded") return null;
   const repair = remainingS == null ? "Repair needs more nodes or room: start or add a node, or free some disk."
     : `Repair needs about ${count(remainingS)} s more: keep all nodes running.`;

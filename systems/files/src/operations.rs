@@ -8,11 +8,11 @@ use seedbed_contract::NodeId;
 use seedbed_contract::settings::{Problem, Problems};
 use seedbed_core_files::cipher::{cluster_keys, opens_envelope};
 use seedbed_core_files::{Catalogue, Entry, NodeState, Parameters, Record};
-use seedbed_real::deploy::{Change, Operations, Run, Site, StoredService, StoredVoters};
+use seedbed_real::deploy::{Change, LogHook, Operations, Run, Site, StoredService};
 use seedbed_runtime::http::Inside;
 use seedbed_runtime::identity::FIRST_JOINED;
 use seedbed_runtime::store::StoreError;
-use seedbed_system_log::stored::{newest_log, stored_voters};
+use seedbed_system_log::stored::newest_log;
 
 /// The names of files that a message shows.
 const NAMES_SHOWN: usize = 3;
@@ -20,8 +20,8 @@ const NAMES_SHOWN: usize = 3;
 pub(crate) struct FilesOperations;
 
 impl Operations for FilesOperations {
-    fn voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError> {
-        stored_voters(stored, of_log)
+    fn log(&self) -> Option<&dyn LogHook> {
+        Some(&*crate::LOG)
     }
 
     fn s3(&self, site: &Site, inside: &Inside) -> Option<Router> {
@@ -96,7 +96,7 @@ impl Operations for FilesOperations {
     }
 }
 
-fn of_log(record: Record) -> Option<seedbed_core_log::Record<Arc<Entry>>> {
+pub(crate) fn of_log(record: Record) -> Option<seedbed_core_log::Record<Arc<Entry>>> {
     match record {
         Record::Log(record) => Some(record),
         _ => None,

@@ -1,42 +1,25 @@
 //! The health of the store: the copies of its chunks, and the files that cannot be read.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use axum::extract::{RawQuery, State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use seedbed_contract::NodeId;
-use seedbed_core_files::cipher::opens_envelope;
-use seedbed_core_files::{
-    Answer, Assignment, CHUNK, Census, Command, File, Health, Listing, NodeHealth, NodeState, Query, Reply,
-    StorageNode,
-};
+use seedbed_core_files::{Answer, Assignment, CHUNK, Census, File, Health, NodeState, Query, StorageNode};
 use seedbed_runtime::http::{Problem, rest};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{Answered, Api, ask, refusal};
+use super::{Answered, Api, ask};
 use crate::content::crypto::Envelope;
 use crate::content::reading::all_segments;
+use crate::health::undecryptable::{self, is_decryptable, page};
+use crate::health::{Condition, machine, survey};
 
-/// The files of one question to the catalogue.
-const PAGE: u32 = 1000;
 /// The files whose parts the node asks for at the same time.
 const EXAMINED_AT_ONCE: usize = 16;
 /// A node reports a new copy at its next heartbeat. An answer waits for so many of them, to count fresh chunks whole.
 const REPORT_HEARTBEATS: u32 = 2;
-/// The count of undecryptable files in a large store stays valid for so many times as long as it took. So a page that asks
-/// every second keeps the node busy for a small share of the time.
-const VALID_TIMES: u32 = 50;
-
-/// The last count of undecryptable files in a store of several pages. A process runs one store.
-static LAST_COUNT: Mutex<Option<Count>> = Mutex::new(None);
-
-#[derive(Clone, Copy)]
-struct Count {
-    files: u64,
-    valid_until: Instant,
-}
 
 /// Why a file cannot be read.
 #[derive(Serialize)]
@@ -59,15 +42,19 @@ struct DamagedFile {
 }
 
 pub(super) async fn health(State(api): State<Api>) -> Answered {
-    let Health { census, progress, nodes, remaining } = settled_survey(&api).await?;
-    let undecryptable = count_undecryptable(&api).await?;
-    let is_shown = |known: &StorageNode| known.state != NodeState::Out || known.assignment.weight > 0;
-    let shown = census.layout.nodes.iter().filter(|(_, known)| is_shown(known));
-    let nodes: Value = shown.map(|(node, known)| described(*node, known, nodes.get(node), &census)).collect();
+    // The count may take long, and the survey must be current.
+    let undecryptable = undecryptable::count(api.clone()).await?;
+    let health = settled_survey(&api).await?;
+    let condition = Condition::of(&api, &health, Some(undecryptable)).await?;
+    let shown = health.census.layout.nodes.iter().filter(|(node, known)| is_shown(**node, known));
+    let nodes: Value = shown.map(|(node, known)| described(*node, known, &health, &condition)).collect();
+    let Health { census, progress, remaining, .. } = health;
     let state = if has_unavailable_chunks(&census) || undecryptable > 0 {
         "unavailable"
     } else if census.missing > 0 {
         "degraded"
+    } else if condition.write_problem().is_some() {
+        "unwritable"
     } else if progress.misplaced > 0 {
         "migrating"
     } else {
@@ -75,6 +62,8 @@ pub(super) async fn health(State(api): State<Api>) -> Answered {
     };
     Ok(rest::json(&json!({
         "state": state,
+        "write_problem": condition.write_problem(),
+        "write_quorum": condition.nodes_needed,
         "files": census.files,
         "undecryptable_files": undecryptable,
         "bytes": census.bytes,
@@ -100,15 +89,25 @@ pub(super) async fn damaged(State(api): State<Api>, RawQuery(query): RawQuery) -
     Ok(rest::json(&json!({ "files": files, "next": page.next })))
 }
 
-fn described(node: NodeId, known: &StorageNode, own: Option<&NodeHealth>, census: &Census) -> Value {
+/// Nodes that have left are not shown, although the catalogue keeps them.
+fn is_shown(node: NodeId, known: &StorageNode) -> bool {
+    known.assignment.weight > 0 || known.state != NodeState::Out && !machine(node).is_retired
+}
+
+fn described(node: NodeId, known: &StorageNode, health: &Health, condition: &Condition) -> Value {
+    let own = health.nodes.get(&node);
+    let machine = machine(node);
     let Assignment { zone, weight, .. } = &known.assignment;
     let state = match known.state {
+        _ if machine.is_retired => "retired",
         NodeState::Up if own.is_none() => "silent",
-        NodeState::Up if !census.counted.contains(&node) => "checking",
+        NodeState::Up if condition.checking.contains(&node) => "checking",
         state => state.name(),
     };
     json!({
         "node": node,
+        "name": machine.name,
+        "full": condition.full_nodes.contains(&node),
         "state": state,
         "zone": zone,
         "weight": weight,
@@ -119,13 +118,6 @@ fn described(node: NodeId, known: &StorageNode, own: Option<&NodeHealth>, census
         "damaged": own.map(|own| own.damaged),
         "scrubbing": own.map(|own| own.is_scrubbing),
     })
-}
-
-async fn survey(api: &Api) -> Result<Health, Problem> {
-    match api.ask(Command::Health).await? {
-        Reply::Health(health) => Ok(*health),
-        other => Err(refusal(other)),
-    }
 }
 
 /// A survey in which copies count as being on their way only if they really are.
@@ -162,39 +154,6 @@ fn has_unavailable_chunks(census: &Census) -> bool {
 /// The copies that the chunks should have, and do not have.
 fn lacking_copies(census: &Census) -> u64 {
     (0..).zip(census.chunks.iter().rev()).map(|(lacking, chunks)| lacking * chunks).sum()
-}
-
-async fn page(api: &Api, from: String) -> Result<Listing, Problem> {
-    match ask(api, Query::List { prefix: String::new(), from, limit: PAGE, folders: false }).await? {
-        Answer::Listing(page) => Ok(page),
-        _ => Err(Problem::unexpected_reply()),
-    }
-}
-
-fn is_decryptable(api: &Api, file: &File) -> bool {
-    opens_envelope(&api.config().keys, &file.metadata.envelope)
-}
-
-/// The number of files that no cluster key of this node opens.
-async fn count_undecryptable(api: &Api) -> Result<u64, Problem> {
-    let last_count = || LAST_COUNT.lock().unwrap_or_else(PoisonError::into_inner);
-    let began = Instant::now();
-    let known = *last_count();
-    if let Some(count) = known.filter(|count| began < count.valid_until) {
-        return Ok(count.files);
-    }
-    let (mut files, mut pages) = (0, 0);
-    let mut next = Some(String::new());
-    while let Some(from) = next {
-        let page = page(api, from).await?;
-        files += page.files.iter().filter(|(_, file)| !is_decryptable(api, file)).count() as u64;
-        pages += 1;
-        next = page.next;
-    }
-    if pages > 1 {
-        *last_count() = Some(Count { files, valid_until: Instant::now() + began.elapsed() * VALID_TIMES });
-    }
-    Ok(files)
 }
 
 async fn examine(

@@ -9,10 +9,10 @@ use seedbed_runtime::http::{Answer, Body, Operation, Parameter, Place, Route, Sc
 use seedbed_system_log::voters;
 
 use super::{Api, CHECKSUM, SHARE_HEADER, admin, download, health, names, shares, upload};
+use crate::VOTERS;
 
 const FILE: &str = "/api/v1/files/{*name}";
 const QUOTAS: &str = "/api/v1/storage/quotas";
-const VOTERS: &str = "/api/v1/storage/voters";
 const NAMED: Scope = Scope::Path("name");
 const CONTENT: Body = Body::Bytes("application/octet-stream");
 
@@ -133,7 +133,19 @@ pub(super) const ROUTES: &[Route<Api>] = &[
             "post",
             "/api/v1/storage/moves/{*name}",
             "Renames a file. Conditions are about the new name.",
-            CHANGED,
+            &[
+                (204, "The change is made.", Body::Nothing),
+                (
+                    409,
+                    "It is a folder marker of S3, and its new folder is not within a bucket.",
+                    Body::Problem,
+                ),
+                UNKNOWN,
+                UNMET,
+                FULL,
+                NODE_DOWN,
+                NO_REPLY,
+            ],
         )
         .with(&[NAME, TO, IF, UNLESS, UNMODIFIED])
         .within(NAMED),

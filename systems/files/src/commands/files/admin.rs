@@ -12,6 +12,8 @@ use serde_json::{Value, json};
 
 use super::remote::folder;
 
+const HEALTH: &str = "/api/v1/storage/health";
+
 #[derive(Debug, Subcommand)]
 pub(super) enum Verb {
     /// Print how many chunks have how many good copies, and how far repair is.
@@ -39,9 +41,8 @@ pub(super) enum Verb {
     Node {
         #[command(flatten)]
         endpoint: Endpoint,
-        /// The node, such as n3.
-        #[arg(value_parser = seedbed_system_log::commands::node)]
-        node: u32,
+        /// The node, by its name or as n3.
+        node: String,
         /// What may fail together, such as a rack.
         #[arg(long)]
         zone: Option<String>,
@@ -82,6 +83,33 @@ fn post(endpoint: &Endpoint, route: &str, body: &Value) -> anyhow::Result<()> {
     Ok(())
 }
 
+fn storage_nodes(health: &Value) -> impl Iterator<Item = &Value> {
+    health["nodes"].as_array().into_iter().flatten()
+}
+
+/// The number of the node that an operator means.
+fn number_of(endpoint: &Endpoint, text: &str) -> anyhow::Result<Value> {
+    if let Ok(number) = seedbed_system_log::commands::node(text) {
+        return Ok(number.into());
+    }
+    let health = endpoint.client()?.get(HEALTH)?;
+    let named: Vec<&Value> = storage_nodes(&health).filter(|node| node["name"] == text).collect();
+    match named[..] {
+        [node] => Ok(node["node"].clone()),
+        _ => anyhow::bail!("expected a node, such as n3, or a name that `{} files health` shows", program()),
+    }
+}
+
+/// The name of the node with this number, or `n3` if it has none of its own.
+fn name_of(health: &Value, number: &Value) -> String {
+    let name =
+        storage_nodes(health).find(|node| node["node"] == *number).and_then(|node| node["name"].as_str());
+    match name {
+        Some(name) if storage_nodes(health).filter(|node| node["name"] == name).count() == 1 => plain(name),
+        _ => format!("n{number}"),
+    }
+}
+
 impl Verb {
     pub(super) fn execute(&self) -> Done {
         match self {
@@ -107,7 +135,7 @@ impl Verb {
             Self::Node { endpoint, node, zone, weight, capacity } => post(
                 endpoint,
                 "nodes",
-                &json!({ "node": node, "zone": zone, "weight": weight, "capacity": capacity }),
+                &json!({ "node": number_of(endpoint, node)?, "zone": zone, "weight": weight, "capacity": capacity }),
             )?,
             Self::Scrub { endpoint } => post(endpoint, "scrub", &json!({}))?,
             Self::Rekey { endpoint } => {
@@ -126,7 +154,7 @@ impl Verb {
 
 fn health(endpoint: &Endpoint, is_json: bool, lists_damaged: bool) -> Done {
     let client = endpoint.client()?;
-    let mut health = client.get("/api/v1/storage/health")?;
+    let mut health = client.get(HEALTH)?;
     let mut damaged = Vec::new();
     if lists_damaged {
         let mut page = json!({ "next": "" });
@@ -141,18 +169,18 @@ fn health(endpoint: &Endpoint, is_json: bool, lists_damaged: bool) -> Done {
     } else {
         print(&described(&health))?;
         if lists_damaged {
-            print(&listed(&damaged))?;
+            print(&listed(&health, &damaged))?;
         }
     }
-    let is_well = health["state"] != "degraded" && health["state"] != "unavailable" && damaged.is_empty();
+    let is_well = matches!(health["state"].as_str(), Some("healthy" | "migrating")) && damaged.is_empty();
     Ok(if is_well { Verdict::Holds } else { Verdict::Violated })
 }
 
 /// A line for each file that cannot be read.
-fn listed(damaged: &[Value]) -> String {
+fn listed(health: &Value, damaged: &[Value]) -> String {
     let mut text = format!("\nfiles that cannot be read: {}\n", damaged.len());
     for file in damaged {
-        let nodes = file["nodes"].as_array().into_iter().flatten().map(|node| format!("n{node}"));
+        let nodes = file["nodes"].as_array().into_iter().flatten().map(|node| name_of(health, node));
         let reason = match file["damage"].as_str() {
             Some("undecryptable") => "no cluster key opens it".into(),
             Some("lost") => "no node has a copy of a chunk".into(),
@@ -174,6 +202,14 @@ fn described(health: &Value) -> String {
     let counts = health["chunks_by_copies"].as_array().map_or(&[][..], Vec::as_slice);
     for (copies, chunks) in counts.iter().enumerate().rev().filter(|(_, chunks)| **chunks != 0) {
         text += &format!("chunks with {copies} of {} good copies: {chunks}\n", counts.len() - 1);
+    }
+    if let Some(problem) = health["write_problem"].as_str() {
+        text += &format!("files cannot be written, because {}\n", plain(problem));
+    } else if health["write_quorum"] == 1 {
+        text += "writes are acknowledged with one copy\n";
+    }
+    for node in storage_nodes(health).filter(|node| node["full"] == true) {
+        text += &format!("{} has no room for new chunks\n", name_of(health, &node["node"]));
     }
     let undecryptable = health["undecryptable_files"].as_u64().unwrap_or_default();
     if undecryptable > 0 {
@@ -198,8 +234,8 @@ fn described(health: &Value) -> String {
     let mut rows = vec![
         ["node", "state", "zone", "weight", "chunks", "damaged", "used", "of"].map(String::from).to_vec(),
     ];
-    for node in health["nodes"].as_array().into_iter().flatten() {
-        let mut row = vec![format!("n{}", node["node"])];
+    for node in storage_nodes(health) {
+        let mut row = vec![name_of(health, &node["node"])];
         row.extend(
             ["state", "zone", "weight", "chunks", "damaged"]
                 .map(|name| if node[name].is_null() { "-".into() } else { plain(&words(&node[name])) }),

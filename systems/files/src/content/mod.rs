@@ -1,6 +1,7 @@
 //! The content of files on its way between a client and the store. The REST resources and S3 share this.
 
 pub(crate) mod crypto;
+pub(crate) mod permission;
 pub(crate) mod reading;
 pub(crate) mod writing;
 

@@ -19,14 +19,17 @@ use serde::{Deserialize, Serialize};
 use super::conditions::validators;
 use super::{Answered, Api, CHECKSUM, ask, header, internal, unix_seconds};
 use crate::content::crypto::{Envelope, Key};
+use crate::content::permission::while_permitted;
 use crate::content::reading::Reader;
 
 const LINK_SECONDS: u64 = 60;
 
 type Opened = (Arc<File>, Vec<Part>);
+/// Stands for the API token, once that has been replaced. It follows the encoded [`Link`].
+type Mark = [u8; 32];
 
 /// What a link holds, encrypted.
-#[derive(Deserialize, Serialize)]
+#[derive(Clone, Deserialize, Serialize)]
 struct Link {
     name: String,
     version: u64,
@@ -75,7 +78,8 @@ pub(super) async fn link(
     let name = name?.0;
     let version = open(&api, &name).await?.0.version;
     let claim = Link { name, version, end: unix_seconds() + LINK_SECONDS, key: caller.key_id() };
-    let claim = postcard::to_allocvec(&claim).map_err(internal)?;
+    let mut claim = postcard::to_allocvec(&claim).map_err(internal)?;
+    claim.extend(api.link_mark().into_iter().flatten());
     let link = BASE64URL_NOPAD.encode(&Key::of_cluster(&api)?.seal(Purpose::Link, claim)?);
     Ok(rest::json(
         &serde_json::json!({ "path": format!("/api/v1/storage/downloads/{link}"), "lifetime_s": LINK_SECONDS }),
@@ -91,21 +95,33 @@ pub(super) async fn follow(
     let ended = || Problem::new(StatusCode::NOT_FOUND, "the link is wrong or has ended: ask for a new one");
     let sealed = BASE64URL_NOPAD.decode(link?.as_bytes()).map_err(|_| ended())?;
     let claim = Key::of_cluster(&api)?.open(Purpose::Link, sealed.into()).map_err(|_| ended())?;
-    let Link { ref name, version, end, key } = postcard::from_bytes(&claim).map_err(|_| ended())?;
-    if end <= unix_seconds() || !may_still_read(&api, key, name).await? {
+    let (link, mark) = postcard::take_from_bytes::<Link>(&claim).map_err(|_| ended())?;
+    let mark: Option<Mark> = mark.try_into().ok();
+    if link.end <= unix_seconds() || !may_still_read(&api, &link, mark).await? {
         return Err(ended());
     }
-    let opened =
-        Some(open(&api, name).await?).filter(|(file, _)| file.version == version).ok_or_else(ended)?;
-    serve(opened, api, name, &method, &headers).await
+    let opened = Some(open(&api, &link.name).await?)
+        .filter(|(file, _)| file.version == link.version)
+        .ok_or_else(ended)?;
+    let response = serve(opened, api.clone(), &link.name, &method, &headers).await?;
+    let is_permitted = move || {
+        let api = api.clone();
+        let link = link.clone();
+        async move { may_still_read(&api, &link, mark).await.unwrap_or(false) }
+    };
+    Ok(response.map(|body| while_permitted(body, is_permitted)))
 }
 
-/// Whether the key with which a link was made is still valid, and its user still has a grant for the file.
-async fn may_still_read(api: &Api, key: Option<u64>, name: &str) -> Result<bool, Problem> {
-    let Some(key) = key else { return Ok(true) };
+/// Whether the API token is the same as when a link was made, the link's user key is still valid, and its user still has a grant
+/// for the file.
+async fn may_still_read(api: &Api, link: &Link, mark: Option<Mark>) -> Result<bool, Problem> {
+    if mark != api.link_mark() {
+        return Ok(false);
+    }
+    let Some(key) = link.key else { return Ok(true) };
     let service = api.service_of(super::routes::SHARE);
     match api.find_key(key).await {
-        Ok(found) => Ok(found.user.grants.iter().any(|grant| grant.allows(service, Level::Read, name))),
+        Ok(found) => Ok(found.user.grants.iter().any(|grant| grant.allows(service, Level::Read, &link.name))),
         Err(problem) if problem.status == StatusCode::UNAUTHORIZED => Ok(false),
         Err(problem) => Err(problem),
     }

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 
 use super::{Answered, Api, CHECKSUM, ask, download, header, names, unix_seconds};
 use crate::content::crypto::random;
+use crate::content::permission::while_permitted;
 
 /// The header with the secret of a share.
 pub const SHARE_HEADER: &str = "x-share-secret";
@@ -40,8 +41,8 @@ fn number(id: &str) -> Result<u64, Problem> {
     u64::from_str_radix(id, 16).map_err(|_| super::problem(FileError::NoShare))
 }
 
-async fn find(api: &Api, id: &str) -> Result<Option<Found>, Problem> {
-    let Answer::Shares(mut found, _) = ask(api, Query::Shares([number(id)?; 2], None)).await? else {
+async fn find(api: &Api, id: u64) -> Result<Option<Found>, Problem> {
+    let Answer::Shares(mut found, _) = ask(api, Query::Shares([id; 2], None)).await? else {
         return Err(Problem::unexpected_reply());
     };
     Ok(found.pop())
@@ -101,7 +102,7 @@ pub(super) async fn list(State(api): State<Api>, caller: Caller, RawQuery(query)
 
 pub(super) async fn remove(State(api): State<Api>, id: Named, caller: Caller) -> Answered {
     let id = id?.0;
-    if !find(&api, &id)
+    if !find(&api, number(&id)?)
         .await?
         .zip(caller.user())
         .is_some_and(|((_, share, _), user)| share.is_from(user.number))
@@ -118,7 +119,7 @@ pub(super) async fn view_as_user(
     method: Method,
     headers: HeaderMap,
 ) -> Answered {
-    let found = find(&api, &id?)
+    let found = find(&api, number(&id?)?)
         .await?
         .filter(|(_, share, _)| caller.user().is_some_and(|user| share.is_for(user.number)));
     view(api, found, &method, &headers).await
@@ -131,7 +132,7 @@ pub(super) async fn view_by_secret(State(api): State<Api>, method: Method, heade
         Problem::bad_request(format!("expected the secret of a share in the header `{SHARE_HEADER}`"))
     })?;
     let viewer = Viewer::Link(blake3::hash(secret.as_bytes()).into());
-    let found = find(&api, id).await?.filter(|(_, share, _)| share.viewer == viewer);
+    let found = find(&api, number(id)?).await?.filter(|(_, share, _)| share.viewer == viewer);
     view(api, found, &method, &headers).await
 }
 
@@ -187,5 +188,15 @@ async fn view(api: Api, found: Option<Found>, method: &Method, headers: &HeaderM
     for (name, value) in [("x-share-until", until.as_str())].into_iter().chain(owner) {
         response.headers_mut().insert(name, value.parse().map_err(super::internal)?);
     }
-    Ok(response)
+    Ok(response.map(|body| while_permitted(body, move || is_still_shared(api.clone(), id))))
+}
+
+/// Whether a view that has begun may continue. An election does not end it, because a retry may cost another view.
+async fn is_still_shared(api: Api, id: u64) -> bool {
+    let checked = match find(&api, id).await {
+        Ok(Some((_, share, _))) => check_owner(&api, &share).await,
+        Ok(None) => return false,
+        Err(problem) => Err(problem),
+    };
+    checked.err().is_none_or(|problem| problem.status.is_server_error())
 }

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use axum::response::Response;
 use seedbed_contract::users::Level;
 use seedbed_core_files::{Condition, ObjectEntry};
 use seedbed_runtime::http::rest;
@@ -20,7 +19,7 @@ use crate::content::crypto::Key;
 use crate::content::reading::Reader;
 use crate::content::unix_seconds;
 
-pub(super) async fn object(call: &Call) -> Result<Response> {
+pub(super) async fn object(call: &Call) -> Result<Xml> {
     let head = &call.head;
     let replaces = match head.header("x-amz-metadata-directive").unwrap_or("COPY") {
         "COPY" => false,
@@ -50,7 +49,7 @@ pub(super) async fn object(call: &Call) -> Result<Response> {
     let mut xml = Xml::new("CopyObjectResult");
     xml.time("LastModified", unix_seconds()).text("ETag", description.attributes.etag());
     description.attributes.add_checksum_elements(&mut xml);
-    Ok(xml.into_response())
+    Ok(xml)
 }
 
 /// Gives an object the media type and the headers of another description. Its content and its tag stay.
@@ -71,7 +70,7 @@ async fn describe(call: &Call, object: Object, new: Description) -> Result<Descr
     }
 }
 
-pub(super) async fn part(call: &Call) -> Result<Response> {
+pub(super) async fn part(call: &Call) -> Result<Xml> {
     let (number, upload) = (part_number(&call.head)?, Upload::open(call).await?);
     let source = open_source(call, source_name(call)?).await?;
     let size = source.file.metadata.size;
@@ -82,7 +81,7 @@ pub(super) async fn part(call: &Call) -> Result<Response> {
     let mut xml = Xml::new("CopyPartResult");
     xml.time("LastModified", unix_seconds()).text("ETag", checksums.etag());
     checksums.add_element(&mut xml);
-    Ok(xml.into_response())
+    Ok(xml)
 }
 
 /// Unlike the range of a read, this one has both ends, and lies within the object.

@@ -147,10 +147,14 @@ impl Error {
         }
     }
 
-    pub(super) fn into_response(self, request_id: &str) -> Response {
+    pub(super) fn document(&self, request_id: &str) -> Xml {
         let mut xml = Xml::without_namespace("Error");
         xml.text("Code", self.code.name()).text("Message", &self.message).text("RequestId", request_id);
-        let mut response = xml.into_response();
+        xml
+    }
+
+    pub(super) fn into_response(self, request_id: &str) -> Response {
+        let mut response = self.document(request_id).into_response();
         *response.status_mut() = self.code.status();
         response
     }

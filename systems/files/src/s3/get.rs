@@ -1,11 +1,13 @@
 //! GetObject and HeadObject, and the other questions about one object.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::http::header::{CACHE_CONTROL, ETAG, EXPIRES, LAST_MODIFIED};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
+use seedbed_contract::users::Level;
 use seedbed_core_files::{FirstSegment, PlacedSegment};
 use seedbed_runtime::http::rest;
 
@@ -16,6 +18,7 @@ use super::error::{Code, Error};
 use super::multipart::{PartChecksums, PartsPage, part_number, segments};
 use super::xml::{self, Xml};
 use super::{Call, Result};
+use crate::content::permission::while_permitted;
 use crate::content::reading::Reader;
 use crate::content::time;
 
@@ -38,7 +41,7 @@ enum Extent {
     Part(PlacedSegment),
 }
 
-pub(super) async fn object(call: &Call) -> Result<Response> {
+pub(super) async fn object(call: &Arc<Call>) -> Result<Response> {
     let head = &call.head;
     let object = Object::open(call, head.name()).await?;
     let mut headers = validators(&object);
@@ -92,6 +95,11 @@ pub(super) async fn object(call: &Call) -> Result<Response> {
         Method::HEAD => Body::empty(),
         _ => Reader::new(call.api().clone(), description.key, &file, first_parts, range).into_body().await?,
     };
+    let call = Arc::clone(call);
+    let body = while_permitted(body, move || {
+        let call = Arc::clone(&call);
+        async move { call.confirm(Level::Read, &call.head.name()).await.is_ok() }
+    });
     Ok((status, headers, body).into_response())
 }
 

@@ -16,6 +16,7 @@ mod copy;
 mod delete;
 mod error;
 mod get;
+mod keepalive;
 mod listing;
 mod multipart;
 mod put;
@@ -29,7 +30,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
 use seedbed_contract::users::{Credential, Level};
 use seedbed_core_files::{Answer, Command, Files, NAME, Reply};
@@ -70,7 +71,8 @@ pub(crate) fn router(site: &Site, inside: &Inside) -> Option<Router> {
 
 async fn answer(State(gateway): State<Arc<Gateway>>, request: Request) -> Response {
     let id = format!("{:016X}", gateway.next_id.fetch_add(1, Ordering::Relaxed));
-    let mut response = admit(gateway, request).await.unwrap_or_else(|error| error.into_response(&id));
+    let mut response =
+        admit(gateway, request, id.clone()).await.unwrap_or_else(|error| error.into_response(&id));
     let headers = response.headers_mut();
     headers.extend(
         HeaderValue::from_str(&id).map(|id| (header::HeaderName::from_static("x-amz-request-id"), id)),
@@ -79,16 +81,20 @@ async fn answer(State(gateway): State<Arc<Gateway>>, request: Request) -> Respon
     response
 }
 
-async fn admit(gateway: Arc<Gateway>, request: Request) -> Result<Response> {
+async fn admit(gateway: Arc<Gateway>, request: Request, id: String) -> Result<Response> {
     gateway.inside.check_host(&request).map_err(Error::of_host)?;
+    if request.method() == Method::OPTIONS {
+        let message = "Seedbed has no CORS rules for S3, so it refuses the preflight requests of web pages";
+        return Err(Error::new(Code::AccessDenied, message));
+    }
     let (parts, body) = request.into_parts();
     let mut head = Head::of(parts.method, parts.uri, parts.headers)?;
     let signer = auth::authenticate(&gateway, &head).await?;
     Connection::vouch_for(&parts.extensions);
     head.take_headers_from_query()?;
     let action = route::action(&head)?;
-    let Signer { user, chunks } = signer;
-    let call = Call { gateway, head, user };
+    let Signer { user, secret, chunks } = signer;
+    let call = Arc::new(Call { gateway, id, head, user, secret });
     call.authorize(action)?;
     let payload = Payload::new(&call.head, body, chunks, action != Action::CompleteMultipartUpload)?;
     if action.is_audited() {
@@ -102,13 +108,16 @@ async fn admit(gateway: Arc<Gateway>, request: Request) -> Result<Response> {
 /// A request whose signature is right.
 struct Call {
     gateway: Arc<Gateway>,
+    id: String,
     head: Head,
     /// None for the API token.
     user: Option<Arc<Credential>>,
+    /// See [`Signer::secret`].
+    secret: String,
 }
 
 impl Call {
-    async fn run(&self, action: Action, payload: Payload) -> Result<Response> {
+    async fn run(self: &Arc<Self>, action: Action, payload: Payload) -> Result<Response> {
         match action {
             Action::ListBuckets => buckets::list(self).await,
             Action::CreateBucket => buckets::create(self, payload).await,
@@ -122,14 +131,20 @@ impl Call {
             Action::GetObjectAcl => get::acl(self).await,
             Action::GetObjectTagging => get::tagging(self).await,
             Action::PutObject => put::object(self, payload).await,
-            Action::CopyObject => copy::object(self).await,
+            Action::CopyObject => {
+                let call = Arc::clone(self);
+                keepalive::respond(self.id.clone(), async move { copy::object(&call).await }).await
+            }
             Action::DeleteObject => delete::one(self).await,
             Action::DeleteObjects => delete::many(self, payload).await,
             Action::CreateMultipartUpload => multipart::create(self).await,
             Action::UploadPart => multipart::upload_part(self, payload).await,
-            Action::UploadPartCopy => copy::part(self).await,
+            Action::UploadPartCopy => {
+                let call = Arc::clone(self);
+                keepalive::respond(self.id.clone(), async move { copy::part(&call).await }).await
+            }
             Action::ListParts => multipart::list_parts(self).await,
-            Action::CompleteMultipartUpload => multipart::complete(self, payload).await,
+            Action::CompleteMultipartUpload => multipart::complete(Arc::clone(self), payload).await,
             Action::AbortMultipartUpload => multipart::abort(self).await,
         }
     }
@@ -190,8 +205,8 @@ impl Call {
 
     /// The same call with the key and the grants of this moment. A client decides how long its body takes.
     async fn confirm(&self, level: Level, name: &str) -> Result<()> {
-        let Some(earlier) = &self.user else { return Ok(()) };
-        self.check_grant(&*auth::find_key(&self.gateway, earlier.key.id).await?, level, name)
+        let user = auth::confirm(&self.gateway, self.user.as_deref(), &self.secret).await?;
+        user.map_or(Ok(()), |credential| self.check_grant(&credential, level, name))
     }
 
     /// Changes the store, if the user still may write the object of the request.

@@ -13,6 +13,8 @@ use super::body::Payload;
 use super::error::{Code, Error};
 use crate::content::{internal, time};
 
+pub(super) const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
+pub(super) const MEDIA_TYPE: &str = "application/xml";
 const NAMESPACE: &str = "http://s3.amazonaws.com/doc/2006-03-01/";
 /// The longest document of a request, in bytes. 10,000 parts with their checksums fit, and so do 1,000 of the longest keys.
 const BYTES_MAX: usize = 4 << 20;
@@ -43,7 +45,7 @@ impl Xml {
     }
 
     fn with_attributes(root: &'static str, attributes: &str) -> Self {
-        Self { text: format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<{root}{attributes}>"), root }
+        Self { text: format!("<{root}{attributes}>"), root }
     }
 
     /// Adds text to the open element.
@@ -90,8 +92,13 @@ impl Xml {
         self.element(name, |xml| _ = xml.text("ID", OWNER).text("DisplayName", OWNER))
     }
 
+    /// The document without its declaration.
+    pub(super) fn into_root(self) -> String {
+        self.text + "</" + self.root + ">"
+    }
+
     pub(super) fn into_response(self) -> Response {
-        ([(CONTENT_TYPE, "application/xml")], format!("{}</{}>", self.text, self.root)).into_response()
+        ([(CONTENT_TYPE, MEDIA_TYPE)], format!("{DECLARATION}{}", self.into_root())).into_response()
     }
 }
 

@@ -25,6 +25,8 @@ const SKEW_MAX: u64 = 15 * 60;
 pub(super) struct Signer {
     /// None for the API token.
     pub(super) user: Option<Arc<Credential>>,
+    /// The secret access key with which the signature was right.
+    pub(super) secret: String,
     /// What checks the signatures in the body, if that can have any.
     pub(super) chunks: Option<ChunkSigner>,
 }
@@ -41,6 +43,7 @@ pub(super) fn is_part_of_signature(name: &str) -> bool {
 }
 
 pub(super) async fn authenticate(gateway: &Gateway, head: &Head) -> Result<Signer> {
+    gateway.inside.admit().await?;
     let claim = claim(head, unix_seconds())?;
     let id = match &claim {
         Claim::V2(claim) => claim.key_id,
@@ -64,10 +67,31 @@ pub(super) async fn authenticate(gateway: &Gateway, head: &Head) -> Result<Signe
         Claim::V2(claim) => claim.verify(head, &credentials.secret).map(|()| None)?,
         Claim::V4(claim) => Some(claim.verify(head, &credentials.secret)?),
     };
-    Ok(Signer { user, chunks })
+    Ok(Signer { user, secret: credentials.secret, chunks })
 }
 
-pub(super) async fn find_key(gateway: &Gateway, id: u64) -> Result<Arc<Credential>> {
+/// The signer of a request with the grants of this moment, if the secret that it has signed with is still valid.
+pub(super) async fn confirm(
+    gateway: &Gateway,
+    user: Option<&Credential>,
+    secret: &str,
+) -> Result<Option<Arc<Credential>>> {
+    gateway.inside.admit().await?;
+    let user = match user {
+        Some(earlier) => Some(find_key(gateway, earlier.key.id).await?),
+        None => None,
+    };
+    let current = match &user {
+        Some(found) => Some(S3Credentials::of_key(found.key.id, found.secret)),
+        None => gateway.inside.settings().token.as_ref().map(S3Credentials::of_token),
+    };
+    if current.is_none_or(|current| current.secret != secret) {
+        return Err(Error::new(Code::InvalidAccessKeyId, "the key was replaced during the request"));
+    }
+    Ok(user)
+}
+
+async fn find_key(gateway: &Gateway, id: u64) -> Result<Arc<Credential>> {
     Ok(gateway.inside.find_key(id).await?)
 }
 

@@ -1,5 +1,7 @@
 //! CompleteMultipartUpload.
 
+use std::sync::Arc;
+
 use axum::response::Response;
 use md5::{Digest, Md5};
 use roxmltree::Node;
@@ -13,7 +15,7 @@ use crate::s3::checksum::{Algorithm, Checksum, Kind};
 use crate::s3::error::{Code, Error};
 use crate::s3::request::Head;
 use crate::s3::xml::{self, Xml, children, text_of};
-use crate::s3::{Call, Result, conditions};
+use crate::s3::{Call, Result, conditions, keepalive};
 
 /// Each part but the last has at least so many bytes.
 const PART_MIN: u64 = 5 << 20;
@@ -33,10 +35,14 @@ struct Found {
     checksums: PartChecksums,
 }
 
-pub(in crate::s3) async fn complete(call: &Call, payload: Payload) -> Result<Response> {
+pub(in crate::s3) async fn complete(call: Arc<Call>, payload: Payload) -> Result<Response> {
     let named = xml::read(payload, "CompleteMultipartUpload", named_parts).await?.unwrap_or_default();
-    let attributes = match assemble(call, &named).await {
-        Err(error) => repeated(call, &named).await?.ok_or(error)?,
+    keepalive::respond(call.id.clone(), async move { complete_with(&call, &named).await }).await
+}
+
+async fn complete_with(call: &Call, named: &[Named]) -> Result<Xml> {
+    let attributes = match assemble(call, named).await {
+        Err(error) => repeated(call, named).await?.ok_or(error)?,
         Ok(attributes) => attributes,
     };
     let head = &call.head;
@@ -48,7 +54,7 @@ pub(in crate::s3) async fn complete(call: &Call, payload: Payload) -> Result<Res
     );
     xml.text("Bucket", &head.bucket).text("Key", &head.key).text("ETag", attributes.etag());
     attributes.add_checksum_elements(&mut xml);
-    Ok(xml.into_response())
+    Ok(xml)
 }
 
 async fn assemble(call: &Call, named: &[Named]) -> Result<Attributes> {

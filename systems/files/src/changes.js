@@ -77,8 +77,8 @@ async function wholeFolder(folder, command) {
 }
 
 // Changes one file after another, and tells the outcome. It goes on after a file is refused, but not if the store fails.
-// `change` returns false for a file that it leaves out.
-async function changeEach(files, [doing, done], change) {
+// `change` returns false for a file that it leaves out. `remark` returns what the outcome says about those.
+async function changeEach(files, [doing, done], change, remark = () => "") {
   const token = sessionStorage.token;
   let changed = 0, firstProblem;
   for (const [nth, file] of files.entries()) {
@@ -95,7 +95,7 @@ async function changeEach(files, [doing, done], change) {
     if (isStoreFailing) break;
   }
   const all = files.length === 1 ? `“${files[0].name}”` : counted(files.length, "file");
-  const summary = `${done} ${changed === files.length ? all : `${count(changed)} of ${counted(files.length, "file")}`}.`;
+  const summary = `${done} ${changed === files.length ? all : `${count(changed)} of ${counted(files.length, "file")}`}.${remark()}`;
   tellOutcome(firstProblem ? `${summary} ${firstProblem}` : summary, firstProblem ? "bad" : "good");
   showChange();
 }
@@ -116,7 +116,17 @@ async function renameFolder({ name }) {
   });
   if (!to) return;
   const files = await wholeFolder(name, "seedbed files mv");
-  await changeEach(files, ["Moving", "Moved"], (file) => moveFile(file.name, `${to}/${file.name.slice(name.length)}`));
+  let remark = "";
+  await changeEach(files, ["Moving", "Moved"], async (file) => {
+    try {
+      return await moveFile(file.name, `${to}/${file.name.slice(name.length)}`);
+    } catch (error) {
+      if (error.status !== 409 || !file.name.endsWith("/")) throw error;
+    }
+    await removeFile(file);
+    remark = " The folder markers of S3 were dropped, because only a folder within a bucket can have one.";
+    return false;
+  }, () => remark);
 }
 
 // A folder is only the beginning of names, so there is nothing to store until the first upload.

@@ -5,13 +5,16 @@ use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::IntoResponse;
 use seedbed_contract::users::Level;
-use seedbed_core_files::{Answer, Command, Entry, Metadata, Query};
+use seedbed_core_files::{
+    Answer, Command, Condition, Entry, FileError, Metadata, ObjectEntry, ObjectError, Query, Reply,
+    check_name,
+};
 use seedbed_runtime::http::conditions::Conditions;
 use seedbed_runtime::http::{Caller, Problem, rest};
 use serde_json::{Value, json};
 
 use super::conditions::write_if;
-use super::{Answered, Api, ask};
+use super::{Answered, Api, ask, download, problem, refusal};
 use crate::content::crypto::Envelope;
 use crate::content::time;
 
@@ -64,6 +67,36 @@ pub(super) async fn delete(
     write_if(&api, &name, &conditions, delete).await
 }
 
+/// Moves an empty object such as `photos/2026/`, with which clients of S3 make a folder. The catalogue renames files only to paths,
+/// so this writes the new marker, and then deletes the old one.
+async fn move_marker(api: &Api, name: &str, to: &str, condition: Condition) -> Answered {
+    let marker = download::open(api, name).await?.0;
+    check_name(to.strip_suffix('/').unwrap_or(to)).map_err(problem)?;
+    if marker.metadata.size > 0 {
+        return Err(problem(FileError::Name));
+    }
+    let put = ObjectEntry::Put {
+        name: to.into(),
+        condition,
+        metadata: marker.metadata.clone(),
+        inline: marker.inline.clone(),
+        chunk: None,
+    };
+    match api.ask(put.into()).await? {
+        Reply::Answer(_) => {}
+        Reply::Refused(FileError::Name | FileError::Object(ObjectError::NoBucket)) => {
+            return Err(Problem::new(
+                StatusCode::CONFLICT,
+                "only a folder within a bucket can have a marker",
+            ));
+        }
+        other => return Err(refusal(other)),
+    }
+    change(api, Entry::Delete(name.into(), Condition::Version(marker.version)))
+        .await
+        .map_err(Problem::after_write)
+}
+
 pub(super) async fn rename(
     State(api): State<Api>,
     name: Result<Path<String>, PathRejection>,
@@ -75,6 +108,9 @@ pub(super) async fn rename(
         .ok_or_else(|| Problem::bad_request("expected the new name in the parameter `to`"))?;
     caller.require(Level::Write, &to)?;
     let (name, conditions) = (name?.0, Conditions::strict(&headers)?);
+    if name.ends_with('/') && to.ends_with('/') && name != to {
+        return write_if(&api, &to, &conditions, |condition| move_marker(&api, &name, &to, condition)).await;
+    }
     let rename =
         |condition| change_once(&api, Entry::Move(name.clone(), to.to_string(), condition), &headers);
     write_if(&api, &to, &conditions, rename).await

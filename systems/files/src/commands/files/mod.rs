@@ -10,13 +10,14 @@ mod upload;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use axum::http::StatusCode;
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use seedbed_real::commands::client::Method;
 use seedbed_runtime::http::rest::escaped;
 use seedbed_runtime::http::s3_credentials;
 
-use self::remote::{Remote, StoredFile, folder};
+use self::remote::{Remote, folder};
 pub(crate) use self::share::{Share, Shares};
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::client::{Endpoints, plain};
@@ -229,12 +230,7 @@ fn remove(remote: &mut Remote, name: &str, is_recursive: bool, is_confirmed: boo
 }
 
 fn rename(remote: &mut Remote, name: &str, to: &str) -> anyhow::Result<()> {
-    let (markers, files): (Vec<_>, Vec<_>) =
-        remote.find(name)?.into_iter().partition(StoredFile::is_folder_marker);
-    for marker in markers {
-        eprintln!("skipped {}: only S3 can write the marker of a folder", plain(&marker.name));
-    }
-    let sources: Vec<String> = files.into_iter().map(|file| file.name).collect();
+    let sources: Vec<String> = remote.find(name)?.into_iter().map(|file| file.name).collect();
     let targets = sources
         .iter()
         .map(|source| source.strip_prefix(&folder(name)).map_or(to.into(), |rest| folder(to) + rest));
@@ -242,12 +238,14 @@ fn rename(remote: &mut Remote, name: &str, to: &str) -> anyhow::Result<()> {
         bail!("{} would be both moved and replaced: choose another name", plain(&both));
     }
     for (source, target) in sources.iter().zip(targets) {
-        remote.0.change(
-            Method::POST,
-            &format!("{}?to={}", remote::path("storage/moves", source), escaped(&target)),
-            &[],
-            &[],
-        )?;
+        let route = format!("{}?to={}", remote::path("storage/moves", source), escaped(&target));
+        match remote.0.change(Method::POST, &route, &[], &[]) {
+            Err(error) if source.ends_with('/') && error.status == Some(StatusCode::CONFLICT.as_u16()) => {
+                remote.0.change(Method::DELETE, &remote::path("files", source), &[], &[])?;
+                eprintln!("dropped {}: only a folder within a bucket can have a marker", plain(source));
+            }
+            moved => drop(moved?),
+        }
     }
     Ok(())
 }

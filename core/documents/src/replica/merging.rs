@@ -85,14 +85,14 @@ impl MergedReplicas {
     fn remove(&mut self, name: &Name, id: DocumentId, state: &DocumentState) -> Result<(), Refusal> {
         let wall = time_of(self.0.store.clock().max(state.version()));
         let deleted = self.0.store.delete_returned(name.as_str(), id, state, wall)?;
-        self.index(deleted.record);
+        self.0.index(&deleted.record);
         let collected = self.0.store.collect(name.as_str(), &[id])?;
         self.index(collected);
         Ok(())
     }
 
-    fn index(&mut self, record: impl Into<Option<store::Record>>) {
-        if let Some(record) = record.into() {
+    fn index(&mut self, record: Option<store::Record>) {
+        if let Some(record) = record {
             self.0.index(&record);
         }
     }

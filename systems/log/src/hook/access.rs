@@ -127,6 +127,8 @@ impl<P: Subject, M: Machine> TypedLog for LogAccess<P, M> {
                 outgoing: members.outgoing.iter().copied().collect(),
                 term: group.term(),
                 committed: group.committed(),
+                last: group.last_position(),
+                is_full: group.is_full(),
             })
         };
         Box::pin(async move { service.handle::<P>()?.inspect(look).await? })
@@ -135,6 +137,12 @@ impl<P: Subject, M: Machine> TypedLog for LogAccess<P, M> {
     fn pages<'a>(&self, service: &'a HostedNode, after: Position) -> BoxFuture<'a, Option<Pages>> {
         let group_of = self.group;
         let look = move |node: &P| group_of(node)?.snapshot_after(after.term, after.index).map(Pages::from);
+        Box::pin(async move { service.handle::<P>()?.inspect(look).await? })
+    }
+
+    fn pages_at_end<'a>(&self, service: &'a HostedNode) -> BoxFuture<'a, Option<Pages>> {
+        let group_of = self.group;
+        let look = move |node: &P| group_of(node)?.snapshot_at_end().map(Pages::from);
         Box::pin(async move { service.handle::<P>()?.inspect(look).await? })
     }
 

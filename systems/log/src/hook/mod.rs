@@ -51,6 +51,12 @@ pub struct LogView {
     pub term: u64,
     /// The last committed entry.
     pub committed: u64,
+    /// The last entry, committed or not. None if the member may have lost entries, or runs an earlier version.
+    #[serde(default)]
+    pub last: Option<Position>,
+    /// Whether the member's disk is full.
+    #[serde(default)]
+    pub is_full: bool,
 }
 
 /// The state of a log after one entry, page by page.
@@ -118,6 +124,7 @@ struct Settings<'a> {
 trait TypedLog: RefUnwindSafe + Send + Sync {
     fn view<'a>(&self, service: &'a HostedNode) -> BoxFuture<'a, Option<LogView>>;
     fn pages<'a>(&self, service: &'a HostedNode, after: Position) -> BoxFuture<'a, Option<Pages>>;
+    fn pages_at_end<'a>(&self, service: &'a HostedNode) -> BoxFuture<'a, Option<Pages>>;
     fn encode(&self, tag: Tag, record: Record<()>) -> postcard::Result<Encoded>;
     fn page_loader(&self, settings: Settings<'_>) -> Result<PageLoader, String>;
     fn stored_voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError>;
@@ -158,6 +165,11 @@ impl ReplicatedLog {
     /// The state on a running node, unless that is behind: see [`Group::snapshot_after`](seedbed_core_log::Group::snapshot_after).
     pub fn pages<'a>(&self, service: &'a HostedNode, after: Position) -> BoxFuture<'a, Option<Pages>> {
         self.typed.pages(service, after)
+    }
+
+    /// The state on a running node after its last entry, committed or not. It needs no leader.
+    pub fn pages_at_end<'a>(&self, service: &'a HostedNode) -> BoxFuture<'a, Option<Pages>> {
+        self.typed.pages_at_end(service)
     }
 
     /// Encodes one of the [`founding_records`](seedbed_core_log::founding_records) for the protocol's store.

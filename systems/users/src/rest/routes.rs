@@ -10,11 +10,11 @@ use seedbed_runtime::http::{Answer, ApiState, Body, Operation, Parameter, Place,
 use seedbed_system_log::voters;
 
 use super::handlers;
+use crate::VOTERS;
 
 const USERS: &str = "/api/v1/users";
 const USER: &str = "/api/v1/users/{user}";
 const ENCRYPTION_KEY: &str = "/api/v1/users/{user}/encryption-key";
-const VOTERS: &str = "/api/v1/access/voters";
 
 const UNKNOWN: Answer = (404, "There is no such user, grant or key.", Body::Problem);
 const CONFLICT: Answer = (409, "The user exists already, or a limit is reached.", Body::Problem);

@@ -98,6 +98,14 @@ impl MergedReplicas {
     }
 }
 
+impl Replica {
+    /// Its configuration, for [`MergedReplicas::of`].
+    #[must_use]
+    pub const fn configuration(&self) -> &Arc<Config> {
+        &self.config
+    }
+}
+
 /// A replica has accepted each stamp on its disk, so the clock of the merging computer must not judge it again.
 fn time_of(stamp: Stamp) -> Time {
     Time(stamp.millis().saturating_mul(NANOS_PER_MILLI))

@@ -1,0 +1,204 @@
+//! The folder of a stopped node, with its locked stores.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use anyhow::{Context, Result, bail, ensure};
+use seedbed_contract::{NodeId, Tag};
+use seedbed_real::deploy::{FormatError, NodePlan};
+use seedbed_runner::run::Registry;
+use seedbed_runtime::store::StoreError;
+use seedbed_runtime::store::log::StoppedStore;
+
+use crate::files::NODE_FILE;
+
+pub(super) struct Folder {
+    pub(super) plan: NodePlan,
+    pub(super) data: PathBuf,
+    /// The names of the nodes that it has heard of.
+    pub(super) names: BTreeMap<NodeId, String>,
+    /// By the names of the services.
+    stores: BTreeMap<String, Result<StoppedStore, StoreError>>,
+}
+
+/// One service in one folder.
+pub(super) struct Source<'a> {
+    pub(super) folder: &'a Folder,
+    /// The folder of the service.
+    pub(super) path: PathBuf,
+    store: &'a Result<StoppedStore, StoreError>,
+}
+
+/// What can be read of a store.
+pub(super) struct Contents {
+    pub(super) records: Vec<(Tag, Vec<u8>)>,
+    /// Why these are not all of its records.
+    pub(super) damage: Option<String>,
+}
+
+impl Folder {
+    /// Opens each folder once, however often the paths name it. The result is not empty.
+    pub(super) fn open_all(paths: &[PathBuf], registry: &Registry) -> Result<Vec<Self>> {
+        let mut folders = Vec::new();
+        let mut seen = BTreeSet::new();
+        for path in paths {
+            for file in node_files(path)? {
+                if seen.insert(file.canonicalize()?) {
+                    folders.push(Self::open(&file, registry)?);
+                }
+            }
+        }
+        ensure!(!folders.is_empty(), "name the folder of at least one node");
+        Ok(folders)
+    }
+
+    fn open(file: &Path, registry: &Registry) -> Result<Self> {
+        let mut plan = NodePlan::load(file, registry)?;
+        ensure!(
+            !plan.file.service.is_empty(),
+            "{} is not the file of a cloud's node: for a cluster of one protocol, use `seedbed backup`",
+            file.display()
+        );
+        // In a copy, an absolute path still leads to the original, or to nothing.
+        if Path::new(&plan.file.data).is_absolute()
+            && let Some(name) = Path::new(&plan.file.data).file_name().and_then(|name| name.to_str())
+            && plan.path(name).join("services").is_dir()
+        {
+            plan.file.data = name.to_owned();
+        }
+        let mut stores = BTreeMap::new();
+        for name in plan.file.service.keys() {
+            let store = StoppedStore::lock(&plan.service_folder(name).join("store"));
+            if matches!(store, Err(StoreError::InUse { .. })) {
+                bail!(
+                    "the node of {} is in use: stop it first, or use `seedbed cloud backup` if its cloud works",
+                    file.display()
+                );
+            }
+            stores.insert(name.clone(), store);
+        }
+        let data = plan.path(&plan.file.data);
+        // Without this file, messages call other nodes by their numbers.
+        let names =
+            fs::read(data.join("names.json")).ok().and_then(|text| serde_json::from_slice(&text).ok());
+        Ok(Self { plan, data, names: names.unwrap_or_default(), stores })
+    }
+
+    pub(super) fn node(&self) -> NodeId {
+        NodeId(*self.plan.file.node)
+    }
+
+    pub(super) fn source(&self, service: &str, protocol: &str) -> Option<Source<'_>> {
+        self.plan.file.service.get(service).filter(|known| known.protocol.value == protocol)?;
+        Some(Source {
+            folder: self,
+            path: self.plan.service_folder(service),
+            store: self.stores.get(service)?,
+        })
+    }
+
+    pub(super) fn places(&self) -> impl Iterator<Item = &Path> {
+        let services = self.stores.values().flatten().filter_map(|store| store.path().parent());
+        [self.plan.home.as_path(), self.data.as_path()].into_iter().chain(services)
+    }
+
+    pub(super) fn modified(&self) -> Option<SystemTime> {
+        self.stores.values().flatten().filter_map(StoppedStore::modified).max()
+    }
+
+    pub(super) fn check_unused(&self) -> Result<()> {
+        Ok(self.stores.values().flatten().try_for_each(StoppedStore::check_unused)?)
+    }
+}
+
+impl fmt::Display for Folder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.plan.home.display())
+    }
+}
+
+/// The names of some nodes, as the folders know them.
+pub(super) fn names_of(nodes: &[NodeId], folders: &[Folder]) -> String {
+    let name_of = |node: &NodeId| {
+        folders.iter().find_map(|folder| folder.names.get(node).cloned()).unwrap_or_else(|| node.to_string())
+    };
+    let mut names: Vec<String> = nodes.iter().map(name_of).collect();
+    names.sort();
+    names.join(", ")
+}
+
+/// The files of the nodes at a path, which is the folder of a node, its file, or a folder of `seedbed up`.
+fn node_files(path: &Path) -> Result<Vec<PathBuf>> {
+    let unreadable = || format!("cannot read the folder {}", path.display());
+    if path.is_file() && path.extension().is_some_and(|extension| extension == "toml") {
+        return Ok(vec![Path::new(".").join(path)]);
+    }
+    if path.join(NODE_FILE).try_exists().with_context(unreadable)? {
+        return Ok(vec![path.join(NODE_FILE)]);
+    }
+    let mut files = Vec::new();
+    for entry in fs::read_dir(path).with_context(unreadable)? {
+        let entry = entry.with_context(unreadable)?;
+        let name = entry.file_name();
+        let number = name.to_str().and_then(|name| name.strip_prefix('n'));
+        if number.is_some_and(|number| number.parse::<u32>().is_ok()) {
+            let file = entry.path().join(NODE_FILE);
+            ensure!(
+                file.exists(),
+                "{} is missing: name the folders of the other nodes one by one",
+                file.display()
+            );
+            files.push(file);
+        }
+    }
+    ensure!(!files.is_empty(), "{} is not the folder of a node: it has no {NODE_FILE}", path.display());
+    files.sort();
+    Ok(files)
+}
+
+impl Source<'_> {
+    /// Fails only if a later version has written the store: skipping that would lose writes that are intact.
+    pub(super) fn read(&self) -> Result<Contents> {
+        let store = match self.store {
+            Ok(store) => store,
+            Err(error) => return Ok(Contents { records: Vec::new(), damage: Some(error.to_string()) }),
+        };
+        match store.records() {
+            Ok(records) => Ok(Contents { records, damage: None }),
+            Err(StoreError::Later { .. }) => Err(self.of_later_version()),
+            Err(error) => {
+                Ok(Contents { records: store.records_before_damage(), damage: Some(error.to_string()) })
+            }
+        }
+    }
+
+    /// Takes the result of a check of its file `format`. A damaged file is no obstacle: the records have their own checksums.
+    pub(super) fn accept_format(&self, checked: Result<(), FormatError>) -> Result<()> {
+        match checked {
+            Err(FormatError::Later(_)) => Err(self.of_later_version()),
+            Err(FormatError::Protocol { path, protocol }) => {
+                bail!(
+                    "{} holds data of the protocol {protocol:?}, which its {NODE_FILE} does not run there",
+                    path.display()
+                )
+            }
+            Ok(()) | Err(FormatError::Damaged(_) | FormatError::Failed { .. }) => Ok(()),
+        }
+    }
+
+    fn of_later_version(&self) -> anyhow::Error {
+        anyhow::anyhow!(
+            "a later version of Seedbed wrote {}: rescue it with that version",
+            self.path.display()
+        )
+    }
+
+    /// When its store was last written, in words. Entries carry no wall-clock time.
+    pub(super) fn file_time(&self) -> String {
+        let time = self.store.as_ref().ok().and_then(StoppedStore::modified);
+        time.map_or_else(|| "unknown".into(), |time| humantime::format_rfc3339_seconds(time).to_string())
+    }
+}

@@ -106,7 +106,10 @@ fn secrets_that_the_data_need_are_never_replaced() {
 fn the_number_of_hubs_is_not_lowered() {
     let file = "nodes = 3\nreplicas = 2\nservice.tasks.protocol = 'scheduler'";
     let fixture = Fixture::up_with("changes-hubs", "cloud", file, &[]);
-    within("two hubs", || (fixture.status(0)?["services"][0]["facts"]["voters"] == "n0 n1").then_some(()));
+    within("two hubs", || {
+        let status = fixture.status(0)?;
+        (status["services"][0]["facts"]["committed"].as_str()? != "0").then_some(())
+    });
     down(&fixture);
     is_refused(&fixture, &["replicas=1"], "set `replicas = 2`");
 }

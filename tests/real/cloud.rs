@@ -15,7 +15,7 @@ pub(crate) fn up(name: &str) -> Fixture {
     let fixture = Fixture::up_with(name, "cloud", &file, &[]);
     within("three hubs", || {
         let (_, status) = Client::of(&fixture, 1, ADMIN).send("GET /api/v1/status", "");
-        (status["services"][5]["facts"]["voters"] == "n0 n1 n2").then_some(())
+        (status["services"][5]["facts"]["committed"].as_str()? != "0").then_some(())
     });
     fixture
 }

@@ -31,7 +31,7 @@ fn tasks(tasks: u32, seconds: u64) -> Submissions {
 }
 
 impl Bench {
-    fn act(&mut self, action: Action) {
+    pub(crate) fn act(&mut self, action: Action) {
         self.world.act(action, &mut self.eyes);
     }
 
@@ -72,7 +72,7 @@ fn a_hub_that_leads_again_declares_no_worker_lost() {
     }
 }
 
-/// The log begins with one hub. If that one has lost its disk, it must not begin another one.
+/// Node 0 may have been the only hub once. If it has lost its disk, it must not begin another log.
 #[test]
 fn a_hub_with_an_empty_disk_begins_no_second_log() {
     for seed in 0..5 {
@@ -118,13 +118,16 @@ fn hubs_that_start_together_keep_their_log_although_the_first_has_lost_its_disk(
 fn a_hub_that_has_lost_its_disk_does_not_vote_before_it_knows_what_it_had() {
     for seed in 0..40 {
         let mut bench = bench(seed);
-        bench.act(cut(1, &[0], &[2]));
-        bench.act(cut(2, &[2], &[0]));
+        let leader = bench.leader(ms(0));
+        let wiped = NodeId((leader + 1) % 3);
+        let behind = (leader + 2) % 3;
+        bench.act(cut(1, &[leader], &[behind]));
+        bench.act(cut(2, &[behind], &[leader]));
         bench.run_for(secs(1));
         bench.ask(tasks(10, 1), ms(10), 5);
         bench.run_for(ms(150 + 7 * seed));
-        bench.act(Action::Crash { node: NodeId(1), loss: Loss::Everything });
-        bench.act(Action::Restart { node: NodeId(1) });
+        bench.act(Action::Crash { node: wiped, loss: Loss::Everything });
+        bench.act(Action::Restart { node: wiped });
         bench.run_for(secs(5));
         assert!(bench.settle(secs(100)));
         let findings = bench.finish();
@@ -153,7 +156,7 @@ fn a_long_submission_is_accepted_as_a_whole_whoever_crashes() {
 #[test]
 fn a_running_task_survives_a_restart_of_the_whole_cluster() {
     let parameters = Parameters {
-        hub: hub::Parameters { silence: ms(1500), patience: secs(10), ..hub::Parameters::default() },
+        hub: hub::Parameters { silence: ms(1500), ..hub::Parameters::default() },
         trust: trust::Parameters {
             validation: Validation::MFirst,
             matches: 2,
@@ -173,7 +176,7 @@ fn a_running_task_survives_a_restart_of_the_whole_cluster() {
         for node in 0..5 {
             bench.act(Action::Restart { node: NodeId(node) });
         }
-        assert!(bench.settle(secs(300)));
+        assert!(bench.settle(secs(65)), "seed {seed}: the hub waits for `patience`");
         let findings = bench.finish();
         assert_eq!(findings.violations, vec![]);
         assert_eq!(findings.numbers["validated"], 1.0, "seed {seed}");

@@ -2,6 +2,7 @@
 //! find, and saboteurs.
 
 mod bench;
+mod founding;
 #[path = "../ground.rs"]
 mod ground;
 mod hubs;

@@ -28,7 +28,7 @@ impl HubNode {
 
     /// Whether there is more than one hub.
     pub(super) fn is_replicated(&self) -> bool {
-        self.config.parameters.replicas > 1 || self.config.parameters.any_hub
+        self.config.is_replicated()
     }
 
     /// The hubs whose majority keeps each module. Also those count that are to become voters.

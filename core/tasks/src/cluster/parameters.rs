@@ -224,19 +224,15 @@ impl Config {
     /// The faults that this cluster tolerates.
     pub(super) fn tolerated_faults(&self) -> Vec<FaultKind> {
         let replicas = self.parameters.replicas;
-        let mut faults = FaultKind::USUAL.to_vec();
-        // Any other planted bug of the log switches off its recovery.
-        let recovers =
-            matches!(self.log.parameters.flaw, replication::Flaw::None | replication::Flaw::HastyRecovery);
-        if replicas > 1 && recovers {
-            faults.push(FaultKind::LostDisk);
-        }
-        // A minority of all nodes must leave a majority of the hubs, and a worker.
         let minority = (self.nodes - 1) / 2;
         let hubs_compute = self.parameters.hubs_compute || self.nodes == replicas;
-        if minority > 0 && 2 * minority < replicas && hubs_compute {
-            faults.push(FaultKind::MinorityDown);
-        }
+        let mut faults = self.log.tolerated_faults();
+        faults.retain(|fault| match fault {
+            FaultKind::LostDisk => replicas > 1,
+            // A minority of all nodes must leave a majority of the hubs, and a worker.
+            FaultKind::MinorityDown => minority > 0 && 2 * minority < replicas && hubs_compute,
+            _ => true,
+        });
         faults
     }
 
@@ -270,6 +266,11 @@ impl Config {
     /// Whether the messages of a node may be those of a hub.
     pub(super) const fn may_be_hub(&self, node: NodeId) -> bool {
         self.is_hub(node) || self.parameters.any_hub
+    }
+
+    /// Whether there may be more than one hub.
+    pub(super) const fn is_replicated(&self) -> bool {
+        self.parameters.replicas > 1 || self.parameters.any_hub
     }
 
     /// Whether a node may be both a hub and a worker.

@@ -10,7 +10,8 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Findings, NodeId, Observation, Probe, Stopwatch, Time, View};
-use seedbed_core_log::LogProbe;
+use seedbed_core_elections as election;
+use seedbed_core_log::{self as replication, LogProbe};
 
 use super::hub_node::node;
 use super::messages::{Notice, Reply};
@@ -36,6 +37,11 @@ pub struct ClusterProbe {
     ended: OrderedMap<TaskId, TaskStage>,
     /// The ends that each hub has reported in its present life, if there are several hubs.
     reported: OrderedSet<(NodeId, TaskId)>,
+    /// The term in which each hub was last elected.
+    elected: OrderedMap<NodeId, u64>,
+    /// The hubs that have had a successor since their election. After a pause, such a hub still acts as the leader for a moment,
+    /// and rightly lacks what its successor has decided.
+    deposed: OrderedSet<NodeId>,
     /// One more than the highest task number that was confirmed to a client.
     acknowledged: u64,
     /// The current assignments: task, attempt and worker.
@@ -57,7 +63,7 @@ fn hub<'v>(config: &Config, view: WorldView<'v>) -> Option<&'v Hub> {
 }
 
 fn leading<'v>(config: &Config, view: WorldView<'v>) -> Option<&'v HubNode> {
-    let hubs = config.hubs().filter_map(|node| view.state(node).and_then(Cluster::hub));
+    let hubs = config.possible_hubs().filter_map(|node| view.state(node).and_then(Cluster::hub));
     let current = hubs.filter(|hub_node| hub_node.leads());
     current.max_by_key(|hub_node| hub_node.log().term())
 }
@@ -72,6 +78,8 @@ impl Probe<Cluster> for ClusterProbe {
             told: OrderedMap::new(),
             ended: OrderedMap::new(),
             reported: OrderedSet::new(),
+            elected: OrderedMap::new(),
+            deposed: OrderedSet::new(),
             acknowledged: 0,
             assigned: OrderedSet::new(),
             joined: OrderedSet::new(),
@@ -99,12 +107,16 @@ impl Probe<Cluster> for ClusterProbe {
                     let work = self.machines.ended(node, *copy, Some(*how), view.now(), findings);
                     self.tasks.spent(work);
                 }
-                _ => {}
+                // An operator may have made this node a hub.
+                _ => self.noticed(node, notice, view, findings),
             },
-            Observation::Reply { node, reply, .. } if self.config.is_hub(node) => {
+            Observation::Reply { node, reply, .. } if self.config.may_be_hub(node) => {
                 self.replied(reply, view.now(), findings)
             }
             Observation::Down { node } if !self.config.is_hub(node) => {
+                if self.config.may_be_hub(node) {
+                    self.reported.retain(|(hub, _)| *hub != node);
+                }
                 for work in self.machines.down(node, view.now(), findings) {
                     self.tasks.lost(work, view.now(), findings);
                 }
@@ -116,12 +128,17 @@ impl Probe<Cluster> for ClusterProbe {
     }
 
     fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        if matches!(check, "all-done" | "all-validated") {
+            return self.log.not_judged("has-leader");
+        }
         let reason = self.unjudged.get(check).copied().or_else(|| self.tasks.lacking_for(check));
         reason.map(String::from).or_else(|| self.log.not_judged(check))
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
         match condition {
+            // No task ends while the faults leave the hubs unable to elect a leader.
+            "all-done" | "all-validated" if self.log.not_judged("has-leader").is_some() => true,
             "all-done" => hub(&self.config, view).is_some_and(|hub| hub.open() == 0),
             "all-validated" => {
                 hub(&self.config, view).is_some_and(|hub| hub.ended().validated == hub.submitted())
@@ -136,7 +153,7 @@ impl ClusterProbe {
     fn noticed(&mut self, node_id: NodeId, notice: &Notice, view: WorldView<'_>, findings: &mut Findings) {
         let Some(hub_node) = view.state(node_id).and_then(Cluster::hub) else { return };
         if let Notice::Task { task, stage } = notice
-            && self.config.parameters.replicas > 1
+            && self.config.is_replicated()
             && stage.is_final()
             && !self.reported.insert((node_id, *task))
         {
@@ -144,12 +161,19 @@ impl ClusterProbe {
                 format!("{node_id} reports the end of task {} twice in one life", task.0)
             });
         }
-        if self.config.parameters.replicas > 1 && !hub_node.log().leads() {
+        if self.config.is_replicated() && !hub_node.log().leads() {
             return;
         }
         let (hub, now) = (hub_node.hub(), view.now());
         self.tasks.arrive(hub, now, findings);
         match notice {
+            Notice::Log(replication::Notice::Election(election::Notice::Leading { term })) => {
+                self.elected.insert(node_id, *term);
+                self.deposed.remove(&node_id);
+                self.deposed
+                    .extend(self.elected.iter().filter(|(_, earlier)| *earlier < term).map(|(hub, _)| *hub));
+            }
+            Notice::Resumed { .. } if self.deposed.contains(&node_id) => {}
             Notice::Resumed { .. } => self.resumed(hub, now, findings),
             Notice::Accepted { first, count } => self.workflows.arrive(*first, *count, hub, now, findings),
             Notice::Task { task, stage } => self.moved(*task, *stage, hub, now, findings),
@@ -197,12 +221,12 @@ impl ClusterProbe {
     fn moved(&mut self, task: TaskId, stage: TaskStage, hub: &Hub, now: Time, findings: &mut Findings) {
         if self.tasks.has_ended(task) && stage.is_final() {
             // The next leader reports again what the last one has reported just before it stopped.
-            if self.config.parameters.replicas > 1 && self.ended.get(&task) == Some(&stage) {
+            if self.config.is_replicated() && self.ended.get(&task) == Some(&stage) {
                 return;
             }
             findings.violation("accepted-once", now, || format!("task {} ends twice: {stage:?}", task.0));
         }
-        if self.config.parameters.replicas > 1 && stage.is_final() {
+        if self.config.is_replicated() && stage.is_final() {
             self.ended.insert(task, stage);
         }
         self.tasks.moved(task, stage, hub, now, findings);
@@ -317,7 +341,7 @@ impl ClusterProbe {
                 .insert("accepted-answers-are-right", "only the right answers of `stand-in` are known");
         }
         // During an election, the hub that has applied most knows best.
-        let hubs = self.config.hubs().filter_map(|node| view.state(node)?.hub());
+        let hubs = self.config.possible_hubs().filter_map(|node| view.state(node)?.hub());
         let latest = hubs.max_by_key(|hub_node| hub_node.log().applied());
         let best = leading(&self.config, view).or(latest);
         self.workflows.finish(best.map(HubNode::hub), now, findings);
@@ -325,7 +349,7 @@ impl ClusterProbe {
             let checks = ["nothing-acknowledged-is-lost", "the-hub-is-sound", "no-stuck-task"];
             return self.unjudged.extend(checks.map(|check| (check, "no hub is up at the end")));
         };
-        if hub_node.leads() {
+        if hub_node.leads() && !self.deposed.contains(&hub_node.me) {
             self.compare(hub_node.hub(), now, findings);
         } else {
             // What this hub lacks may be in entries that it has not applied yet.

@@ -44,8 +44,8 @@ fn what_waits_at_a_lost_worker_goes_on_without_a_lost_attempt() {
     bench.join(1, 1);
     bench.submit((0..3).map(spec).collect(), vec![]);
     bench.leave(1);
-    // One copy is all that a task may have, and the first has had it.
-    assert_eq!(bench.stage(0), TaskStage::Failed(TaskFailure::Invalid(trust::Reason::Exhausted)));
+    // One copy is all that an attempt may have, and the first task has had it.
+    assert_eq!(bench.stage(0), TaskStage::Resting);
     bench.join(2, 2);
     assert_eq!(bench.running(), [(2, 1), (2, 2)]);
     bench.answer(2, 1, "a");

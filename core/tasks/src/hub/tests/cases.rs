@@ -360,7 +360,7 @@ fn a_task_comes_back_as_often_as_its_policy_says_and_no_more() {
     for worker in 1..=3 {
         bench.join(worker, 1);
         assert_eq!(bench.running(), [(worker, 0)]);
-        bench.leave(worker);
+        bench.outcome(bench.copy(worker, 0).expect("it has the task"), CopyOutcome::Failed);
     }
     assert_eq!(bench.stage(0), TaskStage::Failed(TaskFailure::Invalid(Reason::Exhausted)));
 }

@@ -6,6 +6,7 @@ mod health;
 mod order;
 mod plans;
 mod properties;
+mod restarts;
 mod scale;
 mod sliced;
 mod tasks;

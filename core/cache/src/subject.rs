@@ -3,8 +3,8 @@
 use seedbed_contract::distribution::Files;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Answer, Check, CommandId, Dice, Findings, Gauge, Metric, Observation, Probe, Stopwatch, Subject, Time,
-    Turn, View,
+    Answer, Check, CommandId, Dice, FaultKind, Findings, Gauge, Metric, Observation, Probe, Stopwatch,
+    Subject, Time, Turn, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
@@ -48,6 +48,14 @@ impl Subject for Cache {
 
     fn conditions() -> Vec<Check> {
         replication::CONDITIONS.to_vec()
+    }
+
+    fn bears(config: &Config) -> Vec<FaultKind> {
+        if config.parameters.flaw == super::Flaw::None {
+            config.log.tolerated_faults()
+        } else {
+            FaultKind::USUAL.into()
+        }
     }
 
     fn roles() -> &'static [&'static str] {

@@ -174,6 +174,13 @@ impl Probe<Files> for FilesProbe {
             | Observation::Notice { node, .. }
             | Observation::Reply { node, .. } => {
                 self.ledger.look(node, view);
+                // A store of one node lowers its quorum, and the chunks of that time stay.
+                if let Some(state) = view.state(node)
+                    && state.log.members().voters.len() == 1
+                    && state.log.machine().layout().write_quorum == 1
+                {
+                    self.rules.write_quorum = 1;
+                }
             }
             Observation::Up { node, .. } if view.lost_data(node) => self.ledger.on_disk_replaced(node, view),
             Observation::End => {
@@ -232,6 +239,11 @@ impl Probe<Files> for FilesProbe {
     }
 
     fn not_judged(&self, check: &str, view: World<'_>) -> Option<String> {
+        if CONDITIONS.iter().any(|own| own.name == check)
+            && let Some(reason) = self.log.not_judged("has-leader")
+        {
+            return Some(reason);
+        }
         let needs_files = check != "views-are-limited" && PROMISES.iter().any(|own| own.name == check);
         if needs_files && !self.judged.contains_key("acknowledged-is-stored") {
             return Some("no upload was acknowledged".into());
@@ -269,6 +281,10 @@ impl Probe<Files> for FilesProbe {
     fn holds(&self, condition: &str, view: World<'_>) -> bool {
         if CONDITIONS.iter().all(|own| own.name != condition) {
             return self.log.holds(condition, view);
+        }
+        // The store owes nothing while its log owes no leader. The condition is then reported as not judged.
+        if self.log.not_judged("has-leader").is_some() {
+            return true;
         }
         let leader = live(view)
             .filter(|(_, state)| state.log.leads() && state.log.committed() > 0)

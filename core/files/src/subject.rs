@@ -3,7 +3,9 @@
 use seedbed_contract::history::{Action, Operation, Outcome, Value};
 use seedbed_contract::settings::{Bytes, Probability};
 use seedbed_contract::users::{Grant, Level};
-use seedbed_contract::{self as contract, Check, Dice, Gauge, Metric, NodeId, Store, Subject, Turn};
+use seedbed_contract::{
+    self as contract, Check, Dice, FaultKind, Gauge, Metric, NodeId, Store, Subject, Turn,
+};
 use seedbed_core_log as replication;
 
 use super::{
@@ -76,6 +78,22 @@ impl Subject for Files {
 
     fn conditions() -> Vec<Check> {
         [probe::CONDITIONS, replication::CONDITIONS].concat()
+    }
+
+    fn bears(config: &Config) -> Vec<FaultKind> {
+        let parameters = &config.parameters;
+        if parameters.flaw != super::Flaw::None {
+            return FaultKind::USUAL.into();
+        }
+        let mut kinds = config.log.tolerated_faults();
+        // A chunk may have only the copies of its write quorum, and one of them must remain.
+        let copies = u32::from(parameters.write_quorum.min(parameters.copies));
+        kinds.retain(|kind| match kind {
+            FaultKind::LostDisk => copies > 1 && config.log.voters.len() > 1,
+            FaultKind::MinorityDown => copies > config.nodes.saturating_sub(1) / 2,
+            _ => true,
+        });
+        kinds
     }
 
     fn roles() -> &'static [&'static str] {

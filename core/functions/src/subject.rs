@@ -2,8 +2,8 @@
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Answer, Blob, BlobId, Check, CommandId, Dice, Duration, Findings, Gauge, Metric, NodeId, Observation,
-    Probe, Store, Subject, Time, Turn, View,
+    Answer, Blob, BlobId, Check, CommandId, Dice, Duration, FaultKind, Findings, Gauge, Metric, NodeId,
+    Observation, Probe, Store, Subject, Time, Turn, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
@@ -52,6 +52,10 @@ impl Subject for FunctionNode {
 
     fn conditions() -> Vec<Check> {
         replication::CONDITIONS.to_vec()
+    }
+
+    fn bears(config: &Config) -> Vec<FaultKind> {
+        config.log.tolerated_faults()
     }
 
     fn roles() -> &'static [&'static str] {

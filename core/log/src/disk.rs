@@ -6,13 +6,11 @@
 //! generations are superfluous.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use seedbed_contract::refusal::Refusal;
 use seedbed_contract::{Duration, Input, Machine, Protocol, Tag, Time};
 use seedbed_core_elections::raft::{self, Position, Raft};
-use seedbed_sort::ColdSort;
 use serde::Serialize;
 
 use super::entry::Payload;
@@ -22,6 +20,7 @@ use super::members::{Membership, Memberships};
 use super::messages::{Message, Notice, Outcome, Record};
 use super::notes::{History, Notes};
 use super::parameters::Flaw;
+use super::replay::{IsSame, Replay};
 use super::retired::FORGOTTEN_BYTES;
 use super::state::State;
 
@@ -424,90 +423,74 @@ impl<M: Machine> Group<M> {
     }
 
     /// Takes over the last complete checkpoint and the entries after it. Returns `None` if this program cannot read them.
-    fn replay(&mut self, mut log: Vec<Record<M::Entry>>) -> Option<()> {
-        log.cold_sort_by_key(Record::generation);
-        let generations = || log.iter().filter(|record| record.vote().is_none()).map(Record::generation);
-        self.disk.generation = generations().max().unwrap_or_default();
-        let mut from = 0;
-        let complete = log.iter().rev().find_map(|record| match record {
-            Record::Checkpoint { generation, at, pages, members } => {
-                Some((*generation, *at, *pages, members))
+    fn replay(&mut self, records: Vec<Record<M::Entry>>) -> Option<()> {
+        // After an old copy was put back, two leaders of one term may have written different entries.
+        let is_same: IsSame<M::Entry> = if self.is_careful() {
+            |held, entry| held == entry
+        } else {
+            |held, entry| held.term == entry.term
+        };
+        let replay = Replay::of(records, is_same);
+        let base = replay.base;
+        self.disk.generation = replay.newest_generation;
+        if let Some(members) = replay.members {
+            self.load(replay.pages, base)?;
+            if replay.lacks_pages {
+                return None;
             }
-            _ => None,
-        });
-        if let Some((generation, at, pages, members)) = complete {
-            self.load(&log, generation, at, pages)?;
-            self.log = Log::after(at);
-            self.members = Memberships::of(at.index, (**members).clone());
-            self.commit_index = at.index;
-            self.leader_match.index = at.index;
-            self.cluster_commit = at;
-            from = generation;
+            self.log = Log::after(base);
+            self.members = Memberships::of(base.index, members);
+            self.commit_index = base.index;
+            self.leader_match.index = base.index;
+            self.cluster_commit = base;
         }
-        let is_there =
-            |record: &&Record<M::Entry>| !matches!(record, Record::Vote(_) | Record::Diverged { .. });
-        self.disk.oldest = log.iter().filter(is_there).map(Record::generation).min().unwrap_or(from);
-        for record in log {
-            match record {
-                Record::Entries { generation, first, entries } if generation >= from => {
-                    self.replay_entries(first, entries)?;
-                }
-                Record::Diverged { .. } => self.halted = Some(Refusal::Diverged),
-                _ => {}
+        self.disk.oldest = replay.oldest_generation;
+        if replay.is_diverged {
+            self.halted = Some(Refusal::Diverged);
+        }
+        for entry in replay.entries {
+            if let Payload::Members(members) = &entry.payload {
+                self.members.push(self.log.last().index + 1, (**members).clone());
             }
+            self.log.push(entry);
+        }
+        if replay.has_gap {
+            return None;
         }
         self.disk.saved = self.log.last().index;
         self.last_index_at_start = self.disk.saved;
         Some(())
     }
 
-    /// Loads the checkpoint of the generation `from`. Returns `None` if a page is unreadable or missing.
-    fn load(&mut self, log: &[Record<M::Entry>], from: u32, at: Position, pages: u32) -> Option<()> {
+    /// Loads the pages of a checkpoint. Returns `None` if one is unreadable.
+    fn load(&mut self, pages: Vec<Bytes>, at: Position) -> Option<()> {
         self.state = State::new(&self.config.rules);
-        let mut loaded = 0;
-        for record in log {
-            if let Record::Page { generation, bytes } = record
-                && *generation == from
-            {
-                loaded += 1;
-                self.disk.bytes += bytes.len();
-                if !self.state.load(bytes) {
-                    return None;
-                }
+        for page in pages {
+            self.disk.bytes += page.len();
+            if !self.state.load(&page) {
+                return None;
             }
         }
         self.state.at = at;
         self.disk.checkpoint = Checkpoint { index: at.index, bytes: self.disk.bytes };
-        if loaded == pages { Some(()) } else { None }
+        Some(())
     }
 
-    /// Takes over entries of an earlier life, in the order in which they were written. Returns `None` if they leave a gap.
-    fn replay_entries(&mut self, first: u64, entries: Vec<Arc<super::Entry<M::Entry>>>) -> Option<()> {
-        if entries.is_empty() && first > self.log.base().index {
-            self.log.truncate(first);
-            self.members.truncate(first);
+    /// The disk's part of the [invariants](super::invariants).
+    pub(super) fn assert_disk_invariants(&self) {
+        let disk = &self.disk;
+        debug_assert!(disk.saved <= self.log.last().index, "only entries of the log count as written");
+        debug_assert!(disk.oldest <= disk.generation, "the present generation is never superfluous");
+        debug_assert!(disk.waits.len() <= WRITING_MAX, "the writes in flight are bounded");
+        if let Some(saving) = &disk.saving {
+            debug_assert!(self.installing.is_none(), "a generation holds the pages of one state");
+            debug_assert!(saving.state.unfinished.is_none(), "a checkpoint holds whole entries");
+            debug_assert!(saving.state.at.index > disk.checkpoint.index, "checkpoints advance");
+            debug_assert!(
+                disk.oldest < disk.generation,
+                "earlier generations stay until the checkpoint is whole"
+            );
         }
-        for (index, entry) in (first..).zip(entries) {
-            if index <= self.log.base().index {
-                continue;
-            }
-            // A checkpoint copies entries, and a crash may have cut the copy short.
-            let is_same = |held: &Arc<_>| *held == entry || !self.is_careful();
-            if self.log.term(index) == Some(entry.term) && self.log.get(index).is_some_and(is_same) {
-                continue;
-            }
-            self.log.truncate(index);
-            self.members.truncate(index);
-            if index != self.log.last().index + 1 {
-                // The disk has lost the entries before this one.
-                return None;
-            }
-            if let Payload::Members(members) = &entry.payload {
-                self.members.push(index, (**members).clone());
-            }
-            self.log.push(entry);
-        }
-        Some(())
     }
 
     /// Gives all own clients the same refusal, except those whose change may have reached a leader.
@@ -524,16 +507,6 @@ impl<E> Record<E> {
         match self {
             Self::Vote(vote) => Some(*vote),
             _ => None,
-        }
-    }
-
-    const fn generation(&self) -> u32 {
-        match self {
-            Self::Entries { generation, .. }
-            | Self::Page { generation, .. }
-            | Self::Checkpoint { generation, .. }
-            | Self::Superfluous { generation } => *generation,
-            Self::Vote(_) | Self::Diverged { .. } => 0,
         }
     }
 }

@@ -6,7 +6,7 @@ use seedbed_core_elections::raft::{self, Position};
 use super::disk::part;
 use super::entry::{Asker, Request};
 use super::group::{Cx, Group, VOTES};
-use super::members::{MemberChange, Membership};
+use super::members::MemberChange;
 use super::messages::Record;
 use super::state::State;
 
@@ -32,7 +32,7 @@ impl<M: Machine> Group<M> {
             records.push(Record::Page { generation, bytes: page.bytes });
             (place, pages) = (page.next, pages + 1);
         }
-        let members = Box::new(Membership::of(self.config.voters.iter().copied()));
+        let members = Box::new(self.bootstrap_members());
         records.push(Record::Checkpoint { generation, at, pages, members });
         // The disk gets all pages or none, and takes them in the place of earlier ones.
         cx.checkpoint_in(VOTES, vec![vote.clone()]);

@@ -79,6 +79,30 @@ pub struct Asker {
     pub number: u64,
 }
 
+impl<E> Entry<E> {
+    /// Compares two entries whose changes cannot be compared. The time, the request and the random draw identify a change.
+    pub(super) fn has_same_header(&self, other: &Self) -> bool {
+        self.header() == other.header()
+    }
+
+    /// The entry without the machine's change.
+    fn header(&self) -> Entry<()> {
+        let payload = match &self.payload {
+            Payload::Begin => Payload::Begin,
+            &Payload::Change { request, draw, .. } => Payload::Change { request, draw, entry: () },
+            Payload::Tick => Payload::Tick,
+            Payload::Members(members) => Payload::Members(members.clone()),
+            Payload::Checkpoint => Payload::Checkpoint,
+            Payload::Part(part) => Payload::Part(part.clone()),
+            Payload::LastPart { request, draw, rest } => {
+                Payload::LastPart { request: *request, draw: *draw, rest: rest.clone() }
+            }
+            &Payload::Raise { floor } => Payload::Raise { floor },
+        };
+        Entry { term: self.term, at: self.at, payload }
+    }
+}
+
 impl<E: Serialize> Entry<E> {
     /// The length of the encoded entry.
     pub(super) fn size(&self) -> usize {

@@ -141,6 +141,7 @@ impl<M: Machine> Group<M> {
     }
 
     fn append_from_leader(&mut self, index: u64, entry: Shared<M::Entry>, cx: &mut Cx<'_, M>) {
+        debug_assert_eq!(index, self.log.last().index + 1, "the log has no gaps");
         self.clock.hear(entry.at, cx.now);
         let members = match &entry.payload {
             super::Payload::Members(members) => Some((**members).clone()),
@@ -161,6 +162,7 @@ impl<M: Machine> Group<M> {
 
     /// Removes entries that the leader does not have.
     pub(super) fn truncate(&mut self, from: u64, cx: &mut Cx<'_, M>) {
+        debug_assert!(from > self.commit_index, "a committed entry is never removed");
         self.log.truncate(from);
         self.disk.truncate(from);
         self.last_index_at_start = self.last_index_at_start.min(from - 1);

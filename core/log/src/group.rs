@@ -188,6 +188,7 @@ impl<M: Machine> Protocol for Group<M> {
     }
 
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+        let before = self.asserts_invariants().then(|| self.watermarks());
         self.disk.has_voted = false;
         self.retired.shed();
         match input {
@@ -214,6 +215,9 @@ impl<M: Machine> Protocol for Group<M> {
             }
             Input::Full { record } => self.on_disk_full(record, cx),
             Input::Link { .. } | Input::Blob(_) | Input::Ran { .. } => {}
+        }
+        if let Some(before) = before {
+            self.assert_invariants(before);
         }
     }
 
@@ -269,6 +273,12 @@ impl<M: Machine> Group<M> {
     #[must_use]
     pub const fn machine(&self) -> &M {
         &self.state.machine
+    }
+
+    /// The rules of the machine.
+    #[must_use]
+    pub fn rules(&self) -> &Arc<M::Rules> {
+        &self.config.rules
     }
 
     /// The leader that this node knows.
@@ -328,7 +338,7 @@ impl<M: Machine> Group<M> {
         if self.disk.is_full {
             return Some("the disk is full".into());
         }
-        if let Some(status) = self.recovery_status() {
+        if let Some(status) = self.growth_status().or_else(|| self.recovery_status()) {
             return Some(status);
         }
         if self.leader().is_some() || !self.members().contains(self.me) {
@@ -447,6 +457,8 @@ impl<M: Machine> Group<M> {
             self.members = Memberships::of(0, Membership::of(members.voters.iter().copied()));
             self.adopt_members(cx);
             self.begin_to_ask_witnesses(cx);
+        } else if self.is_restored() {
+            self.ask_witnesses(cx);
         }
     }
 

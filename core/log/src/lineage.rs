@@ -89,3 +89,63 @@ impl Lineage {
             .is_some_and(|term| term != entry.term || mark.is_some_and(|mark| self.rejects(mark)))
     }
 }
+
+/// The history of a [stored log](super::StoredLog), without its entries.
+#[derive(Clone, Debug)]
+pub struct Ancestry {
+    pub(super) lineage: Lineage,
+    /// The last entry that is known to be committed.
+    pub(super) committed: Position,
+}
+
+impl Ancestry {
+    /// Whether the two logs are known to have committed different entries, so that neither continues the other.
+    #[must_use]
+    pub fn contradicts(&self, other: &Self) -> bool {
+        // Until its first commit, a replica adopts the identity of any leader.
+        if self.committed.index == 0 || other.committed.index == 0 {
+            return false;
+        }
+        let identities = self.lineage.identity.zip(other.lineage.identity);
+        identities.is_some_and(|(own, other)| own != other)
+            || self.lacks_commit_of(other)
+            || other.lacks_commit_of(self)
+    }
+
+    /// Two histories that share an entry share all entries before it, so the last one decides.
+    fn lacks_commit_of(&self, other: &Self) -> bool {
+        self.lineage.lacks(other.committed, other.lineage.mark(other.committed.term))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A log whose committed entries have these terms.
+    fn ancestry(identity: u64, mark: u64, terms: &[u64]) -> Ancestry {
+        let mut lineage = Lineage { identity: Some(identity), ..Lineage::default() };
+        let mut committed = Position::default();
+        for (index, &term) in (1..).zip(terms) {
+            committed = Position { term, index };
+            lineage.set_mark(Mark { term, number: mark });
+            lineage.extend(committed);
+        }
+        Ancestry { lineage, committed }
+    }
+
+    #[test]
+    fn only_different_commits_contradict_each_other() {
+        let log = ancestry(1, 1, &[1, 1, 3]);
+        for (case, other, expected) in [
+            ("a prefix", ancestry(1, 1, &[1, 1]), false),
+            ("no commit", ancestry(2, 2, &[]), false),
+            ("another identity", ancestry(2, 1, &[1, 1]), true),
+            ("another leader of a term", ancestry(1, 2, &[1, 1]), true),
+            ("another term", ancestry(1, 1, &[1, 2]), true),
+        ] {
+            assert_eq!(log.contradicts(&other), expected, "{case}");
+            assert_eq!(other.contradicts(&log), expected, "{case}");
+        }
+    }
+}

@@ -72,7 +72,8 @@ impl<M: Machine> LogProbe<M> {
     /// See [`Probe::holds`](seedbed_contract::Probe::holds).
     #[must_use]
     pub fn holds<P: EmbedsLog<Machine = M>>(&self, condition: &str, view: &dyn View<P>) -> bool {
-        GroupProbe::<M>::is_met(condition, &Logs { view, hosts: view.nodes() })
+        self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
+            || GroupProbe::<M>::is_met(condition, &Logs { view, hosts: view.nodes() })
     }
 }
 
@@ -203,6 +204,10 @@ impl<P: EmbedsLog> View<Group<P::Machine>> for Logs<'_, P> {
 
     fn lost_data(&self, node: NodeId) -> bool {
         self.view.lost_data(node)
+    }
+
+    fn is_left_down(&self, node: NodeId) -> bool {
+        self.view.is_left_down(node)
     }
 
     fn has_old_copy(&self, node: NodeId) -> bool {

@@ -24,6 +24,7 @@ pub(super) struct Losses {
     is_forked: bool,
     /// The checks that were broken since.
     excused: OrderedSet<&'static str>,
+    has_second_founding: bool,
 }
 
 /// What a disk is known to hold.
@@ -60,7 +61,14 @@ impl Loss {
 impl Losses {
     pub(super) fn new(nodes: u32, members: Membership) -> Self {
         let disks = vec![Durable::default(); nodes as usize];
-        Self { disks, members, lagging: OrderedMap::new(), is_forked: false, excused: OrderedSet::new() }
+        Self {
+            disks,
+            members,
+            lagging: OrderedMap::new(),
+            is_forked: false,
+            excused: OrderedSet::new(),
+            has_second_founding: false,
+        }
     }
 
     /// Whether a broken promise of Raft is the result of a fork that the group cannot prevent.
@@ -70,6 +78,11 @@ impl Losses {
             self.excused.insert(check);
         }
         self.is_forked
+    }
+
+    /// Whether a wiped node has helped a majority of empty disks to found a log.
+    pub(super) const fn has_second_founding(&self) -> bool {
+        self.has_second_founding
     }
 
     /// Whether a fork has excused a violation of this check.
@@ -159,6 +172,7 @@ impl Losses {
     pub(super) fn back(&mut self, node: NodeId, has_seen_log: bool, now: Time) {
         if let Some(loss) = self.lagging.get_mut(&node) {
             loss.is_founder |= !has_seen_log;
+            self.has_second_founding |= loss.is_founder && loss.is_among_empty && !loss.is_old_copy;
             loss.back_at.get_or_insert(now);
         }
     }

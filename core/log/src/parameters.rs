@@ -5,7 +5,7 @@ use std::sync::Arc;
 use seedbed_contract::choice;
 use seedbed_contract::settings;
 use seedbed_contract::settings::Bytes;
-use seedbed_contract::{Duration, NodeId};
+use seedbed_contract::{Duration, FaultKind, NodeId};
 use seedbed_core_elections::{Voters, raft};
 
 settings! {
@@ -146,7 +146,7 @@ impl<R> Config<R> {
         })
     }
 
-    /// The same for a log that begins with one voter, and later has those from node 0 on.
+    /// The same for a log that may have begun with one voter, and later has those from node 0 on.
     #[must_use]
     pub fn growing_to(self, voters: u32) -> Self {
         Self { hosts: Voters::first(voters), ..self }
@@ -156,5 +156,18 @@ impl<R> Config<R> {
     #[must_use]
     pub fn volatile(self) -> Self {
         Self { is_volatile: true, ..self }
+    }
+
+    /// The faults that the log tolerates. A protocol around it returns them from
+    /// [`Subject::bears`](seedbed_contract::Subject::bears), if its other parts tolerate them too.
+    #[must_use]
+    pub fn tolerated_faults(&self) -> Vec<FaultKind> {
+        FaultKind::usual_and(match self.parameters.flaw {
+            _ if self.is_volatile => &[],
+            Flaw::None => &[FaultKind::LostDisk, FaultKind::MinorityDown],
+            Flaw::HastyRecovery => &[FaultKind::LostDisk],
+            // Any other planted bug switches off the recovery from lost disks.
+            _ => &[],
+        })
     }
 }

@@ -97,6 +97,8 @@ pub struct GroupProbe<M: Machine> {
     leader: Option<NodeId>,
     /// Whether any node has led yet.
     has_had_leader: bool,
+    /// Whether the run has healed without a minority of its nodes.
+    is_minority_down: bool,
     unavailable: Stopwatch<()>,
     election: Stopwatch<()>,
     /// The checks that could not be judged, each with the reason.
@@ -179,7 +181,7 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Group<M>>) -> bool {
-        Self::is_met(condition, view)
+        self.is_waived(condition) || Self::is_met(condition, view)
     }
 }
 
@@ -201,6 +203,7 @@ impl<M: Machine> GroupProbe<M> {
             queries: OrderedMap::new(),
             leader: None,
             has_had_leader: false,
+            is_minority_down: false,
             unavailable: Stopwatch::new("unavailable_ms"),
             election: Stopwatch::new("election_ms"),
             unjudged: OrderedMap::new(),
@@ -243,8 +246,21 @@ impl<M: Machine> GroupProbe<M> {
             Observation::Down { node } => self.down(node, view.now(), findings),
             Observation::Links => self.losses.disturb(None),
             Observation::End => self.finish(view, findings),
-            Observation::Command { .. } | Observation::Reply { .. } | Observation::Healed => {}
+            Observation::Healed => self.is_minority_down = is_minority_down(view),
+            Observation::Command { .. } | Observation::Reply { .. } => {}
         }
+        if self.is_minority_down && lacks_quorum(view) {
+            self.waive_conditions("too many voters are left down or recovering");
+        }
+    }
+
+    fn waive_conditions(&mut self, reason: &'static str) {
+        self.unjudged.extend(CONDITIONS.iter().map(|condition| (condition.name, reason)));
+    }
+
+    /// Whether the group does not owe this condition in this run. It is then reported as not judged.
+    pub(super) fn is_waived(&self, condition: &str) -> bool {
+        self.unjudged.contains_key(condition)
     }
 
     /// A node has given an answer that names this entry.
@@ -310,6 +326,10 @@ impl<M: Machine> GroupProbe<M> {
             // No fault changes a record in silence, so the node itself has left its log in this state.
             Notice::Unreadable => {
                 findings.violation("nothing-lost", view.now(), || format!("{node} cannot read its own log"))
+            }
+            // No node can prevent that fork. It is right that this one halts, and follows no leader.
+            Notice::Conflict { .. } if self.losses.has_second_founding() => {
+                self.waive_conditions("a majority of empty disks has founded a second log");
             }
             // The disk may have dropped notes.
             Notice::Full => self.noted[node.0 as usize].underway = None,
@@ -634,6 +654,19 @@ impl<M: Machine> GroupProbe<M> {
 
 fn live<M: Machine>(view: &dyn View<Group<M>>) -> impl Iterator<Item = (NodeId, &Group<M>)> {
     (0..view.nodes()).map(NodeId).filter_map(|node| view.state(node).map(|state| (node, state)))
+}
+
+fn is_minority_down<M: Machine>(view: &dyn View<Group<M>>) -> bool {
+    let nodes = (0..view.nodes()).map(NodeId);
+    let down = nodes.filter(|node| view.is_left_down(*node) && !view.is_byzantine(*node)).count();
+    down > 0 && 2 * down < view.nodes() as usize
+}
+
+/// A minority of the nodes can take the quorum with it: not all nodes vote, and a voter that has missed the founding of the log
+/// recovers before it votes.
+fn lacks_quorum<M: Machine>(view: &dyn View<Group<M>>) -> bool {
+    let can_vote = |node| !view.is_left_down(node) && !view.state(node).is_some_and(Group::is_recovering);
+    live(view).any(|(_, state)| !state.raft.voters().is_quorum(can_vote))
 }
 
 fn latest_leader<M: Machine>(view: &dyn View<Group<M>>) -> Option<(NodeId, &Group<M>)> {

@@ -131,6 +131,9 @@ impl<M: Machine> Group<M> {
     pub(super) fn advance_recovery(&mut self, cx: &mut Cx<'_, M>) {
         let Standing::Recovering(recovery) = &self.standing else { return };
         let members = self.latest_members(recovery);
+        if self.is_unconfirmed_sole_voter(recovery, members, cx.now) {
+            return self.raft.bar(true);
+        }
         let (is_member, is_voter) = (members.contains(self.me), members.is_voter(self.me));
         let tally = self.tally(recovery, members, cx.now);
         let of_voters = recovery.answers.iter().filter(|(node, _)| members.is_voter(**node));
@@ -139,12 +142,13 @@ impl<M: Machine> Group<M> {
             self.leader().map(|leader| leader == self.me || recovery.answers.contains_key(&leader));
 
         if !self.is_log_known(recovery) {
-            if tally.is_complete || tally.has_majority {
+            if (tally.is_complete || tally.has_majority) && !self.awaits_first_host(recovery) {
                 self.end_recovery(Position::default(), cx);
             }
             return;
         }
-        if !is_member && (tally.is_complete || tally.has_majority && tally.has_whole_majority) {
+        let is_outsider = !is_member && !self.is_host_of_growing_group();
+        if is_outsider && (tally.is_complete || tally.has_majority && tally.has_whole_majority) {
             // Nobody counts on a node without a replica.
             return self.end_recovery(Position::default(), cx);
         }
@@ -190,6 +194,9 @@ impl<M: Machine> Group<M> {
         let members = self.latest_members(recovery);
         if !members.contains(self.me) {
             return None;
+        }
+        if self.is_unconfirmed_sole_voter(recovery, members, Time::MAX) {
+            return Some(super::sole_voter::UNCONFIRMED.into());
         }
         let silent: Vec<String> = self.silent_voters().iter().map(ToString::to_string).collect();
         let silent = if silent.is_empty() { "the other nodes".into() } else { silent.join(", ") };

@@ -342,6 +342,8 @@ impl<M: Machine> Group<M> {
             return;
         }
         match ask {
+            // The node of the client repeats the request.
+            Ask::Change { .. } if self.lacks_voters() => {}
             Ask::Change { request, entry } => self.propose(asker, request, entry, cx),
             Ask::Query(query) | Ask::ReadLocal(query) => self.read(asker, query, cx),
             Ask::Members(change) => self.change_members(asker, change, cx),

@@ -133,6 +133,7 @@ impl<A: Clone> Sessions<A> {
             let new = Session { used: now, answered: 0, answers: VecDeque::new() };
             self.forgotten -= usize::from(self.clients.insert(request.client, new).is_some());
         }
+        debug_assert!(self.forgotten < self.clients.len(), "the client of this request is not forgotten");
         let Some(session) = self.clients.get_mut(&request.client) else { return };
         session.used = now;
         session.answered = session.answered.max(request.answered);

@@ -86,7 +86,8 @@ impl<M: Machine> Group<M> {
     pub(super) fn begin_to_ask_witnesses(&mut self, cx: &mut Cx<'_, M>) {
         let may_have_grown =
             matches!(self.history.trust, Trust::Recovering { .. }) && self.bystanders().next().is_some();
-        let is_only_voter = self.witnesses().others(self.me).next().is_none() && !may_have_grown;
+        let is_only_voter =
+            self.witnesses().others(self.me).next().is_none() && !may_have_grown && !self.is_restored();
         if is_only_voter || self.has(Flaw::TrustsDisk) || self.has(Flaw::VoteBeforeDisk) {
             self.trust_own_disk(cx);
             return self.take_part(cx);

@@ -37,7 +37,7 @@ const CLIENTS_ON_A_PAGE: usize = 256;
 
 /// What a page holds. The first page is a head.
 #[derive(Deserialize, Serialize)]
-enum Part<A> {
+pub(super) enum Part<A> {
     Head {
         now: Time,
         full_until: Time,

@@ -3,96 +3,125 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use seedbed_contract::Machine;
+use seedbed_contract::{Machine, Occasion};
 use seedbed_core_elections::raft::Position;
-use seedbed_sort::ColdSort;
 
 use super::entry::{Entry, Payload, Shared};
+use super::lineage::Ancestry;
 use super::members::Membership;
 use super::messages::Record;
+use super::notes::{History, Notes, Trust};
+use super::replay::Replay;
+use super::snapshot::Snapshot;
 use super::state::State;
 
 /// The last whole checkpoint of a replica, and all entries after it. The last ones of these may not be committed.
 #[derive(Clone, Debug)]
 pub struct StoredLog<E> {
-    /// The last entry in the checkpoint.
-    base: Position,
-    pages: Vec<Bytes>,
-    /// The members at the checkpoint.
-    members: Option<Membership>,
-    entries: Vec<Shared<E>>,
+    replay: Replay<E>,
+    ancestry: Ancestry,
+    is_recovering: bool,
 }
 
 impl<E> StoredLog<E> {
-    /// Reads the records of a replica, oldest first, as it does at its start. Returns `None` if entries are missing.
+    /// Reads the records of a replica, oldest first, as it does at its start. Returns `None` if entries or pages are missing,
+    /// or if this program cannot read a note.
     #[must_use]
-    pub fn of(records: Vec<Record<E>>) -> Option<Self> {
-        let mut log =
-            Self { base: Position::default(), pages: Vec::new(), members: None, entries: Vec::new() };
-        let mut newest = 0;
-        for record in &records {
-            if let Record::Checkpoint { generation, at, members, .. } = record
-                && *generation >= newest
-            {
-                newest = *generation;
-                log.base = *at;
-                log.members = Some((**members).clone());
-            }
+    pub fn of(mut records: Vec<Record<E>>) -> Option<Self> {
+        let Notes { committed, mut lineage, history, .. } = Notes::take(&mut records)?;
+        let is_empty = records.is_empty();
+        let replay = Replay::of(records, Entry::has_same_header);
+        if replay.lacks_pages || replay.has_gap {
+            return None;
         }
-        let mut batches = Vec::new();
-        for record in records {
-            match record {
-                _ if record.is_note() => {}
-                Record::Page { generation, bytes, .. } if generation == newest => log.pages.push(bytes),
-                Record::Entries { generation, first, entries, .. } if generation >= newest => {
-                    batches.push((generation, first, entries));
-                }
-                _ => {}
-            }
+        let committed = committed.into_iter().rfind(|entry| replay.has(*entry)).unwrap_or(replay.base);
+        // The note of the lineage is older than the latest commits.
+        for (index, entry) in (replay.base.index + 1..=committed.index).zip(&replay.entries) {
+            lineage.extend(Position { term: entry.term, index });
         }
-        batches.cold_sort_by_key(|(generation, ..)| *generation);
-        for (_, first, entries) in batches {
-            for (index, entry) in (first..).zip(entries) {
-                log.take(index, entry)?;
-            }
-        }
-        Some(log)
+        let history = History::at_start(history, is_empty, replay.last(), Occasion::default());
+        let is_recovering = matches!(history.trust, Trust::Recovering { .. });
+        Some(Self { replay, ancestry: Ancestry { lineage, committed }, is_recovering })
     }
 
     /// The last entry. Of the logs of all voters, the one with the greatest position has all committed entries.
     #[must_use]
     pub fn last(&self) -> Position {
-        match self.entries.last() {
-            Some(entry) => Position { term: entry.term, index: self.base.index + self.entries.len() as u64 },
-            None => self.base,
-        }
+        self.replay.last()
+    }
+
+    /// The last entry that the disk shows to be committed. Later ones may have been acknowledged, too.
+    #[must_use]
+    pub const fn committed(&self) -> Position {
+        self.ancestry.committed
+    }
+
+    /// Whether the replica has halted because its state differs from that of the majority.
+    #[must_use]
+    pub const fn is_diverged(&self) -> bool {
+        self.replay.is_diverged
+    }
+
+    /// Whether the replica began with an empty or restored disk, and has not caught up since.
+    #[must_use]
+    pub const fn is_recovering(&self) -> bool {
+        self.is_recovering
+    }
+
+    /// The history to which the committed entries belong.
+    #[must_use]
+    pub fn ancestry(&self) -> Ancestry {
+        self.ancestry.clone()
     }
 
     /// The members that count for the replica; none if its log is empty.
     #[must_use]
     pub fn members(&self) -> Option<&Membership> {
-        let latest = self.entries.iter().rev().find_map(|entry| match &entry.payload {
+        let latest = self.replay.entries.iter().rev().find_map(|entry| match &entry.payload {
             Payload::Members(members) => Some(&**members),
             _ => None,
         });
-        latest.or(self.members.as_ref())
+        latest.or(self.replay.members.as_ref())
     }
 
-    /// The machine after the last entry; none if this program cannot read its pages or entries.
+    /// The machine after the last entry; none if it has diverged, or if this program cannot read its pages or entries.
     #[must_use]
     pub fn machine<M: Machine<Entry = E>>(&self, rules: &Arc<M::Rules>) -> Option<M>
     where
         E: serde::de::DeserializeOwned,
     {
+        let pages = self.replay.pages.clone();
+        let entries = self.replay.entries.clone();
+        Some(self.state_after::<M>(pages, entries, rules)?.machine)
+    }
+
+    /// The [machine](Self::machine) with the remembered answers. Each page and entry is freed once it is applied.
+    #[must_use]
+    pub fn into_snapshot<M: Machine<Entry = E>>(mut self, rules: &Arc<M::Rules>) -> Option<Snapshot<M>>
+    where
+        E: serde::de::DeserializeOwned,
+    {
+        let pages = std::mem::take(&mut self.replay.pages);
+        let entries = std::mem::take(&mut self.replay.entries);
+        self.state_after(pages, entries, rules).map(Snapshot)
+    }
+
+    fn state_after<M: Machine<Entry = E>>(
+        &self,
+        pages: Vec<Bytes>,
+        entries: Vec<Shared<E>>,
+        rules: &Arc<M::Rules>,
+    ) -> Option<State<M>>
+    where
+        E: serde::de::DeserializeOwned,
+    {
         let mut state = State::<M>::new(rules);
-        for page in &self.pages {
-            if !state.load(page) {
-                return None;
-            }
+        if self.is_diverged() || !pages.into_iter().all(|page| state.load(&page)) {
+            return None;
         }
-        state.at = self.base;
+        state.at = self.replay.base;
         let mut parts = Vec::new();
-        for (index, entry) in (self.base.index + 1..).zip(&self.entries) {
+        for (index, entry) in (self.replay.base.index + 1..).zip(entries) {
             let whole = match &entry.payload {
                 Payload::Part(part) => {
                     parts.extend_from_slice(part);
@@ -104,7 +133,7 @@ impl<E> StoredLog<E> {
                     let payload = Payload::Change { request: *request, draw: *draw, entry: change };
                     Arc::new(Entry { term: entry.term, at: entry.at, payload })
                 }
-                _ => Arc::clone(entry),
+                _ => Arc::clone(&entry),
             };
             parts.clear();
             // A machine may apply a long entry in several steps.
@@ -112,19 +141,7 @@ impl<E> StoredLog<E> {
                 state.apply(index, &whole, &mut Vec::new());
             }
         }
-        Some(state.machine)
-    }
-
-    /// Puts an entry at its index. One of another term replaces all entries from there on.
-    fn take(&mut self, index: u64, entry: Shared<E>) -> Option<()> {
-        let Some(place) = index.checked_sub(self.base.index + 1) else { return Some(()) };
-        let place = usize::try_from(place).ok().filter(|place| *place <= self.entries.len())?;
-        // A checkpoint copies entries, and a crash may have cut the copy short.
-        if self.entries.get(place).is_none_or(|known| known.term != entry.term) {
-            self.entries.truncate(place);
-            self.entries.push(entry);
-        }
-        Some(())
+        Some(state)
     }
 }
 
@@ -159,5 +176,47 @@ mod tests {
         assert_eq!(StoredLog::of(records.clone()).unwrap().last(), Position { term: 3, index: 10 });
         records.push(entry(1, (3, 12), Payload::Begin));
         assert!(StoredLog::of(records).is_none(), "entry 11 is missing");
+    }
+
+    fn three_entries() -> Vec<Record<()>> {
+        (1..=3).map(|index| entry(0, (1, index), Payload::Begin)).collect()
+    }
+
+    #[test]
+    fn an_empty_batch_drops_the_entries_from_its_index_on() {
+        let mut records = three_entries();
+        records.push(Record::Entries { generation: 0, first: 2, entries: Vec::new() });
+        assert_eq!(StoredLog::of(records).unwrap().last().index, 1);
+    }
+
+    #[test]
+    fn a_copy_that_was_cut_short_drops_no_entry() {
+        let mut records = three_entries();
+        records.push(entry(1, (1, 2), Payload::Begin));
+        assert_eq!(StoredLog::of(records).unwrap().last().index, 3);
+    }
+
+    #[test]
+    fn another_entry_of_the_same_term_drops_the_later_ones() {
+        let mut records = three_entries();
+        records.push(entry(0, (1, 2), Payload::Tick));
+        assert_eq!(StoredLog::of(records).unwrap().last().index, 2);
+    }
+
+    #[test]
+    fn a_checkpoint_that_lacks_a_page_is_refused() {
+        let at = Position { term: 1, index: 9 };
+        let page = Record::<()>::Page { generation: 1, bytes: Bytes::new() };
+        let end = Record::Checkpoint { generation: 1, at, pages: 2, members: voters(3) };
+        assert!(StoredLog::of(vec![page.clone(), end.clone()]).is_none());
+        assert!(StoredLog::of(vec![page.clone(), page, end]).is_some());
+    }
+
+    #[test]
+    fn a_replica_that_has_diverged_is_recognised() {
+        let mut records = three_entries();
+        assert!(!StoredLog::of(records.clone()).unwrap().is_diverged());
+        records.push(Record::Diverged { index: 2 });
+        assert!(StoredLog::of(records).unwrap().is_diverged());
     }
 }

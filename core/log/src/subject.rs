@@ -110,9 +110,7 @@ impl<M: MachineSubject> Subject for Group<M> {
     }
 
     fn bears(config: &Self::Config) -> Vec<FaultKind> {
-        // Any other planted bug switches off the recovery from lost disks.
-        let recovers = matches!(config.parameters.flaw, Flaw::None | Flaw::HastyRecovery);
-        FaultKind::usual_and(if recovers { &[FaultKind::LostDisk] } else { &[] })
+        config.tolerated_faults()
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {

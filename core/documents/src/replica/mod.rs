@@ -35,6 +35,7 @@ mod coverage;
 mod exchange;
 mod forge;
 mod handover;
+mod merging;
 mod messages;
 mod packed;
 mod parameters;
@@ -69,6 +70,7 @@ use super::store::{self, Change, Store};
 use super::{ClockAheadError, Limits, Name, Refusal, Stamp, VersionVector, Writer};
 
 pub use coverage::Coverage;
+pub use merging::MergedReplicas;
 pub use messages::{
     Command, DocumentView, Message, Notice, Record, Reply, SessionId, Timer, Version, VersionError,
 };
@@ -277,6 +279,23 @@ impl Replica {
     }
 
     fn start(&mut self, log: Vec<Record>, cx: &mut Context<'_, Self>) {
+        self.replay(log);
+        let is_empty = self.store.collections().next().is_none();
+        self.begin_first_sync(is_empty, cx.now);
+        self.begin_life(cx);
+        if self.store.incarnation() == 0 {
+            let incarnation = 1 + cx.dice.below(u64::from(u32::MAX)) as u32;
+            let record = self.store.begin(incarnation);
+            self.persist(record, cx);
+        }
+        self.preload(cx);
+        let every = self.config.parameters.every;
+        cx.set_within(Timer::Round, Duration::ZERO..every);
+        self.hold_writes(cx);
+    }
+
+    /// Takes over the records of earlier lives.
+    fn replay(&mut self, log: Vec<Record>) {
         let mut known = OrderedMap::new();
         self.logged = log.len() as u64;
         for record in log {
@@ -292,8 +311,6 @@ impl Replica {
                 }
             }
         }
-        let is_empty = self.store.collections().next().is_none();
-        self.begin_first_sync(is_empty, cx.now);
         self.index_all();
         for (collection, (epoch, versions, confirmed)) in known {
             let Some(index) = self.indexes.get_mut(&collection).filter(|index| index.epoch == epoch) else {
@@ -303,16 +320,6 @@ impl Replica {
             versions.into_iter().map(stamp).for_each(|upto| index.set.learn(upto));
             index.confirmed = confirmed.into_iter().map(stamp).collect();
         }
-        self.begin_life(cx);
-        if self.store.incarnation() == 0 {
-            let incarnation = 1 + cx.dice.below(u64::from(u32::MAX)) as u32;
-            let record = self.store.begin(incarnation);
-            self.persist(record, cx);
-        }
-        self.preload(cx);
-        let every = self.config.parameters.every;
-        cx.set_within(Timer::Round, Duration::ZERO..every);
-        self.hold_writes(cx);
     }
 
     /// Draws the writer of this life. The log has all writes of the life before, up to the latest one in it.

@@ -570,14 +570,14 @@ fn nodes(view: WorldView<'_>) -> impl Iterator<Item = NodeId> {
     (0..view.nodes()).map(NodeId)
 }
 
-/// Whether all nodes are up and hold the same documents.
+/// Whether all nodes that are not left down are up and hold the same documents.
 fn is_converged(view: WorldView<'_>) -> bool {
     let summary = |replica: &Replica| -> Vec<_> {
         let all = replica.store().collection_states();
         all.map(|(name, state)| (name.clone(), state.clone(), replica.entries(name).map(|set| set.total())))
             .collect()
     };
-    let mut all = nodes(view).map(|node| view.state(node));
+    let mut all = nodes(view).filter(|node| !view.is_left_down(*node)).map(|node| view.state(node));
     let Some(first) = all.next() else { return true };
     let Some(first) = first else { return false };
     let expected = summary(first);

@@ -1,7 +1,9 @@
 //! Replicas as a subject of experiments.
 
 use seedbed_contract::settings::{Probability, Problem, Span};
-use seedbed_contract::{Answer, Check, Dice, Gauge, Json, Metric, NodeId, Place, Subject, Time, Turn};
+use seedbed_contract::{
+    Answer, Check, Dice, FaultKind, Gauge, Json, Metric, NodeId, Place, Subject, Time, Turn,
+};
 
 use super::forge::ENOUGH;
 use super::messages::{Command, Notice, Reply};
@@ -148,7 +150,18 @@ impl Subject for Replica {
     }
 
     fn conditions() -> Vec<Check> {
-        vec![Check { name: "converged", about: "all replicas are up and hold the same documents" }]
+        vec![Check {
+            name: "converged",
+            about: "all replicas that are not left down are up and hold the same documents",
+        }]
+    }
+
+    fn bears(config: &Config) -> Vec<FaultKind> {
+        if config.parameters.flaw == super::Flaw::None {
+            FaultKind::usual_and(&[FaultKind::LostDisk, FaultKind::MinorityDown])
+        } else {
+            FaultKind::USUAL.into()
+        }
     }
 
     fn roles() -> &'static [&'static str] {

@@ -86,6 +86,20 @@ impl Deletions {
         self.names.get(&id).map(ToString::to_string)
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.kept.len()
+    }
+
+    pub(super) fn assert_invariants(&self) {
+        for (arrival, deletion) in &self.kept {
+            debug_assert_eq!(
+                self.arrivals.get(&deletion.id),
+                Some(arrival),
+                "a deletion is found by its document"
+            );
+        }
+    }
+
     fn insert(&mut self, arrival: u64, deletion: Deletion) {
         self.take_back(deletion.id);
         self.arrivals.insert(deletion.id, arrival);

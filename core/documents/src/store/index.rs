@@ -114,6 +114,39 @@ impl CollectionIndex {
         true
     }
 
+    /// Asserts that all indexes and sums follow from the documents.
+    pub(super) fn assert_invariants(&self) {
+        let mut rebuilt = Self::default();
+        for (id, IndexEntry { state, .. }) in &self.documents {
+            let size = state.as_bytes().len() as u64;
+            let seen = state.seen();
+            rebuilt.bytes += size;
+            rebuilt.note_writes(seen.writes(), *id);
+            if !state.is_alive() {
+                rebuilt.dead_bytes += size;
+                rebuilt.tombstones.insert((seen.latest(), *id));
+            }
+        }
+        debug_assert_eq!(self.bytes, rebuilt.bytes, "the size is that of all states");
+        debug_assert_eq!(self.dead_bytes, rebuilt.dead_bytes, "the dead size is that of all tombstones");
+        debug_assert_eq!(
+            self.tombstones, rebuilt.tombstones,
+            "just the deleted documents are listed as tombstones"
+        );
+        debug_assert_eq!(
+            self.written, rebuilt.written,
+            "each writer's list has its latest write in each document"
+        );
+        for (arrival, id) in &self.arrivals {
+            let latest = self.get(*id).map(|entry| entry.arrival);
+            debug_assert_eq!(
+                latest,
+                Some(*arrival),
+                "the change feed has a document only at its latest change"
+            );
+        }
+    }
+
     fn note_writes(&mut self, stamps: impl Iterator<Item = Stamp>, id: DocumentId) {
         for stamp in stamps {
             self.written.entry(stamp.writer).or_default().insert((stamp.time, id));

@@ -170,6 +170,9 @@ impl Store {
     pub(super) fn take(&mut self, change: Change) -> Record {
         self.arrivals += 1;
         self.set(&change, self.arrivals);
+        if cfg!(debug_assertions) {
+            self.assert_invariants(&change);
+        }
         Record::Changed { arrival: self.arrivals, change }
     }
 

@@ -3,6 +3,7 @@
 
 mod deletions;
 mod index;
+mod invariants;
 mod log;
 mod query;
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The bully algorithm as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Duration, Metric, NodeId, Subject, Turn};
+use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn};
 
 use super::{Bully, Config, Message, Parameters, Phase};
 use crate::{
@@ -29,6 +29,10 @@ impl Subject for Bully {
 
     fn conditions() -> Vec<Check> {
         CONDITIONS.to_vec()
+    }
+
+    fn bears(_: &Self::Config) -> Vec<FaultKind> {
+        FaultKind::usual_and(&[FaultKind::MinorityDown])
     }
 
     fn roles() -> &'static [&'static str] {

@@ -1,6 +1,6 @@
 //! The ring election as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Duration, Metric, NodeId, Subject, Turn};
+use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn};
 
 use super::{Config, Leg, Message, Parameters, Phase, Ring};
 use crate::{
@@ -33,6 +33,10 @@ impl Subject for Ring {
 
     fn conditions() -> Vec<Check> {
         CONDITIONS.to_vec()
+    }
+
+    fn bears(_: &Self::Config) -> Vec<FaultKind> {
+        FaultKind::usual_and(&[FaultKind::MinorityDown])
     }
 
     fn roles() -> &'static [&'static str] {

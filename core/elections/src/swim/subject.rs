@@ -1,6 +1,6 @@
 //! SWIM as a subject of experiments.
 
-use seedbed_contract::{Check, Dice, Metric, Subject, Turn};
+use seedbed_contract::{Check, Dice, FaultKind, Metric, Subject, Turn};
 
 use super::probe::{CHECKS, CONDITIONS, METRICS};
 use super::{Command, Config, Parameters, Standing, Swim, SwimProbe};
@@ -31,6 +31,10 @@ impl Subject for Swim {
     fn facts(&self) -> Vec<(&'static str, String)> {
         let count = |standing| self.members.of(standing).count().to_string();
         vec![("suspected", count(Standing::Suspect)), ("dead", count(Standing::Dead))]
+    }
+
+    fn bears(_: &Self::Config) -> Vec<FaultKind> {
+        FaultKind::usual_and(&[FaultKind::MinorityDown])
     }
 
     fn caveats() -> &'static [&'static str] {

@@ -1,9 +1,10 @@
 //! Which nodes hold which chunks.
 
-use seedbed_contract::ordered::{SharedMap, SharedSet};
+use seedbed_contract::ordered::{OrderedMap, SharedMap, SharedSet};
 use seedbed_contract::{BlobId, NodeId, Time};
 use serde::{Deserialize, Serialize};
 
+use super::invariants::{Verdict, require};
 use super::{FileError, NewChunk, Receipt, Report};
 use crate::layout::Nodes;
 use crate::{Flaw, Holdings, Layout};
@@ -102,6 +103,32 @@ impl Chunks {
         self.count(&chunk.holders, |holdings| holdings.remove(id, chunk.length));
         self.members.remove(&(chunk.holders.clone(), id));
         Some(chunk)
+    }
+
+    /// Checks that the summaries and the index follow from the chunks.
+    pub(super) fn check_summaries(&self) -> Verdict {
+        let mut groups = OrderedMap::<Nodes, Holdings>::new();
+        let mut nodes = OrderedMap::<NodeId, Holdings>::new();
+        for (id, chunk) in self.all.iter() {
+            require(chunk.holders.is_sorted_by(|one, next| one < next), "holders are distinct and in order")?;
+            require(
+                self.members.contains(&(chunk.holders.clone(), *id)),
+                "each chunk is in the group of its holders",
+            )?;
+            groups.entry(chunk.holders.clone()).or_default().add(*id, chunk.length);
+            for node in &chunk.holders {
+                nodes.entry(*node).or_default().add(*id, chunk.length);
+            }
+        }
+        require(self.members.len() == self.all.len(), "groups have only listed chunks")?;
+        require(self.groups.iter().eq(groups.iter()), "the summary of a group is that of its chunks")?;
+        for (id, node) in &self.layout.nodes {
+            require(
+                node.holdings == nodes.remove(id).unwrap_or_default(),
+                "the summary of a node is that of its chunks",
+            )?;
+        }
+        require(nodes.is_empty(), "each holder is in the layout")
     }
 
     /// Changes the summaries of these nodes and of their group.

@@ -40,7 +40,7 @@ pub fn check_name(name: &str) -> Result<(), FileError> {
     if is_valid { Ok(()) } else { Err(FileError::Name) }
 }
 
-fn memory(name: &str, file: &File) -> u64 {
+pub(super) fn memory(name: &str, file: &File) -> u64 {
     let Metadata { media_type, envelope, .. } = &file.metadata;
     let attributes = envelope.len().saturating_sub(PLAIN_ENVELOPE);
     (OVERHEAD + 2 * name.len() + file.inline.len() + media_type.len() + attributes) as u64

@@ -5,9 +5,11 @@ mod contents;
 mod entry;
 mod error;
 mod files;
+mod invariants;
 mod objects;
 mod pages;
 mod query;
+mod relocation;
 mod shares;
 #[cfg(test)]
 mod tests;
@@ -29,6 +31,7 @@ pub use objects::{
     ObjectEntry, ObjectError, ObjectQuery, PlacedSegment, SEGMENTS_MAX, Segment,
 };
 pub use query::{Answer, Census, Listing, Part, Query};
+pub use relocation::Relocation;
 pub use shares::{Person, Share, VIEW_SECONDS, VIEWS_MAX, Viewer};
 pub use uploads::Upload;
 pub use usage::Quota;
@@ -80,6 +83,8 @@ pub struct Catalogue {
     /// Until when nothing is freed: see [`Entry::Hold`].
     #[serde(skip_serializing_if = "Option::is_none")]
     held_until: Option<Time>,
+    #[serde(skip)]
+    audit: invariants::Audit,
 }
 
 /// Which part of which object. The parts of an object are neighbours in this order.
@@ -164,16 +169,13 @@ impl Machine for Catalogue {
             ),
             _ => false,
         };
-        let objects::Objects { buckets, multiparts, segments } = &self.objects;
-        let memory = self.memory
-            + self.parts.len() as u64 * CHUNK_MEMORY
-            + (segments.len() + buckets.len()) as u64 * SEGMENT_MEMORY
-            + multiparts.len() as u64 * MULTIPART_MEMORY;
-        (grows && memory >= self.parameters.catalogue_max.0)
-            .then_some(Answer::Refused(FileError::CatalogueFull))
+        (grows && self.is_full()).then_some(Answer::Refused(FileError::CatalogueFull))
     }
 
     fn advance(&mut self, moment: Moment, outputs: &mut Vec<Output>) {
+        if cfg!(debug_assertions) {
+            self.assert_invariants(moment.index);
+        }
         (self.index, self.now) = (moment.index, moment.now);
         self.expire(outputs);
     }
@@ -206,11 +208,22 @@ impl Machine for Catalogue {
     }
 
     fn load(&mut self, page: &[u8]) -> bool {
+        self.audit = invariants::Audit::Loaded;
         self.load_page(page).is_some()
     }
 }
 
 impl Catalogue {
+    /// Whether the catalogue has reached `catalogue_max`, and refuses new content.
+    pub(crate) fn is_full(&self) -> bool {
+        let objects::Objects { buckets, multiparts, segments } = &self.objects;
+        let memory = self.memory
+            + self.parts.len() as u64 * CHUNK_MEMORY
+            + (segments.len() + buckets.len()) as u64 * SEGMENT_MEMORY
+            + multiparts.len() as u64 * MULTIPART_MEMORY;
+        memory >= self.parameters.catalogue_max.0
+    }
+
     fn change(&mut self, entry: &Entry, outputs: &mut Vec<Output>) -> Result<Answer, FileError> {
         let layout = &mut self.chunks.layout;
         match entry {

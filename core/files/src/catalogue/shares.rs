@@ -89,6 +89,10 @@ impl Shared {
         self.share.views - self.views.len() as u32
     }
 
+    pub(super) fn is_within_limit(&self) -> bool {
+        self.views.len() <= self.share.views as usize
+    }
+
     fn is_used_up(&self) -> bool {
         self.views.len() >= self.share.views as usize
     }

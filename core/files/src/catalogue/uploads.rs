@@ -35,7 +35,7 @@ pub struct Upload {
     /// The bytes in all its parts.
     pub(super) bytes: u64,
     touched: Time,
-    expires: Time,
+    pub(super) expires: Time,
 }
 
 impl Upload {

@@ -23,7 +23,7 @@ pub struct Quota {
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Usage {
-    used: SharedMap<String, u64>,
+    pub(super) used: SharedMap<String, u64>,
     pub(super) limits: SharedMap<String, u64>,
 }
 

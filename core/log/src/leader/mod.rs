@@ -498,6 +498,38 @@ impl<M: Machine> Group<M> {
         }
         self.resend_unanswered(cx);
         self.advance_member_change(cx);
+        if self.asserts_invariants() {
+            self.assert_progress_invariants();
+        }
+    }
+
+    /// The [invariants](super::invariants) that take time for each follower, and are therefore checked once per heartbeat.
+    fn assert_progress_invariants(&self) {
+        let Some(leading) = &self.leading else { return };
+        let last = self.log.last().index;
+        for (node, progress) in &leading.followers {
+            debug_assert!(
+                progress.match_index <= progress.promised,
+                "the leader remembers what {node} has acknowledged"
+            );
+            debug_assert!(progress.promised <= last, "only entries of the log count for {node}");
+            debug_assert!(
+                (1..=last + 1).contains(&progress.next_index),
+                "the next entry for {node} leaves no gap"
+            );
+        }
+        // Members that the log does not name are the word of a peer.
+        if self.members.since() > 0 {
+            let members = self.members.current();
+            debug_assert!(
+                leading.followers.keys().all(|node| members.contains(*node)),
+                "only members get the log"
+            );
+            debug_assert!(
+                members.voters.iter().all(|node| *node == self.me || leading.followers.contains_key(node)),
+                "each voter gets the log"
+            );
+        }
     }
 
     /// A replica has saved its state at a checkpoint. Whoever differs from a majority must stop.

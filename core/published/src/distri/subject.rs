@@ -1,6 +1,6 @@
 //! Distri's database as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Duration, Metric, Store, Subject, Turn};
+use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, Store, Subject, Turn};
 
 use super::{Command, Config, Distri, DistriProbe, Load, Parameters, Reply};
 
@@ -90,6 +90,12 @@ impl Subject for Distri {
 
     fn conditions() -> Vec<Check> {
         vec![Check { name: "converged", about: "all servers are up and hold the same documents" }]
+    }
+
+    fn bears(_: &Config) -> Vec<FaultKind> {
+        use FaultKind::{ClockJump, Cut, Lossy, Message, Partition, Pause, Slow};
+        // Servers keep their documents in memory only, so any crash may lose some.
+        vec![Pause, Partition, Cut, Lossy, Slow, ClockJump, Message]
     }
 
     fn roles() -> &'static [&'static str] {

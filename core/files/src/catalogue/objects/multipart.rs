@@ -17,7 +17,7 @@ use crate::{Answer, Catalogue, Condition, FILE_MAX, FileError, Flaw, Metadata, N
 /// Which segment of which multipart upload. The segments of an upload are neighbours in this order.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub(in crate::catalogue) struct SegmentKey {
-    multipart: u64,
+    pub(in crate::catalogue) multipart: u64,
     number: u16,
 }
 

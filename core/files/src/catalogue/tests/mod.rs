@@ -3,6 +3,7 @@
 mod checkpoints;
 mod conditions;
 mod fence;
+mod invariants;
 mod objects;
 mod quotas;
 mod shares;

@@ -1,0 +1,43 @@
+//! A restored disk whose log names its own node as the only voter proves nothing: other nodes may have got votes after the
+//! backup, and continued without this one. The node is its own majority, so the usual [recovery](super::recovery) would end at
+//! once, and begin a second history. It therefore waits for all other nodes of the cluster, without a timeout.
+
+use seedbed_contract::{Machine, NodeId, Time};
+
+use super::group::Group;
+use super::members::Membership;
+use super::recovery::Recovery;
+
+/// Why such a node is not ready.
+pub(super) const UNCONFIRMED: &str = "the node is recovering from an empty or restored disk on which it is the only voter, and \
+    waits for the other nodes, which may have later writes. If no other voter is left, start it with `seedbed node --alone`: \
+    those writes are then lost";
+
+impl<M: Machine> Group<M> {
+    /// Whether the node has not finished its recovery from a restore.
+    pub(super) fn is_restored(&self) -> bool {
+        self.is_recovering() && self.occasion.restore.is_some()
+    }
+
+    /// Whether this node is the restored only voter of `members`, and another node may hold a later log.
+    pub(super) fn is_unconfirmed_sole_voter(
+        &self,
+        recovery: &Recovery,
+        members: &Membership,
+        now: Time,
+    ) -> bool {
+        if !self.is_restored() || members.electorate().ids() != [self.me] {
+            return false;
+        }
+        if self.nodes.is_empty() {
+            // A driver that names the nodes of the cluster does so in the step after the start.
+            return now.since(recovery.since) < self.config.parameters.timeout_max;
+        }
+        let last = self.log.last();
+        // An empty log has lost everything, even if no other node has more.
+        let confirms = |node: NodeId| {
+            last.index > 0 && recovery.answers.get(&node).is_some_and(|report| report.last <= last)
+        };
+        !self.occasion.is_alone && !self.bystanders().all(confirms)
+    }
+}

@@ -66,7 +66,7 @@ def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
             cloud.wait_until_good()
             assert cloud.voters() == ["alpha", "delta", "epsilon"]
         writer.check(cloud)
-        wait_for_audit_record(cloud["delta"], "keys/revoke", "gamma")
+        wait_for_audit_record(cloud["delta"], "cloud retire gamma")
 
         # None of the first three machines is left. The others start again by themselves, and survive a failure.
         for machine in cloud.running():
@@ -79,7 +79,11 @@ def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
         assert "alpha does not answer" in cloud.status()["verdict"]["text"]
         assert cloud.seedbed("key", "list").out.count("revoked") == 3
         audit = cloud.seedbed("cloud", "audit", "--last", "1000").out
-        assert '"name":"shop"' in audit and 'keys/revoke {"node":"gamma"}' in audit
+        assert '"name":"shop"' in audit
+        changes = [line.split(" cloud ")[1].split(" {")[0] for line in audit.splitlines() if " cloud " in line]
+        assert changes == [
+            "replace alpha alpha", "promote delta", "promote epsilon", "demote alpha", "promote alpha", "retire beta", "retire gamma"]
+        assert "/voters" not in audit
 
 
 def test_a_machine_without_votes_serves_and_gets_votes_when_the_first_machine_is_gone(tmp_path):
@@ -122,7 +126,7 @@ def test_the_last_copy_of_a_chunk_keeps_a_dead_node_in_the_cloud(tmp_path):
         cloud.found("beta", "gamma", "delta", verb=("found", "--set", "service.files.params.copies=1"))
         cloud.seedbed("files", "put", "-", "large", stdin=bytes(40 << 20))
         cloud["delta"].kill()
-        wait_for("the warning", lambda: cloud.status()["verdict"]["level"] == "warning")
+        wait_for("the alarm", lambda: "Some files cannot be read" in cloud.status()["verdict"]["text"])
         assert "last copy" in cloud.seedbed("cloud", "retire", "delta", "--force", status=1).err
         assert "cannot be read: large" in cloud.seedbed("cloud", "backup", tmp_path / "lacking.tar", status=1).out
 

@@ -23,16 +23,19 @@ pub(super) fn change(endpoints: &Endpoints, change: &Change) -> Done {
     nodes.get("/api/v1/cloud")?;
     let (mut answered, mut last) = (Instant::now(), String::new());
     loop {
-        let Progress { state, text } =
-            match nodes.ask(|client| client.post("/api/v1/cloud/members", &json!(change))) {
-                Ok(answer) => serde_json::from_value(answer)?,
-                Err(error) if error.status.is_none() => {
-                    Progress { state: ChangeState::Waiting, text: error.to_string() }
-                }
-                Err(error) => return Err(error.into()),
-            };
+        let Progress { state, text, notes } = match nodes
+            .ask(|client| client.post("/api/v1/cloud/members", &json!(change)))
+        {
+            Ok(answer) => serde_json::from_value(answer)?,
+            Err(error) if error.status.is_none() => Progress::new(ChangeState::Waiting, error.to_string()),
+            Err(error) => return Err(error.into()),
+        };
         let text = match state {
-            ChangeState::Done => return print(&format!("{}.\n", plain(&text))).map(|()| Verdict::Holds),
+            ChangeState::Done => {
+                print(&format!("{}.\n", plain(&text)))?;
+                notes.iter().try_for_each(|note| print(&format!("{}\n", plain(note))))?;
+                return Ok(Verdict::Holds);
+            }
             ChangeState::Going => {
                 answered = Instant::now();
                 text

@@ -41,6 +41,7 @@ impl Status {
                 plain(&verdict.text),
                 aligned(&[head].into_iter().chain(rows).collect::<Vec<_>>())
             ))?;
+            overview.notes.iter().try_for_each(|note| print(&format!("{}\n", plain(note))))?;
         }
         Ok(if verdict.level == Level::Good { Verdict::Holds } else { Verdict::Violated })
     }
@@ -51,6 +52,7 @@ fn row(node: &NodeState, services: usize) -> Vec<String> {
         NodeState { revoked: true, .. } => "revoked",
         NodeState { up: false, .. } => "down",
         NodeState { unready: Some(_), .. } => "not ready",
+        NodeState { shortage: Some(_), .. } => "no room",
         _ => "ready",
     };
     let votes = match node.votes.len() {

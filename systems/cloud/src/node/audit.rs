@@ -24,6 +24,8 @@ const KEPT_BYTES: u64 = 1 << 30;
 const FILE_MAX: u64 = 16 << 20;
 /// The most bytes of a file in one answer to another node.
 const PIECE: u64 = 1 << 20;
+/// A change that is resumed within this time needs no second record.
+const RECENT: Duration = Duration::from_hours(1);
 /// The length of a day such as `2026-12-28`.
 const DAY: usize = 10;
 
@@ -165,6 +167,14 @@ impl AuditLog {
             .try_for_each(|name| fs::remove_file(self.folder.join(name)))
     }
 
+    /// The files that may have recent records.
+    pub(super) fn recent_files(&self) -> Vec<PathBuf> {
+        let since =
+            humantime::format_rfc3339_seconds((SystemTime::now() - RECENT).max(UNIX_EPOCH)).to_string();
+        let names = self.lengths().unwrap_or_default().into_keys();
+        names.filter(|name| name[..DAY] >= since[..DAY]).map(|name| self.folder.join(name)).collect()
+    }
+
     /// The latest records that have this text in any case, and are older than `before` unless that is empty. The newest is first.
     pub(super) fn latest(&self, search: &str, before: &str, limit: usize) -> io::Result<Vec<Line>> {
         let (search, mut found) = (search.to_lowercase(), std::collections::BTreeSet::new());
@@ -187,6 +197,13 @@ impl AuditLog {
         }
         Ok(found.into_iter().rev().collect())
     }
+}
+
+/// The latest record in these files that passes a test. It skips what cannot be read.
+pub(super) fn last_in(files: &[PathBuf], test: impl Fn(&Line) -> bool) -> Option<Line> {
+    let files = files.iter().filter_map(|path| File::open(path).ok());
+    let texts = files.flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
+    texts.filter_map(|text| serde_json::from_slice::<Line>(&text).ok()).filter(test).max()
 }
 
 /// Those of these files that the log keeps. Their time counts back from the newest record, but from no later day than today, so

@@ -1,5 +1,6 @@
 //! Moves the chunks of a node that leaves. Repair does the work; this decides whether it may begin, and when it has ended.
 
+use seedbed_contract::NodeId;
 use seedbed_core_files::{Answer, CHUNK, Census, Command, Files, NAME, NodeState as Storage, Query, Reply};
 use seedbed_runtime::host::Handle;
 use seedbed_runtime::http::{ApiState, Problem};
@@ -8,6 +9,7 @@ use serde_json::json;
 use super::CloudNode;
 use super::members::{Margin, refused};
 use super::overview::{NodeState, Overview};
+use super::steps::{Step, Steps};
 
 /// The chunks of a cloud without one of its nodes.
 pub(super) struct Drain {
@@ -62,7 +64,11 @@ impl Drain {
                  `seedbed files health --damaged` names"
             )));
         }
-        if takers < copies && margin == Margin::Needed && !node.revoked {
+        // Such as a machine that has failed just after joining: the cloud loses nothing with it.
+        let is_unused = !node.up
+            && node.votes.len() < overview.services.len()
+            && layout.nodes[&node.node].holdings.chunks == 0;
+        if takers < copies && margin == Margin::Needed && !node.revoked && !is_unused {
             return Err(refused(format!(
                 "without {name}, {takers} nodes would have room for files, and each chunk should have {copies} copies: let another \
                  machine join first, or add --force"
@@ -72,13 +78,11 @@ impl Drain {
     }
 
     /// Says what it waits for; none once the other nodes have all copies.
-    pub(super) async fn step(self, cloud: &CloudNode, node: &NodeState) -> Result<Option<String>, Problem> {
+    pub(super) async fn step(self, steps: &Steps<'_>, me: NodeId, node: &NodeState) -> Step {
         let Self { census, takers } = self;
         let own = &census.layout.nodes[&node.node];
         if own.assignment.weight > 0 {
-            cloud
-                .post(cloud.me(), "/api/v1/storage/nodes", &json!({ "node": node.node, "weight": 0 }))
-                .await?;
+            steps.post(me, "/api/v1/storage/nodes", &json!({ "node": node.node, "weight": 0 })).await?;
             return Ok(Some(format!("{} takes no further chunks", node.name)));
         }
         let copies = usize::from(census.layout.copies);

@@ -7,22 +7,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use futures_util::future::try_join_all;
 use seedbed_contract::NodeId;
 use seedbed_runtime::http::Problem;
 use seedbed_runtime::identity::Statement;
-use seedbed_system_log::voters::path_of;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::draining::Drain;
-use super::overview::{NodeState, Overview, ServiceState, spare_voters};
-use super::routes::{CLOSE, MEMBERS, SETTLE};
-use super::verdict::{VOTERS_MIN, names};
-use super::{CloudNode, failed, unavailable};
-use crate::files::{SCHEDULER, SEEKS_VOTE};
+use super::overview::{NodeState, Overview};
+use super::routes::MEMBERS;
+use super::steps::Steps;
+use super::verdict::{VOTERS_MIN, absence, names, remedy};
+use super::votes::check_removal;
+use super::{CloudNode, failed, old_disk, unavailable};
+use crate::files::SEEKS_VOTE;
 
-const VOTERS_MAX: usize = 9;
 /// The time between two steps of a node that seeks a vote.
 const PAUSE: Duration = Duration::from_millis(200);
 
@@ -53,6 +52,15 @@ pub(crate) enum Change {
 pub(crate) struct Progress {
     pub(crate) state: ChangeState,
     pub(crate) text: String,
+    /// Further lines for the operator, once the change is done.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) notes: Vec<String>,
+}
+
+impl Progress {
+    pub(crate) const fn new(state: ChangeState, text: String) -> Self {
+        Self { state, text, notes: Vec::new() }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -63,9 +71,6 @@ pub(crate) enum ChangeState {
     Waiting,
     Done,
 }
-
-/// What a step has done or waits for; none if nothing was left to do.
-type Step = Result<Option<String>, Problem>;
 
 /// Whether an operator accepts a cloud that survives no further failure.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -96,7 +101,11 @@ impl CloudNode {
         if let Some(me) = overview.find(self.me()).filter(|me| me.revoked) {
             return match change {
                 Change::Retire { node, .. } if *node == me.name || *node == me.node.to_string() => {
-                    Ok(Progress { state: ChangeState::Done, text: retired(me) })
+                    Ok(Progress {
+                        state: ChangeState::Done,
+                        text: retired(me),
+                        notes: old_disk::warning(&self.site, &me.name),
+                    })
                 }
                 _ => Err(Problem::new(
                     StatusCode::MISDIRECTED_REQUEST,
@@ -106,43 +115,59 @@ impl CloudNode {
         }
         check_cloud(&overview)?;
         let margin = |force: bool| if force { Margin::Waived } else { Margin::Needed };
-        let (step, done) = match change {
+        let steps = |verb: &str, node: &NodeState, force: bool| {
+            let option = if force { " --force" } else { "" };
+            Steps::new(self, &overview, format!("cloud {verb} {}{option}", node.name), &[node.node])
+        };
+        let mut notes = overview.notes.clone();
+        let done;
+        let step = match change {
             Change::Promote { node } => {
                 let node = self.resolve(&overview, node, Preference::Up)?;
-                (
-                    self.promote(&overview, &node, |_| true).await?,
-                    format!("{} votes in all services", node.name),
-                )
+                done = format!("{} votes in all services", node.name);
+                steps("promote", &node, false).promote(&node).await?
             }
             Change::Demote { node, force } => {
                 let node = self.resolve(&overview, node, Preference::Leaving)?;
-                check_votes(&overview, &node, margin(*force))?;
-                (self.demote(&overview, &node).await?, format!("{} votes in no service", node.name))
+                check_removal(&overview, &node, margin(*force))?;
+                done = format!("{} votes in no service", node.name);
+                steps("demote", &node, *force).demote(&node).await?
             }
             Change::Retire { node, force } => {
                 let node = self.resolve(&overview, node, Preference::Leaving)?;
-                check_votes(&overview, &node, margin(*force))?;
+                check_removal(&overview, &node, margin(*force))?;
                 if node.node == self.me() {
                     return self.hand_over(&overview, *force).await;
                 }
                 let drain = Drain::check(self, &overview, &node, margin(*force)).await?;
-                (self.retire(&overview, &node, drain).await?, retired(&node))
+                done = retired(&node);
+                notes.extend(self.notes_after_removal(&overview, &node));
+                steps("retire", &node, *force).retire(&node, drain).await?
             }
             Change::Replace { node, with } => {
-                let (dead, new) = (
-                    self.resolve(&overview, node, Preference::Dead)?,
-                    self.resolve(&overview, with, Preference::Up)?,
-                );
-                (
-                    self.replace(&overview, &dead, &new).await?,
-                    format!("{} has replaced {}, whose key is revoked", new.name, dead.name),
-                )
+                let dead = self.resolve(&overview, node, Preference::Dead)?;
+                let new = self.resolve(&overview, with, Preference::Up)?;
+                done = format!("{} has replaced {}, whose key is revoked", new.name, dead.name);
+                if new.votes.is_empty() {
+                    notes.push(format!("{} has no vote, because {} had none left.", new.name, dead.name));
+                }
+                notes.extend(self.notes_after_removal(&overview, &dead));
+                let action = format!("cloud replace {} {}", dead.name, new.name);
+                Steps::new(self, &overview, action, &[dead.node, new.node]).replace(&dead, &new).await?
             }
         };
-        Ok(Progress {
-            state: if step.is_none() { ChangeState::Done } else { ChangeState::Going },
-            text: step.unwrap_or(done),
+        Ok(match step {
+            Some(text) => Progress::new(ChangeState::Going, text),
+            None => Progress { state: ChangeState::Done, text: done, notes },
         })
+    }
+
+    /// What is left to do: for the disk of this node, and for other dead nodes, such as a replacement that has failed.
+    fn notes_after_removal(&self, overview: &Overview, node: &NodeState) -> Vec<String> {
+        let mut notes = old_disk::warning(&self.site, &node.name);
+        let dead = overview.nodes.iter().filter(|other| !other.up && other.node != node.node);
+        notes.extend(dead.map(|other| format!("{}. {}", absence(&[other]), remedy(&[other]))));
+        notes
     }
 
     /// The node with this name or number. It may have left the cloud already.
@@ -187,117 +212,6 @@ impl CloudNode {
         let change = json!(Change::Retire { node: self.me().to_string(), force });
         serde_json::from_slice(&self.post(other.node, MEMBERS, &change).await?).map_err(failed)
     }
-
-    async fn change_log(&self, service: &ServiceState, change: Value) -> Result<(), Problem> {
-        // A voter that stays knows the leader, and lives to see the end of the change.
-        let is_concerned =
-            |voter: &&NodeId| change.as_object().is_some_and(|it| it.values().any(|node| *node == voter.0));
-        let voter = service.working.iter().find(|voter| !is_concerned(voter)).or(service.working.first());
-        match self.post(voter.copied().unwrap_or(self.me()), path_of(&service.protocol), &change).await {
-            // The leader may not have heard of a new node yet, or another change is under way.
-            Err(problem) if problem.status == StatusCode::CONFLICT => Err(unavailable(problem.detail)),
-            answer => answer.map(drop),
-        }
-    }
-
-    async fn promote(
-        &self,
-        overview: &Overview,
-        node: &NodeState,
-        is_wanted: impl Fn(&ServiceState) -> bool,
-    ) -> Step {
-        if node.revoked {
-            return Err(refused(format!(
-                "the key of {} is revoked: let its machine join as a new node",
-                node.name
-            )));
-        }
-        if !node.up {
-            return Err(refused(format!("{} does not answer: start it first", node.name)));
-        }
-        let lacks_it = |service: &&ServiceState| is_wanted(service) && !service.voters.contains(&node.node);
-        let Some(service) = overview.services.iter().find(lacks_it) else { return Ok(None) };
-        if service.working.len() >= VOTERS_MAX {
-            return Err(refused(format!("a cloud has at most {VOTERS_MAX} voters")));
-        }
-        if service.protocol == SCHEDULER {
-            self.post(node.node, SETTLE, &json!({ "modules": true })).await?;
-        }
-        self.change_log(service, json!({ "add": node.node })).await?;
-        Ok(Some(format!("{} votes in {}", node.name, service.name)))
-    }
-
-    async fn demote(&self, overview: &Overview, node: &NodeState) -> Step {
-        let Some(service) = overview.services.iter().find(|service| service.voters.contains(&node.node))
-        else {
-            return Ok(None);
-        };
-
-        if service.protocol == SCHEDULER {
-            // Only a majority of the hubs has each module.
-            let others = service.working.iter().filter(|voter| **voter != node.node);
-            let body = json!({ "modules": true });
-            try_join_all(others.map(|voter| self.post(*voter, SETTLE, &body))).await?;
-        }
-        // A removed node may never learn of that, and would wait for a leader. As a learner, it goes on serving its clients.
-        self.change_log(service, json!({ "add_learner": node.node })).await?;
-        Ok(Some(format!("{} no longer votes in {}", node.name, service.name)))
-    }
-
-    async fn retire(&self, overview: &Overview, node: &NodeState, drain: Option<Drain>) -> Step {
-        if let Some(step) = self.demote(overview, node).await? {
-            return Ok(Some(step));
-        }
-        if let Some(drain) = drain
-            && let Some(step) = drain.step(self, node).await?
-        {
-            return Ok(Some(step));
-        }
-        // The hubs drop a learner by themselves when it leaves the cloud.
-        let learns =
-            |service: &&ServiceState| service.protocol != SCHEDULER && service.learners.contains(&node.node);
-        if let Some(service) = overview.services.iter().find(learns) {
-            self.change_log(service, json!({ "remove": node.node })).await?;
-            return Ok(Some(format!("{} has left {}", node.name, service.name)));
-        }
-        if node.up {
-            // Documents and the audit log are first on the node that has taken them.
-            self.post(node.node, CLOSE, &json!({})).await?;
-            let others =
-                overview.nodes.iter().filter(|it| it.up && it.node != node.node && !it.votes.is_empty());
-            let body = json!({ "from": node.node });
-            try_join_all(
-                others.map(|it| it.node).chain([self.me()]).map(|other| self.post(other, SETTLE, &body)),
-            )
-            .await?;
-        }
-        if !node.revoked {
-            self.post(self.me(), "/api/v1/keys/revoke", &json!({ "node": node.node })).await?;
-        }
-        Ok(None)
-    }
-
-    async fn replace(&self, overview: &Overview, dead: &NodeState, new: &NodeState) -> Step {
-        if dead.up {
-            return Err(refused(format!(
-                "{0} is up: promote {1}, and then run `seedbed cloud retire {0}`",
-                dead.name, new.name
-            )));
-        }
-        let would_shrink = |service: &ServiceState| {
-            service.voters.len() <= VOTERS_MIN
-                && [dead, new].iter().all(|it| service.voters.contains(&it.node))
-        };
-        if overview.services.iter().any(would_shrink) {
-            return Err(refused(format!("{} is a voter already: name a node that has no vote", new.name)));
-        }
-        // The new node brings the room that the dead one had, so no more can be asked.
-        let drain = Drain::check(self, overview, dead, Margin::Waived).await?;
-        match self.promote(overview, new, |service| service.voters.contains(&dead.node)).await? {
-            Some(step) => Ok(Some(step)),
-            None => self.retire(overview, dead, drain).await,
-        }
-    }
 }
 
 fn retired(node: &NodeState) -> String {
@@ -305,6 +219,10 @@ fn retired(node: &NodeState) -> String {
 }
 
 pub(crate) fn check_versions(overview: &Overview) -> Result<(), Problem> {
+    // It may only be slow, and must not be given up as dead while it is connected.
+    if let Some(node) = overview.nodes.iter().find(|node| node.unresponsive) {
+        return Err(unavailable(format!("{} is connected, but does not answer", node.name)));
+    }
     // A node that has just started or stopped looks the same for a moment.
     match overview.nodes.iter().find(|node| node.outdated) {
         None => Ok(()),
@@ -320,36 +238,10 @@ fn check_cloud(overview: &Overview) -> Result<(), Problem> {
     match overview.services.iter().find(|service| service.spare_voters() < 0) {
         None => Ok(()),
         Some(service) => Err(refused(format!(
-            "`{}` has no majority, so its members cannot change: start its voters, or restore a backup",
+            "`{}` has no majority, so its members cannot change: start its voters, or see `seedbed cloud rescue --help`",
             service.name
         ))),
     }
-}
-
-/// Refuses to take the votes of a node if any service would suffer.
-fn check_votes(overview: &Overview, node: &NodeState, margin: Margin) -> Result<(), Problem> {
-    for service in overview.services.iter().filter(|service| service.voters.contains(&node.node)) {
-        let works = service.working.contains(&node.node);
-        let (working, voters) = (service.working.len() - usize::from(works), service.voters.len() - 1);
-        let left = format!(
-            "without {}, `{}` would have {working} of {voters} voters that work",
-            node.name, service.name
-        );
-        match spare_voters(working, voters) {
-            ..0 => {
-                return Err(refused(format!(
-                    "{left}, which is no majority: start or promote another node first"
-                )));
-            }
-            0 if works && margin == Margin::Needed => {
-                return Err(refused(format!(
-                    "{left}, and the next failure would stop it: promote another node first, or add --force"
-                )));
-            }
-            _ => {}
-        }
-    }
-    Ok(())
 }
 
 /// Makes a node that has just joined a voter, if the cloud has too few to survive a failure.
@@ -369,7 +261,8 @@ pub(super) async fn seek_vote(node: Arc<CloudNode>) {
         let voters =
             overview.nodes.iter().filter(|it| !it.votes.is_empty() || it.up && earlier.contains(&it.node));
         let is_needed = !me.votes.is_empty() || voters.count() < VOTERS_MIN;
-        let is_done = !is_needed || matches!(node.promote(&overview, me, |_| true).await, Ok(None));
+        let steps = Steps::new(&node, &overview, format!("{} becomes a voter", me.name), &[me.node]);
+        let is_done = !is_needed || matches!(steps.promote(me).await, Ok(None));
         if is_done && let Err(error) = std::fs::remove_file(&marker) {
             return node.site.warn(&format!("cannot remove {}: {error}", marker.display()));
         }

@@ -4,27 +4,41 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
+use axum::http::StatusCode;
+use futures_util::future::{join, join_all};
 use seedbed_contract::NodeId;
 use seedbed_real::deploy::Address;
+use seedbed_runtime::http::HostedNode;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use tokio::sync::Mutex;
 
 use super::CloudNode;
 use super::peers::GLANCE;
+use super::room::shortage_in_summary;
 use super::routes::OWN_STATE;
-use crate::logs::{LogView, log_of};
+use super::storage::FilesState;
+use crate::logs::{LogView, NO_HOOK, log_in, unmanaged};
 
 /// Pages ask each second. All of them share one overview for so long.
 const FRESH: Duration = Duration::from_millis(500);
+/// A member has caught up if it lacks at most so many entries. The views of a busy log are not from the same instant.
+const LAG_MAX: u64 = 1024;
+/// Nodes of earlier versions cut the reason in their summary after so many characters.
+const REASON_CUT: usize = 200;
 
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct Overview {
     pub(crate) cluster: String,
     /// The members, and the nodes that still vote although their keys are revoked.
     pub(crate) nodes: Vec<NodeState>,
     /// The services with a log.
     pub(crate) services: Vec<ServiceState>,
+    /// A sentence on each service whose voters the cloud cannot see.
+    #[serde(default)]
+    pub(crate) notes: Vec<String>,
+    #[serde(skip)]
+    pub(super) files: FilesState,
 }
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -40,9 +54,14 @@ pub(crate) struct NodeState {
     /// Whether it is up and tells nothing of its logs, as a node of an earlier version does.
     pub(crate) outdated: bool,
     pub(crate) revoked: bool,
+    /// Whether it is not up, although its connection has not timed out yet. It may be frozen or overloaded.
+    #[serde(default)]
+    pub(crate) unresponsive: bool,
+    /// The room that it lacks, as sentences that follow its name.
+    pub(crate) shortage: Option<String>,
 }
 
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct ServiceState {
     pub(crate) name: String,
     pub(crate) protocol: String,
@@ -51,6 +70,12 @@ pub(crate) struct ServiceState {
     /// The voters on which the service runs.
     pub(crate) working: Vec<NodeId>,
     pub(crate) learners: Vec<NodeId>,
+    /// The learners that get a vote once they have caught up.
+    #[serde(skip)]
+    pub(super) joining: Vec<NodeId>,
+    /// The members that have nearly all entries.
+    #[serde(skip)]
+    pub(super) caught_up: Vec<NodeId>,
 }
 
 /// What a node tells the others of itself.
@@ -60,6 +85,27 @@ pub(super) struct OwnState {
     s3: Option<String>,
     /// The logs of which it is a member, by the names of their services.
     logs: BTreeMap<String, LogView>,
+    /// None from a node of an earlier version.
+    health: Option<OwnHealth>,
+}
+
+#[derive(Clone, Default, Deserialize, Serialize)]
+struct OwnHealth {
+    unready: Option<String>,
+    shortage: Option<String>,
+}
+
+impl OwnHealth {
+    fn of_summary(summary: &Value) -> Self {
+        let in_whole_words = |reason: &str| match reason.rsplit_once(' ') {
+            Some((words, _)) if reason.chars().count() == REASON_CUT => format!("{words} …"),
+            _ => reason.to_owned(),
+        };
+        Self {
+            unready: summary["unready"].as_str().map(in_whole_words),
+            shortage: shortage_in_summary(summary),
+        }
+    }
 }
 
 #[derive(Default)]
@@ -80,44 +126,69 @@ impl Overview {
     pub(crate) fn find(&self, node: NodeId) -> Option<&NodeState> {
         self.nodes.iter().find(|known| known.node == node)
     }
+
+    /// The voters on which a service does not run.
+    pub(super) fn failed_voters(&self, service: &ServiceState) -> Vec<&NodeState> {
+        self.nodes
+            .iter()
+            .filter(|it| service.voters.contains(&it.node) && !service.working.contains(&it.node))
+            .collect()
+    }
 }
 
 impl CloudNode {
+    async fn log_view(&self, name: &str, service: &HostedNode) -> Option<(String, LogView)> {
+        let log = log_in(&self.site.plan, &service.about.protocol)?;
+        // A service in a long step must not hide the others.
+        Some((name.to_owned(), tokio::time::timeout(GLANCE / 2, log.view(service)).await.ok()??))
+    }
+
     pub(super) async fn own_state(&self) -> OwnState {
-        let mut logs = BTreeMap::new();
+        let mut views = Vec::new();
         for (name, service) in self.site.services() {
-            // A service in a long step must not hide the others.
-            if let Some(log) = log_of(&service.about.protocol)
-                && let Ok(Some(view)) = tokio::time::timeout(GLANCE / 2, log.view(service)).await
-            {
-                logs.insert(name.to_owned(), view);
-            }
+            views.push(self.log_view(name, service));
         }
+        let (views, shortage) = join(join_all(views), self.shortage()).await;
+        let logs = views.into_iter().flatten().collect();
+        let health = Some(OwnHealth { unready: self.inside.node().unready(), shortage });
         let api = &self.site.plan.file.api;
         let url = |address: &Option<Address>| {
             address.as_ref().map(|address| format!("{}://{address}", api.scheme()))
         };
-        OwnState { api: url(&api.listen), s3: url(&api.s3), logs }
+        OwnState { api: url(&api.listen), s3: url(&api.s3), logs, health }
     }
 
+    /// The overview for a verdict, which includes the files.
     pub(super) async fn recent_overview(&self) -> Arc<Overview> {
         let mut last = self.last_overview.0.lock().await;
         if let Some((_, overview)) = last.as_ref().filter(|(made, _)| made.elapsed() < FRESH) {
             return Arc::clone(overview);
         }
-        let overview = Arc::new(self.overview().await);
+        let mut overview = self.overview().await;
+        overview.files = self.files_state(&overview).await;
+        let overview = Arc::new(overview);
         *last = Some((Instant::now(), Arc::clone(&overview)));
         overview
     }
 
     pub(crate) async fn overview(&self) -> Overview {
         self.learn_names();
-        let ask = async |node| Some((node, self.get::<OwnState>(node, OWN_STATE, GLANCE).await.ok()?));
-        let mut told: BTreeMap<_, _> =
-            join_all(self.connected().into_iter().map(ask)).await.into_iter().flatten().collect();
-        told.insert(self.me(), self.own_state().await);
-        let logs =
-            self.site.services().into_iter().filter(|(_, service)| log_of(&service.about.protocol).is_some());
+        let ask = async |node| (node, self.get::<OwnState>(node, OWN_STATE, GLANCE).await);
+        let (responses, own) = join(join_all(self.connected().into_iter().map(ask)), self.own_state()).await;
+        let mut told = BTreeMap::from([(self.me(), own)]);
+        let mut refusing = Vec::new();
+        for (node, response) in responses {
+            match response {
+                Ok(state) => _ = told.insert(node, state),
+                Err(problem) if problem.status == StatusCode::GATEWAY_TIMEOUT => {}
+                Err(_) => refusing.push(node),
+            }
+        }
+        let logs = self
+            .site
+            .services()
+            .into_iter()
+            .filter(|(_, service)| log_in(&self.site.plan, &service.about.protocol).is_some());
         let services: Vec<_> =
             logs.map(|(name, service)| service_state(name, &service.about.protocol, &told)).collect();
         let summaries = self.inside.node().cluster();
@@ -125,11 +196,20 @@ impl CloudNode {
         for member in self.site.roster_service.roster().members() {
             let (node, own) = (member.node, told.get(&member.node));
             let summary = summaries.iter().find(|summary| summary["node"] == node.0 && summary["up"] == true);
+            // An earlier version refuses the request at once, whereas a frozen node lets it time out.
+            let outdated = refusing.contains(&node)
+                && summary.is_some_and(|it| it["version"] != env!("CARGO_PKG_VERSION"));
+            let up = own.is_some() || outdated;
+            let health = own
+                .and_then(|own| own.health.clone())
+                .or_else(|| summary.map(OwnHealth::of_summary))
+                .unwrap_or_default();
             let state = NodeState {
                 node,
                 name: self.name_of(node),
-                up: own.is_some() || summary.is_some(),
-                unready: summary.and_then(|summary| Some(summary["unready"].as_str()?.into())),
+                up,
+                unready: health.unready,
+                shortage: health.shortage,
                 api: own.and_then(|own| own.api.clone()),
                 s3: own.and_then(|own| own.s3.clone()),
                 votes: services
@@ -137,7 +217,8 @@ impl CloudNode {
                     .filter(|it| it.voters.contains(&node))
                     .map(|it| it.name.clone())
                     .collect(),
-                outdated: own.is_none() && summary.is_some(),
+                outdated,
+                unresponsive: !up && summary.is_some(),
                 revoked: member.keys.is_empty(),
             };
             if !state.revoked || !state.votes.is_empty() || node == self.me() {
@@ -145,15 +226,32 @@ impl CloudNode {
             }
         }
         nodes.sort_by(|one, other| one.name.cmp(&other.name));
-        Overview { cluster: self.site.plan.file.cluster.value.clone(), nodes, services }
+        let note = |name| format!("This leaves out the voters of the service `{name}`, {NO_HOOK}.");
+        let notes = unmanaged(&self.site.plan).into_iter().map(note).collect();
+        Overview {
+            cluster: self.site.plan.file.cluster.value.clone(),
+            nodes,
+            services,
+            notes,
+            files: FilesState::NotChecked,
+        }
     }
 }
 
 fn service_state(name: &str, protocol: &str, told: &BTreeMap<NodeId, OwnState>) -> ServiceState {
     let views = told.values().filter_map(|own| own.logs.get(name));
-    let latest = views.max_by_key(|view| (view.term, view.committed)).cloned();
-    let (voters, learners) = latest.map(|view| (view.voters, view.learners)).unwrap_or_default();
-    let works = |voter: &NodeId| told.get(voter).is_some_and(|own| own.logs.contains_key(name));
-    let working = voters.iter().copied().filter(works).collect();
-    ServiceState { name: name.into(), protocol: protocol.into(), voters, working, learners }
+    let service = ServiceState { name: name.into(), protocol: protocol.into(), ..ServiceState::default() };
+    let Some(latest) = views.max_by_key(|view| (view.term, view.committed)) else { return service };
+    let view_of = |node: &NodeId| told.get(node).and_then(|own| own.logs.get(name));
+    let has_caught_up = |node: &NodeId| {
+        view_of(node).is_some_and(|view| latest.committed.saturating_sub(view.committed) <= LAG_MAX)
+    };
+    ServiceState {
+        voters: latest.voters.clone(),
+        working: latest.voters.iter().copied().filter(|voter| view_of(voter).is_some()).collect(),
+        learners: latest.learners.clone(),
+        joining: latest.joining.clone(),
+        caught_up: told.keys().copied().filter(has_caught_up).collect(),
+        ..service
+    }
 }

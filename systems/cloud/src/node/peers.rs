@@ -8,7 +8,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use hyper_util::rt::TokioIo;
 use seedbed_contract::NodeId;
-use seedbed_runtime::http::Problem;
+use seedbed_runtime::http::{Problem, UNAUDITED};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -31,6 +31,8 @@ impl CloudNode {
         body: Option<&Value>,
     ) -> Result<Response, Problem> {
         let request = Request::builder().method(method).uri(path).header("host", "localhost");
+        // The request is one step of an action that this node records as a whole.
+        let request = request.header(UNAUDITED, "1");
         let request = match body {
             Some(body) => request.header("content-type", "application/json").body(body.to_string().into()),
             None => request.body(Body::empty()),

@@ -1,8 +1,9 @@
-//! The state of a cloud in one sentence or two: what is wrong, and what to do.
+//! The state of a cloud in a few sentences: what is wrong, and what to do.
 
 use serde::{Deserialize, Serialize};
 
 use super::overview::{NodeState, Overview, ServiceState};
+use super::storage::{self, StorageTrouble};
 
 /// The number of voters with which a cloud survives a failure.
 pub(crate) const VOTERS_MIN: usize = 3;
@@ -14,7 +15,7 @@ pub(crate) struct Verdict {
     pub(crate) text: String,
 }
 
-#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Level {
     Good,
@@ -22,7 +23,7 @@ pub(crate) enum Level {
     Bad,
 }
 
-/// The worst thing about a cloud.
+/// The worst thing about the nodes of a cloud.
 enum Trouble<'a> {
     Revoked,
     Outdated(Vec<&'a NodeState>),
@@ -48,12 +49,18 @@ fn trouble<'a>(overview: &'a Overview, asked: &NodeState) -> Option<Trouble<'a>>
     if !outdated.is_empty() {
         return Some(Trouble::Outdated(outdated));
     }
-    if let Some(weakest) = overview.services.iter().min_by_key(|service| service.spare_voters()) {
-        let ServiceState { voters, working, .. } = weakest;
-        let lacking = those(&|node| voters.contains(&node.node) && !working.contains(&node.node));
+    let unready = overview.nodes.iter().find(|node| node.unready.is_some()).map(Trouble::Unready);
+    // During a replacement, one log lacks a voter. The dead voter in the other logs is the cause.
+    let strength =
+        |service: &&ServiceState| (service.spare_voters(), service.working.len() == service.voters.len());
+    if let Some(weakest) = overview.services.iter().min_by_key(strength) {
+        let lacking = overview.failed_voters(weakest);
         match weakest.spare_voters() {
             ..0 => return Some(Trouble::Stopped(if lacking.is_empty() { down } else { lacking })),
-            0 if lacking.is_empty() => return Some(Trouble::FewVoters(voters.len())),
+            0 if lacking.is_empty() => {
+                // A small cloud always has too few voters, which must not hide a service that has stopped.
+                return unready.or(Some(Trouble::FewVoters(weakest.voters.len())));
+            }
             0 => return Some(Trouble::AtRisk(lacking)),
             1.. => {}
         }
@@ -61,17 +68,42 @@ fn trouble<'a>(overview: &'a Overview, asked: &NodeState) -> Option<Trouble<'a>>
     if !down.is_empty() {
         return Some(Trouble::Down(down));
     }
-    let unready = overview.nodes.iter().find(|node| node.unready.is_some()).map(Trouble::Unready);
     // The nodes are in the order of their names.
     let namesakes = overview.nodes.windows(2).find(|pair| pair[0].name == pair[1].name);
     unready.or(namesakes.map(|pair| Trouble::Namesake(&pair[1])))
 }
 
+/// The troubles of files and disks that are worth a sentence beside that of the nodes.
+fn storage_troubles(overview: &Overview, of_nodes: Option<&Trouble<'_>>) -> Vec<StorageTrouble> {
+    let mut troubles = storage::troubles(overview);
+    match of_nodes {
+        Some(Trouble::Revoked) => troubles.clear(),
+        Some(_) => troubles.retain(|trouble| !trouble.kind.is_symptom()),
+        None => {}
+    }
+    troubles
+}
+
 impl Verdict {
     /// For an operator, who has asked this node.
     pub(crate) fn of(overview: &Overview, asked: &NodeState) -> Self {
-        let Some(trouble) = trouble(overview, asked) else { return Self::good(overview) };
-        let text = match &trouble {
+        let of_nodes = trouble(overview, asked);
+        let of_storage = storage_troubles(overview, of_nodes.as_ref());
+        let of_storage = of_storage.into_iter().map(|it| Self { level: it.kind.level(), text: it.text });
+        let of_nodes = of_nodes.map(|trouble| Self::of_nodes(overview, asked, &trouble));
+        of_storage.chain(of_nodes).reduce(Self::and).unwrap_or_else(|| Self::good(overview))
+    }
+
+    /// Both verdicts, the worse one first.
+    fn and(self, other: Self) -> Self {
+        if other.level > self.level {
+            return other.and(self);
+        }
+        Self { level: self.level, text: format!("{} {}", self.text, other.text) }
+    }
+
+    fn of_nodes(overview: &Overview, asked: &NodeState, trouble: &Trouble<'_>) -> Self {
+        let text = match trouble {
             Trouble::Revoked => format!("{} has left the cloud. Ask another node.", asked.name),
             Trouble::Outdated(nodes) => {
                 format!(
@@ -80,8 +112,8 @@ impl Verdict {
                 )
             }
             Trouble::Stopped(nodes) => format!(
-                "The cloud has stopped, because too few voters work{}. Start the nodes, or check the network. If they are gone \
-                 for good, use `seedbed cloud restore`.",
+                "The cloud has stopped, because too few voters work{}. Start the nodes, or check the network. If they are lost, \
+                 make a backup from the remaining disks with `seedbed cloud rescue`, and use `seedbed cloud restore`.",
                 if nodes.is_empty() { String::new() } else { format!(": {}", absence(nodes)) }
             ),
             Trouble::AtRisk(nodes) => {
@@ -113,9 +145,18 @@ impl Verdict {
 
     /// For a user who may not see the nodes.
     pub(crate) fn for_users(overview: &Overview, asked: &NodeState) -> Self {
-        let Some(trouble) = trouble(overview, asked) else {
-            return Self { level: Level::Good, text: "The cloud works.".into() };
-        };
+        let of_nodes = trouble(overview, asked);
+        let of_storage = storage_troubles(overview, of_nodes.as_ref());
+        let of_storage = of_storage
+            .iter()
+            .map(|it| Self { level: it.kind.level(), text: it.kind.text_for_users().into() });
+        match of_storage.chain(of_nodes.as_ref().map(Self::of_nodes_for_users)).max_by_key(|it| it.level) {
+            Some(Self { level, text }) => Self { level, text: format!("{text} Tell your administrator.") },
+            None => Self { level: Level::Good, text: "The cloud works.".into() },
+        }
+    }
+
+    fn of_nodes_for_users(trouble: &Trouble<'_>) -> Self {
         let text = match trouble {
             Trouble::Revoked => "This node has left the cloud.",
             Trouble::Stopped(_) => "The cloud has stopped, because too few of its machines work.",
@@ -126,7 +167,7 @@ impl Verdict {
                 "The cloud works, but one of its machines needs care."
             }
         };
-        Self { level: trouble.level(), text: format!("{text} Tell your administrator.") }
+        Self { level: trouble.level(), text: text.into() }
     }
 
     fn good(overview: &Overview) -> Self {
@@ -153,12 +194,12 @@ pub(crate) fn names(nodes: &[&NodeState]) -> String {
     }
 }
 
-fn absence(nodes: &[&NodeState]) -> String {
+pub(super) fn absence(nodes: &[&NodeState]) -> String {
     let what = if nodes.iter().any(|node| node.up) { "run all services" } else { "answer" };
     format!("{} {} not {what}", names(nodes), if nodes.len() == 1 { "does" } else { "do" })
 }
 
-fn remedy(nodes: &[&NodeState]) -> String {
+pub(super) fn remedy(nodes: &[&NodeState]) -> String {
     match nodes {
         [node] if node.up => "Read its log, and start it again.".into(),
         [node] if node.votes.is_empty() => {

@@ -18,7 +18,7 @@ pub fn of(status: &Status, api: Option<&str>) -> Value {
         "version": status.version,
         "api": api,
         "up": status.up,
-        "unready": status.unready.as_ref().map(|why| why.chars().take(REASON_MAX).collect::<String>()),
+        "unready": status.unready.as_deref().map(shortened),
         "role": status.role,
         "facts": status.facts,
         "life": status.life,
@@ -30,6 +30,16 @@ pub fn of(status: &Status, api: Option<&str>) -> Value {
         // In steps of 16 MiB, because the node tells every change.
         "disk_available_bytes": status.disk.available_bytes >> 24 << 24,
     })
+}
+
+/// A reason within [`REASON_MAX`], cut between two words if it has several.
+fn shortened(reason: &str) -> String {
+    const ELLIPSIS: &str = " …";
+    if reason.chars().count() <= REASON_MAX {
+        return reason.into();
+    }
+    let start: String = reason.chars().take(REASON_MAX - ELLIPSIS.chars().count()).collect();
+    start.rsplit_once(' ').map_or(start.as_str(), |(words, _)| words).to_owned() + ELLIPSIS
 }
 
 /// The same, short enough to be told: without its facts and its reason, if need be.
@@ -55,4 +65,16 @@ pub(super) fn heard(node: u32, summary: Option<&[u8]>, is_up: bool) -> Value {
     // What a node was before it went away says little of what it is.
     known["up"] = (is_up && known["up"] == true).into();
     known
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_reason_is_cut_between_words() {
+        assert_eq!(shortened("the disk is full"), "the disk is full");
+        assert_eq!(shortened(&"clocks ".repeat(40)), "clocks ".repeat(28) + "…");
+        assert_eq!(shortened(&"é".repeat(300)).chars().count(), REASON_MAX);
+    }
 }

@@ -60,6 +60,8 @@ function unescaped(text) {
 }
 
 function auditedOutcome({ status }) {
+  // A change of members is recorded before its first step.
+  if (status === 202) return marked("good", "accepted");
   if (status < 400) return marked("good", "done");
   // After 504, the change may have happened.
   return marked(status < 500 ? "wait" : "bad", `${status < 500 ? "refused" : status === 504 ? "unknown" : "failed"}\u00a0(${status})`);

@@ -1,7 +1,7 @@
 // The view of all nodes, of their services, and of the node that serves the page.
 
-// A disk with less than this share of free room is worth a warning.
-const DISK_FREE_MIN = 0.05;
+// A disk should have this share free, within these bounds. `seedbed cloud status` has the same rule.
+const DISK_FREE = { share: 0.05, min: 16 * 2 ** 20, max: 2 * 2 ** 30 };
 const LEADING_ROLES = ["leader", "hub"];
 // Facts that only a protocol's developers need. `seedbed status` and the API have them.
 const INNER_FACTS = ["term", "committed", "tombstones", "chunks", "welcome"];
@@ -9,7 +9,8 @@ const INNER_FACTS = ["term", "committed", "tombstones", "chunks", "welcome"];
 const LOG_FACTS = ["leader", "voters"];
 const FACT_WORDS = { "tasks validated": "tasks done", load: "calls running", completed: "calls done", failed: "calls failed" };
 
-const isDiskLow = (node) => node.up && node.disk_available_bytes < node.disk_size_bytes * DISK_FREE_MIN;
+const isDiskLow = (node) => node.up && node.disk_size_bytes > 0
+  && node.disk_available_bytes < Math.min(Math.max(node.disk_size_bytes * DISK_FREE.share, DISK_FREE.min), DISK_FREE.max);
 const shownFacts = (facts) => Object.keys(facts ?? {}).filter((name) => !INNER_FACTS.includes(name));
 const factText = (value) => value == null ? "" : withNodeNames(words(value));
 
@@ -38,7 +39,8 @@ function nodeFindings(nodes) {
   ];
 }
 
-function readiness({ unready }) {
+function readiness({ unready, shortage }) {
+  if (unready == null && shortage) return marked("wait", "no room");
   return unready == null ? marked("good", "ready") : marked("wait", `not ready${unready && `: ${withNodeNames(unready)}`}`);
 }
 

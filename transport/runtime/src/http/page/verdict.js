@@ -58,5 +58,6 @@ function judgeNodes(nodes, status) {
     return finding(level, `${nodeName(unready.node)} is not ready: ${reason}. ${down.length ? `${silent}. ${advice}` : "See its events."}`);
   }
   if (down.length) return finding("warning", `${silent}. ${advice}`);
+  if (nodes.some(isDiskLow)) return worstOf(nodeFindings(nodes));
   return finding("good", nodes.length === 1 ? "The node is ready." : `All ${nodes.length} nodes are ready.`);
 }

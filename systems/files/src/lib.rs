@@ -2,6 +2,7 @@
 
 mod commands;
 mod content;
+pub mod health;
 mod operations;
 pub mod rest;
 mod s3;

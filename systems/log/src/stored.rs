@@ -52,6 +52,10 @@ fn read_log<R: DeserializeOwned, E>(
     of_log: fn(R) -> Option<Record<E>>,
 ) -> Result<StoredLog<E>, StoreError> {
     let records = StoredService::records(store)?.into_iter().filter_map(of_log).collect();
-    let gap = || StoreError::Damaged { path: store.into(), what: "its log lacks entries".into() };
-    StoredLog::of(records).ok_or_else(gap)
+    let damaged = |what: &str| StoreError::Damaged { path: store.into(), what: what.into() };
+    let log = StoredLog::of(records).ok_or_else(|| damaged("its log lacks entries"))?;
+    if log.is_diverged() {
+        return Err(damaged("its state differs from that of the other replicas"));
+    }
+    Ok(log)
 }

@@ -28,8 +28,6 @@ impl Candidate<'_> {
     const fn defect(&self) -> Option<&'static str> {
         if self.is_damaged {
             Some("is damaged, so the writes after the damage are missing")
-        } else if self.summary.is_diverged {
-            Some("has a state that differed from that of the other replicas")
         } else if self.summary.is_recovering {
             Some("had not caught up since its disk was emptied or restored")
         } else {
@@ -88,6 +86,10 @@ fn survey<'a>(
         match log.summary(records) {
             // The node has never been a member of this log.
             Ok(summary) if summary.last == Position::default() => {}
+            Ok(summary) if summary.is_diverged => about.notes.push(format!(
+                "{} is left out: its state differs from that of the other replicas",
+                source.path.display()
+            )),
             Ok(summary) => candidates.push(Candidate { source, summary, is_damaged }),
             Err(reason) => about.notes.push(format!("{} is left out: {reason}", source.path.display())),
         }

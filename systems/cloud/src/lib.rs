@@ -5,9 +5,11 @@
 
 mod backup;
 mod commands;
+mod credentials;
 mod files;
 mod logs;
 mod node;
+mod rescue;
 
 use clap::Subcommand;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};

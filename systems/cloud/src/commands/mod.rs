@@ -1,11 +1,14 @@
 //! `seedbed cloud`: a cloud on several machines.
 
-mod authority;
+mod address;
 mod backup;
+pub(crate) mod first_node;
 mod found;
 mod join;
 mod machine;
 mod members;
+mod new_token;
+mod rescue;
 mod show;
 
 use clap::{Args, Subcommand};
@@ -66,7 +69,10 @@ enum Verb {
         /// The node that takes its place. It has joined before.
         with: String,
     },
+    Address(address::NewAddress),
+    NewToken(new_token::NewToken),
     Backup(backup::Backup),
+    Rescue(rescue::Rescue),
     Verify(backup::Verify),
     Restore(found::Restore),
     Audit(show::Audit),
@@ -97,8 +103,11 @@ impl Cloud {
             Verb::Replace { node: Node { endpoints, node }, with } => {
                 members::change(&endpoints, &Change::Replace { node, with })
             }
-            Verb::Backup(command) => command.execute(),
-            Verb::Verify(command) => command.execute(),
+            Verb::Address(command) => command.execute(registry),
+            Verb::NewToken(command) => command.execute(registry),
+            Verb::Backup(command) => command.execute(registry),
+            Verb::Rescue(command) => command.execute(registry),
+            Verb::Verify(command) => command.execute(registry),
             Verb::Restore(command) => command.execute(registry),
             Verb::Audit(command) => command.execute(),
         })

@@ -5,11 +5,17 @@ mod draining;
 mod founder;
 mod gossip;
 pub(crate) mod members;
+mod old_disk;
 pub(crate) mod overview;
 pub(crate) mod peers;
-mod routes;
+mod room;
+pub(crate) mod routes;
 pub(crate) mod settling;
+mod steps;
+mod storage;
+mod succession;
 pub(crate) mod verdict;
+mod votes;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,10 +24,13 @@ use axum::http::StatusCode;
 use seedbed_contract::NodeId;
 use seedbed_real::deploy::{CloudExtension, NodePlan, Site};
 use seedbed_runtime::http::{AuditRecord, Extension, Inside, Problem};
+use seedbed_system_files::health::{Machine, describe_machines};
 
 use self::audit::AuditLog;
 use self::gossip::Names;
 use self::overview::LastOverview;
+use crate::backup;
+use crate::credentials::{self, Keeper};
 use crate::files::AUDIT;
 
 /// A running node of a cloud.
@@ -29,6 +38,7 @@ pub(crate) struct CloudNode {
     pub(crate) site: Site,
     pub(crate) inside: Inside,
     pub(crate) audit: AuditLog,
+    pub(crate) credentials: Keeper,
     names: Names,
     last_overview: LastOverview,
     /// Held by the backup that runs.
@@ -39,6 +49,8 @@ pub(crate) struct Extender;
 
 impl CloudExtension for Extender {
     fn check(&self, plan: &NodePlan) -> Result<(), String> {
+        backup::check_finished(plan)?;
+        credentials::check(plan)?;
         founder::check(plan)
     }
 
@@ -50,10 +62,18 @@ impl CloudExtension for Extender {
             site: site.clone(),
             inside: inside.clone(),
             audit: audit.map_err(|error| format!("cannot open the audit log: {error}"))?,
+            credentials: Keeper::open(site, inside)?,
             names: Names::open(data.join("names.json")),
             last_overview: LastOverview::default(),
             backup_turn: Arc::default(),
         });
+        let weak = Arc::downgrade(&node);
+        describe_machines(move |number| match weak.upgrade() {
+            Some(node) => node.machine(number),
+            None => Machine::member(number.to_string()),
+        });
+        tokio::spawn(credentials::run(Arc::clone(&node)));
+        tokio::spawn(storage::check_files_at_start(Arc::clone(&node)));
         tokio::spawn(gossip::run(Arc::clone(&node)));
         tokio::spawn(gossip::record_admissions(Arc::clone(&node)));
         tokio::spawn(members::seek_vote(Arc::clone(&node)));
@@ -72,6 +92,15 @@ impl CloudNode {
 
     pub(crate) fn name_of(&self, node: NodeId) -> String {
         self.names.of(node)
+    }
+
+    /// A node as `files health` shows it.
+    fn machine(&self, node: NodeId) -> Machine {
+        self.learn_names();
+        let members = self.site.roster_service.roster().members();
+        let is_revoked = members.iter().any(|member| member.node == node && member.keys.is_empty());
+        let name = self.name_of(node);
+        if is_revoked { Machine::retired(name) } else { Machine::member(name) }
     }
 
     pub(crate) fn data(&self) -> PathBuf {

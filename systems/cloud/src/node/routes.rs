@@ -27,9 +27,9 @@ use super::{CloudNode, failed};
 use crate::backup::{self, BACKUP};
 
 pub(super) const MEMBERS: &str = "/api/v1/cloud/members";
-pub(super) const OWN_STATE: &str = "/api/v1/cloud/peer/state";
-pub(super) const GOSSIP: &str = "/api/v1/cloud/peer/gossip";
-pub(super) const MODULES: &str = "/api/v1/cloud/peer/modules";
+pub(crate) const OWN_STATE: &str = "/api/v1/cloud/peer/state";
+pub(crate) const GOSSIP: &str = "/api/v1/cloud/peer/gossip";
+pub(crate) const MODULES: &str = "/api/v1/cloud/peer/modules";
 pub(super) const COVERAGE: &str = "/api/v1/cloud/peer/documents";
 pub(super) const SETTLE: &str = "/api/v1/cloud/peer/settle";
 pub(super) const CLOSE: &str = "/api/v1/cloud/peer/close";
@@ -106,10 +106,15 @@ const OF_THE_CLUSTER: &[Route<Arc<CloudNode>>] = &[
         handler: || get(audit_piece),
     },
     Route {
-operation: Operation::write("get", COVERAGE, "For other nodes: the version vectors of this node's documents.", BYTES),
-handler: || get(async |node: Node| node.coverage().await),
-},
-Route {
+        operation: Operation::write("get", COVERAGE, "For other nodes: the version vectors of this node's documents.", BYTES),
+        handler: || get(async |node: Node| node.coverage().await),
+    },
+    Route {
+        operation: Operation::write("post", "/api/v1/cloud/peer/backup/{name}", "For other nodes: one service of a backup.", BYTES)
+            .with(&[NAME]),
+        handler: || post(backup::serve_part),
+    },
+    Route {
         operation: Operation::write("get", MODULES, "For other nodes: the modules of tasks on this node.", JSON),
         handler: || get(async |node: Node| node.module_ids().map(|ids| rest::json(&ids))),
     },
@@ -171,6 +176,7 @@ pub(super) fn all(node: &Arc<CloudNode>) -> Vec<ExtraRoute> {
     };
     OF_THE_CLUSTER
         .iter()
+        .chain(crate::credentials::ROUTES)
         .map(bind(CLUSTER))
         .chain(OF_ADMINISTRATORS.iter().map(bind(administrators)))
         .collect()
@@ -200,7 +206,7 @@ async fn traffic(node: Node) -> Response {
     rest::json(&json!({ "nodes": join_all(overview.nodes.iter().map(ask)).await }))
 }
 
-fn body<T>(body: Result<Json<T>, JsonRejection>) -> Result<T, Problem> {
+pub(crate) fn body<T>(body: Result<Json<T>, JsonRejection>) -> Result<T, Problem> {
     body.map(|Json(body)| body).map_err(|rejection| match rejection.status() {
         StatusCode::UNPROCESSABLE_ENTITY => Problem::bad_request(rejection.body_text()),
         status => Problem::new(status, rejection.body_text()),
@@ -212,7 +218,7 @@ async fn change_members(node: Node, change: Result<Json<Change>, JsonRejection>)
         Err(problem)
             if matches!(problem.status, StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT) =>
         {
-            Progress { state: ChangeState::Waiting, text: problem.detail }
+            Progress::new(ChangeState::Waiting, problem.detail)
         }
         progress => progress?,
     };

@@ -9,7 +9,7 @@ use seedbed_runtime::http::Cloud;
 
 use super::{Done, Verdict, print};
 use crate::deploy::CLUSTER_KEY_PARAMETER;
-use crate::deploy::{BackupError, backup, restore_above};
+use crate::deploy::{BackupError, backup, node_backup, restore_above};
 
 /// Back up a cluster on this machine, or one node, while it runs.
 ///
@@ -87,7 +87,13 @@ impl Restore {
                  with the file of the cluster\n"
             ),
         };
+        if info.nodes == ["."] && info.protocol == Cloud::PROTOCOL {
+            text += "It recovers from the other machines of the cloud. If it is the only one, add --alone to its first start.\n";
+        }
         print(&text)?;
+        if let Some(step) = node_backup::remaining_step(&self.dir) {
+            eprintln!("warning: the backup is incomplete, so the node cannot start yet: {step}");
+        }
         Ok(Verdict::Holds)
     }
 }

@@ -58,7 +58,7 @@ impl NodePlan {
     /// A token that lets one machine join through this node, which need not run now, but when it is used.
     ///
     /// # Errors
-    /// If the node's key cannot be read, or the lifetime is no second or longer than [`LIFETIME_MAX`].
+    /// If the node's key cannot be read or is revoked, or the lifetime is no second or longer than [`LIFETIME_MAX`].
     pub fn issue_token(&self, lifetime: Duration) -> Result<Token, AdmissionError> {
         let refused = |error| AdmissionError::Failed { what: "cannot create a token".into(), error };
         if !(Duration::from_secs(1)..=LIFETIME_MAX).contains(&lifetime) {
@@ -66,6 +66,11 @@ impl NodePlan {
             return Err(refused(io::Error::new(io::ErrorKind::InvalidInput, why)));
         }
         let key = SecretKey::load(&self.path(&self.file.key))?;
+        // The node checks that again when the token is used, so data that this user cannot read are no obstacle.
+        if self.stored_roster().is_ok_and(|roster| roster.is_revoked(&key.public())) {
+            let why = "this node is retired, and its key is revoked: run the command on another member";
+            return Err(refused(io::Error::other(why)));
+        }
         let me = self.file.member.iter().find(|member| *member.index == *self.file.node);
         let address = me.map_or(&self.file.listen, |me| &me.address);
         Token::issue(&key, address.to_string(), self.file.cluster.value.clone(), lifetime).map_err(refused)
@@ -94,7 +99,8 @@ pub struct JoinedNode {
 }
 
 impl Joiner {
-    /// Makes a key, unless there is one, joins, and writes what the node needs to run.
+    /// Makes a key, unless there is one, joins, and writes what the node needs to run. After an interruption, it can be repeated with
+    /// the same token and folder.
     ///
     /// # Errors
     /// If the machine is not let in, or what it needs cannot be written.
@@ -119,6 +125,11 @@ impl Joiner {
         let joining = identity::join(token, &key, &place);
         let refused = |error| AdmissionError::Join { address: token.address.clone(), error };
         let welcome = runtime.block_on(joining).map_err(refused)?;
+        // An interrupted attempt may have chosen another free port, which the members know by now.
+        let listen = match admitted_address(&welcome) {
+            Some(admitted) if self.listen.is_none() => admitted.parse()?,
+            _ => listen,
+        };
         self.settle(&file, &token.grant.cluster, &listen, &api, &welcome)?;
         Ok(JoinedNode { node: welcome.node, file })
     }
@@ -137,16 +148,35 @@ impl Joiner {
         let roster = data.join("roster.json");
         identity::remember(cluster, &welcome.statements, &welcome.revoked, &roster)
             .map_err(|error| AdmissionError::Failed { what: roster.display().to_string(), error })?;
+        let parsed = Document::parse(NODE_FILE, &node_file(cluster, listen, api, false, welcome)?)
+            .and_then(|document| document.read::<NodeFile>());
+        // Only a node of a cloud can announce another address.
+        if parsed.as_ref().is_ok_and(|file| file.service.is_empty())
+            && let Some(admitted) =
+                admitted_address(welcome).filter(|admitted| *admitted != listen.to_string())
+        {
+            let why =
+                format!("an earlier attempt has joined with the address {admitted}: name that with --listen");
+            return Err(AdmissionError::Failed { what: "cannot join".into(), error: io::Error::other(why) });
+        }
         // With users, even reads need a token.
-        let has_users = Document::parse(NODE_FILE, &node_file(cluster, listen, api, false, welcome)?)
-            .and_then(|document| document.read::<NodeFile>())
-            .is_ok_and(|file| file.has_users());
+        let has_users = parsed.is_ok_and(|file| file.has_users());
         if has_users {
             kept_secret(&self.dir.join("token"))?;
         }
         let text = node_file(cluster, listen, api, has_users, welcome)?;
         Ok(replace(file, text.as_bytes())?)
     }
+}
+
+/// The address in the first admission of the new member.
+fn admitted_address(welcome: &Welcome) -> Option<&str> {
+    welcome.statements.iter().find_map(|signed| match &signed.statement {
+        identity::Statement::Admission { node, address, .. } if *node == welcome.node => {
+            Some(address.as_str())
+        }
+        _ => None,
+    })
 }
 
 /// The file of a node that has joined. What the server told about the cluster stands in it as it was told.

@@ -25,14 +25,28 @@ use seedbed_runtime::store::pack::{self, Pinned};
 
 use super::home::{CLUSTER_KEY, NODE_FILE};
 use super::keyring::KeyFiles;
-use super::{Home, HomeError, NodePlan, restored, service};
+use super::returning::Doubt;
+use super::{Home, HomeError, NodePlan, node_backup, restored, service};
 
 const ABOUT: &str = "backup.toml";
 const FORMAT: u64 = 1;
 /// The first entry of a backup that a cloud has made through its API.
 pub const CLOUD_BACKUP: &str = "cloud.json";
 /// Files of a node's data beside its store.
-const DATA: [&str; 4] = ["epoch", "format", "roster.json", restored::NAME];
+const DATA: [&str; 8] = [
+    "epoch",
+    "format",
+    "roster.json",
+    "addresses.json",
+    "names.json",
+    restored::NAME,
+    Doubt::Unconfirmed.name(),
+    Doubt::Outdated.name(),
+];
+/// In a node's data: the audit log of a cloud.
+const AUDIT: &str = "audit";
+/// An archive ends with two empty blocks of this size.
+const BLOCK: usize = 512;
 /// In the folder where a backup is put together: the copied files, and the archive until it is whole.
 const FILES: &str = "files";
 const UNFINISHED: &str = "unfinished";
@@ -105,7 +119,7 @@ pub enum BackupError {
     },
 }
 
-fn failed(path: &Path) -> impl FnOnce(io::Error) -> BackupError {
+pub(super) fn failed(path: &Path) -> impl FnOnce(io::Error) -> BackupError {
     move |error| BackupError::Failed { path: path.to_owned(), error }
 }
 
@@ -196,6 +210,7 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
                     secrets.push(what.to_owned());
                 }
             }
+            node_backup::copy_credentials(&folder.join("token"), &files)?;
             let nodes = Home::at(folder).nodes(registry)?;
             nodes.into_iter().map(|node| (format!("n{}", *node.file.node), node)).collect()
         }
@@ -223,8 +238,8 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
         secrets.push(format!("the secret key of node {}", *plan.file.node));
         if name != "." {
             copy(&plan.path(NODE_FILE), &to.join(NODE_FILE))?;
-        } else if gather_settings(plan, &to)? {
-            secrets.push("the API token".into());
+        } else {
+            secrets.extend(node_backup::gather(plan, &to)?);
         }
     }
     // After all catalogues, so that each chunk which one of them lists is there.
@@ -262,32 +277,20 @@ fn pin_packs(nodes: &[(String, NodePlan)], files: &Path) -> Result<Vec<(Pinned, 
     Ok(packs)
 }
 
-/// Writes the file of a single node so that it names the files beside it. Returns whether the node has an API token.
-fn gather_settings(plan: &NodePlan, to: &Path) -> Result<bool, BackupError> {
-    let mut file = plan.file.clone();
-    let has_token = match &file.api.token {
-        Some(token) => copy(&plan.path(token), &to.join("token"))?,
-        None => false,
-    };
-    (file.key, file.data) = ("key".into(), "data".into());
-    file.api = file.api.with_certificate_in(&plan.home);
-    file.api.token = has_token.then(|| "token".into());
-    let path = to.join(NODE_FILE);
-    let head = "# Written by `seedbed backup`: its paths name the files of the backup.\n";
-    write(&path, format!("{head}{}", file.document()).as_bytes())?;
-    Ok(has_token)
-}
-
 fn gather_node(plan: &NodePlan, to: &Path) -> Result<(), BackupError> {
     make(&to.join("data"))?;
     let (key, data) = (plan.path(&plan.file.key), plan.path(&plan.file.data));
-    if !copy(&key, &to.join("key"))? {
-        return Err(failed(&key)(io::ErrorKind::NotFound.into()));
-    }
+    copy_required(&key, &to.join("key"))?;
     copy(&KeyFiles::at(key).next_path(), &to.join("key.next"))?;
     for name in plan.file.service.keys() {
-        gather_data(&service::folder(&data, name), &service::folder(&to.join("data"), name))?;
+        let folder = service::folder(&data, name);
+        let store = folder.join("store");
+        if folder.with_extension("created").exists() && !store.exists() {
+            return Err(incomplete(&store));
+        }
+        gather_data(&folder, &service::folder(&to.join("data"), name))?;
     }
+    copy_files(&data.join(AUDIT), &to.join("data").join(AUDIT))?;
     gather_data(&data, &to.join("data"))
 }
 
@@ -304,8 +307,36 @@ fn gather_data(data: &Path, to: &Path) -> Result<(), BackupError> {
     Ok(())
 }
 
+/// Copies the files in a folder, if it exists.
+fn copy_files(from: &Path, to: &Path) -> Result<(), BackupError> {
+    let entries = match fs::read_dir(from) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        entries => entries.map_err(failed(from))?,
+    };
+    make(to)?;
+    for entry in entries {
+        let entry = entry.map_err(failed(from))?;
+        if entry.path().is_file() {
+            copy(&entry.path(), &to.join(entry.file_name()))?;
+        }
+    }
+    Ok(())
+}
+
+fn incomplete(missing: &Path) -> BackupError {
+    failed(missing)(io::Error::new(
+        io::ErrorKind::NotFound,
+        "it is missing, so the backup would be incomplete",
+    ))
+}
+
+/// Copies a file without which the node cannot start.
+pub(super) fn copy_required(from: &Path, to: &Path) -> Result<(), BackupError> {
+    if copy(from, to)? { Ok(()) } else { Err(incomplete(from)) }
+}
+
 /// Copies a file for its owner alone; false if there is none.
-fn copy(from: &Path, to: &Path) -> Result<bool, BackupError> {
+pub(super) fn copy(from: &Path, to: &Path) -> Result<bool, BackupError> {
     let text = match fs::read(from) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
         text => text.map_err(failed(from))?,
@@ -315,7 +346,7 @@ fn copy(from: &Path, to: &Path) -> Result<bool, BackupError> {
 }
 
 /// Writes a new file for its owner alone.
-fn write(path: &Path, text: &[u8]) -> Result<(), BackupError> {
+pub(super) fn write(path: &Path, text: &[u8]) -> Result<(), BackupError> {
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
     file.and_then(|mut file| file.write_all(text)).map_err(failed(path))
 }
@@ -365,7 +396,7 @@ pub fn restore_above(
 ) -> Result<Restored, BackupError> {
     let invalid = |what: &str| BackupError::Invalid { path: archive.to_owned(), what: what.into() };
     let file = File::open(archive).map_err(failed(archive))?;
-    let mut tar = tar::Archive::new(file);
+    let mut tar = tar::Archive::new(&file);
     let mut entries = tar.entries().map_err(failed(archive))?;
     let first = entries.next().ok_or_else(|| invalid("it is empty"))?;
     let mut first = first.map_err(|error| invalid(&error.to_string()))?;
@@ -411,6 +442,9 @@ pub fn restore_above(
         return Err(BackupError::There(stage));
     }
     let unpacked = unpack(entries, &stage, archive)
+        // The entries end at the first empty block, but also where a file was cut between two of them.
+        .and_then(|()| (&file).read_exact(&mut [0; BLOCK]).map_err(|_| invalid("its end is missing")))
+        .and_then(|()| if is_node { node_backup::fit(&stage, original, &folder) } else { Ok(()) })
         .and_then(|()| if has_new_keys { forget_keys(&stage, &info) } else { Ok(()) })
         .and_then(|()| mark_restored(&stage, &info, version_floor))
         .and_then(|()| fs::rename(&stage, &folder).map_err(failed(&folder)));
@@ -418,7 +452,7 @@ pub fn restore_above(
     Ok(Restored { info, has_new_keys })
 }
 
-fn unpack(entries: tar::Entries<'_, File>, folder: &Path, archive: &Path) -> Result<(), BackupError> {
+fn unpack(entries: tar::Entries<'_, &File>, folder: &Path, archive: &Path) -> Result<(), BackupError> {
     let invalid = |what: &str| BackupError::Invalid { path: archive.to_owned(), what: what.into() };
     make(folder)?;
     for entry in entries {
@@ -486,7 +520,7 @@ fn described(text: &str) -> Option<BackupInfo> {
 
 /// Removes what ties the nodes to the original cluster. `seedbed up` makes it anew.
 fn forget_keys(folder: &Path, info: &BackupInfo) -> Result<(), BackupError> {
-    let ties = ["key", "key.next", NODE_FILE, "data/roster.json"];
+    let ties = ["key", "key.next", NODE_FILE, "data/roster.json", "data/addresses.json"];
     let ties = info.nodes.iter().flat_map(|node| ties.map(|name| folder.join(node).join(name)));
     for path in ties.chain([folder.join("token")]) {
         match fs::remove_file(&path) {

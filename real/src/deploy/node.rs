@@ -4,17 +4,17 @@ use std::path::{Path, PathBuf};
 
 use seedbed_contract::choice;
 use seedbed_contract::settings;
-use seedbed_contract::settings::{Node, Problem, Problems, Spanned, Value};
+use seedbed_contract::settings::{Node, Problem, Problems, Spanned};
 use seedbed_contract::{NodeId, Place};
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::Registry;
 use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::http::axum::http::uri::Authority;
-use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Validity};
+use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
-use super::log_hook::LogHooks;
+use super::log_hook::{LogHooks, add_cloud_flags};
 use super::service::{self, ServiceTable};
-use super::{Address, Limits, NodeRunner};
+use super::{Address, Limits, NodeRunner, ServeError};
 
 /// The most members that a cluster may have.
 pub const MEMBERS_MAX: usize = 1_024;
@@ -172,7 +172,11 @@ impl NodePlan {
         Self::read(document, home, registry)
     }
 
-    fn read(document: Document, home: PathBuf, registry: &Registry) -> Result<Self, Report> {
+    /// Reads the text of a file whose paths are relative to `home`.
+    ///
+    /// # Errors
+    /// As for [`load`](Self::load).
+    pub fn read(document: Document, home: PathBuf, registry: &Registry) -> Result<Self, Report> {
         let file: NodeFile = document.read()?;
         let mut problems = Problems::default();
         check_members(&file, &mut problems);
@@ -229,14 +233,8 @@ impl NodePlan {
             self.report(Problem::unknown(protocol.span, "protocol", protocol, registry.names()).into())
         })?;
         let mut params = registry.params(protocol, params);
-        if self.is_cloud()
-            && let Value::Table(table) = &mut params.value
-        {
-            for flag in entry.operations().flags_in_a_cloud() {
-                if table.find(flag).is_none() {
-                    table.insert(flag, params.span, Node::unwritten(Value::Bool(true)));
-                }
-            }
+        if self.is_cloud() {
+            add_cloud_flags(&mut params, protocol, registry);
         }
         let mut node =
             entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))?;
@@ -265,6 +263,27 @@ impl NodePlan {
             keys: keys(member),
         };
         self.file.member.iter().map(member).collect()
+    }
+
+    /// The node as its roster service takes it.
+    pub(super) fn identity(&self, key: SecretKey) -> identity::Node {
+        identity::Node {
+            cluster: self.file.cluster.value.clone(),
+            node: NodeId(*self.file.node),
+            key,
+            members: self.members(),
+            settings: self.file.shared(),
+        }
+    }
+
+    /// The members that the node has on its disk. Reading them changes nothing, so the node may run.
+    ///
+    /// # Errors
+    /// If its key or its list of members cannot be read.
+    pub fn stored_roster(&self) -> Result<Roster, ServeError> {
+        let key = SecretKey::load(&self.path(&self.file.key))?;
+        let file = self.path(&self.file.data).join("roster.json");
+        Ok(RosterService::open(self.identity(key), &file)?.roster().clone())
     }
 
     /// The place where the node runs, for its protocol.

@@ -61,7 +61,7 @@ fn adopted(
         configuration.members.retain(|member| member.node.0 != *before.node);
         configuration
     });
-    if mine == theirs {
+    if mine == theirs || plan.is_cloud() && with_current_addresses(mine, roster_service) == theirs {
         return None;
     }
     let text = settings_file(&before.cluster, *before.node, &before.listen, &theirs).ok()?;
@@ -80,6 +80,16 @@ fn adopted(
     };
     // To start again with the same file would never end.
     (file.epoch >= before.epoch && file.document() != before.document()).then_some(file)
+}
+
+/// The same configuration with the addresses that the node uses now. It follows a member that has moved without a restart.
+fn with_current_addresses(mut configuration: Configuration, roster_service: &RosterService) -> Configuration {
+    for member in &mut configuration.members {
+        if let Some(current) = roster_service.roster().member(member.node) {
+            member.address = current.address;
+        }
+    }
+    configuration
 }
 
 #[cfg(test)]

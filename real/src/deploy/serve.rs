@@ -1,6 +1,7 @@
 //! One node as a process: its key, its peers, its store, its link, its host, its HTTP server, until it is
 //! asked to stop.
 
+use std::convert::Infallible;
 use std::fs;
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
@@ -16,7 +17,7 @@ use seedbed_runtime::http::{
     CertificateError, Cloud, HostedNode, HttpServer, HttpServerError, Inside, Lanes, Resources,
 };
 use seedbed_runtime::identity::{
-    KeyFileError, Node, PeerAcceptor, RosterService, RosterServiceError, SecretKey,
+    AddressBook, KeyFileError, PeerAcceptor, RosterService, RosterServiceError, SecretKey,
 };
 use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
 use seedbed_runtime::link::tls::Tls;
@@ -33,7 +34,9 @@ use super::home::note_this_process;
 use super::keyring::{KeyFiles, Keyring};
 use super::link_log::LinkLog;
 use super::log::Log;
+use super::node_backup::missing_certificate;
 use super::reconfigure::reconfigured;
+use super::returning::{self, OnOldCopy};
 use super::runner::{Opened, Runner, Shared};
 use super::site::{Hosts, Site, extension_of};
 use super::{Address, NodePlan, Operations, Proxy, ProxyError, api};
@@ -196,18 +199,28 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
     let log = Log::new(node.plan.file.log);
     let mut stop = Stop::listen().map_err(|error| ServeError::System(error.to_string()))?;
     let plan = node.plan.clone();
-    let Running {
-        lives,
-        servers,
-        multiplexer,
-        bulk_runtime: _bulk_runtime,
-        proxies: _proxies,
-        roster_service,
-    } = start(node, &log).await?;
+    if plan.is_cloud()
+        && let Some(advice) = missing_certificate(&plan.file, &plan.home)
+    {
+        return Err(ServeError::System(advice));
+    }
+    let on_old_copy = tokio::select! {
+        biased;
+        checked = returning::check(&plan, &log) => checked?,
+        () = stop.asked() => return Ok(()),
+    };
+    let Running { lives, servers, multiplexer, bulk_runtime: _bulk_runtime, mut proxies, roster_service } =
+        start(node, on_old_copy, &log).await?;
     let mut is_reconfigured = false;
+    let mut outdated = None;
     let ended = tokio::select! {
         ended = lives.ended() => ended,
-        () = reconfigured(plan, roster_service, log.clone()) => {
+        never = end_proxies_if_retired(&plan, &roster_service, &mut proxies) => match never {},
+        () = roster_service.until_outdated() => {
+            outdated = Some(returning::note_outdated(&plan, &log));
+            lives.stop().await
+        }
+        () = reconfigured(plan.clone(), roster_service.clone(), log.clone()) => {
             tokio::select! {
                 ended = lives.stop() => {
                     is_reconfigured = true;
@@ -233,6 +246,9 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
         multiplexer.close().await;
     }
     servers.close().await;
+    if let Some(error) = outdated {
+        return Err(error);
+    }
     match ended {
         ExitReason::Stopped if is_reconfigured => Err(ServeError::Reconfigured),
         ExitReason::Stopped | ExitReason::Killed => {
@@ -241,6 +257,25 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
         }
         ended => Err(ServeError::Life(ended)),
     }
+}
+
+/// A retired node of a cloud serves no data, not even from its cache.
+async fn end_proxies_if_retired(
+    plan: &NodePlan,
+    roster_service: &RosterService,
+    proxies: &mut Vec<Proxy>,
+) -> Infallible {
+    let mut changes = roster_service.roster().changes();
+    loop {
+        if is_retired(plan, roster_service) {
+            proxies.clear();
+        }
+        changes.next().await;
+    }
+}
+
+fn is_retired(plan: &NodePlan, roster_service: &RosterService) -> bool {
+    plan.is_cloud() && roster_service.refusal().is_some()
 }
 
 /// A node that lives.
@@ -361,6 +396,9 @@ impl Connections {
         let tls =
             tls.with_others(membership(roster_service.clone(), Arc::clone(&api_for_members), log.clone()));
         let (lanes, acceptor) = (Lanes::default(), tls.acceptor());
+        if plan.is_cloud() {
+            acceptor.accept_introductions();
+        }
         let events = LinkLog::new(log.clone(), lanes.clone(), roster_service.clone());
         let services = data.services.iter().filter(|_| plan.is_cloud()).map(Opened::versions).collect();
         let link = StreamLink::with_services(config, services, tls, Arc::new(events));
@@ -371,7 +409,7 @@ impl Connections {
 }
 
 /// Puts a node together, from its key to its HTTP server.
-async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
+async fn start(node: NodeRunner, on_old_copy: OnOldCopy, log: &Log) -> Result<Running, ServeError> {
     let NodeRunner { services, operations, views, ref plan } = node;
     let file = &plan.file;
     let versions = if plan.is_cloud() { (CLOUD_VERSION, CLOUD_VERSION) } else { services[0].versions };
@@ -382,6 +420,16 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
             "--alone: if this node has lost its data, it goes on without the members that do not answer. Acknowledged \
              writes that only they hold are then lost. Leave the option out at the next start",
         );
+    }
+    if on_old_copy == OnOldCopy::Stop {
+        data.roster_service.detect_old_copy();
+    }
+    if plan.is_cloud() {
+        // Before this node listens, so that nodes which start together do not wait for each other.
+        data.roster_service.exchange_with_all().await;
+    }
+    if data.roster_service.is_outdated() {
+        return Err(returning::note_outdated(plan, log));
     }
     let settings = api::settings(plan, log).await?;
     let listener = listen(&file.listen).await?;
@@ -396,8 +444,10 @@ async fn start(node: NodeRunner, log: &Log) -> Result<Running, ServeError> {
     let (mut hosted, multiplexer) = start_services(services, link, &shared)?;
     let token = settings.as_ref().and_then(|settings| settings.token.clone());
     let mut proxies = Vec::new();
-    for operations in &operations {
-        proxies.extend(operations.start_proxy(&hosted, token.clone())?);
+    if !is_retired(plan, &roster_service) {
+        for operations in &operations {
+            proxies.extend(operations.start_proxy(&hosted, token.clone())?);
+        }
     }
     for Proxy { name, address, .. } in &proxies {
         log.info(format_args!("the {name} is at http://{address}"));
@@ -469,7 +519,7 @@ fn start_services(
 
 /// Who belongs: as the file has it, and as was heard since; and the key that is to replace the node's, if
 /// that was begun. The key must be one of this node's own.
-fn roster_service(
+pub(super) fn roster_service(
     plan: &NodePlan,
     files: &KeyFiles,
     data: &Path,
@@ -478,16 +528,10 @@ fn roster_service(
     let members = plan.members();
     let mine = members.iter().find(|member| member.node.0 == *plan.file.node);
     let is_mine = mine.is_some_and(|mine| mine.keys.iter().any(|validity| validity.key == key.public()));
-    let this = Node {
-        cluster: plan.file.cluster.value.clone(),
-        node: NodeId(*plan.file.node),
-        key: key.clone(),
-        members,
-        settings: plan.file.shared(),
-    };
-    let roster_service = RosterService::open(this, &data.join("roster.json"))?;
+    let roster_service = RosterService::open(plan.identity(key.clone()), &data.join("roster.json"))?;
     if plan.is_cloud() {
         roster_service.trust_every_member();
+        roster_service.follow_addresses(AddressBook::open(data)?);
     }
     let (node, next) = (roster_service.node(), files.next(&roster_service)?);
     // A key may have been changed since the file was written, and revoked since then.
@@ -505,7 +549,7 @@ fn roster_service(
     Ok((roster_service, next))
 }
 
-async fn listen(address: &Address) -> Result<TcpListener, ServeError> {
+pub(super) async fn listen(address: &Address) -> Result<TcpListener, ServeError> {
     let listener = TcpListener::bind(address.to_string()).await;
     listener.map_err(|error| ServeError::Listen { address: address.clone(), error })
 }

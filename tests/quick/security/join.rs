@@ -52,7 +52,8 @@ async fn a_token_lets_in_one_machine_even_across_a_restart() {
     let token = server.token();
     try_join(&token, &key(20)).await.unwrap();
     assert_eq!(denied(&token, 21).await, JoinDeniedError::Used);
-    assert_eq!(denied(&token, 20).await, JoinDeniedError::Used);
+    let repeated = try_join(&token, &key(20)).await.unwrap();
+    assert_eq!(repeated.statements.len(), 1, "the same machine may ask again, and is admitted once");
     drop(server);
     let (listener, address) = listen().await;
     let again = Server::start(service(&folder, 0, 10, vec![member(0, 10)]), 10, listener);

@@ -11,13 +11,17 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_real::deploy::private_files::{make_folder, replace};
-use seedbed_real::deploy::{Joiner, NodePlan, Token, way_to};
+use seedbed_real::deploy::{AdmissionError, Joiner, NodePlan, Token, way_to};
 use seedbed_runner::run::Registry;
+use seedbed_runtime::identity::{JoinDeniedError, JoinError};
 
-use super::machine::{FOLDER, Machine, Protection};
+use super::machine::{Addresses, FOLDER, FirstToken, Machine, Protection};
+use crate::credentials::{self, Credentials};
 use crate::files::{AUTHORITY, NODE_FILE, SEEKS_VOTE};
 
 pub(super) const LIFETIME: Duration = Duration::from_secs(3600);
+/// In the folder of a node: the invitation with which it has joined, without its secret.
+const USED_INVITATION: &str = "invitation";
 const PLAIN: &str = "plain";
 /// The hexadecimal digits of the checksum, which shows a line that was not copied whole.
 const CHECKSUM: usize = 8;
@@ -47,6 +51,11 @@ pub(super) struct Join {
     machine: Machine,
 }
 
+/// The content of [`USED_INVITATION`].
+fn receipt(token: &Token) -> String {
+    format!("seedbed invitation 1\n{}\n", token.grant.id)
+}
+
 fn checksum(sealed: &str) -> String {
     blake3::hash(sealed.as_bytes()).to_hex()[..CHECKSUM].into()
 }
@@ -65,41 +74,82 @@ impl Invite {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         let plan = NodePlan::load(&self.dir.join(NODE_FILE), registry)?;
         ensure!(!plan.file.service.is_empty(), "this node is not one of a cloud: use `seedbed token new`");
-        print(&(invitation(&plan, self.lifetime)? + "\n"))?;
+        let line = invitation(&plan, self.lifetime)?;
+        if !plan.file.api.plain {
+            Credentials::of_folder(&plan)?.check_authority()?;
+        }
+        print(&(line + "\n"))?;
         Ok(Verdict::Holds)
     }
 }
 
 impl Join {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
-        let (machine, (token, protection)) = (&self.machine, self.read_invitation()?);
+        let machine = &self.machine;
+        let (token, protection) = self.read_invitation()?;
         let path = machine.node_file();
-        // A file without a name is that of an interrupted attempt, which has used the invitation up.
         let earlier = path.exists().then(|| NodePlan::load(&path, registry)).transpose()?;
-        if earlier.as_ref().is_some_and(|plan| plan.file.name.is_some() || !plan.path(SEEKS_VOTE).exists()) {
+        if earlier.as_ref().is_some_and(|plan| !self.repeats(plan, &token)) {
             bail!(machine.exists_already());
         }
         let host = self.host.clone().map_or_else(|| way_to(&token.address), Ok)?;
         let addresses = machine.check(&host, &protection)?;
         if earlier.is_none() {
-            let data = machine.dir.join("data").join("services");
-            ensure!(
-                !data.exists(),
-                "{} has the data of another node: remove it, or choose another --dir",
-                machine.dir.display()
-            );
-            make_folder(&machine.dir)?;
-            replace(&machine.dir.join(SEEKS_VOTE), b"")?;
-            Joiner {
-                dir: machine.dir.clone(),
-                listen: Some(addresses.peers.clone()),
-                api: Some(addresses.api.clone()),
-            }
-            .join(&token)?;
+            self.request_admission(&token, &addresses)?;
         }
-        machine.equip(NodePlan::load(&path, registry)?.file, addresses, &protection)?;
+        let mut plan = NodePlan::load(&path, registry)?;
+        if plan.file.name.is_some() {
+            ensure!(
+                plan.file.listen == addresses.peers,
+                "this machine has joined already, with another address: change that with `seedbed cloud address`"
+            );
+        } else {
+            // An interrupted attempt may have had another address. The node announces this one at its start.
+            let file = &mut plan.file;
+            file.listen = addresses.peers.clone();
+            for own in file.member.iter_mut().filter(|member| *member.index == *file.node) {
+                own.address = addresses.peers.clone();
+            }
+            let fetched = credentials::fetch(&plan, &token)?;
+            replace(&plan.path(USED_INVITATION), receipt(&token).as_bytes())?;
+            machine.equip(plan.file, addresses, &protection, FirstToken::Fetched(fetched))?;
+        }
         print(&format!("{} has joined the cloud `{}`.\n", machine.name, token.grant.cluster.escape_debug()))?;
         machine.run(registry)
+    }
+
+    /// Whether an earlier run of this command has written the node in the folder.
+    fn repeats(&self, plan: &NodePlan, token: &Token) -> bool {
+        // The last step gives the node its name.
+        let Some(name) = &plan.file.name else { return plan.path(SEEKS_VOTE).exists() };
+        let used = std::fs::read_to_string(plan.path(USED_INVITATION));
+        *name == self.machine.name && used.is_ok_and(|used| used == receipt(token)) && !plan.is_running()
+    }
+
+    /// The key stays in the folder, so the inviting node recognises a repeated request, and admits no second member.
+    fn request_admission(&self, token: &Token, addresses: &Addresses) -> Result<()> {
+        let dir = &self.machine.dir;
+        ensure!(
+            !dir.join("data").join("services").exists(),
+            "{} has the data of another node: remove it, or choose another --dir",
+            dir.display()
+        );
+        make_folder(dir)?;
+        replace(&dir.join(SEEKS_VOTE), b"")?;
+        let joiner = Joiner {
+            dir: dir.clone(),
+            listen: Some(addresses.peers.clone()),
+            api: Some(addresses.api.clone()),
+        };
+        match joiner.join(token) {
+            Err(error @ AdmissionError::Join { error: JoinError::Denied(JoinDeniedError::Used), .. }) => {
+                bail!(
+                    "{error}. Repeat an interrupted `join` with its own --dir. If that folder is gone, get a new invitation, and \
+                 retire the unfinished node that `seedbed cloud status` shows"
+                )
+            }
+            outcome => Ok(outcome.map(drop)?),
+        }
     }
 
     fn read_invitation(&self) -> Result<(Token, Protection)> {

@@ -1,6 +1,7 @@
 //! Accepts connections, sorted by their ALPN protocol before any key is checked.
 
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use rustls::ServerConfig;
@@ -11,6 +12,7 @@ use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::membership_exchange::{Caller, MembershipExchange};
+use super::tls::serving_except;
 use super::{
     ALPN_API, ALPN_JOIN, ALPN_PEER, ALPN_ROSTER, PublicKey, Roster, SecretKey, Trust, peer_key,
     server_config, serving,
@@ -22,6 +24,8 @@ use super::{
 pub struct PeerAcceptor {
     roster: Roster,
     shown: Arc<RwLock<ServerTls>>,
+    /// See [`PeerAcceptor::accept_introductions`].
+    accepts_introductions: Arc<AtomicBool>,
 }
 
 /// The server's key, and the TLS configurations made from it.
@@ -30,6 +34,7 @@ struct ServerTls {
     key: SecretKey,
     peers: Arc<ServerConfig>,
     joiners: Arc<ServerConfig>,
+    introductions: Arc<ServerConfig>,
 }
 
 /// A connection after its handshake.
@@ -48,7 +53,13 @@ impl PeerAcceptor {
     /// If the TLS library refuses the key; it has no reason to.
     pub fn new(key: &SecretKey, roster: &Roster) -> Result<Self, rustls::Error> {
         let shown = Arc::new(RwLock::new(ServerTls::new(key, roster)?));
-        Ok(Self { roster: roster.clone(), shown })
+        Ok(Self { roster: roster.clone(), shown, accepts_introductions: Arc::default() })
+    }
+
+    /// Lets callers with an unknown key begin a membership exchange, as the nodes of a cloud do. They get no response unless they
+    /// prove that a member has admitted them.
+    pub fn accept_introductions(&self) {
+        self.accepts_introductions.store(true, Ordering::Relaxed);
     }
 
     /// The key that is shown.
@@ -80,15 +91,27 @@ impl PeerAcceptor {
         io: IO,
     ) -> io::Result<AcceptedConnection<IO>> {
         let start = LazyConfigAcceptor::new(Acceptor::default(), io).await?;
-        let wants_to_join = start
-            .client_hello()
-            .alpn()
-            .is_some_and(|mut offers| offers.next() == Some(ALPN_JOIN) && offers.next().is_none());
-        let ServerTls { peers, joiners, .. } = self.shown();
-        let stream = start.into_stream(if wants_to_join { joiners } else { peers }).await?;
+        let offers_only = |protocol: &[u8]| {
+            start
+                .client_hello()
+                .alpn()
+                .is_some_and(|mut offers| offers.next() == Some(protocol) && offers.next().is_none())
+        };
+        let wants_to_join = offers_only(ALPN_JOIN);
+        let may_be_unknown = offers_only(ALPN_ROSTER) && self.accepts_introductions.load(Ordering::Relaxed);
+        let ServerTls { peers, joiners, introductions, .. } = self.shown();
+        let config = if wants_to_join {
+            joiners
+        } else if may_be_unknown {
+            introductions
+        } else {
+            peers
+        };
+        let stream = start.into_stream(config).await?;
         let (key, spoken) = (peer_key(stream.get_ref().1), stream.get_ref().1.alpn_protocol());
         let Some(key) = key else { return Err(io::Error::other("the other node presented no key")) };
-        if wants_to_join && spoken == Some(ALPN_JOIN) {
+        let is_unknown = may_be_unknown && self.roster.node_of(&key).is_none();
+        if is_unknown || wants_to_join && spoken == Some(ALPN_JOIN) {
             return Ok(AcceptedConnection::MembershipExchange(MembershipExchange {
                 who: Caller::Joiner(key),
                 stream,
@@ -110,6 +133,7 @@ impl PeerAcceptor {
 impl ServerTls {
     fn new(key: &SecretKey, roster: &Roster) -> Result<Self, rustls::Error> {
         let joiners = serving(key, Trust::Anyone, &[ALPN_JOIN])?;
-        Ok(Self { key: key.clone(), peers: server_config(key, roster)?, joiners })
+        let introductions = serving_except(key, Trust::Anyone, Some(roster.clone()), &[ALPN_ROSTER])?;
+        Ok(Self { key: key.clone(), peers: server_config(key, roster)?, joiners, introductions })
     }
 }

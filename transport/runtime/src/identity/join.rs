@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! length u32 | Request         proof = HMAC(secret of the token, exporter of the connection || its key)
-//! length u32 | Ok(Welcome) or Err(JoinDeniedError)
+//! length u32 | Ok(Welcome) or Err(JoinDeniedError) | whether the server is retired
 //! ```
 //! The proof is worth nothing on another connection or for another key. Lengths are little-endian, bodies
 //! postcard.
@@ -22,7 +22,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::server::TlsStream;
 
-use super::membership_exchange::{read_frame, write_frame};
+use super::membership_exchange::{or_default, read_frame, write_frame};
 use super::token::Grant;
 use super::{
     ALPN_JOIN, Member, PublicKey, RosterService, SecretKey, SignedStatement, StatementError, Token, Trust,
@@ -47,6 +47,15 @@ pub(super) struct Request {
     /// Where it will listen.
     pub(super) listen: String,
     pub(super) proof: [u8; 32],
+}
+
+/// What the server says.
+#[derive(Debug, Deserialize, Serialize)]
+struct Response {
+    outcome: Result<Welcome, JoinDeniedError>,
+    /// Whether its own key is revoked, so that it admits nobody. Earlier versions neither send nor read this.
+    #[serde(deserialize_with = "or_default")]
+    is_retired: bool,
 }
 
 /// What a new member gets to know.
@@ -140,9 +149,21 @@ pub async fn join(token: &Token, key: &SecretKey, listen: &str) -> Result<Welcom
     let request = Request { grant: token.grant.clone(), listen: listen.into(), proof };
     let exchange = async {
         write_frame(&mut stream, &request, REQUEST_MAX).await?;
-        read_frame::<Result<Welcome, JoinDeniedError>>(&mut stream, ANSWER_MAX).await
+        read_frame::<Response>(&mut stream, ANSWER_MAX).await
     };
-    Ok(timeout(PATIENCE, exchange).await.map_err(io::Error::from)???)
+    let response = timeout(PATIENCE, exchange).await.map_err(io::Error::from)??;
+    response.into_result()
+}
+
+impl Response {
+    fn into_result(self) -> Result<Welcome, JoinError> {
+        match self.outcome {
+            Err(JoinDeniedError::Failed) if self.is_retired => Err(JoinError::Failed(io::Error::other(
+                "refused: the inviting node is retired, and its key is revoked: get an invitation from another member",
+            ))),
+            outcome => Ok(outcome?),
+        }
+    }
 }
 
 impl RosterService {
@@ -164,13 +185,14 @@ impl RosterService {
             Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(JoinDeniedError::Malformed),
             Err(error) => return Err(error.into()),
         };
+        let response = Response { outcome: answer, is_retired: self.refusal().is_some() };
         let write = async {
-            write_frame(stream, &answer, ANSWER_MAX).await?;
+            write_frame(stream, &response, ANSWER_MAX).await?;
             stream.shutdown().await
         };
         let written = timeout(REQUEST_TIME, write).await.map_err(io::Error::from);
         // Who has been let in is a member, whether it has heard the answer or not.
-        let node = answer.map(|welcome| welcome.node)?;
+        let node = response.into_result()?.node;
         let _ = written;
         Ok(node)
     }

@@ -11,16 +11,19 @@ use std::fmt;
 use std::io;
 use std::time::Duration;
 
+use futures_util::future::{join_all, select_ok};
 use futures_util::{StreamExt, stream};
 use seedbed_contract::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::server::TlsStream;
 
+use super::addresses::Announcements;
+use super::introduction::CopyCheck;
 use super::{
     ALPN_API, ALPN_ROSTER, JoinError, Member, PublicKey, RosterService, SecretKey, SignedStatement,
     StatementError, Trust, dialling, nobody, peer_key,
@@ -35,7 +38,7 @@ pub struct MembershipExchange<IO> {
 /// The other end of a membership exchange.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Caller {
-    /// A stranger with this key, who wants to join.
+    /// A stranger with this key, who wants to join, or to prove that it has joined.
     Joiner(PublicKey),
     /// A member with this key, who wants to tell and to hear.
     Member(NodeId, PublicKey),
@@ -58,13 +61,17 @@ struct MembershipUpdate {
     revoked: Vec<PublicKey>,
     /// Earlier versions do not tell it. Later ones may add fields behind it, but no kinds of statements, which this one could
     /// not read.
-    #[serde(deserialize_with = "told")]
+    #[serde(deserialize_with = "or_default")]
     configuration: Configuration,
+    #[serde(deserialize_with = "or_default")]
+    addresses: Announcements,
 }
 
-/// The configuration, if it was told.
-fn told<'de, D: Deserializer<'de>>(from: D) -> Result<Configuration, D::Error> {
-    Ok(Configuration::deserialize(from).unwrap_or_default())
+/// Reads a field at the end of a frame, which earlier versions do not send.
+pub(super) fn or_default<'de, D: Deserializer<'de>, T: Default + Deserialize<'de>>(
+    from: D,
+) -> Result<T, D::Error> {
+    Ok(T::deserialize(from).unwrap_or_default())
 }
 
 /// The configuration of a member: what it was started with, and other members may lack.
@@ -82,10 +89,18 @@ pub(super) const EXCHANGES_MAX: usize = 16;
 const NEWS_SIZE_MAX: usize = 2 << 20;
 /// An exchange with another member takes no longer.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// The head start of each address of a member over the next one.
+const NEXT_ADDRESS: Duration = Duration::from_millis(250);
 /// Members that are told at once.
 const TELLING_MAX: usize = 8;
 /// The pauses before members are told that could not be reached.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(30));
+/// The longest of these pauses in a cloud. A node that has forgotten the members waits for their calls at its start.
+const CLOUD_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// In a cloud, members repeat their exchange after this time, since one of them may have been restored or upgraded unnoticed.
+const CLOUD_REFRESH: Duration = Duration::from_secs(30);
+/// See [`RosterService::exchange_with_all`].
+const ROUND_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl<IO> MembershipExchange<IO> {
     /// Who it is.
@@ -98,6 +113,12 @@ impl<IO> MembershipExchange<IO> {
     #[must_use]
     pub fn is_for_api(&self) -> bool {
         self.stream.get_ref().1.alpn_protocol() == Some(ALPN_API)
+    }
+
+    /// Whether the caller wants to exchange what both know of the members.
+    #[must_use]
+    pub fn is_for_roster(&self) -> bool {
+        self.stream.get_ref().1.alpn_protocol() == Some(ALPN_ROSTER)
     }
 
     /// The connection itself.
@@ -127,14 +148,24 @@ impl RosterService {
             return Err(io::Error::other("too many concurrent exchanges: try again later").into());
         };
         match exchange.who {
-            Caller::Joiner(key) => self.welcome(key, &mut exchange.stream).await.map(ExchangeOutcome::Joined),
-            Caller::Member(_, key) => {
+            Caller::Joiner(key) if !exchange.is_for_roster() => {
+                self.welcome(key, &mut exchange.stream).await.map(ExchangeOutcome::Joined)
+            }
+            Caller::Joiner(key) | Caller::Member(_, key) => {
                 let exchange = async {
-                    let told = read_frame(&mut exchange.stream, NEWS_SIZE_MAX).await?;
-                    if self.roster().node_of(&key).is_none() {
-                        return Err(io::Error::other("the key of the other node became invalid meanwhile"));
+                    let told: MembershipUpdate = read_frame(&mut exchange.stream, NEWS_SIZE_MAX).await?;
+                    let invalid = || io::Error::other("the key of the other node is unknown or invalid");
+                    let was_member = self.roster().node_of(&key).is_some();
+                    let is_welcome =
+                        was_member || self.is_cloud() && self.is_introduced(&key, &told.statements);
+                    if !is_welcome {
+                        return Err(invalid());
                     }
                     let heard = self.hear(&key, told).await;
+                    // The response holds the secrets of the cluster.
+                    if !was_member && self.roster().node_of(&key).is_none() {
+                        return Err(invalid());
+                    }
                     if heard == Err(StatementError::Unkept) {
                         // Who gets no answer tells again.
                         return Err(io::Error::other(StatementError::Unkept));
@@ -153,6 +184,7 @@ impl RosterService {
     pub async fn spread(&self) {
         let (mut changes, mut closed) = (self.roster().changes(), self.closed().subscribe());
         let (mut pause, mut unasked) = (PAUSE.0, BTreeSet::new());
+        let mut refresh_at = Instant::now() + CLOUD_REFRESH;
         loop {
             unasked.extend(self.closed().send_replace(BTreeSet::new()));
             let others = self.others();
@@ -169,18 +201,27 @@ impl RosterService {
             let telling = stream::iter(telling.collect::<Vec<_>>()).buffer_unordered(TELLING_MAX);
             let told: BTreeSet<NodeId> = telling.filter_map(async |told| told).collect().await;
             unasked.retain(|member| !told.contains(member));
-            let again = async {
-                match self.behind().is_empty() && unasked.is_empty() {
-                    true => std::future::pending().await,
-                    false => tokio::time::sleep(pause).await,
-                }
-            };
+            let is_done = self.behind().is_empty() && unasked.is_empty();
+            let pause_max =
+                if self.is_cloud() && self.refusal().is_none() { CLOUD_PAUSE_MAX } else { PAUSE.1 };
             tokio::select! {
                 () = changes.next() => pause = PAUSE.0,
                 _ = closed.wait_for(|closed| !closed.is_empty()) => {}
-                () = again => pause = (pause * 2).min(PAUSE.1),
+                () = tokio::time::sleep(pause), if !is_done => pause = (pause * 2).min(pause_max),
+                () = tokio::time::sleep_until(refresh_at), if self.is_cloud() => {
+                    refresh_at = Instant::now() + CLOUD_REFRESH;
+                    unasked = self.others();
+                }
             }
         }
+    }
+
+    /// Makes one exchange with each member that responds within a second. A node that does so before it serves clients knows
+    /// whether it was retired while it was down.
+    pub async fn exchange_with_all(&self) {
+        let round = join_all(self.others().into_iter().map(|node| self.tell(node)));
+        // `spread` repeats what has failed.
+        let _ = timeout(ROUND_TIMEOUT, round).await;
     }
 
     /// Connects with the HTTP API of another member of a cloud, at its port for peers. The node key stands for the API token.
@@ -203,7 +244,10 @@ impl RosterService {
     }
 
     /// Tells one member, and hears it: with the key that is to come if the member takes no other.
-    async fn tell(&self, node: NodeId) -> io::Result<usize> {
+    ///
+    /// # Errors
+    /// If the member cannot be reached, or refuses this node.
+    pub async fn tell(&self, node: NodeId) -> io::Result<usize> {
         let key = self.key();
         let mut told = self.tell_with(&key, node).await;
         let is_revoked = told.as_ref().is_err_and(is_revocation);
@@ -219,14 +263,28 @@ impl RosterService {
     }
 
     async fn tell_with(&self, key: &SecretKey, node: NodeId) -> io::Result<usize> {
-        let Some(Member { address, .. }) = self.roster().member(node) else { return Ok(0) };
+        let addresses = self.candidate_addresses(node);
+        if addresses.is_empty() {
+            return Ok(0);
+        }
         let trust = Trust::Member(self.roster().clone(), node);
-        let config = dialling(key, trust, ALPN_ROSTER).map_err(io::Error::other)?;
+        let connector = TlsConnector::from(dialling(key, trust, ALPN_ROSTER).map_err(io::Error::other)?);
+        let mut attempts = Vec::new();
+        for (rank, address) in (0u32..).zip(addresses) {
+            let connector = connector.clone();
+            attempts.push(Box::pin(async move {
+                if rank > 0 {
+                    tokio::time::sleep(NEXT_ADDRESS * rank).await;
+                }
+                let stream = TcpStream::connect(&address).await?;
+                // Until the other node has shown its key, anybody could have sent an alert.
+                let connected = connector.connect(nobody(), stream).await;
+                io::Result::Ok((address, connected.map_err(|error| io::Error::other(error.to_string()))?))
+            }));
+        }
         let exchange = async {
-            let stream = TcpStream::connect(&address).await?;
-            // Until the other node has shown its key, anybody could have sent an alert.
-            let connected = TlsConnector::from(config).connect(nobody(), stream).await;
-            let mut stream = connected.map_err(|error| io::Error::other(error.to_string()))?;
+            let (address, mut stream) = select_ok(attempts).await?.0;
+            self.note_reached(node, &address);
             let key = peer_key(stream.get_ref().1)
                 .ok_or_else(|| io::Error::other("the other node presented no key"))?;
             // A member that refuses this key closes at once, but its alert can still be read.
@@ -244,33 +302,40 @@ impl RosterService {
             statements: self.statements(),
             revoked: self.roster().revoked(),
             configuration: self.configuration(),
+            addresses: self.announcements(),
         }
     }
 
     /// The member with this key has told this. Returns how much of it was news, once that is durable.
     async fn hear(&self, from: &PublicKey, told: MembershipUpdate) -> Result<usize, StatementError> {
-        let MembershipUpdate { mut statements, mut revoked, configuration } = told;
-        let from = self.roster().node_of(from).and_then(|node| self.roster().member(node));
-        if !from.as_ref().is_some_and(|member| self.may_revoke(member.node)) {
-            revoked.clear();
-        }
-        match from.filter(|member| member.votes) {
-            Some(_) if configuration.members.is_empty() => {}
-            Some(voter) => self.note_configuration(voter.node, configuration),
-            None => {}
-        }
-        self.forget_known(&mut statements, &mut revoked);
-        if statements.is_empty() && revoked.is_empty() {
-            return Ok(0);
-        }
         let service = self.clone();
-        let hear = move || {
-            let learnt = service.learn(statements);
-            // Whatever becomes of statements: who is revoked is out.
-            let heeded = service.revoke(&revoked);
-            Ok(learnt? + heeded?)
-        };
-        tokio::task::spawn_blocking(hear).await.unwrap_or(Err(StatementError::Unkept))
+        let from = *from;
+        tokio::task::spawn_blocking(move || service.apply(&from, told))
+            .await
+            .unwrap_or(Err(StatementError::Unkept))
+    }
+
+    fn apply(&self, from: &PublicKey, update: MembershipUpdate) -> Result<usize, StatementError> {
+        let MembershipUpdate { mut statements, mut revoked, configuration, addresses } = update;
+        self.forget_known(&mut statements, &mut revoked);
+        let is_watching = *self.copy_check().borrow() != CopyCheck::Off;
+        if is_watching && self.has_forgotten(&statements) {
+            self.copy_check().send_replace(CopyCheck::Outdated);
+            return Err(StatementError::Unkept);
+        }
+        let find_sender = || self.roster().node_of(from).and_then(|node| self.roster().member(node));
+        let known_sender = find_sender();
+        let learnt = self.learn(statements);
+        // The statements may have introduced the sender, or ended its key.
+        let Some(sender) = known_sender.or_else(find_sender) else { return learnt };
+        // Whatever becomes of statements: who is revoked is out.
+        let heeded = if self.may_revoke(sender.node) { self.revoke(&revoked) } else { Ok(0) };
+        let moved = self.learn_addresses(addresses);
+        // After the addresses, so that the move of a voter does not look like a new configuration.
+        if sender.votes && !configuration.members.is_empty() {
+            self.note_configuration(sender.node, configuration);
+        }
+        Ok(learnt? + heeded? + moved?)
     }
 }
 

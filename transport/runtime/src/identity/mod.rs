@@ -4,7 +4,9 @@
 //! handshake, and which tells them when a live connection must end.
 
 mod acceptor;
+mod addresses;
 mod base32;
+mod introduction;
 mod join;
 mod key;
 mod membership_exchange;
@@ -15,6 +17,7 @@ mod tls;
 mod token;
 
 pub use acceptor::{AcceptedConnection, PeerAcceptor};
+pub use addresses::AddressBook;
 pub use join::{JoinDeniedError, JoinError, REQUEST_MAX, REQUEST_TIME, Welcome, join};
 pub use key::{KeyFileError, KeyParseError, PublicKey, SecretKey};
 pub use membership_exchange::{Caller, Configuration, ExchangeOutcome, MembershipExchange};

@@ -133,6 +133,19 @@ impl Roster {
         outcome
     }
 
+    /// Gives a member another address.
+    pub(super) fn set_address(&self, node: NodeId, address: &str) {
+        let _ = self.change(|state| {
+            let Some(member) = state.member(node).cloned() else { return Ok(false) };
+            state.insert(Member { address: address.into(), ..member })
+        });
+    }
+
+    /// Counts a change that the other members must hear of, although the roster itself is the same.
+    pub(super) fn mark_changed(&self) {
+        self.0.send_modify(|state| state.version += 1);
+    }
+
     /// From now on this key is nobody's, and cannot be added again. Live connections that were made with it end.
     pub fn revoke(&self, key: &PublicKey) {
         let _ = self.change(|state| Ok::<_, RosterError>(state.revoke(key)));

@@ -19,6 +19,8 @@ use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, watch};
 
+use super::addresses::AddressBook;
+use super::introduction::CopyCheck;
 use super::join::{JoinDeniedError, Request, Welcome};
 use super::membership_exchange::{Caller, Configuration, EXCHANGES_MAX};
 use super::token::TokenId;
@@ -48,6 +50,9 @@ struct Inner {
     configurations: watch::Sender<BTreeMap<NodeId, Configuration>>,
     /// See [`RosterService::trust_every_member`].
     trusts_all: AtomicBool,
+    /// See [`RosterService::follow_addresses`].
+    address_book: Mutex<Option<AddressBook>>,
+    copy_check: watch::Sender<CopyCheck>,
 }
 
 /// A node, as its configuration has it.
@@ -121,6 +126,8 @@ impl RosterService {
             closed,
             configurations,
             trusts_all: AtomicBool::new(false),
+            address_book: Mutex::default(),
+            copy_check: watch::Sender::default(),
         }));
         let mut ledger = service.ledger();
         // What rested on a member that the configuration no longer has is dropped.
@@ -135,6 +142,18 @@ impl RosterService {
     /// it runs.
     pub fn trust_every_member(&self) {
         self.0.trusts_all.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_cloud(&self) -> bool {
+        self.0.trusts_all.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn address_book(&self) -> MutexGuard<'_, Option<AddressBook>> {
+        self.0.address_book.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn copy_check(&self) -> &watch::Sender<CopyCheck> {
+        &self.0.copy_check
     }
 
     /// Whether the other members take revocations from this one.
@@ -350,16 +369,26 @@ impl RosterService {
         if grant.cluster != this.cluster {
             return Err(JoinDeniedError::OtherCluster);
         }
-        if grant.until <= now {
+        // The response to an earlier request may have got lost, or the joiner was killed before it had saved it.
+        let is_repeated = self.has_admitted(&joiner);
+        let is_expired = grant.until <= now;
+        if is_expired && !is_repeated {
             return Err(JoinDeniedError::Expired);
         }
         if !grant.is_proven(&key, exporter, &joiner, &request.proof) {
             return Err(JoinDeniedError::Forged);
         }
+        if self.refusal().is_some() {
+            return Err(JoinDeniedError::Failed);
+        }
         let node = node_for(&joiner);
         let mut ledger = self.ledger();
         ledger.kept.used.retain(|_, until| now < *until);
-        if ledger.kept.used.contains_key(&grant.id) {
+        let is_used = ledger.kept.used.contains_key(&grant.id);
+        if is_repeated && (is_used || is_expired) {
+            return Ok(self.welcome_for(node, &ledger.kept));
+        }
+        if is_used {
             return Err(JoinDeniedError::Used);
         }
         if ledger.kept.used.len() >= USED_MAX || ledger.kept.statements.len() >= STATEMENTS_MAX {
@@ -388,9 +417,32 @@ impl RosterService {
                 return Err(if ledger.save().is_ok() { error.into() } else { JoinDeniedError::Failed });
             }
         }
-        let statements = ledger.kept.statements.clone();
-        let (members, settings) = (this.members.clone(), this.settings.clone());
-        Ok(Welcome { node, members, statements, revoked: self.0.roster.revoked(), settings })
+        Ok(self.welcome_for(node, &ledger.kept))
+    }
+
+    /// Whether this node has admitted the key, and it is still valid.
+    fn has_admitted(&self, joiner: &PublicKey) -> bool {
+        let own = self.key().public();
+        let admits = |signed: &SignedStatement| {
+            signed.by == own && matches!(&signed.statement, Statement::Admission { key, .. } if key == joiner)
+        };
+        self.roster().node_of(joiner).is_some() && self.ledger().kept.statements.iter().any(admits)
+    }
+
+    fn welcome_for(&self, node: NodeId, kept: &SavedRoster) -> Welcome {
+        let Configuration { mut members, settings } = self.configuration();
+        for member in &mut members {
+            if let Some(current) = self.roster().member(member.node) {
+                member.address = current.address;
+            }
+        }
+        Welcome {
+            node,
+            members,
+            statements: kept.statements.clone(),
+            revoked: self.roster().revoked(),
+            settings,
+        }
     }
 
     /// Says that this node's key is replaced by a new one, and that the one in use ends after `overlap`. All

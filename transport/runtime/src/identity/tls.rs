@@ -94,10 +94,20 @@ pub fn client_config(key: &SecretKey, roster: &Roster, to: NodeId) -> Result<Arc
 /// # Errors
 /// As [`server_config`].
 pub fn serving(key: &SecretKey, trust: Trust, alpn: &[&[u8]]) -> Result<Arc<ServerConfig>, Error> {
+    serving_except(key, trust, None, alpn)
+}
+
+/// The same, but refuses the keys that are revoked in `revocations`.
+pub(super) fn serving_except(
+    key: &SecretKey,
+    trust: Trust,
+    revocations: Option<Roster>,
+    alpn: &[&[u8]],
+) -> Result<Arc<ServerConfig>, Error> {
     #[allow(deprecated, reason = "later versions of rustls prefer a provider that needs more C code")]
     let provider = Arc::new(ring::default_provider());
     let own = AlwaysResolvesServerRawPublicKeys::new(certified(key, &provider)?);
-    let verifier = Arc::new(Verifier::new(trust, &provider));
+    let verifier = Arc::new(Verifier { revocations, ..Verifier::new(trust, &provider) });
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(verifier)
@@ -162,18 +172,23 @@ fn raw_key(spki: &CertificateDer<'_>) -> Result<PublicKey, Error> {
 #[derive(Debug)]
 struct Verifier {
     trust: Trust,
+    /// Its revoked keys are refused, whatever `trust` covers.
+    revocations: Option<Roster>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Verifier {
     fn new(trust: Trust, provider: &CryptoProvider) -> Self {
-        Self { trust, algorithms: provider.signature_verification_algorithms }
+        Self { trust, revocations: None, algorithms: provider.signature_verification_algorithms }
     }
 
     fn check(&self, end_entity: &CertificateDer<'_>, rest: &[CertificateDer<'_>]) -> Result<(), Error> {
         let key = raw_key(end_entity)?;
         if !rest.is_empty() {
             return Err(Error::InvalidCertificate(CertificateError::BadEncoding));
+        }
+        if self.revocations.as_ref().is_some_and(|roster| roster.is_revoked(&key)) {
+            return Err(Error::InvalidCertificate(CertificateError::Revoked));
         }
         let is_trusted = self.trust.covers(&key);
         is_trusted.then_some(()).ok_or_else(|| Error::InvalidCertificate(self.trust.refusal(&key)))

@@ -214,6 +214,7 @@ async fn dial_on<C: Carrier>(shared: &Shared, carrier: &C, peer: &Arc<Peer>, lan
         tokio::select! {
             () = is_over(shared, peer, lane) => return,
             () = pause.wait() => {}
+            Ok(()) = addresses.changed() => pause = Pause::new(&shared.config.limits),
         }
     }
 }

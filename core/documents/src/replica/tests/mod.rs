@@ -2,6 +2,7 @@
 
 mod feed;
 mod hostile;
+mod merging;
 mod old_copies;
 mod pushing;
 mod readiness;

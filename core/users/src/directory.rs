@@ -123,7 +123,7 @@ impl Directory {
     fn credential(&self, id: u64) -> Option<Credential> {
         let user = self.users.get(self.owners.get(&id)?)?.clone();
         let key = *user.keys.iter().find(|key| key.id == id)?;
-        Some(Credential { key, secret: blake3::keyed_hash(&self.root, &id.to_be_bytes()).into(), user })
+        Some(Credential { key, secret: key_secret(&self.root, id), user })
     }
 
     /// A page of users, and the first name of the next one.
@@ -138,6 +138,10 @@ impl Directory {
         }
         (users, None)
     }
+}
+
+pub(super) fn key_secret(root: &[u8; 32], id: u64) -> [u8; 32] {
+    blake3::keyed_hash(root, &id.to_be_bytes()).into()
 }
 
 fn find_grant(user: &User, service: &str, prefix: &str) -> Option<usize> {

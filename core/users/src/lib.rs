@@ -9,6 +9,7 @@ mod subject;
 #[cfg(test)]
 mod tests;
 
+use seedbed_core_log::MachineSubject;
 use serde::{Deserialize, Serialize};
 
 pub use directory::Directory;
@@ -26,6 +27,13 @@ const KEYS_MAX: usize = 16;
 /// The longest name of a user or service, and the longest prefix, in bytes.
 const NAME_MAX: usize = 64;
 const PREFIX_MAX: usize = 256;
+
+/// The function from the id of a key to its secret, under this secret of the members.
+pub fn key_secrets(secret: String) -> impl Fn(u64) -> [u8; 32] + Send + Sync {
+    let parameters = Parameters { secret, ..Parameters::default() };
+    let (_, root) = <Directory as MachineSubject>::rules(&parameters);
+    move |id| directory::key_secret(&root, id)
+}
 
 /// A change of one user.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]

@@ -102,6 +102,12 @@ pub struct Endpoints {
 }
 
 impl Endpoints {
+    /// The file with the API token or the key of a user.
+    #[must_use]
+    pub fn token_file(&self) -> Option<&Path> {
+        self.credentials.token_file.as_deref()
+    }
+
     /// A client for each node.
     ///
     /// # Errors
@@ -210,6 +216,12 @@ impl Client {
     /// The same with a limit for each answer.
     pub fn within(self, limit: Duration) -> Self {
         Self { patience: Patience::Whole(limit), ..self }
+    }
+
+    /// The same with another token.
+    #[must_use]
+    pub fn with_token(self, token: &str) -> Self {
+        Self { token: Some(token.into()), ..self }
     }
 
     /// Where it is.

@@ -102,6 +102,8 @@ pub struct HomeLock(#[allow(dead_code)] File);
 
 pub(super) const NODE_FILE: &str = "NODE.toml";
 const TOKEN: &str = "token";
+/// Follows the name of a token file, for the file in which a cloud keeps its current token and secret.
+pub const CREDENTIALS_SUFFIX: &str = ".credentials";
 const SECRET: &str = "secret";
 /// The file with the keys that wrap the keys of stored files.
 pub(super) const CLUSTER_KEY: &str = "cluster-key";
@@ -255,7 +257,7 @@ impl Home {
             let refused = |why| failed(&self.path.join(CLUSTER_KEY), io::Error::other(why));
             let change = self.change(plan, last, registry);
             change.check_cluster_key().map_err(refused)?;
-            if change.changes_secret_of_users() {
+            if change.changes_secret_of_users() && !self.has_replaced_secret() {
                 warn("the secret differs from that of the last start, so the keys of all users are invalid");
             }
         }
@@ -293,6 +295,14 @@ impl Home {
             write_node(plan, node_folder, s3, &members)?;
         }
         Ok(node_folders)
+    }
+
+    /// Whether `seedbed cloud new-token --secret` has run. The keys of users then no longer follow from the parameter, and the
+    /// nodes themselves refuse a secret that was edited.
+    fn has_replaced_secret(&self) -> bool {
+        let text = fs::read(self.path.join(format!("{TOKEN}{CREDENTIALS_SUFFIX}"))).unwrap_or_default();
+        serde_json::from_slice::<serde_json::Value>(&text)
+            .is_ok_and(|file| !file["record"]["secret"].is_null())
     }
 
     /// The plan with the members' secret among the parameters of all protocols that need it.

@@ -1,5 +1,6 @@
 //! Asks the nodes of a cluster for their status, over HTTP.
 
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use seedbed_client::Bytes;
@@ -23,8 +24,8 @@ pub(in crate::commands) struct StatusPoller {
     connections: Option<Connections>,
     /// `http` or `https`.
     pub(super) scheme: &'static str,
-    /// Nodes that can be reached from other machines want to see it.
-    token: Option<String>,
+    /// Nodes that can be reached from other machines want to see the token. A cloud can replace it while it runs.
+    token_file: PathBuf,
 }
 
 impl StatusPoller {
@@ -32,9 +33,8 @@ impl StatusPoller {
     pub(in crate::commands) fn of(home: &Home, node: Option<&NodePlan>) -> Self {
         // The nodes run on this machine, and are asked at an address that their certificate need not name.
         let connections = Connections::new(Trust::Unverified).ok();
-        let token = std::fs::read_to_string(home.token_path()).ok().map(|text| text.trim().to_owned());
         let scheme = node.map_or("http", |node| node.file.api.scheme());
-        Self { connections, scheme, token }
+        Self { connections, scheme, token_file: home.token_path() }
     }
 
     /// Whether a node that was started after `start` says that it is up. Another cluster may have its address.
@@ -54,8 +54,8 @@ impl StatusPoller {
     /// What a node tells of itself.
     pub(in crate::commands) fn status(&self, api: &Address) -> Option<Value> {
         let mut request = Request::get(format!("{}://{api}/api/v1/status", self.scheme));
-        if let Some(token) = &self.token {
-            request = request.header("Authorization", format!("Bearer {token}"));
+        if let Ok(token) = std::fs::read_to_string(&self.token_file) {
+            request = request.header("Authorization", format!("Bearer {}", token.trim()));
         }
         let request = request.body(Bytes::new()).ok()?;
         let answer = self.connections.as_ref()?.send(request, Patience::Whole(PATIENCE)).ok();

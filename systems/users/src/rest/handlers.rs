@@ -51,7 +51,7 @@ async fn change(api: &Api, user: String, change: Change) -> Answered {
         return Err(Problem::unexpected_reply());
     };
     let mut told = described_key(&credential.key);
-    told["token"] = token_of(&credential).into();
+    told["token"] = token_of(&api.with_current_secret(*credential)).into();
     Ok((StatusCode::CREATED, rest::json(&told)).into_response())
 }
 

@@ -20,6 +20,7 @@ use super::keys::Keys;
 use super::node::Node;
 use super::settings::{HttpLimits, Settings};
 use super::stop::StopSignal;
+use super::withdrawal::Lease;
 use crate::durations::Durations;
 
 /// A node, and the state that all requests to it share.
@@ -28,6 +29,8 @@ pub(super) struct App {
     settings: Settings,
     address: SocketAddr,
     node: Arc<dyn Node>,
+    is_cloud: bool,
+    lease: Lease,
     state: AppState,
     connections: Connections,
     requests: Requests,
@@ -68,6 +71,8 @@ impl App {
         Self {
             settings,
             address,
+            is_cloud: !node.services().is_empty(),
+            lease: Lease::unlimited(),
             node,
             state,
             connections: Connections::default(),
@@ -135,6 +140,19 @@ impl App {
 
     pub(super) fn is_closed(&self) -> bool {
         self.running().closed_until.is_some_and(|until| Instant::now() < until)
+    }
+
+    pub(super) const fn is_cloud(&self) -> bool {
+        self.is_cloud
+    }
+
+    /// Whether this is a node of a cloud, and its key is revoked.
+    pub(super) fn is_retired(&self) -> bool {
+        self.is_cloud && self.node.keys().and_then(Keys::refusal).is_some()
+    }
+
+    pub(super) const fn lease(&self) -> &Lease {
+        &self.lease
     }
 
     pub(super) fn history(&self) -> &History {

@@ -12,9 +12,12 @@ use seedbed_contract::users::{self, Level};
 
 use super::app::App;
 use super::caller::{CLUSTER, Caller};
-use super::inside::CLOUD_ROUTES;
+use super::inside::{CLOUD_ROUTES, FromMember};
 use super::route::{self, Access, Operation};
 
+/// The header with which a member marks a request as one step of an action that it records itself. It has no effect in the
+/// request of a client.
+pub const UNAUDITED: &str = "seedbed-unaudited";
 /// Of a path, and of a body, a record keeps so many bytes.
 const DETAIL_MAX: usize = 4 << 10;
 
@@ -42,6 +45,9 @@ pub(super) fn is_audited(service: &str, operation: &Operation) -> bool {
 
 /// Runs the handler, and records the request unless it had no effect.
 pub(super) async fn run(app: Arc<App>, operation: &Operation, mut request: Request, next: Next) -> Response {
+    if request.extensions().get::<FromMember>().is_some() && request.headers().contains_key(UNAUDITED) {
+        return next.run(request).await;
+    }
     let user = request.extensions().get().and_then(Caller::user).map(|user| user.name.clone());
     let target = request.uri().path_and_query().map_or("", |target| target.as_str());
     let mut action =

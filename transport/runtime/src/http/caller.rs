@@ -13,6 +13,7 @@ use super::guard::Claim;
 use super::problem::Problem;
 use super::rest;
 use super::route::{Operation, Scope};
+use super::withdrawal::{TokenClaim, refuse_if_retired};
 
 /// What grants call the routes that belong to no service: status, events, metrics.
 pub const CLUSTER: &str = "cluster";
@@ -20,7 +21,16 @@ pub const CLUSTER: &str = "cluster";
 /// Who has sent a request: a user, or somebody whom no grants limit, such as the administrator. Handlers take it as an
 /// argument.
 #[derive(Clone, Debug, Default)]
-pub struct Caller(Option<Admitted>);
+pub struct Caller(Identity);
+
+#[derive(Clone, Debug, Default)]
+enum Identity {
+    /// Somebody whose access cannot be withdrawn, such as another member.
+    #[default]
+    Unchecked,
+    Token(TokenClaim),
+    User(Admitted),
+}
 
 /// A user whom the guard has let in.
 #[derive(Clone, Debug)]
@@ -32,38 +42,57 @@ struct Admitted {
 impl Caller {
     /// The user who makes this claim.
     pub(super) const fn of(credential: Arc<Credential>, claim: Arc<Claim>) -> Self {
-        Self(Some(Admitted { credential, claim }))
+        Self(Identity::User(Admitted { credential, claim }))
+    }
+
+    pub(super) const fn of_token(claim: TokenClaim) -> Self {
+        Self(Identity::Token(claim))
+    }
+
+    const fn admitted(&self) -> Option<&Admitted> {
+        match &self.0 {
+            Identity::User(admitted) => Some(admitted),
+            Identity::Unchecked | Identity::Token(_) => None,
+        }
     }
 
     /// The user, if it is one.
     #[must_use]
     pub fn user(&self) -> Option<&User> {
-        self.0.as_ref().map(|admitted| &admitted.credential.user)
+        self.admitted().map(|admitted| &admitted.credential.user)
     }
 
     /// The id of the user's key.
     #[must_use]
     pub fn key_id(&self) -> Option<u64> {
-        self.0.as_ref().map(|admitted| admitted.credential.key.id)
+        self.admitted().map(|admitted| admitted.credential.key.id)
     }
 
     /// The same caller with the grants of this moment. A client decides how long its body takes, so a handler asks this
     /// between the body and the write. [`ApiState::body`](super::ApiState::body) does so, for the grant of the operation.
     ///
     /// # Errors
-    /// If the key is removed or has expired (401), or if no grant covers the operation any more (403).
+    /// If the key is removed or has expired, or the token was replaced (401), if no grant covers the operation any more (403),
+    /// or if the node is retired (503).
     pub async fn confirmed(&self) -> Result<Self, Problem> {
         match &self.0 {
-            None => Ok(Self(None)),
-            // In a box, so that requests without a user do not carry its state.
-            Some(admitted) => Box::pin(admitted.claim.check()).await,
+            Identity::Unchecked => Ok(Self::default()),
+            Identity::Token(claim) => {
+                refuse_if_retired(&claim.app)?;
+                claim.check().map(|()| self.clone())
+            }
+            Identity::User(admitted) => {
+                refuse_if_retired(admitted.claim.app())?;
+                // In a box, so that requests without a user do not carry its state.
+                Box::pin(admitted.claim.check()).await
+            }
         }
     }
 
     /// Whether the caller may do so much with the thing of this name. The empty name stands for the whole service.
     #[must_use]
     pub fn may(&self, level: Level, name: &str) -> bool {
-        self.0.as_ref().is_none_or(|Admitted { credential, claim }| {
+        self.admitted().is_none_or(|Admitted { credential, claim }| {
             credential.user.grants.iter().any(|grant| grant.allows(claim.service(), level, name))
         })
     }
@@ -73,7 +102,7 @@ impl Caller {
     /// # Errors
     /// If the caller may not: 403, with the missing grant.
     pub fn require(&self, level: Level, name: &str) -> Result<(), Problem> {
-        let Some(Admitted { credential, claim }) = self.0.as_ref().filter(|_| !self.may(level, name)) else {
+        let Some(Admitted { credential, claim }) = self.admitted().filter(|_| !self.may(level, name)) else {
             return Ok(());
         };
         let needed = Grant { service: claim.service().into(), level, prefix: rest::excerpt(name).into() };

@@ -1,7 +1,7 @@
 //! Checks the keys of users. The service `access` confirms each key that is in use about once a second.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, SystemTime};
 
 use axum::http::StatusCode;
@@ -103,9 +103,24 @@ impl ShownKey {
     }
 }
 
-/// The keys that were used lately, by their ids.
-#[derive(Debug, Default)]
-pub(super) struct Credentials(Mutex<HashMap<u64, Cached>>);
+/// Computes the secret of the user key with an id.
+type KeySecrets = Box<dyn Fn(u64) -> [u8; 32] + Send + Sync>;
+
+#[derive(Default)]
+pub(super) struct Credentials {
+    /// The keys that were used lately, by their ids.
+    cache: Mutex<HashMap<u64, Cached>>,
+    /// Set once the cloud has replaced the secret with which the service `access` was configured.
+    key_secrets: RwLock<Option<KeySecrets>>,
+    link_mark: RwLock<Option<[u8; 32]>>,
+}
+
+/// Without the secrets.
+impl std::fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Credentials").finish_non_exhaustive()
+    }
+}
 
 #[derive(Debug)]
 struct Cached {
@@ -144,8 +159,29 @@ impl Credentials {
         Ok(credential)
     }
 
+    pub(super) fn set_key_secrets(&self, secrets: KeySecrets) {
+        *self.key_secrets.write().unwrap_or_else(PoisonError::into_inner) = Some(secrets);
+        // `note` computes a secret while it holds the cache, so no old one can enter after this.
+        self.lock().clear();
+    }
+
+    pub(super) fn with_current_secret(&self, mut credential: Credential) -> Credential {
+        if let Some(secret_of) = &*self.key_secrets.read().unwrap_or_else(PoisonError::into_inner) {
+            credential.secret = secret_of(credential.key.id);
+        }
+        credential
+    }
+
+    pub(super) fn set_link_mark(&self, mark: [u8; 32]) {
+        *self.link_mark.write().unwrap_or_else(PoisonError::into_inner) = Some(mark);
+    }
+
+    pub(super) fn link_mark(&self) -> Option<[u8; 32]> {
+        *self.link_mark.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn lock(&self) -> MutexGuard<'_, HashMap<u64, Cached>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn fresh(&self, id: u64, now: Duration) -> Option<Arc<Credential>> {
@@ -166,7 +202,7 @@ impl Credentials {
                     let oldest = cache.values().map(|cached| cached.confirmed).min();
                     cache.retain(|_, cached| Some(cached.confirmed) != oldest);
                 }
-                let credential = Arc::from(credential);
+                let credential = Arc::new(self.with_current_secret(*credential));
                 cache.insert(
                     id,
                     Cached { credential: Arc::clone(&credential), confirmed: asked, until: asked + FRESH },

@@ -4,18 +4,16 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
-use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Version, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use futures_util::StreamExt;
 use seedbed_contract::users::Level;
 
 use super::app::App;
 use super::caller::{self, CLUSTER, Caller};
-use super::credentials::{FRESH, ShownKey};
+use super::credentials::ShownKey;
 use super::crowd::Connection;
 use super::inside::{CLOUD_ROUTES, FromMember};
 use super::keys::Keys;
@@ -23,6 +21,7 @@ use super::linger::Unread;
 use super::problem::Problem;
 use super::rest;
 use super::route::{Access, Operation};
+use super::withdrawal::{self, TokenClaim};
 use super::{audit, cors};
 
 /// Stands before an operation, or before the answer that there is none.
@@ -74,15 +73,30 @@ pub(super) async fn guard(State(guard): State<Guard>, mut request: Request, next
 
 impl Guard {
     /// Runs the handler if the caller may.
-    async fn pass(&self, request: Request, next: Next) -> Result<Response, Problem> {
+    async fn pass(&self, mut request: Request, next: Next) -> Result<Response, Problem> {
         let Some(operation) = self.operation else { return Ok(next.run(request).await) };
-        let shown = match request.extensions().get::<FromMember>() {
-            Some(_) => Shown::Token,
-            None => may_pass(&self.app, operation.access, request.headers())?,
+        let is_from_member = request.extensions().get::<FromMember>().is_some();
+        if !is_from_member && !withdrawal::is_public(&self.service, operation) {
+            self.app.lease().wait().await?;
+        }
+        let serves_cloud_data = self.app.is_cloud() && withdrawal::serves_data(&self.service, operation);
+        if serves_cloud_data {
+            withdrawal::refuse_if_retired(&self.app)?;
+        }
+        let shown = if is_from_member {
+            Shown::NodeKey
+        } else {
+            may_pass(&self.app, operation.access, request.headers())?
         };
+        let mut caller = Caller::default();
         match shown {
             Shown::UserKey(key) => return Box::pin(self.pass_user(operation, key, request, next)).await,
-            Shown::Token => Connection::vouch_for(request.extensions()),
+            Shown::Token(shown) if serves_cloud_data => {
+                Connection::vouch_for(request.extensions());
+                caller = Caller::of_token(TokenClaim { app: Arc::clone(&self.app), shown });
+                request.extensions_mut().insert(caller.clone());
+            }
+            Shown::Token(_) | Shown::NodeKey => Connection::vouch_for(request.extensions()),
             Shown::Nothing => {}
         }
         may_change(&self.app, operation, &request)?;
@@ -93,7 +107,7 @@ impl Guard {
         if let Some(connection) = connection.filter(|_| response.status().is_success()) {
             connection.vouch();
         }
-        Ok(response)
+        Ok(if serves_cloud_data { withdrawal::guard_body(response, &self.app, caller) } else { response })
     }
 
     async fn run(&self, operation: &Operation, request: Request, next: Next) -> Response {
@@ -122,18 +136,9 @@ impl Guard {
         let caller = claim.check().await?;
         Connection::vouch_for(request.extensions());
         may_change(&self.app, operation, &request)?;
-        request.extensions_mut().insert(caller);
+        request.extensions_mut().insert(caller.clone());
         let response = self.run(operation, request, next).await;
-        if response.headers().get(header::CONTENT_TYPE).is_none_or(|kind| kind != "text/event-stream") {
-            return Ok(response);
-        }
-        // A stream must not outlast its key or grant.
-        let revoked = async move {
-            while claim.check().await.is_ok() {
-                tokio::time::sleep(FRESH).await;
-            }
-        };
-        Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(revoked))))
+        Ok(withdrawal::guard_body(response, &self.app, caller))
     }
 }
 
@@ -149,6 +154,10 @@ pub(super) struct Claim {
 }
 
 impl Claim {
+    pub(super) fn app(&self) -> &App {
+        &self.guard.app
+    }
+
     pub(super) fn service(&self) -> &str {
         &self.guard.service
     }
@@ -211,7 +220,10 @@ pub(super) fn is_for_us(app: &App, request: &Request) -> Result<(), Problem> {
 enum Shown {
     /// Nothing valid, and it needs nothing.
     Nothing,
-    Token,
+    /// The key of a member, which counts as the token.
+    NodeKey,
+    /// The token with this hash.
+    Token(blake3::Hash),
     /// The key is still to be checked.
     UserKey(ShownKey),
 }
@@ -226,8 +238,14 @@ fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Shown, Pro
 
     let mut all = headers.get_all(header::AUTHORIZATION).iter();
     let shown = all.next().filter(|_| all.next().is_none()).and_then(|shown| bearer(shown.as_bytes()));
+    if let (Some(token), Some(shown)) = (&app.settings().token, shown) {
+        // Hashes compare in constant time.
+        let hash = blake3::hash(shown);
+        if hash == token.hash() {
+            return Ok(Shown::Token(hash));
+        }
+    }
     let (status, detail) = match (&app.settings().token, shown.and_then(ShownKey::parse)) {
-        (Some(token), _) if shown.is_some_and(|shown| token.is(shown)) => return Ok(Shown::Token),
         _ if is_free => return Ok(Shown::Nothing),
         (_, Some(key)) => return Ok(Shown::UserKey(key)),
         _ if app.access().is_some() => (

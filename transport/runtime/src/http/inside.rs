@@ -21,7 +21,10 @@ use tower_service::Service;
 use super::app::App;
 use super::audit::AuditRecord;
 use super::linger::Unread;
-use super::{HttpServer, HttpServerError, Node, Operation, Problem, Settings, WriteTimeout, guard, rest};
+use super::{
+    HttpServer, HttpServerError, Node, Operation, Problem, Settings, Token, WriteTimeout, guard, rest,
+    withdrawal,
+};
 
 /// The paths of an [`Extension`] begin with this.
 pub const CLOUD_ROUTES: &str = "/api/v1/cloud";
@@ -78,6 +81,40 @@ impl Inside {
     /// 401 if the key is unknown or has expired, and 503 if nobody can tell.
     pub async fn find_key(&self, id: u64) -> Result<Arc<Credential>, Problem> {
         self.0.state().find_key(id).await
+    }
+
+    /// Waits until the node knows the current credentials. A further port calls this before it checks a key.
+    ///
+    /// # Errors
+    /// 503 if that takes too long, or if the node is retired.
+    pub async fn admit(&self) -> Result<(), Problem> {
+        self.0.lease().wait().await?;
+        withdrawal::refuse_if_retired(&self.0)
+    }
+
+    /// Lets the server trust its credentials for so long from now. After that, the requests of clients wait for the next call.
+    /// Before the first call, there is no limit.
+    pub fn lease_credentials(&self, time: Duration) {
+        self.0.lease().set(time);
+    }
+
+    /// Whether the time of [`lease_credentials`](Self::lease_credentials) still lasts.
+    #[must_use]
+    pub fn has_credentials_lease(&self) -> bool {
+        self.0.lease().is_valid()
+    }
+
+    /// Replaces the API token, if the server has one. Streams, uploads and download links of the old one end.
+    pub fn replace_token(&self, new: &Token) {
+        if let Some(token) = &self.settings().token {
+            token.replace(new);
+        }
+        self.0.state().credentials().set_link_mark(new.derived("seedbed link mark 1").into());
+    }
+
+    /// From now on, the secret of a user key follows from its id by this function, whatever the service `access` says.
+    pub fn replace_key_secrets(&self, secret_of: impl Fn(u64) -> [u8; 32] + Send + Sync + 'static) {
+        self.0.state().credentials().set_key_secrets(Box::new(secret_of));
     }
 
     /// Refuses a request for a host name that the server does not have.

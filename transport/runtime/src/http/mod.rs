@@ -46,12 +46,13 @@ pub mod summary;
 mod testing;
 mod tls;
 pub mod users;
+mod withdrawal;
 mod write_timeout;
 
 pub use axum;
 
 pub use app_state::{AppState, Payload};
-pub use audit::AuditRecord;
+pub use audit::{AuditRecord, UNAUDITED};
 pub use caller::{CLUSTER, Caller};
 pub use cloud::Cloud;
 pub use credentials::{S3Credentials, USER_SECRET, s3_credentials, token_of};

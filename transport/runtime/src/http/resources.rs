@@ -11,6 +11,7 @@ use axum::response::{Response, sse};
 use axum::routing::MethodRouter;
 use futures_util::Stream;
 use seedbed_contract::Subject;
+use seedbed_contract::users::Credential;
 use tokio::sync::watch;
 
 use super::app_state::{AppState, Payload};
@@ -106,6 +107,17 @@ impl<P: Subject> ApiState<P> {
             .map_err(|error| NodeError::from(error).into())
     }
 
+    /// Looks at the state of the node between two steps.
+    ///
+    /// # Errors
+    /// 503 if the node is down.
+    pub async fn inspect<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&P) -> T + Send + 'static,
+    ) -> Result<T, Problem> {
+        self.0.handle.inspect(look).await.ok_or_else(|| NodeError::Down.into())
+    }
+
     /// The name in the cloud of the service with this route.
     pub fn service_of(&self, path: &str) -> &str {
         self.0.app.service_of(path).unwrap_or_default()
@@ -121,8 +133,22 @@ impl<P: Subject> ApiState<P> {
     ///
     /// # Errors
     /// 401 if the key is unknown or has expired, and 503 if nobody can tell.
-    pub async fn find_key(&self, id: u64) -> Result<Arc<seedbed_contract::users::Credential>, Problem> {
+    pub async fn find_key(&self, id: u64) -> Result<Arc<Credential>, Problem> {
         self.0.app.find_key(id).await
+    }
+
+    /// A key from the service `access`, with the secret that the server accepts for it: see
+    /// [`Inside::replace_key_secrets`](super::Inside::replace_key_secrets).
+    #[must_use]
+    pub fn with_current_secret(&self, credential: Credential) -> Credential {
+        self.0.app.credentials().with_current_secret(credential)
+    }
+
+    /// A secret that changes with the API token of a cloud; none until that is first replaced. An encrypted link that holds it
+    /// ends with the token, and a retired machine cannot make one.
+    #[must_use]
+    pub fn link_mark(&self) -> Option<[u8; 32]> {
+        self.0.app.credentials().link_mark()
     }
 
     /// Asks something of the node, and waits for the reply: one that promises something comes when the disk has it.

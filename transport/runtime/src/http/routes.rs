@@ -262,7 +262,12 @@ async fn ready(State(app): State<Arc<App>>, uri: Uri) -> Result<&'static str, Pr
 }
 
 async fn status(State(app): State<Arc<App>>) -> Response {
-    json(&app.node().status())
+    let mut status = app.node().status();
+    if app.is_retired() {
+        // Events can hold the data of users, such as the errors of tasks.
+        status.events.clear();
+    }
+    json(&status)
 }
 
 async fn cluster(State(app): State<Arc<App>>) -> Response {

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::net::SocketAddr;
+use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 /// The settings of a node's HTTP server.
@@ -47,9 +48,9 @@ impl Settings {
     }
 }
 
-/// The token of an HTTP API. Only its hash is kept.
+/// The token of an HTTP API. Only its hash is kept. All clones follow a [replacement](Self::replace).
 #[derive(Clone)]
-pub struct Token(blake3::Hash);
+pub struct Token(Arc<RwLock<blake3::Hash>>);
 
 /// The smallest length of a token, in bytes.
 pub const TOKEN_MIN: usize = 16;
@@ -61,18 +62,28 @@ impl Token {
     pub fn new(text: &str) -> Option<Self> {
         let text = text.trim();
         let is_fit = text.len() >= TOKEN_MIN && text.bytes().all(|byte| byte.is_ascii_graphic());
-        is_fit.then(|| Self(blake3::hash(text.as_bytes())))
+        is_fit.then(|| Self(Arc::new(RwLock::new(blake3::hash(text.as_bytes())))))
+    }
+
+    /// Gives this token and all its clones the value of another one.
+    pub fn replace(&self, new: &Self) {
+        let hash = new.hash();
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = hash;
+    }
+
+    pub(super) fn hash(&self) -> blake3::Hash {
+        *self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A secret for another purpose, which tells nothing of the token.
     pub(super) fn derived(&self, purpose: &str) -> blake3::Hash {
-        blake3::derive_key(purpose, self.0.as_bytes()).into()
+        blake3::derive_key(purpose, self.hash().as_bytes()).into()
     }
 
     /// Whether this is the token: hashes are compared, in constant time, so nothing is learnt from how long
     /// it takes.
     pub fn is(&self, shown: &[u8]) -> bool {
-        self.0 == blake3::hash(shown)
+        self.hash() == blake3::hash(shown)
     }
 }
 

@@ -6,15 +6,18 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use seedbed_real::commands::{Done, Verdict, print, program, run_node};
-use seedbed_real::deploy::private_files::{kept_secret, replace};
-use seedbed_real::deploy::{Address, Api, NodeFile};
+use seedbed_real::deploy::private_files::replace;
+use seedbed_real::deploy::{Address, Api, NodeFile, NodePlan};
 use seedbed_runner::run::{Registry, quoted};
 use seedbed_runtime::http::Certificate;
 
-use super::authority::Authority;
-use crate::files::{AUTHORITY, NODE_FILE, members_secret};
+pub(super) use crate::credentials::FirstToken;
+use crate::credentials::{CA_FILE, Credentials, TOKEN_FILE, install};
+use crate::files::{AUTHORITY, NODE_FILE};
 
 pub(super) const FOLDER: &str = "seedbed-cloud";
+const CERTIFICATE: &str = "cert.pem";
+const CERTIFICATE_KEY: &str = "cert.key";
 const NAME_MAX: usize = 63;
 
 #[derive(Args, Debug)]
@@ -133,65 +136,40 @@ impl Machine {
         mut file: NodeFile,
         addresses: Addresses,
         protection: &Protection,
+        token: FirstToken,
     ) -> Result<()> {
         let write = |name: &str, text: &str| replace(&self.dir.join(name), text.as_bytes());
-        let secret = members_secret(&file).map(str::to_owned);
-        // Each member has the secret anyway. So all machines can have the same token, and a command can try one after another.
-        match &secret {
-            Some(secret) => write(
-                "token",
-                &format!(
-                    "{}\n",
-                    blake3::Hash::from(blake3::derive_key("seedbed API token 1", secret.as_bytes()))
-                ),
-            )?,
-            None => drop(kept_secret(&self.dir.join("token"))?),
-        }
+        let sealed = match protection {
+            Protection::Authority(sealed) => Some(sealed.as_str()),
+            Protection::Plain | Protection::Unsaid => None,
+        };
+        let credentials = install(&self.dir, &file, sealed, token)?;
         let has_files =
             file.service.values().any(|service| service.protocol.value == seedbed_core_files::NAME);
         let mut api = Api {
             listen: Some(addresses.api.clone()),
             s3: has_files.then_some(addresses.s3),
-            token: Some("token".into()),
+            token: Some(TOKEN_FILE.into()),
             hosts: self.alias.iter().cloned().map(Into::into).collect(),
             plain: self.plain || self.cert.is_none() && matches!(protection, Protection::Plain),
             ..Api::default()
         };
-        let absolute = |path: &Path| {
-            anyhow::Ok(std::path::absolute(path)?.to_str().context("the path is not UTF-8")?.to_owned())
-        };
-        let mut variables =
-            format!("export SEEDBED_TOKEN_FILE={}\n", quoted(&absolute(&self.dir.join("token"))?));
-        if let Protection::Authority(sealed) = protection {
-            write(AUTHORITY, sealed)?;
+        if let Some(sealed) = sealed {
+            write(AUTHORITY, credentials.authority.as_deref().unwrap_or(sealed))?;
         }
         if let (Some(cert), Some(key)) = (&self.cert, &self.key) {
-            (api.cert, api.key) = (Some(absolute(cert)?.into()), Some(absolute(key)?.into()));
-        } else if let (Protection::Authority(sealed), Some(secret), false) = (protection, &secret, self.plain)
-        {
-            let hosts = self
-                .alias
-                .iter()
-                .cloned()
-                .chain([addresses.api.host().trim_matches(['[', ']']).into()])
-                .collect();
-            let certified = Authority::open(sealed, secret)?.certify(&file.cluster, &self.name, hosts)?;
-            write("ca.pem", &certified.authority)?;
-            write("cert.pem", &certified.certificate)?;
-            write("cert.key", &certified.key)?;
-            (api.cert, api.key) =
-                (Some(String::from("cert.pem").into()), Some(String::from("cert.key").into()));
-            variables +=
-                &format!("export SEEDBED_CA_FILE={}\n", quoted(&absolute(&self.dir.join("ca.pem"))?));
+            api.cert = Some(absolute(cert)?.into());
+            api.key = Some(absolute(key)?.into());
+        } else if sealed.is_some() && !self.plain {
+            api.cert = Some(String::from(CERTIFICATE).into());
+            api.key = Some(String::from(CERTIFICATE_KEY).into());
         }
-        write(
-            "env",
-            &format!(
-                "export SEEDBED_API={}\n{variables}",
-                quoted(&format!("{}://{}", api.scheme(), addresses.api))
-            ),
-        )?;
-        (file.name, file.api) = (Some(self.name.clone()), api);
+        file.name = Some(self.name.clone());
+        file.api = api;
+        if has_cloud_certificate(&self.dir, &file) {
+            certify(&self.dir, &file, &credentials)?;
+        }
+        write_env(&self.dir, &file)?;
         Ok(write(NODE_FILE, &format!("# Written by `seedbed cloud`.\n{}", file.document()))?)
     }
 
@@ -206,4 +184,49 @@ impl Machine {
         ))?;
         if self.only { Ok(Verdict::Holds) } else { run_node(self.node_file(), registry) }
     }
+}
+
+/// Writes the certificate and the file `env` for the addresses in this plan. Returns false if the node has a certificate of the
+/// operator's, which stays as it is.
+pub(super) fn recertify(plan: &NodePlan) -> Result<bool> {
+    let is_signed_by_cloud = has_cloud_certificate(&plan.home, &plan.file);
+    if is_signed_by_cloud {
+        certify(&plan.home, &plan.file, &Credentials::of_folder(plan)?)?;
+    }
+    write_env(&plan.home, &plan.file)?;
+    Ok(is_signed_by_cloud || plan.file.api.cert.is_none())
+}
+
+/// The certificates of operators have absolute paths.
+fn has_cloud_certificate(dir: &Path, file: &NodeFile) -> bool {
+    file.api.cert.as_ref().is_some_and(|cert| cert.value == CERTIFICATE) && dir.join(AUTHORITY).exists()
+}
+
+fn certify(dir: &Path, file: &NodeFile, credentials: &Credentials) -> Result<()> {
+    credentials.check_authority()?;
+    let authority = credentials.open_authority().context("the cloud has no certificate authority")?;
+    let aliases = file.api.hosts.iter().map(|host| host.value.clone());
+    let own = file.api.listen.iter().map(|address| address.host().trim_matches(['[', ']']).to_owned());
+    let name = file.name.clone().unwrap_or_else(|| format!("n{}", *file.node));
+    let certified = authority.certify(&file.cluster, &name, aliases.chain(own).collect())?;
+    replace(&dir.join(CA_FILE), credentials.trusted.as_ref().unwrap_or(&certified.authority).as_bytes())?;
+    replace(&dir.join(CERTIFICATE), certified.certificate.as_bytes())?;
+    Ok(replace(&dir.join(CERTIFICATE_KEY), certified.key.as_bytes())?)
+}
+
+/// Writes the variables for the commands of an administrator.
+fn write_env(dir: &Path, file: &NodeFile) -> Result<()> {
+    let Some(address) = &file.api.listen else { return Ok(()) };
+    let mut text = format!("export SEEDBED_API={}\n", quoted(&format!("{}://{address}", file.api.scheme())));
+    if let Some(token) = &file.api.token {
+        text += &format!("export SEEDBED_TOKEN_FILE={}\n", quoted(&absolute(&dir.join(token))?));
+    }
+    if has_cloud_certificate(dir, file) {
+        text += &format!("export SEEDBED_CA_FILE={}\n", quoted(&absolute(&dir.join(CA_FILE))?));
+    }
+    Ok(replace(&dir.join("env"), text.as_bytes())?)
+}
+
+fn absolute(path: &Path) -> Result<String> {
+    Ok(std::path::absolute(path)?.to_str().context("the path is not UTF-8")?.to_owned())
 }

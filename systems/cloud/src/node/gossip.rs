@@ -18,6 +18,7 @@ use super::audit::Lengths;
 use super::peers::GLANCE;
 use super::routes::GOSSIP;
 use super::{CloudNode, failed};
+use crate::credentials::Generation;
 
 /// The time between two rounds.
 const EVERY: Duration = Duration::from_secs(5);
@@ -30,6 +31,8 @@ const ROUNDS_AT_START: usize = 4;
 pub(super) struct Offer {
     names: BTreeMap<NodeId, String>,
     audit: Lengths,
+    /// Of its credentials. Earlier releases have none.
+    generation: Option<Generation>,
 }
 
 /// The names of all nodes that this one has heard of. An operator needs the name of a dead node most.
@@ -77,12 +80,19 @@ impl CloudNode {
     pub(super) fn offer(&self) -> Result<Offer, Problem> {
         self.learn_names();
         let names = self.names.known().clone();
-        Ok(Offer { names, audit: self.audit.lengths().map_err(failed)? })
+        Ok(Offer {
+            names,
+            audit: self.audit.lengths().map_err(failed)?,
+            generation: Some(self.credentials.generation()),
+        })
     }
 
     /// Copies what another node has, and this one lacks.
     pub(super) async fn gossip_with(&self, peer: NodeId) -> Result<(), Problem> {
         let offer: Offer = self.get(peer, GOSSIP, GLANCE).await?;
+        if offer.generation.is_some_and(|generation| generation != self.credentials.generation()) {
+            self.sync_credentials_with(peer).await;
+        }
         self.names.change(|known| {
             offer.names.into_iter().for_each(|(node, name)| _ = known.entry(node).or_insert(name))
         });
@@ -111,6 +121,8 @@ pub(super) async fn run(node: Arc<CloudNode>) {
     for pause in repeat_n(AT_START, ROUNDS_AT_START).chain(repeat(EVERY)) {
         tokio::time::sleep(pause).await;
         node.gossip().await;
+        // A disk may have room again. The keeper logs a failure.
+        let _ = node.credentials.save().await;
         let tidying = Arc::clone(&node);
         if let Ok(Err(error)) = tokio::task::spawn_blocking(move || tidying.audit.tidy()).await {
             node.site.warn(&format!("cannot sync the audit log: {error}"));

@@ -7,15 +7,16 @@ use seedbed_contract::{Machine, NodeId, Tag};
 use seedbed_core_elections::raft::{self, Position};
 
 use super::disk::part;
-use super::entry::{Entry, Payload};
+use super::entry::{Entry, Payload, Shared};
 use super::group::{Group, VOTES};
 use super::members::Membership;
 use super::messages::Record;
+use super::standing::Standing;
 use super::state::{Part, State};
 
 /// The machine and the remembered answers of a group, after one committed entry.
 #[derive(Clone, Debug)]
-pub struct Snapshot<M: Machine>(State<M>);
+pub struct Snapshot<M: Machine>(pub(super) State<M>);
 
 impl<M: Machine> Group<M> {
     /// The state of this replica, if it has applied the entries up to this index, and one of this term. A new leader does not
@@ -31,7 +32,7 @@ impl<M: Machine> Group<M> {
     /// position has all committed entries.
     #[must_use]
     pub fn last_position(&self) -> Option<Position> {
-        (self.halted.is_none() && !self.is_recovering()).then(|| self.log.last())
+        (self.halted.is_none() && matches!(self.standing, Standing::Sound)).then(|| self.log.last())
     }
 
     /// The state after the [last entry](Self::last_position), committed or not. It needs no leader: it is the state that this
@@ -40,9 +41,17 @@ impl<M: Machine> Group<M> {
     pub fn snapshot_at_end(&self) -> Option<Snapshot<M>> {
         let last = self.last_position()?;
         let mut state = self.state.clone();
+        let tail = (state.at.index + 1..=last.index).map(|index| self.log.get(index).cloned());
+        state.apply_all(tail.collect::<Option<_>>()?)?;
+        Some(Snapshot(state))
+    }
+}
+
+impl<M: Machine> State<M> {
+    /// Applies the entries that follow this state, and drops their outputs. Returns `None` if this program cannot decode one.
+    pub(super) fn apply_all(&mut self, entries: Vec<Shared<M::Entry>>) -> Option<()> {
         let mut parts = Vec::new();
-        for index in self.state.at.index + 1..=last.index {
-            let entry = self.log.get(index)?;
+        for (index, entry) in (self.at.index + 1..).zip(entries) {
             let whole = match &entry.payload {
                 Payload::Part(part) => {
                     parts.extend_from_slice(part);
@@ -54,15 +63,15 @@ impl<M: Machine> Group<M> {
                     let payload = Payload::Change { request: *request, draw: *draw, entry: change };
                     Arc::new(Entry { term: entry.term, at: entry.at, payload })
                 }
-                _ => Arc::clone(entry),
+                _ => Arc::clone(&entry),
             };
             parts.clear();
             // A machine may apply a long entry in several steps.
-            while state.at.index < index {
-                state.apply(index, &whole, &mut Vec::new());
+            while self.at.index < index {
+                self.apply(index, &whole, &mut Vec::new());
             }
         }
-        Some(Snapshot(state))
+        Some(())
     }
 }
 

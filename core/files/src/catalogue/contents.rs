@@ -40,6 +40,7 @@ impl Catalogue {
 
     /// Takes a file off the list, to save memory. Its chunks stay.
     pub fn forget(&mut self, name: &str) {
+        self.audit = super::invariants::Audit::Off;
         let _ = self.unlink(name);
     }
 
@@ -51,6 +52,7 @@ impl Catalogue {
 
     /// Forgets all nodes but this one, which gets the chunks of a backup. It learns at its start which of them it lacks.
     pub fn move_to(&mut self, node: NodeId) {
+        self.audit = super::invariants::Audit::Off;
         let needed: OrderedSet<BlobId> = self.needed_chunks().map(|(_, chunk)| chunk.id).collect();
         let before = std::mem::take(&mut self.chunks);
         self.chunks = Chunks::of(layout_of_one(before.layout, node, self.now));

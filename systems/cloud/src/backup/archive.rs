@@ -3,18 +3,30 @@
 use std::io::{self, Read, Write};
 
 use anyhow::{Context, bail, ensure};
+use seedbed_real::commands::client::plain;
 use seedbed_real::deploy::CLOUD_BACKUP;
 use serde::{Deserialize, Serialize};
 
 use super::{About, FORMAT};
 
 const END: &str = "end.json";
+const ERROR: &str = "error";
 /// The longest entry that is read into memory, in bytes.
 const WHOLE_MAX: u64 = 64 << 20;
 
 #[derive(Deserialize, Serialize)]
 struct End {
     blake3: String,
+}
+
+/// The maker of a backup has given up, for this reason.
+#[derive(Debug)]
+pub(crate) struct Aborted(String);
+
+impl std::fmt::Display for Aborted {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "the backup has failed: {}", plain(&self.0))
+    }
 }
 
 /// Passes bytes on, and hashes them.
@@ -45,32 +57,34 @@ impl<R: Read> Read for Hashed<'_, R> {
     }
 }
 
-pub(super) struct Writer<W: Write> {
+pub(crate) struct Writer<W: Write> {
     tar: tar::Builder<W>,
     hasher: blake3::Hasher,
 }
 
 impl<W: Write> Writer<W> {
-    pub(super) fn begin(out: W, about: &About) -> io::Result<Self> {
+    pub(crate) fn begin(out: W, about: &About) -> io::Result<Self> {
         let mut writer = Self { tar: tar::Builder::new(out), hasher: blake3::Hasher::new() };
         writer.add(CLOUD_BACKUP, &serde_json::to_vec_pretty(about)?)?;
         Ok(writer)
     }
 
     pub(super) fn add(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        self.copy(name, bytes.len() as u64, bytes)
-    }
-
-    /// Adds the first bytes of something.
-    pub(super) fn copy(&mut self, name: &str, length: u64, content: impl Read) -> io::Result<()> {
+        let length = bytes.len() as u64;
         let mut header = tar::Header::new_gnu();
         header.set_size(length);
         header.set_mode(0o600);
         header.set_mtime(std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs());
-        self.tar.append_data(&mut header, name, Hashed::new(&mut self.hasher, name, length, content))
+        self.tar.append_data(&mut header, name, Hashed::new(&mut self.hasher, name, length, bytes))
     }
 
-    pub(super) fn finish(mut self) -> io::Result<()> {
+    /// Ends the archive so that no reader accepts it, and each shows the reason.
+    pub(crate) fn abort(mut self, reason: &str) -> io::Result<()> {
+        self.add(ERROR, reason.as_bytes())?;
+        self.tar.into_inner()?.flush()
+    }
+
+    pub(crate) fn finish(mut self) -> io::Result<()> {
         let end = End { blake3: self.hasher.finalize().to_string() };
         self.add(END, &serde_json::to_vec(&end)?)?;
         self.tar.into_inner()?.flush()
@@ -82,7 +96,7 @@ pub(super) struct Entry<'a> {
     /// Its name up to the first slash, and the rest.
     pub(super) kind: &'a str,
     pub(super) name: &'a str,
-    pub(super) content: &'a mut dyn Read,
+    content: &'a mut dyn Read,
 }
 
 impl Entry<'_> {
@@ -104,9 +118,11 @@ pub(super) fn read(
     let (mut tar, mut hasher) = (tar::Archive::new(from), blake3::Hasher::new());
     let mut about: Option<About> = None;
     for entry in tar.entries()? {
-        // The error of the library would quote the bytes of the file.
-        let Ok(entry) = entry else {
-            bail!(if about.is_some() { "it is damaged, or ends too early" } else { OTHER })
+        let entry = match entry {
+            Ok(entry) => entry,
+            Err(error) if error.raw_os_error().is_some() => return Err(error.into()),
+            // The error of the library would quote the bytes of the file.
+            Err(_) => bail!(if about.is_some() { "it is damaged, or ends too early" } else { OTHER }),
         };
         let (path, before) = (String::from_utf8_lossy(&entry.path_bytes()).into_owned(), hasher.finalize());
         let mut content = Hashed::new(&mut hasher, &path, entry.size(), entry);
@@ -123,6 +139,9 @@ pub(super) fn read(
                     "it is damaged: its content does not match its hash"
                 );
                 return Ok(about.clone());
+            }
+            (Some(_), ERROR) => {
+                return Err(anyhow::Error::msg(Aborted(String::from_utf8_lossy(&entry.whole()?).into())));
             }
             (Some(about), _) => take(about, entry)?,
         }
@@ -144,7 +163,7 @@ fn described(bytes: &[u8]) -> anyhow::Result<About> {
 }
 
 /// Whether a name stays inside the folder to which it is joined.
-pub(super) fn is_plain(name: &str) -> bool {
+fn is_plain(name: &str) -> bool {
     !name.starts_with('.')
         && !name.is_empty()
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))

@@ -1,138 +1,182 @@
-//! Makes the data of a first machine from a backup. It is the only voter of each log, and has the one copy of each chunk.
+//! Writes the data of a first machine. It is the only voter of each log, and has the one copy of each chunk.
+//!
+//! The data grow in `data.partial`, and hold the file `unfinished-restore` until all files of the node are written. No node starts
+//! with such data, so the next restore may remove them.
 
-use std::fs::File;
-use std::io::{self, Read};
-use std::os::unix::fs::OpenOptionsExt;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
-use seedbed_contract::{Blob, NodeId};
-use seedbed_core_files::NAME;
-use seedbed_real::deploy::mark_store_restored;
-use seedbed_real::deploy::private_files::make_folder;
+use anyhow::{Context, Result};
+use seedbed_contract::{Blob, Tag};
+use seedbed_real::deploy::private_files::{make_folder, replace};
+use seedbed_real::deploy::{NodePlan, mark_store_restored};
 use seedbed_runtime::store::Store;
 use seedbed_runtime::store::log::{Log, Options};
 use seedbed_runtime::store::pack::{self, Pack};
 
-use super::archive::{self, Entry, is_plain};
-use super::checking::Checker;
-use super::{About, Findings, MODULES, SETTINGS, STORE};
-use crate::files::{AUDIT, AUTHORITY, SCHEDULER};
-use crate::logs::log_of;
+use super::About;
+use super::reading::Sink;
+use crate::files::{AUDIT, NODE_FILE};
 
-/// The number of the first machine.
-const FIRST: NodeId = NodeId(0);
+const DATA: &str = "data";
+const PARTIAL: &str = "data.partial";
+const UNFINISHED: &str = "unfinished-restore";
 
-pub(crate) struct Unpacked {
-    pub(crate) findings: Findings,
-    /// The content of the file with the key of the certificate authority.
-    pub(crate) authority: Option<String>,
+/// The fault is with this machine, and not with the backup.
+#[derive(Debug)]
+pub(crate) struct CannotWrite(PathBuf);
+
+impl std::fmt::Display for CannotWrite {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "cannot write to the disk of {}", self.0.display())
+    }
 }
 
-/// The folder of a node's data, while it is being filled.
-struct Target<'a> {
-    data: &'a Path,
+/// The folder of a node, while a restore fills it. If it is dropped before its [`commit`](Self::commit), the data are removed.
+pub(crate) struct Target {
+    home: PathBuf,
+    stores: BTreeMap<String, Log>,
     pack: Option<Pack>,
-    /// The store of the tasks.
-    hub: Option<Log>,
-    authority: Option<String>,
+    /// The folder itself, locked against another restore.
+    lock: File,
 }
 
-/// Fills an empty folder. Versions go on above the time in microseconds, and above `version_floor`.
-pub(crate) fn unpack(
-    from: impl Read,
-    data: &Path,
-    cluster_key: Option<String>,
-    version_floor: u64,
-) -> Result<Unpacked> {
-    let (mut checker, mut target) =
-        (Checker::for_restore(cluster_key), Target { data, pack: None, hub: None, authority: None });
-    let about = archive::read(from, |about, mut entry| match checker.take(about, &mut entry)? {
-        Some(chunk) => target.add_chunk(about, &chunk),
-        None if entry.kind == SETTINGS => checker
-            .open_settings(about)?
-            .map(drop)
-            .context("it does not hold the cluster key: name its file with --cluster-key"),
-        None => target.add(about, entry),
-    })?;
-    target.pack.take().map_or(Ok(()), Pack::close)?;
-    drop(target.hub.take());
-    let (findings, mut catalogue) = checker.finish(about)?;
-    for part in &findings.about.services {
-        let folder = target.service(&part.name)?;
-        if let Some(at) = part.at {
-            let pages = match catalogue.take_if(|_| part.protocol == NAME) {
-                Some(mut catalogue) => {
-                    catalogue.machine().move_to(FIRST);
-                    catalogue.into_pages().collect()
-                }
-                None => checker.pages.remove(&part.name).context("it lacks the state of a service")?,
-            };
-            let log = log_of(&part.protocol).context("it has a service that this program lacks")?;
-            let mut store = open_store(&folder)?;
-            log.founding(at, pages, FIRST)?
-                .iter()
-                .try_for_each(|record| store.append(record.tag, &record.bytes))?;
-            store.sync()?;
-        }
-        mark_store_restored(&folder, version_floor)?;
+/// Refuses the start of a node whose restore was interrupted.
+pub(crate) fn check_finished(plan: &NodePlan) -> Result<(), String> {
+    if plan.path(&plan.file.data).join(UNFINISHED).exists() {
+        return Err("the restore of this node has not finished: repeat `seedbed cloud restore`".into());
     }
-    Ok(Unpacked { findings, authority: target.authority })
+    Ok(())
 }
 
-fn open_store(service: &Path) -> Result<Log> {
-    Ok(Log::open(&service.join("store"), Options { create: true, ..Options::default() })?.store)
-}
-
-impl Target<'_> {
-    fn service(&self, name: &str) -> Result<PathBuf> {
-        let folder = self.data.join("services").join(name);
-        make_folder(&folder)?;
-        Ok(folder)
+impl Target {
+    /// Takes the folder, and removes what an interrupted restore has left there.
+    pub(crate) fn open(home: &Path) -> Result<Self> {
+        make_folder(home)?;
+        let lock = File::open(home).with_context(|| format!("cannot open {}", home.display()))?;
+        lock.try_lock().with_context(|| format!("another command writes to {}", home.display()))?;
+        let target = Self { home: home.into(), stores: BTreeMap::new(), pack: None, lock };
+        target.remove_unfinished().with_context(|| CannotWrite(home.into()))?;
+        Ok(target)
     }
 
-    fn service_with(&self, about: &About, protocol: &str) -> Result<PathBuf> {
-        let part = about.services.iter().find(|part| part.protocol == protocol);
-        self.service(&part.context("it has content of a service that it does not list")?.name)
-    }
-
-    fn add_chunk(&mut self, about: &About, chunk: &Blob) -> Result<()> {
-        let pack = match self.pack.take() {
-            Some(pack) => pack,
-            None => Pack::open(&self.service_with(about, NAME)?.join(pack::FOLDER))?,
-        };
-        Ok(self.pack.insert(pack).import(chunk)?)
-    }
-
-    fn add(&mut self, about: &About, mut entry: Entry<'_>) -> Result<()> {
-        match entry.kind {
-            AUTHORITY => self.authority = Some(String::from_utf8(entry.whole()?)?),
-            AUDIT => write_below(&self.data.join(AUDIT), entry.name, entry.content)?,
-            STORE => {
-                let (service, path) =
-                    entry.name.split_once('/').filter(|(service, _)| is_plain(service)).context(OUTSIDE)?;
-                write_below(&self.service(service)?.join("store"), path, entry.content)?;
+    /// Makes the data durable, and gives them their name. Versions continue above the time in microseconds, and above `version_floor`.
+    pub(crate) fn place_data(&mut self, about: &About, version_floor: u64) -> Result<()> {
+        self.write(|target| {
+            target.pack.take().map_or(Ok(()), Pack::close)?;
+            for mut store in std::mem::take(&mut target.stores).into_values() {
+                store.sync()?;
             }
-            MODULES => {
-                let hub = match self.hub.take() {
-                    Some(hub) => hub,
-                    None => open_store(&self.service_with(about, SCHEDULER)?)?,
-                };
-                self.hub.insert(hub).put(&Blob::new(entry.whole()?))?;
+            for part in &about.services {
+                mark_store_restored(&service_folder(&target.home, &part.name)?, version_floor)?;
             }
-            _ => {}
+            let partial = target.home.join(PARTIAL);
+            make_folder(&partial)?;
+            replace(&partial.join(UNFINISHED), b"")?;
+            sync_folders(&partial)?;
+            Ok(fs::rename(&partial, target.home.join(DATA))?)
+        })
+    }
+
+    /// Lets the node start. All its files are written.
+    pub(crate) fn commit(mut self) -> Result<()> {
+        self.write(|target| {
+            target.lock.sync_all()?;
+            let data = target.home.join(DATA);
+            fs::remove_file(data.join(UNFINISHED))?;
+            Ok(File::open(data)?.sync_all()?)
+        })
+    }
+
+    fn remove_unfinished(&self) -> io::Result<()> {
+        let partial = self.home.join(PARTIAL);
+        let data = self.home.join(DATA);
+        unless_missing(fs::remove_dir_all(&partial))?;
+        if data.join(UNFINISHED).exists() {
+            // In this order, a kill leaves neither a node without its data nor data without their marker.
+            unless_missing(fs::remove_file(self.home.join(NODE_FILE)))?;
+            fs::rename(data, &partial)?;
+            fs::remove_dir_all(&partial)?;
         }
         Ok(())
     }
+
+    fn write(&mut self, write: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
+        write(self).with_context(|| CannotWrite(self.home.clone()))
+    }
+
+    fn store(&mut self, service: &str) -> Result<&mut Log> {
+        Ok(match self.stores.entry(service.into()) {
+            Entry::Occupied(store) => store.into_mut(),
+            Entry::Vacant(place) => {
+                let folder = service_folder(&self.home, service)?.join("store");
+                place.insert(Log::open(&folder, Options { create: true, ..Options::default() })?.store)
+            }
+        })
+    }
 }
 
-const OUTSIDE: &str = "it names a file outside of its folder";
+impl Drop for Target {
+    fn drop(&mut self) {
+        self.stores.clear();
+        self.pack = None;
+        // The next restore tries again, and reports a failure.
+        let _ = self.remove_unfinished();
+    }
+}
 
-fn write_below(folder: &Path, name: &str, content: &mut dyn Read) -> Result<()> {
-    ensure!(name.split('/').all(is_plain), OUTSIDE);
-    let path = folder.join(name);
-    make_folder(path.parent().unwrap_or(folder))?;
-    let mut file = File::options().write(true).create_new(true).mode(0o600).open(&path)?;
-    io::copy(content, &mut file)?;
-    Ok(file.sync_all()?)
+impl Sink for Target {
+    fn record(&mut self, service: &str, tag: Tag, record: &[u8]) -> Result<()> {
+        self.write(|target| Ok(target.store(service)?.append(tag, record)?))
+    }
+
+    fn module(&mut self, service: &str, module: &Blob) -> Result<()> {
+        self.write(|target| Ok(target.store(service)?.put(module)?))
+    }
+
+    fn chunk(&mut self, service: &str, chunk: &Blob) -> Result<()> {
+        self.write(|target| {
+            let pack = match target.pack.take() {
+                Some(pack) => pack,
+                None => Pack::open(&service_folder(&target.home, service)?.join(pack::FOLDER))?,
+            };
+            Ok(target.pack.insert(pack).import(chunk)?)
+        })
+    }
+
+    fn audit(&mut self, file: &str, bytes: &[u8]) -> Result<()> {
+        self.write(|target| {
+            let folder = target.home.join(PARTIAL).join(AUDIT);
+            make_folder(&folder)?;
+            Ok(replace(&folder.join(file), bytes)?)
+        })
+    }
+}
+
+fn service_folder(home: &Path, service: &str) -> Result<PathBuf> {
+    let folder = home.join(PARTIAL).join("services").join(service);
+    make_folder(&folder)?;
+    Ok(folder)
+}
+
+/// The outcome of a removal, for which a missing file is a success.
+pub(crate) fn unless_missing(removal: io::Result<()>) -> io::Result<()> {
+    match removal {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        outcome => outcome,
+    }
+}
+
+/// Makes the names in a folder durable, and those in all folders below it.
+fn sync_folders(folder: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            sync_folders(&entry.path())?;
+        }
+    }
+    File::open(folder)?.sync_all()
 }

@@ -10,13 +10,16 @@ use clap::Args;
 use seedbed_real::commands::client::{Endpoints, Method, plain};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
+use seedbed_runner::run::Registry;
 
-use crate::backup::{BACKUP, Findings, check};
+use crate::backup::{self, Aborted, BACKUP, CannotWrite, Findings, Purpose};
 
 /// The buffers between the network, the check and the disk, in bytes.
 const BUFFER: usize = 256 << 10;
 /// The longest file with cluster keys, in bytes.
 const KEYS_MAX: u64 = 4096;
+const NOT_ARRIVED: &str = "the backup has not arrived whole: see the log of the node, and try again";
+const NOT_WRITTEN: &str = "cannot write the backup";
 
 /// Back up the whole cloud through the API of any node, while clients write, and check the backup.
 #[derive(Args, Debug)]
@@ -48,25 +51,32 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// Gives `take` the backup and the cluster key.
-    pub(super) fn read<T>(&self, take: impl FnOnce(&mut dyn Read, Option<String>) -> Result<T>) -> Result<T> {
+    pub(super) fn read(&self, registry: &Registry, purpose: Purpose<'_>) -> Result<Findings> {
         let cluster_key = self.cluster_key.as_deref().map(read_cluster_key).transpose()?;
         let opened: io::Result<Box<dyn Read>> = if self.file == Path::new("-") {
             Ok(Box::new(io::stdin()))
         } else {
             File::open(&self.file).map(|file| Box::new(file) as _)
         };
-        let taken = opened
-            .map_err(Into::into)
-            .and_then(|file| take(&mut BufReader::with_capacity(BUFFER, file), cluster_key));
-        taken.with_context(|| format!("cannot use the backup {}", self.file.display()))
+        let findings = opened.map_err(Into::into).and_then(|file| {
+            backup::read(&mut BufReader::with_capacity(BUFFER, file), cluster_key, registry, purpose)
+        });
+        match findings {
+            Err(error) if error.is::<CannotWrite>() => Err(error),
+            findings => findings.with_context(|| format!("cannot use the backup {}", self.file.display())),
+        }
     }
 }
 
 fn read_cluster_key(path: &Path) -> Result<String> {
     let mut text = String::new();
-    let read = File::open(path).and_then(|file| file.take(KEYS_MAX).read_to_string(&mut text));
+    let read = File::open(path).and_then(|file| file.take(KEYS_MAX + 1).read_to_string(&mut text));
     read.with_context(|| format!("cannot read the cluster key in {} as UTF-8", path.display()))?;
+    ensure!(
+        text.len() as u64 <= KEYS_MAX,
+        "{} has more than {KEYS_MAX} bytes, which is too long for cluster keys",
+        path.display()
+    );
     Ok(text.trim_start_matches('\u{feff}').split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
@@ -74,75 +84,103 @@ fn read_cluster_key(path: &Path) -> Result<String> {
 struct Tee<R, W> {
     from: R,
     to: W,
-    /// Why writing has failed. The reader of a backup would take that for damage.
-    failure: Option<io::Error>,
+    /// Why reading or writing has failed. The reader of a backup would take that for damage.
+    failure: Option<anyhow::Error>,
+}
+
+impl<R, W> Tee<R, W> {
+    fn fail(&mut self, error: io::Error, context: &'static str) -> io::Error {
+        let kind = error.kind();
+        if kind != io::ErrorKind::Interrupted {
+            self.failure = Some(anyhow::Error::new(error).context(context));
+        }
+        kind.into()
+    }
 }
 
 impl<R: Read, W: Write> Read for Tee<R, W> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let length = self.from.read(buffer)?;
-        self.to.write_all(&buffer[..length]).map_err(|error| self.failure.insert(error).kind())?;
+        let length = self.from.read(buffer).map_err(|error| self.fail(error, NOT_ARRIVED))?;
+        self.to.write_all(&buffer[..length]).map_err(|error| self.fail(error, NOT_WRITTEN))?;
         Ok(length)
     }
 }
 
 impl Backup {
-    pub(super) fn execute(&self) -> Done {
-        if self.file == Path::new("-") {
-            ensure!(!io::stdout().is_terminal(), "a backup is not for a terminal: name a file, or a pipe");
-            let findings = self.fetch(io::stdout().lock())?;
-            eprint!("{}", summary(&findings));
-            return Ok(verdict(&findings));
-        }
-        let shown = self.file.display();
-        ensure!(self.file.symlink_metadata().is_err(), "{shown} exists already: choose another name");
-        // The backup gets its name once it is whole.
-        let partial = self.file.with_added_extension("partial");
-        let out = File::options().write(true).create(true).truncate(false).mode(0o600).open(&partial);
-        let out = out.with_context(|| format!("cannot create {}", partial.display()))?;
-        out.try_lock().with_context(|| format!("another backup writes to {shown}"))?;
-        let written =
-            out.set_len(0).map_err(Into::into).and_then(|()| self.fetch(&out)).and_then(|findings| {
-                out.sync_all()?;
-                fs::rename(&partial, &self.file)?;
-                File::open(std::path::absolute(&self.file)?.with_file_name("."))?.sync_all()?;
-                Ok(findings)
-            });
-        let findings = written.inspect_err(|_| drop(fs::remove_file(&partial)))?;
-        print(&format!("{shown}: {}", summary(&findings)))?;
-        Ok(verdict(&findings))
-    }
-
-    fn fetch(&self, out: impl Write) -> Result<Findings> {
+    pub(super) fn execute(&self, registry: &Registry) -> Done {
         let path = format!("{BACKUP}?cluster_key={}", self.with_cluster_key);
-        let answer =
-            Nodes::new(&self.endpoints)?.ask(|client| client.asked(Method::POST, &path, &[], &[]))?;
-        let tee = Tee { from: answer.into_body(), to: BufWriter::with_capacity(BUFFER, out), failure: None };
-        let mut stream = BufReader::with_capacity(BUFFER, tee);
-        let checked = check(&mut stream, None)
-            .and_then(|findings| Ok(io::copy(&mut stream, &mut io::sink()).map(|_| findings)?));
-        let Tee { mut to, failure, .. } = stream.into_inner();
-        failure.map_or_else(|| to.flush(), Err).context("cannot write the backup")?;
-        checked.context("the backup has not arrived whole: see the log of the node, and try again")
+        save(&self.file, registry, || {
+            Ok(Nodes::new(&self.endpoints)?
+                .ask(|client| client.asked(Method::POST, &path, &[], &[]))?
+                .into_body())
+        })
+    }
+}
+
+/// Writes the backup that `open` begins to a new file or to `-`, checks it meanwhile, and prints what it holds.
+pub(super) fn save<R: Read>(file: &Path, registry: &Registry, open: impl FnOnce() -> Result<R>) -> Done {
+    if file == Path::new("-") {
+        ensure!(!io::stdout().is_terminal(), "a backup is not for a terminal: name a file, or a pipe");
+        let findings = copy_checked(&mut open()?, &mut io::stdout().lock(), registry)?;
+        eprint!("{}", summary(&findings));
+        return Ok(verdict(&findings));
+    }
+    let shown = file.display();
+    ensure!(file.symlink_metadata().is_err(), "{shown} exists already: choose another name");
+    // The backup gets its name once it is whole.
+    let partial = file.with_added_extension("partial");
+    let out = File::options().write(true).create(true).truncate(false).mode(0o600).open(&partial);
+    let out = out.with_context(|| format!("cannot create {}", partial.display()))?;
+    out.try_lock().with_context(|| format!("another backup writes to {shown}"))?;
+    let written = out.set_len(0).context(NOT_WRITTEN).and_then(|()| {
+        let findings = copy_checked(&mut open()?, &mut &out, registry)?;
+        out.sync_all().context(NOT_WRITTEN)?;
+        fs::rename(&partial, file).context(NOT_WRITTEN)?;
+        File::open(std::path::absolute(file)?.with_file_name("."))?.sync_all()?;
+        Ok(findings)
+    });
+    let findings = written.inspect_err(|_| drop(fs::remove_file(&partial)))?;
+    print(&format!("{shown}: {}", summary(&findings)))?;
+    Ok(verdict(&findings))
+}
+
+fn copy_checked(from: &mut dyn Read, out: &mut dyn Write, registry: &Registry) -> Result<Findings> {
+    let tee = Tee { from, to: BufWriter::with_capacity(BUFFER, out), failure: None };
+    let mut stream = BufReader::with_capacity(BUFFER, tee);
+    let checked = backup::read(&mut stream, None, registry, Purpose::Save)
+        .and_then(|findings| Ok(io::copy(&mut stream, &mut io::sink()).map(|_| findings)?));
+    let Tee { mut to, failure, .. } = stream.into_inner();
+    failure.map_or_else(|| to.flush().context(NOT_WRITTEN), Err)?;
+    match checked {
+        Err(error) if error.is::<Aborted>() => Err(error),
+        checked => checked.context("the new backup has failed its check"),
     }
 }
 
 impl Verify {
-    pub(super) fn execute(&self) -> Done {
-        let findings = self.source.read(|from, cluster_key| check(from, cluster_key))?;
+    pub(super) fn execute(&self, registry: &Registry) -> Done {
+        let findings = self.source.read(registry, Purpose::Verify)?;
         print(&summary(&findings))?;
-        if findings.unreadable.is_empty() {
-            print(match findings.cluster_key {
-                Some(_) => "The backup is whole, and the cluster key decrypts every file.\n",
-                None => "The backup is whole.\n",
+        if is_whole(&findings) {
+            let has_decrypted = findings.settings.is_some() && findings.about.needs_cluster_key;
+            print(if has_decrypted {
+                "The backup is whole, and the cluster key decrypts every file.\n"
+            } else {
+                "The backup is whole.\n"
             })?;
+        }
+        if findings.settings.is_none() {
+            print(
+                "Not checked without --cluster-key: that you have the right key, the content of the files, the settings, and the \
+                 credentials. Only a check with that key shows that a restore will succeed.\n",
+            )?;
         }
         Ok(verdict(&findings))
     }
 }
 
 fn summary(findings: &Findings) -> String {
-    let Findings { about, files, bytes, .. } = findings;
+    let Findings { about, files, .. } = findings;
     let services: Vec<&str> = about.services.iter().map(|part| part.name.as_str()).collect();
     let key = match (about.needs_cluster_key, about.has_cluster_key) {
         (true, false) => {
@@ -152,24 +190,35 @@ fn summary(findings: &Findings) -> String {
         (false, _) => "It holds the secrets of the cloud, so whoever has it can act as any user.",
     };
     let content = format!(
-        "the cloud `{}` as of {}, with {}; {files} files of {bytes} bytes",
+        "the cloud `{}` as of {}, with {}; {} files of {} bytes",
         about.cluster,
         about.made,
-        services.join(", ")
+        services.join(", "),
+        files.count,
+        files.bytes
     );
-    let notes =
-        about.notes.iter().map(|note| format!("note: {}\n", plain(note))).collect::<Vec<_>>().concat();
-    format!("{}\n{key}\n{notes}{}", plain(&content), shortcomings(findings))
+    format!("{}\n{key}\n{}", plain(&content), remarks(findings))
 }
 
-/// A line for each thing that a backup lacks.
-pub(super) fn shortcomings(findings: &Findings) -> String {
-    let warnings = findings.about.warnings.iter().map(|warning| format!("warning: {}\n", plain(warning)));
-    warnings
-        .chain(findings.unreadable.iter().map(|name| format!("cannot be read: {}\n", plain(name))))
-        .collect()
+/// A line for each note on a backup, and for each thing that it lacks.
+pub(super) fn remarks(Findings { about, files, cautions, .. }: &Findings) -> String {
+    let notes = about.notes.iter().map(|note| format!("note: {}\n", plain(note)));
+    let warnings =
+        cautions.iter().chain(&about.warnings).map(|warning| format!("warning: {}\n", plain(warning)));
+    let unreadable = files.unreadable.iter().map(|name| format!("cannot be read: {}\n", plain(name)));
+    let advice = (files.without_key > 0).then(|| {
+        format!(
+            "warning: {} of these files need another cluster key. Put the earlier keys on further lines of the file for --cluster-key\n",
+            files.without_key
+        )
+    });
+    notes.chain(warnings).chain(unreadable).chain(advice).collect()
+}
+
+fn is_whole(findings: &Findings) -> bool {
+    findings.about.warnings.is_empty() && findings.files.unreadable.is_empty()
 }
 
 fn verdict(findings: &Findings) -> Verdict {
-    if shortcomings(findings).is_empty() { Verdict::Holds } else { Verdict::Violated }
+    if is_whole(findings) { Verdict::Holds } else { Verdict::Violated }
 }

@@ -6,25 +6,27 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use seedbed_contract::settings::Value;
-use seedbed_core_files::{self as files, CLUSTER_KEY};
+use seedbed_core_files::CLUSTER_KEY;
 use seedbed_real::commands::{Done, assignment, print};
 use seedbed_real::deploy::private_files::{kept_key, kept_secret, make_folder, replace};
-use seedbed_real::deploy::{Api, ClusterPlan, Limits, LogLevel, Member, NodeFile, NodePlan, ServiceTable};
-use seedbed_runner::format::Document;
+use seedbed_real::deploy::{ClusterPlan, NodePlan};
 use seedbed_runner::run::Registry;
-use seedbed_runtime::http::Cloud;
 
-use super::authority::Authority;
-use super::backup::{Source, shortcomings};
+use super::backup::{Source, remarks};
+use super::first_node::Shared;
 use super::join::{LIFETIME, invitation};
-use super::machine::{Addresses, Machine, Protection};
-use crate::backup::unpack;
-use crate::files::{
-    FOUNDED, NODE_FILE, SCHEDULER, has_parameter, members_secret, service_with, set_parameter,
-};
+use super::machine::{Addresses, FirstToken, Machine, Protection};
+use crate::backup::{Purpose, Target, TokenOrigin, unless_missing};
+use crate::credentials::{Authority, TOKEN_FILE};
+use crate::files::{AUTHORITY, FOUNDED, SEEKS_VOTE, has_parameter, members_secret, set_parameter};
 use crate::node::verdict::VOTERS_MIN;
 
 const CLUSTER_KEY_FILE: &str = "cluster-key";
+/// What an earlier node may have left in the folder. With its key, the old machines would take the restored node for that one.
+const LEFTOVERS: &[&str] =
+    &["key", "key.next", TOKEN_FILE, "token.credentials", "invitation", AUTHORITY, SEEKS_VOTE];
+const STAY_OFF: &str = "warning: the old machines must stay off. This cloud has a new identity, so they never merge with it, and it \
+                        would lack whatever clients write to them. To use one again, let it join with an empty folder.";
 
 /// Found a cloud on this machine, print how two more machines join it, and run the node.
 #[derive(Args, Debug)]
@@ -60,12 +62,12 @@ struct FirstMachine {
     machine: Machine,
 }
 
-/// What all nodes of a cloud have in common.
-struct Shared {
-    name: String,
-    services: ServiceTable,
-    limits: Limits,
-    faults: bool,
+/// What a first machine begins with, apart from its data.
+struct Founding {
+    shared: Shared,
+    /// The sealed key of the certificate authority, unless the cloud gets a new one.
+    authority: Option<String>,
+    token: FirstToken,
 }
 
 impl Found {
@@ -85,62 +87,75 @@ impl Found {
                 set_parameter(service, key, Some(Value::Text(secret)));
             }
         }
-        self.first.found(
-            Shared { name, services, limits: file.limits, faults: file.faults },
-            addresses,
-            None,
-            registry,
-        )
+        let shared = Shared { name, services, limits: file.limits, faults: file.faults };
+        self.first.equip(Founding { shared, authority: None, token: FirstToken::Derived }, addresses)?;
+        print(&self.first.next_steps(registry)?)?;
+        self.first.machine.run(registry)
     }
 }
 
 impl Restore {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
-        let (addresses, dir) = (self.first.prepare()?, &self.first.machine.dir);
-        // Data that are not whole must not look like those of a node.
-        let partial = dir.join("data.partial");
-        if partial.exists() {
-            fs::remove_dir_all(&partial)?;
+        self.restore(registry)?;
+        self.first.machine.run(registry)
+    }
+
+    fn restore(&self, registry: &Registry) -> Result<()> {
+        let dir = &self.first.machine.dir;
+        let mut target = Target::open(dir)?;
+        let addresses = self.first.prepare()?;
+        let findings = self.source.read(registry, Purpose::Restore(&mut target))?;
+        let settings = findings.settings.as_ref().context("the backup has no settings")?;
+        target.place_data(&findings.about, self.version_floor.unwrap_or_default())?;
+        for path in LEFTOVERS.iter().map(|name| dir.join(name)) {
+            unless_missing(fs::remove_file(&path))
+                .with_context(|| format!("cannot remove {}", path.display()))?;
         }
-        make_folder(&partial)?;
-        let unpacked =
-            self.source.read(|from, key| unpack(from, &partial, key, self.version_floor.unwrap_or_default()));
-        let unpacked = unpacked.inspect_err(|_| drop(fs::remove_dir_all(&partial)))?;
-        let findings = unpacked.findings;
-        let settings = findings.settings.as_deref().context("the backup has no settings")?;
-        let NodeFile { cluster, mut service, limits, faults, .. } =
-            Document::parse(NODE_FILE, settings)?.read()?;
-        if let Some((keys, files)) = findings.cluster_key.clone().zip(service_with(&mut service, files::NAME))
-        {
-            replace(&dir.join(CLUSTER_KEY_FILE), (keys.replace(' ', "\n") + "\n").as_bytes())?;
-            set_parameter(files, CLUSTER_KEY, Some(Value::Text(keys)));
+        if let Some(keys) = &settings.cluster_keys {
+            write_cluster_keys(&dir.join(CLUSTER_KEY_FILE), keys)?;
         }
-        sync_folders(&partial)?;
-        fs::rename(&partial, dir.join("data"))?;
-        print(&format!(
-            "Restored {} files, as of {}.\n{}",
-            findings.files,
-            findings.about.made.escape_debug(),
-            shortcomings(&findings)
-        ))?;
-        self.first.found(
-            Shared { name: cluster.value, services: service, limits, faults },
+        let token = match &settings.token {
+            Some(token) => FirstToken::Kept(token.clone()),
+            None if findings.about.token == TokenOrigin::Derived && settings.has_secret() => {
+                FirstToken::Derived
+            }
+            None => FirstToken::Random,
+        };
+        let token_file = dir.join(TOKEN_FILE);
+        let about_token = if matches!(token, FirstToken::Random) {
+            format!(
+                "The cloud has a new API token, in {}. Users and their keys are as of the backup.",
+                token_file.display()
+            )
+        } else {
+            format!(
+                "The API token in {}, the users and their keys are as of the backup. If you have withdrawn any of them since, do \
+                 that again: see `seedbed cloud new-token`.",
+                token_file.display()
+            )
+        };
+        self.first.equip(
+            Founding { shared: settings.shared(), authority: settings.authority.clone(), token },
             addresses,
-            unpacked.authority,
-            registry,
-        )
+        )?;
+        let next_steps = self.first.next_steps(registry)?;
+        target.commit()?;
+        print(&format!(
+            "Restored {} files, as of {}.\n{}{about_token}\n{STAY_OFF}\n{next_steps}",
+            findings.files.count,
+            findings.about.made.escape_debug(),
+            remarks(&findings)
+        ))?;
+        Ok(())
     }
 }
 
-/// Makes the names in a folder durable, and those in all folders below it.
-fn sync_folders(folder: &Path) -> std::io::Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let entry = entry?;
-        if entry.file_type()?.is_dir() {
-            sync_folders(&entry.path())?;
-        }
-    }
-    fs::File::open(folder)?.sync_all()
+/// Keys that the file has already stay below the new ones: it may be the last copy of the key of another backup.
+fn write_cluster_keys(path: &Path, keys: &str) -> Result<()> {
+    let earlier = fs::read_to_string(path).unwrap_or_default();
+    let others = earlier.split_whitespace().filter(|key| !keys.split_whitespace().any(|new| new == *key));
+    let lines: Vec<&str> = keys.split_whitespace().chain(others).collect();
+    Ok(replace(path, (lines.join("\n") + "\n").as_bytes())?)
 }
 
 impl FirstMachine {
@@ -152,15 +167,10 @@ impl FirstMachine {
         self.machine.check(&self.host, &Protection::Plain)
     }
 
-    fn found(
-        &self,
-        shared: Shared,
-        addresses: Addresses,
-        authority: Option<String>,
-        registry: &Registry,
-    ) -> Done {
+    /// Writes the files of the node.
+    fn equip(&self, Founding { shared, authority, token }: Founding, addresses: Addresses) -> Result<()> {
         let machine = &self.machine;
-        let file = first_node(shared, &addresses, kept_key(&machine.dir.join("key"))?.public().to_string());
+        let file = shared.first_node(&addresses.peers, kept_key(&machine.dir.join("key"))?.public());
         let protection = match (authority, members_secret(&file)) {
             (Some(sealed), _) => Protection::Authority(sealed),
             (None, Some(secret)) if machine.wants_authority() => {
@@ -170,7 +180,12 @@ impl FirstMachine {
         };
         machine.check(&self.host, &protection)?;
         replace(&machine.dir.join(FOUNDED), b"")?;
-        machine.equip(file, addresses, &protection)?;
+        machine.equip(file, addresses, &protection, token)
+    }
+
+    /// Invites further machines, and returns the text for the operator.
+    fn next_steps(&self, registry: &Registry) -> Result<String> {
+        let machine = &self.machine;
         let plan = NodePlan::load(&machine.node_file(), registry)?;
         let mut text = format!(
             "The cloud `{}` begins on this machine. Within an hour, run one line on each of two more machines:\n\n",
@@ -186,48 +201,6 @@ impl FirstMachine {
                 cluster_key.display()
             );
         }
-        print(&text)?;
-        machine.run(registry)
-    }
-}
-
-/// The file of a node that is the only member, and the only voter, until others join.
-fn first_node(
-    Shared { name, mut services, limits, faults }: Shared,
-    addresses: &Addresses,
-    key: String,
-) -> NodeFile {
-    if let Some(files) = service_with(&mut services, files::NAME) {
-        set_parameter(files, "growing", Some(Value::Bool(true)));
-    }
-    if let Some(tasks) = service_with(&mut services, SCHEDULER) {
-        set_parameter(tasks, "replicas", None);
-        set_parameter(tasks, "any_hub", Some(Value::Bool(true)));
-        if !has_parameter(tasks, "hubs_compute") {
-            set_parameter(tasks, "hubs_compute", Some(Value::Bool(true)));
-        }
-    }
-    NodeFile {
-        cluster: name.into(),
-        epoch: 1,
-        node: 0.into(),
-        name: None,
-        protocol: String::from(Cloud::PROTOCOL).into(),
-        params: None,
-        service: services,
-        key: "key".into(),
-        data: "data".into(),
-        listen: addresses.peers.clone(),
-        api: Api::default(),
-        member: vec![Member {
-            index: 0.into(),
-            address: addresses.peers.clone(),
-            keys: vec![key.into()],
-            voter: true,
-        }],
-        limits,
-        record: None,
-        faults,
-        log: LogLevel::Info,
+        Ok(text)
     }
 }

@@ -95,7 +95,8 @@ def test_a_join_can_be_repeated_and_a_retired_node_invites_nobody(tmp_path):
         beta = cloud.add_machine("beta")
 
         def join(line, folder, host, status=0):
-            return cloud.seedbed("cloud", "join", line, "--name", "beta", "--dir", folder, "--host", host, "--only", status=status)
+            options = ["--name", "beta", "--dir", folder, "--host", host, "--only"]
+            return cloud.seedbed("cloud", "join", line, *options, status=status)
 
         # Only the key is left of an attempt that was killed just after its admission.
         spare = f"{cloud.network}.100"

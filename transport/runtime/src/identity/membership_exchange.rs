@@ -244,10 +244,7 @@ impl RosterService {
     }
 
     /// Tells one member, and hears it: with the key that is to come if the member takes no other.
-    ///
-    /// # Errors
-    /// If the member cannot be reached, or refuses this node.
-    pub async fn tell(&self, node: NodeId) -> io::Result<usize> {
+    async fn tell(&self, node: NodeId) -> io::Result<usize> {
         let key = self.key();
         let mut told = self.tell_with(&key, node).await;
         let is_revoked = told.as_ref().is_err_and(is_revocation);

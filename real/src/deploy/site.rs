@@ -65,6 +65,14 @@ pub trait CloudExtension: Send + Sync {
     /// The reason, for the operator.
     fn check(&self, plan: &NodePlan) -> Result<(), String>;
 
+    /// The services whose stores the node has lost, although it would begin their logs without the other members.
+    ///
+    /// # Errors
+    /// Why that is unknown, for the operator.
+    fn lost_services(&self, _plan: &NodePlan) -> Result<Vec<String>, String> {
+        Ok(Vec::new())
+    }
+
     /// Extends the API of a node whose services run.
     ///
     /// # Errors

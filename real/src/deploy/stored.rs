@@ -42,6 +42,11 @@ impl StoredService {
         Self { folders: folders.filter(|(_, path)| path.join("store").exists()).collect() }
     }
 
+    /// The service in one folder of one node.
+    pub(super) fn in_folder(node: NodeId, folder: PathBuf) -> Self {
+        Self { folders: vec![(node, folder)] }
+    }
+
     pub(super) fn exists(&self) -> bool {
         !self.folders.is_empty()
     }

@@ -13,7 +13,6 @@ use super::exchange::{PeerRequest, PeerResponse, Responses};
 use super::folder::CA_FILE;
 use super::record::{Generation, NewSecret, Record, fingerprint, random_secret};
 use crate::files::members_secret;
-use crate::node::members::check_versions;
 use crate::node::{CloudNode, failed, unavailable};
 
 /// The client draws the token, so it has it even if the response is lost.
@@ -132,7 +131,13 @@ impl CloudNode {
 
     async fn token_quorum(&self) -> Result<Quorum, Problem> {
         let overview = self.overview().await;
-        check_versions(&overview)?;
+        // The oldest releases have no API for members. A node that has just started or stopped looks the same for a moment.
+        if let Some(node) = overview.nodes.iter().find(|node| node.outdated) {
+            return Err(unavailable(format!(
+                "{} seems to run an earlier version: upgrade all nodes first",
+                node.name
+            )));
+        }
         if overview.services.is_empty() {
             return Ok(Quorum(vec![self.members_with_keys()]));
         }

@@ -1,6 +1,7 @@
 //! The command as a user meets it, from its arguments to the files it leaves.
 
 mod catalogue;
+mod claims;
 mod coins;
 mod diff;
 mod docs;

@@ -120,27 +120,7 @@ impl<E> StoredLog<E> {
             return None;
         }
         state.at = self.replay.base;
-        let mut parts = Vec::new();
-        for (index, entry) in (self.replay.base.index + 1..).zip(entries) {
-            let whole = match &entry.payload {
-                Payload::Part(part) => {
-                    parts.extend_from_slice(part);
-                    continue;
-                }
-                Payload::LastPart { request, draw, rest } => {
-                    parts.extend_from_slice(rest);
-                    let change = postcard::from_bytes(&parts).ok()?;
-                    let payload = Payload::Change { request: *request, draw: *draw, entry: change };
-                    Arc::new(Entry { term: entry.term, at: entry.at, payload })
-                }
-                _ => Arc::clone(&entry),
-            };
-            parts.clear();
-            // A machine may apply a long entry in several steps.
-            while state.at.index < index {
-                state.apply(index, &whole, &mut Vec::new());
-            }
-        }
+        state.apply_all(entries)?;
         Some(state)
     }
 }

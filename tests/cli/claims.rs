@@ -1,0 +1,157 @@
+//! Each built-in protocol claims the faults that its pages promise, and withstands a short hunt with them.
+
+use std::collections::BTreeSet;
+
+use crate::fixture::Fixture;
+
+const WITHOUT_DISKS: &[&str] = &["pause", "partition", "cut", "lossy", "slow", "clock-jump", "message"];
+const CRASHES_AND_DISKS: &[&str] =
+    &["crash", "torn-write", "process-crash", "crash-in-step", "disk-stall", "disk-full"];
+
+type Claims = &'static [&'static [&'static str]];
+
+const USUAL: Claims = &[WITHOUT_DISKS, CRASHES_AND_DISKS];
+const ELECTION: Claims = &[WITHOUT_DISKS, CRASHES_AND_DISKS, &["minority-down"]];
+const REPLICATED: Claims = &[WITHOUT_DISKS, CRASHES_AND_DISKS, &["minority-down", "lost-disk"]];
+
+/// Makes a test for each protocol. The claims are those of the scenario's first point, and the runs those of each point.
+macro_rules! hunts {
+    ($($protocol:ident: $claims:expr, $runs:literal;)*) => {
+        const HUNTED: &[&str] = &[$(stringify!($protocol)),*];
+        $(
+            #[test]
+            fn $protocol() {
+                hunt(stringify!($protocol), $claims, $runs);
+            }
+        )*
+    };
+}
+
+hunts! {
+    access: REPLICATED, 24;
+    bully: ELECTION, 48;
+    cache: REPLICATED, 24;
+    chunks: USUAL, 24;
+    distri: &[WITHOUT_DISKS], 24;
+    districloud: USUAL, 24;
+    documents: REPLICATED, 24;
+    edges: USUAL, 24;
+    files: REPLICATED, 16;
+    kv: REPLICATED, 24;
+    raft: ELECTION, 48;
+    ring: ELECTION, 48;
+    scheduler: &[WITHOUT_DISKS, CRASHES_AND_DISKS, &["lost-disk"]], 12;
+    services: REPLICATED, 24;
+    swim: ELECTION, 24;
+}
+
+/// With this seed, lost disks and minorities that stay down come within the first runs.
+const SEED: &str = "0";
+
+fn hunt(protocol: &str, claims: Claims, runs: u32) {
+    let file = format!("{}/scenarios/hunts/{protocol}.toml", env!("CARGO_MANIFEST_DIR"));
+    let runs = runs.to_string();
+    let fixture = Fixture::new(&format!("claims-{protocol}"));
+    let output =
+        fixture.seedbed(["hunt", &file, "--runs", &runs, "--seed", SEED, "--jobs", "1", "--no-shrink"]);
+    assert_eq!(output.code, 0, "{}{}", output.out, output.err);
+    let first_point = output.out.split("point 2 of").next().expect("a first part");
+    let struck = kinds(first_point, "runs in which a fault struck: ");
+    let claimed = &struck | &kinds(first_point, "never struck: ");
+    assert_eq!(claimed, BTreeSet::from_iter(claims.concat()));
+}
+
+/// The kinds of faults in the lines of a summary that begin with these words.
+fn kinds<'a>(summary: &'a str, prefix: &str) -> BTreeSet<&'a str> {
+    let items =
+        summary.lines().filter_map(|line| line.strip_prefix(prefix)).flat_map(|list| list.split(", "));
+    items.filter_map(|item| item.split(' ').next()).collect()
+}
+
+#[test]
+fn each_built_in_protocol_is_hunted() {
+    let list = Fixture::new("claims-list").seedbed(["list"]).out;
+    let headings = list.lines().filter(|line| line.starts_with(char::is_lowercase));
+    let mut protocols: BTreeSet<&str> = headings.filter_map(|line| Some(line.split_once(": ")?.0)).collect();
+    // It runs the user's executable, and promises nothing itself.
+    protocols.remove("program");
+    assert_eq!(protocols, HUNTED.iter().copied().collect());
+}
+
+/// Node 0 has missed the founding, and cannot recover without node 1.
+const LATE_VOTER: &str = r#"
+run = { duration = "2s", heal = "3s", leave_down = "1", seeds = 1 }
+cluster.nodes = 3
+fault = [{ kind = "partition", sides = ["0"], at = "0s" }]
+check = [{ eventually = "has-leader" }]
+"#;
+
+/// Node 0 has missed the founding, and meets node 1 after that has lost its disk.
+const SECOND_FOUNDING: &str = r#"
+run = { duration = "4s", heal = "3s", seeds = 1 }
+cluster.nodes = 3
+fault = [
+    { kind = "partition", sides = ["0"], at = "0s", lasts = "2100ms" },
+    { kind = "crash", target = "1", disk = "everything", at = "2s", lasts = "200ms" },
+    { kind = "partition", sides = ["2"], at = "2s" },
+]
+check = [{ eventually = "has-leader" }]
+"#;
+
+#[test]
+fn a_log_owes_no_leader_beyond_its_documented_limits() {
+    let fixture = Fixture::new("claims-limits");
+    for protocol in ["kv", "cache"] {
+        for (scenario, reason) in
+            [(LATE_VOTER, "left down or recovering"), (SECOND_FOUNDING, "founded a second log")]
+        {
+            fixture.write("limit.toml", format!("protocol = '{protocol}'{scenario}"));
+            let output = fixture.seedbed(["replay", "limit.toml", "--seed", "0"]);
+            assert_eq!(output.code, 0, "{output:?}");
+            assert!(output.out.contains(reason), "{output:?}");
+        }
+    }
+}
+
+#[test]
+fn conditions_are_judged_without_the_nodes_that_stay_down() {
+    let fixture = Fixture::new("claims-left-down");
+    for (protocol, condition, down, code) in
+        [("documents", "converged", "1", 0), ("kv", "has-leader", "1", 0), ("kv", "has-leader", "0+1", 1)]
+    {
+        let scenario = format!(
+            r#"
+            protocol = "{protocol}"
+            strict = true
+            run = {{ duration = "2s", heal = "8s", leave_down = "{down}", seeds = 1 }}
+            cluster.nodes = 3
+            check = [{{ eventually = "{condition}", stays = true }}]
+            "#
+        );
+        let output = fixture.write("down.toml", scenario).seedbed(["replay", "down.toml", "--seed", "0"]);
+        assert_eq!(output.code, code, "{output:?}");
+    }
+}
+
+/// Node 3 gets a vote and the lead before node 4 has heard of it.
+const UNKNOWN_LEADER: &str = r#"
+protocol = "files"
+run = { duration = "3s", heal = "20s", seeds = 1, dice = "staggered" }
+network.latency = "8ms"
+params = { timeout = "500ms", repair_after = "1s", scrub_every = "3s", keep_deleted = "1s", keep_uploads = "3s" }
+fault = [
+    { kind = "partition", sides = ["0+4"], at = "400ms", lasts = "300ms" },
+    { kind = "crash", target = "1", at = "700ms", lasts = "200ms" },
+    { kind = "partition", sides = ["2+4"], at = "900ms", lasts = "300ms" },
+]
+command = [
+    { at = "200ms", to = 0, what.Upload = ["bucket/file-0", 7236520421184678, 65536] },
+    { at = "300ms", to = 2, what.Log.Members.Add = 3 },
+]
+check = [{ eventually = "repaired" }]
+"#;
+
+#[test]
+fn a_storage_node_finds_a_leader_that_was_not_among_the_first_voters() {
+    Fixture::new("claims-unknown-leader").write("leader.toml", UNKNOWN_LEADER).run("leader.toml", "out", &[]);
+}

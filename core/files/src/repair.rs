@@ -92,6 +92,14 @@ impl Files {
         for verdict in verdicts {
             self.with_log(|log, cx| log.change(Arc::new(verdict), cx), cx);
         }
+        // A node without a recent layout sends heartbeats only to the peers that it began with, so it cannot find this leader.
+        if !self.peers.contains(&cx.me) {
+            let nodes = self.log.machine().chunks.layout.nodes.iter();
+            let silent = nodes.filter(|(_, known)| known.state != NodeState::Up).map(|(node, _)| *node);
+            for node in silent.collect::<Vec<_>>() {
+                self.on_heartbeat(node, None, cx);
+            }
+        }
     }
 }
 

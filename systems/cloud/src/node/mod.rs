@@ -50,8 +50,11 @@ pub(crate) struct Extender;
 impl CloudExtension for Extender {
     fn check(&self, plan: &NodePlan) -> Result<(), String> {
         backup::check_finished(plan)?;
-        credentials::check(plan)?;
-        founder::check(plan)
+        credentials::check(plan)
+    }
+
+    fn lost_services(&self, plan: &NodePlan) -> Result<Vec<String>, String> {
+        founder::lost_services(plan)
     }
 
     fn attach(&self, site: &Site, inside: &Inside) -> Result<Extension, String> {

@@ -5,8 +5,7 @@ use seedbed_contract::settings::Setting;
 use seedbed_contract::{Answer, Check, Dice, FaultKind, Gauge, Machine, Metric, Never, Subject, Turn};
 
 use super::{
-    CONDITIONS, Command, Config, Flaw, Group, GroupProbe, METRICS, Notice, Outcome, PROMISES, Parameters,
-    ROLES,
+    CONDITIONS, Command, Config, Group, GroupProbe, METRICS, Notice, Outcome, PROMISES, Parameters, ROLES,
 };
 
 /// Describes a machine to Seedbed. [`Group<Self>`](Group) is then a [`Subject`] with the promises, metrics and roles of the

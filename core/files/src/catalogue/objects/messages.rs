@@ -114,7 +114,7 @@ pub struct Multipart {
     pub name: String,
     /// Its description so far. The size is that of all segments.
     pub metadata: Metadata,
-    pub(super) expires: Time,
+    pub(in crate::catalogue) expires: Time,
 }
 
 /// What S3 calls a part. It has any length, and consists of the catalogue's [parts](crate::Part) of one chunk each.

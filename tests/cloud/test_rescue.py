@@ -3,6 +3,7 @@
 import fcntl
 import hashlib
 import json
+import os
 import shutil
 import subprocess
 import tarfile
@@ -133,6 +134,14 @@ def test_a_machine_without_a_vote_gives_its_documents_and_names_the_rest(wreck, 
     assert "no folder has readable data of `kv`" in rescue(wreck, wreck["delta"].folder, archive, status=1).out
     with tarfile.open(archive) as entries:
         assert "documents" in [part["name"] for part in json.load(entries.extractfile("cloud.json"))["services"]]
+
+
+def test_the_time_of_a_copy_is_not_taken_for_that_of_the_data(wreck, tmp_path):
+    folder = copy(wreck["gamma"], tmp_path)
+    year_2096 = 4_000_000_000
+    for path in folder.rglob("*"):
+        os.utime(path, (year_2096, year_2096))
+    assert " 2096-" not in rescue(wreck, folder, tmp_path / "rescued.tar").out
 
 
 def test_no_node_can_lock_its_store_during_a_rescue(wreck):

@@ -13,6 +13,7 @@ use seedbed_runner::run::Registry;
 use seedbed_runtime::store::StoreError;
 use seedbed_runtime::store::log::StoppedStore;
 
+use super::age::last_event_of_copy;
 use crate::files::NODE_FILE;
 
 pub(super) struct Folder {
@@ -20,6 +21,8 @@ pub(super) struct Folder {
     pub(super) data: PathBuf,
     /// The names of the nodes that it has heard of.
     pub(super) names: BTreeMap<NodeId, String>,
+    /// Takes the place of file times that a copy has not preserved.
+    last_event: Option<SystemTime>,
     /// By the names of the services.
     stores: BTreeMap<String, Result<StoppedStore, StoreError>>,
 }
@@ -84,7 +87,8 @@ impl Folder {
         // Without this file, messages call other nodes by their numbers.
         let names =
             fs::read(data.join("names.json")).ok().and_then(|text| serde_json::from_slice(&text).ok());
-        Ok(Self { plan, data, names: names.unwrap_or_default(), stores })
+        let last_event = last_event_of_copy(&data);
+        Ok(Self { plan, data, last_event, names: names.unwrap_or_default(), stores })
     }
 
     pub(super) fn node(&self) -> NodeId {
@@ -106,7 +110,7 @@ impl Folder {
     }
 
     pub(super) fn modified(&self) -> Option<SystemTime> {
-        self.stores.values().flatten().filter_map(StoppedStore::modified).max()
+        self.last_event.or_else(|| self.stores.values().flatten().filter_map(StoppedStore::modified).max())
     }
 
     pub(super) fn check_unused(&self) -> Result<()> {
@@ -196,9 +200,15 @@ impl Source<'_> {
         )
     }
 
-    /// When its store was last written, in words. Entries carry no wall-clock time.
-    pub(super) fn file_time(&self) -> String {
+    /// When its store was last written, in words.
+    pub(super) fn age(&self) -> String {
+        if let Some(time) = self.folder.last_event {
+            return format!("the last event of that node was at {}", humantime::format_rfc3339_seconds(time));
+        }
         let time = self.store.as_ref().ok().and_then(StoppedStore::modified);
-        time.map_or_else(|| "unknown".into(), |time| humantime::format_rfc3339_seconds(time).to_string())
+        time.map_or_else(
+            || "of unknown age".into(),
+            |time| format!("last written at {}", humantime::format_rfc3339_seconds(time)),
+        )
     }
 }

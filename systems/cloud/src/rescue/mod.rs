@@ -4,6 +4,7 @@
 //! the catalogue of another and the chunks of a third. What is known to be missing becomes a warning of the backup, and what
 //! may be missing becomes a note.
 
+mod age;
 mod blobs;
 pub(crate) mod documents;
 mod folder;

@@ -116,9 +116,9 @@ fn describe(service: &ServiceInputs<'_>, chosen: &Candidate<'_>, all: &[Candidat
     let name = service.name;
     let folder = chosen.source.folder;
     let mut note = format!(
-        "`{name}` ends with entry {} of {folder} (file time {})",
+        "`{name}` ends with entry {} of {folder} ({})",
         chosen.summary.last.index,
-        chosen.source.file_time()
+        chosen.source.age()
     );
     let is_present =
         |voter: &NodeId| all.iter().any(|it| it.source.folder.node() == *voter && it.defect().is_none());

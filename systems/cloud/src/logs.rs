@@ -2,7 +2,7 @@
 
 use seedbed_real::deploy::NodePlan;
 use seedbed_runner::run::Registry;
-pub(crate) use seedbed_system_log::hook::{Encoded, LogView, Pages, ReplicatedLog};
+pub(crate) use seedbed_system_log::hook::{LogView, Pages, ReplicatedLog};
 
 use crate::files::DOCUMENTS;
 

@@ -79,7 +79,7 @@ def test_the_restored_cloud_has_the_best_of_all_folders_and_never_mixes_with_the
         wreck.stock.check(new, new["alpha"])
         assert new.seedbed("kv", "get", "late").out.strip() == "the-last-value"
         assert "coffee" in new.seedbed("docs", "export", "orders").out
-        assert "delta" in new.seedbed("cloud", "audit").out
+        assert "PUT /api/v1/collections/orders" in new.seedbed("cloud", "audit").out
         new.seedbed("kv", "get", "late", key=wreck.token, status=2)
         assert "is in use" in rescue(new, new["alpha"].folder, tmp_path / "no.tar", status=2).err
     successor = new["alpha"].folder
@@ -126,7 +126,7 @@ def test_a_damaged_chunk_comes_from_another_folder_or_its_file_is_named(wreck, t
     folder = copy(wreck["gamma"], tmp_path)
     flip(min(folder.rglob("*.pack")), PACK_TABLE)
     assert rescue(wreck, folder, tmp_path / "one.tar", status=1).out.count("cannot be read: stock/") == 1
-    rescue(wreck, folder, wreck["alpha"].folder, wreck["beta"].folder, tmp_path / "all.tar")
+    rescue(wreck, folder, wreck["alpha"].folder, wreck["beta"].folder, wreck["delta"].folder, tmp_path / "all.tar")
 
 
 def test_a_machine_without_a_vote_gives_its_documents_and_names_the_rest(wreck, tmp_path):

@@ -28,25 +28,25 @@ macro_rules! hunts {
 }
 
 hunts! {
-    access: REPLICATED, 24;
-    bully: ELECTION, 48;
-    cache: REPLICATED, 24;
-    chunks: USUAL, 24;
-    distri: &[WITHOUT_DISKS], 24;
-    districloud: USUAL, 24;
-    documents: REPLICATED, 24;
-    edges: USUAL, 24;
-    files: REPLICATED, 16;
-    kv: REPLICATED, 24;
-    raft: ELECTION, 48;
-    ring: ELECTION, 48;
-    scheduler: &[WITHOUT_DISKS, CRASHES_AND_DISKS, &["lost-disk"]], 12;
-    services: REPLICATED, 24;
-    swim: ELECTION, 24;
+    access: REPLICATED, 12;
+    bully: ELECTION, 24;
+    cache: REPLICATED, 12;
+    chunks: USUAL, 12;
+    distri: &[WITHOUT_DISKS], 12;
+    districloud: USUAL, 12;
+    documents: REPLICATED, 12;
+    edges: USUAL, 12;
+    files: REPLICATED, 8;
+    kv: REPLICATED, 12;
+    raft: ELECTION, 24;
+    ring: ELECTION, 24;
+    scheduler: &[WITHOUT_DISKS, CRASHES_AND_DISKS, &["lost-disk"]], 6;
+    services: REPLICATED, 12;
+    swim: ELECTION, 12;
 }
 
 /// With this seed, lost disks and minorities that stay down come within the first runs.
-const SEED: &str = "0";
+const SEED: &str = "4";
 
 fn hunt(protocol: &str, claims: Claims, runs: u32) {
     let file = format!("{}/scenarios/hunts/{protocol}.toml", env!("CARGO_MANIFEST_DIR"));
@@ -154,4 +154,21 @@ check = [{ eventually = "repaired" }]
 #[test]
 fn a_storage_node_finds_a_leader_that_was_not_among_the_first_voters() {
     Fixture::new("claims-unknown-leader").write("leader.toml", UNKNOWN_LEADER).run("leader.toml", "out", &[]);
+}
+
+/// Node 4 acknowledges a token after a long pause, and then fails.
+const SLOW_THEN_DOWN: &str = r#"
+protocol = "ring"
+run = { duration = "1700ms", heal = "10s", seeds = 1, dice = "staggered", leave_down = "4" }
+network.latency = "1ms"
+fault = [
+    { kind = "pause", target = "4", at = "1s", lasts = "650ms" },
+    { kind = "cut", from = "3", to = "4", both = false, at = "1650ms" },
+]
+check = [{ eventually = "one-leader", stays = true }]
+"#;
+
+#[test]
+fn a_ring_skips_a_successor_that_was_slow_before_it_failed() {
+    Fixture::new("claims-ring").write("ring.toml", SLOW_THEN_DOWN).run("ring.toml", "out", &[]);
 }

@@ -12,7 +12,7 @@
 //! Repairs must not multiply tokens, even if a timeout is too short: a token that was late, but not lost,
 //! then travels twice. So owners number their tours, and each node passes on a tour once, and no older tour
 //! of the same owner. No node starts two tours of one kind within the shorter of `timeout_min` and
-//! `election_timeout`. A successor that was slow to acknowledge gets more time.
+//! `election_timeout`. A successor that was slow to acknowledge gets more time, until it holds up a tour.
 //!
 //! Deviations from the paper: a node that has passed on a higher id takes part in the election without
 //! sending its own, as in later presentations. A leader that receives the token of a lower node announces
@@ -298,8 +298,26 @@ impl Ring {
     }
 
     fn pass_on(&mut self, token: Token, cx: &mut Context<'_, Self>) {
+        self.forget_stale_round_trips(token, cx.now);
         let to = self.successor(cx.me);
         self.attempt(token, Hop { tour: token.tour, to, attempts: 0, silent: Vec::new() }, cx);
+    }
+
+    /// A new tour replaces the hop of the one before, and counts its attempts anew. If a successor that was once slow kept
+    /// its long timeout after it has failed, no tour would live long enough to skip it.
+    fn forget_stale_round_trips(&mut self, token: Token, now: Time) {
+        let Parameters { hop_timeout, election_timeout, .. } = self.config.parameters;
+        let Some(hop) = self.hops.get(&(token.leg, token.owner)) else { return };
+        let is_unacknowledged = hop.silent.iter().any(|(node, _)| *node == hop.to);
+        let is_overdue = hop.silent.first().is_some_and(|(_, sent)| now.since(*sent) * 2 >= election_timeout);
+        if !is_unacknowledged || !is_overdue {
+            return;
+        }
+        for (node, _) in &hop.silent {
+            if self.hop_timeout(*node) > hop_timeout {
+                self.round_trips.remove(node);
+            }
+        }
     }
 
     fn attempt(&mut self, token: Token, mut hop: Hop, cx: &mut Context<'_, Self>) {

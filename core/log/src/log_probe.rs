@@ -85,6 +85,7 @@ impl<M: Machine> Watched<M> {
             return None;
         }
         let hosts = match config.hosts.ids().len() {
+            _ if config.is_on_all_nodes => view.nodes(),
             0 => view.nodes(),
             hosts => hosts as u32,
         };

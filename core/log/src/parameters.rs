@@ -121,6 +121,8 @@ pub struct Config<R> {
     /// All nodes that may become voters, if the log begins with one alone. When that one starts, it asks them first: the group
     /// may have gone on without it.
     pub(super) hosts: Voters,
+    /// Whether nodes other than the hosts run a replica, too, and may become members.
+    pub(super) is_on_all_nodes: bool,
     pub(super) election: Arc<raft::Config>,
     /// What the machine needs to know.
     pub rules: Arc<R>,
@@ -143,6 +145,7 @@ impl<R> Config<R> {
             hosts: Voters::of(Arc::new([])),
             rules: Arc::new(rules),
             is_volatile: false,
+            is_on_all_nodes: false,
         })
     }
 
@@ -150,6 +153,12 @@ impl<R> Config<R> {
     #[must_use]
     pub fn growing_to(self, voters: u32) -> Self {
         Self { hosts: Voters::first(voters), ..self }
+    }
+
+    /// The same for a [growing](Self::growing_to) group that any other node may join. Its probe then watches all nodes.
+    #[must_use]
+    pub fn on_all_nodes(self) -> Self {
+        Self { is_on_all_nodes: true, ..self }
     }
 
     /// The same for a group of one node that keeps nothing on disk.

@@ -252,6 +252,10 @@ impl<M: Machine> GroupProbe<M> {
         if self.is_minority_down && lacks_quorum(view) {
             self.waive_conditions("too many voters are left down or recovering");
         }
+        // No node can prevent that fork. It is right that the holders of different logs refuse each other.
+        if self.losses.has_second_founding() && live(view).any(|(_, state)| has_met_other_history(state)) {
+            self.waive_conditions("a majority of empty disks has founded a second log");
+        }
     }
 
     fn waive_conditions(&mut self, reason: &'static str) {
@@ -326,10 +330,6 @@ impl<M: Machine> GroupProbe<M> {
             // No fault changes a record in silence, so the node itself has left its log in this state.
             Notice::Unreadable => {
                 findings.violation("nothing-lost", view.now(), || format!("{node} cannot read its own log"))
-            }
-            // No node can prevent that fork. It is right that this one halts, and follows no leader.
-            Notice::Conflict { .. } if self.losses.has_second_founding() => {
-                self.waive_conditions("a majority of empty disks has founded a second log");
             }
             // The disk may have dropped notes.
             Notice::Full => self.noted[node.0 as usize].underway = None,
@@ -654,6 +654,10 @@ impl<M: Machine> GroupProbe<M> {
 
 fn live<M: Machine>(view: &dyn View<Group<M>>) -> impl Iterator<Item = (NodeId, &Group<M>)> {
     (0..view.nodes()).map(NodeId).filter_map(|node| view.state(node).map(|state| (node, state)))
+}
+
+fn has_met_other_history<M: Machine>(state: &Group<M>) -> bool {
+    state.foreigner.is_some() || state.halted == Some(super::Refusal::Contradicted)
 }
 
 fn is_minority_down<M: Machine>(view: &dyn View<Group<M>>) -> bool {

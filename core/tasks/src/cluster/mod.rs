@@ -152,7 +152,8 @@ impl EmbedsLog for Cluster {
     type Machine = ReplicatedHub;
 
     fn embedded_log(&self) -> Option<&Embedded<ReplicatedHub, impl Sized>> {
-        self.hub().map(|hub_node| &hub_node.log)
+        // With `any_hub`, a worker has a replica, too, which is not a member.
+        if let Self::Hub(hub_node) = self { Some(&hub_node.log) } else { None }
     }
 
     fn wrap_message(message: MessageOf<ReplicatedHub>) -> Message {

@@ -39,9 +39,7 @@ impl MergedReplicas {
 
     /// The records of a replica that has all these documents.
     pub fn records(&self) -> impl Iterator<Item = Record> + '_ {
-        let Replica { store, db_version, indexes, .. } = &self.0;
-        let knowledge = indexes.iter().map(|(name, index)| index.knowledge(name.clone()));
-        store.snapshot().map(Record::Store).chain([Record::Version(*db_version)]).chain(knowledge)
+        self.0.records()
     }
 
     fn merge_collection(&mut self, other: &Replica, name: &Name, epoch: Stamp) -> Vec<Refusal> {
@@ -99,6 +97,13 @@ impl MergedReplicas {
 }
 
 impl Replica {
+    /// The records of a store that has all its documents.
+    pub fn records(&self) -> impl Iterator<Item = Record> + '_ {
+        let Self { store, db_version, indexes, .. } = self;
+        let knowledge = indexes.iter().map(|(name, index)| index.knowledge(name.clone()));
+        store.snapshot().map(Record::Store).chain([Record::Version(*db_version)]).chain(knowledge)
+    }
+
     /// Its configuration, for [`MergedReplicas::of`].
     #[must_use]
     pub const fn configuration(&self) -> &Arc<Config> {

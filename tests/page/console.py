@@ -1,6 +1,9 @@
 """What the tests of the page share: a running cluster, and the page that a browser shows of it."""
 
+import base64
 import contextlib
+import email.utils
+import hmac
 import http.client
 import os
 import pathlib
@@ -44,6 +47,23 @@ class Cluster:
 
         with ThreadPoolExecutor(WRITERS) as pool:
             list(pool.map(write, [list(contents)[nth::WRITERS] for nth in range(WRITERS)]))
+
+    def put_through_s3(self, *paths):
+        """Creates buckets and empty objects, with signatures of version 2."""
+        key_id, secret = re.findall("=(.*)", self("files", "s3-key"))
+        address = re.search(r'"s3": ?"http://([^"]+)', self.get("cloud"))[1]
+        for path in paths:
+            date = email.utils.formatdate(usegmt=True)
+            signature = base64.b64encode(hmac.digest(secret.encode(), f"PUT\n\n\n{date}\n/{path}".encode(), "sha1")).decode()
+            with contextlib.closing(http.client.HTTPConnection(address)) as connection:
+                connection.request("PUT", f"/{path}", b"", {"Date": date, "Authorization": f"AWS {key_id}:{signature}"})
+                response = connection.getresponse()
+                assert response.status == 200, response.read()
+
+    def get(self, route):
+        with contextlib.closing(http.client.HTTPConnection(self.api.removeprefix("http://"))) as connection:
+            connection.request("GET", f"/api/v1/{route}", headers={"Authorization": f"Bearer {self.token}"})
+            return connection.getresponse().read().decode()
 
     def kill(self, node):
         os.kill(int((self.home / node / "pid").read_text().split()[0]), signal.SIGKILL)

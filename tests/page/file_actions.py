@@ -1,5 +1,6 @@
 """What a user does with files on the page."""
 
+import json
 from urllib.parse import quote
 
 from console import MARKUP, WIDE
@@ -101,6 +102,28 @@ def names_from_s3_are_deleted_as_they_are(console):
     assert deleted == [quote(name, safe="") for name in ODD_NAMES], deleted
 
 
+def folder_markers_follow_their_folder(console, cloud):
+    def names(prefix):
+        return [file["name"] for file in json.loads(cloud.get(f"files?prefix={prefix}"))["files"]]
+
+    cloud.put_through_s3("album/", "album/old/", "album/old/a", "album/old/empty/", "album/spare/")
+    console.follow("album/")
+    console.press("Rename old/")
+    console.answer("Rename", {"New name": "album/new"})
+    expect(console.outcome).to_contain_text("Moved 3 files")
+    assert names("album/") == ["album/new/", "album/new/a", "album/new/empty/", "album/spare/"]
+    console.press("Delete spare/")
+    console.answer("Delete")
+    expect(console.first_cells).to_have_text(["new/"])
+    console.press("Rename new/")
+    console.answer("Rename", {"New name": "outside"})
+    expect(console.outcome).to_contain_text("markers of S3 were dropped")
+    assert names("album/") == []
+    assert names("outside/") == ["outside/a"]
+    cloud("files", "rm", "outside/a")
+    console.follow("All files")
+
+
 def previews_go_by_content_and_run_nothing(console, cloud):
     cloud.put("files", {"page.png": MARKUP, "drawing.svg": SVG, "zeros": bytes(100)}, "image/svg+xml")
     cloud.put("files", {"shot.html": console.page.screenshot()}, "text/html")
@@ -150,6 +173,7 @@ def drive(console, cloud):
     renaming_replaces_nothing(console)
     deleting_asks_first(console, cloud)
     names_from_s3_are_deleted_as_they_are(console)
+    folder_markers_follow_their_folder(console, cloud)
     previews_go_by_content_and_run_nothing(console, cloud)
     a_share_is_made_and_removed(console)
     a_link_counts_clicks_only(console)

@@ -3,13 +3,14 @@
 //! What this node lacks goes from the other nodes straight into the backup, because its own disk may be full.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use futures_util::future::{join, join_all};
 use seedbed_contract::{Blob, NodeId};
-use seedbed_core_documents::replica::Replica;
-use seedbed_runtime::store::log::{Image, read_live};
+use seedbed_core_documents::replica::{Config, Record, Replica};
+use seedbed_runtime::store::log::Image;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::runtime::Handle;
@@ -38,11 +39,27 @@ pub(super) struct Documents {
     down: Vec<String>,
 }
 
-/// The encoded records on the disk of this node.
-pub(super) fn own_documents(node: &CloudNode, service: &str) -> Result<Vec<Vec<u8>>> {
-    let records = read_live(&node.site.plan.service_folder(service).join("store"))
-        .context("cannot read the documents")?;
-    Ok(records.into_iter().map(|(_, record)| record).collect())
+/// The documents of this node. They come from its memory, because its store lags behind while the disk is full.
+pub(super) struct OwnDocuments {
+    config: Arc<Config>,
+    records: Vec<Record>,
+}
+
+impl OwnDocuments {
+    pub(super) fn take(node: &CloudNode, runtime: &Handle) -> Result<Self> {
+        let replica = node.site.service_with(DOCUMENTS).and_then(|(_, service)| service.handle::<Replica>());
+        let copy = |replica: &Replica| Self {
+            config: Arc::clone(replica.configuration()),
+            records: replica.records().collect(),
+        };
+        replica.and_then(|replica| runtime.block_on(replica.inspect(copy))).context("the documents are down")
+    }
+
+    pub(super) fn write(self, service: &str, archive: &mut Archive) -> Result<()> {
+        let encoded: postcard::Result<_> =
+            self.records.into_iter().map(|record| postcard::to_allocvec(&record)).collect();
+        Ok(archive.documents(service, encoded?)?)
+    }
 }
 
 impl Documents {
@@ -58,11 +75,9 @@ impl Documents {
                 .collect::<Vec<_>>(),
         );
         let (syncs, overview) = join(syncs, node.overview()).await;
-        // A node with a full disk may have documents in its memory that its store lacks.
-        let is_ready = overview.find(node.me()).is_some_and(|me| me.unready.is_none());
         let mut requests = Vec::new();
         for (peer, sync) in peers.into_iter().zip(syncs) {
-            if !is_ready || sync != Ok(true) {
+            if sync != Ok(true) {
                 requests.push(async move {
                     RemotePart::request(node, peer, service).await.map_err(|_| node.name_of(peer))
                 });
@@ -90,15 +105,12 @@ impl Documents {
     }
 
     pub(super) fn write(self, archive: &mut Archive, node: &CloudNode, runtime: &Handle) -> Result<()> {
-        let own = own_documents(node, &self.service)?;
+        let own = OwnDocuments::take(node, runtime)?;
         if self.remote.is_empty() {
-            return Ok(archive.documents(&self.service, own)?);
+            return own.write(&self.service, archive);
         }
-        let replica = node.site.service_with(DOCUMENTS).and_then(|(_, service)| service.handle::<Replica>());
-        let config = replica
-            .and_then(|replica| runtime.block_on(replica.inspect(|it: &Replica| it.configuration().clone())));
-        let mut merger = Merger::new(config.context("the documents are down")?);
-        merger.add(node.me(), decode(own)?);
+        let mut merger = Merger::new(own.config);
+        merger.add(node.me(), own.records);
         for part in self.remote {
             let peer = part.peer;
             let mut image = Image::default();

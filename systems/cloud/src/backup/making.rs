@@ -21,7 +21,7 @@ use serde_json::json;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
-use super::gathering::{AuditFiles, Documents, Modules, own_documents};
+use super::gathering::{AuditFiles, Documents, Modules, OwnDocuments};
 use super::snapshots::{LogService, LogState, renew_hold};
 use super::streaming::{Archive, POSITION, respond};
 use super::{About, BACKUP, Part};
@@ -117,8 +117,8 @@ pub(crate) async fn serve_part(
 ) -> Result<Response, Problem> {
     let Path(name) = name?;
     if node.site.service_with(DOCUMENTS).is_some_and(|(documents, _)| documents == name) {
-        return respond(node, About::default(), move |archive, node, _| {
-            Ok(archive.documents(&name, own_documents(node, &name)?)?)
+        return respond(node, About::default(), move |archive, node, runtime| {
+            OwnDocuments::take(node, runtime)?.write(&name, archive)
         });
     }
     let service = log_services(&node).into_iter().find(|service| service.name == name);

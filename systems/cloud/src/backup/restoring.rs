@@ -12,12 +12,11 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use seedbed_contract::{Blob, Tag};
 use seedbed_real::deploy::private_files::{make_folder, replace};
-use seedbed_real::deploy::{NodePlan, mark_store_restored};
+use seedbed_real::deploy::{NodePlan, ServiceTable, mark_store_restored};
 use seedbed_runtime::store::Store;
 use seedbed_runtime::store::log::{Log, Options};
 use seedbed_runtime::store::pack::{self, Pack};
 
-use super::About;
 use super::reading::Sink;
 use crate::files::{AUDIT, NODE_FILE};
 
@@ -64,14 +63,15 @@ impl Target {
     }
 
     /// Makes the data durable, and gives them their name. Versions continue above the time in microseconds, and above `version_floor`.
-    pub(crate) fn place_data(&mut self, about: &About, version_floor: u64) -> Result<()> {
+    pub(crate) fn place_data(&mut self, services: &ServiceTable, version_floor: u64) -> Result<()> {
         self.write(|target| {
             target.pack.take().map_or(Ok(()), Pack::close)?;
             for mut store in std::mem::take(&mut target.stores).into_values() {
                 store.sync()?;
             }
-            for part in &about.services {
-                mark_store_restored(&service_folder(&target.home, &part.name)?, version_floor)?;
+            // A service that the backup lacks begins empty, and must not repeat its versions either.
+            for service in services.keys() {
+                mark_store_restored(&service_folder(&target.home, service)?, version_floor)?;
             }
             let partial = target.home.join(PARTIAL);
             make_folder(&partial)?;

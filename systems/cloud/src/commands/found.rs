@@ -106,7 +106,8 @@ impl Restore {
         let addresses = self.first.prepare()?;
         let findings = self.source.read(registry, Purpose::Restore(&mut target))?;
         let settings = findings.settings.as_ref().context("the backup has no settings")?;
-        target.place_data(&findings.about, self.version_floor.unwrap_or_default())?;
+        let shared = settings.shared();
+        target.place_data(&shared.services, self.version_floor.unwrap_or_default())?;
         for path in LEFTOVERS.iter().map(|name| dir.join(name)) {
             unless_missing(fs::remove_file(&path))
                 .with_context(|| format!("cannot remove {}", path.display()))?;
@@ -121,23 +122,8 @@ impl Restore {
             }
             None => FirstToken::Random,
         };
-        let token_file = dir.join(TOKEN_FILE);
-        let about_token = if matches!(token, FirstToken::Random) {
-            format!(
-                "The cloud has a new API token, in {}. Users and their keys are as of the backup.",
-                token_file.display()
-            )
-        } else {
-            format!(
-                "The API token in {}, the users and their keys are as of the backup. If you have withdrawn any of them since, do \
-                 that again: see `seedbed cloud new-token`.",
-                token_file.display()
-            )
-        };
-        self.first.equip(
-            Founding { shared: settings.shared(), authority: settings.authority.clone(), token },
-            addresses,
-        )?;
+        let about_token = describe_token(&token, &dir.join(TOKEN_FILE));
+        self.first.equip(Founding { shared, authority: settings.authority.clone(), token }, addresses)?;
         let next_steps = self.first.next_steps(registry)?;
         target.commit()?;
         print(&format!(
@@ -148,6 +134,26 @@ impl Restore {
         ))?;
         Ok(())
     }
+}
+
+fn describe_token(token: &FirstToken, file: &Path) -> String {
+    let file = file.display();
+    let origin = match token {
+        FirstToken::Random => {
+            return format!(
+                "The cloud has a new API token, in {file}. Users and their keys are as of the backup."
+            );
+        }
+        // Earlier releases did not back up a token that was edited, or that `seedbed up` had drawn.
+        FirstToken::Derived => {
+            "follows from the secret in the backup, like the first token of `seedbed cloud found`"
+        }
+        FirstToken::Kept(_) | FirstToken::Fetched(_) => "is the one of the backup's time",
+    };
+    format!(
+        "The API token in {file} {origin}. Users and their keys are as of the backup. Repeat any later withdrawal: see \
+         `seedbed cloud new-token`."
+    )
 }
 
 /// Keys that the file has already stay below the new ones: it may be the last copy of the key of another backup.

@@ -48,6 +48,15 @@ def presign(cloud, key=None):
     return cloud.s3(key=key, signature_version="s3v4").generate_presigned_url("list_buckets")
 
 
+def under_the_first_secret(cloud, key):
+    """The text that a user key would have with the secret of `NODE.toml`, which the service itself still uses."""
+    start = text_of(key).rpartition("-")[0]
+    query = json.dumps({"Query": {"Key": int(start.rpartition("-")[2], 16)}}).encode()
+    headers = {"Authorization": f"Bearer {text_of(cloud.token)}", "Content-Type": "application/json"}
+    _, reply = cloud.request("POST", f"{cloud['alpha'].api}/api/v1/commands?service=access", query, headers)
+    return f"{start}-{bytes(json.loads(reply)['Done']['answer']['Key']['secret']).hex()}"
+
+
 def test_a_new_token_ends_the_old_one_everywhere(cloud):
     old = text_of(cloud.token)
     key = cloud.add_user("stays", "cluster:read")
@@ -114,6 +123,19 @@ def test_a_majority_is_needed_and_a_node_that_was_down_catches_up_first(cloud):
     assert {text_of(machine.folder / "token") for machine in cloud.running()} == {new}
 
 
+def test_a_node_that_cannot_write_uses_the_new_token_and_saves_it_later(cloud):
+    old = text_of(cloud.token)
+    lock = cloud["gamma"].folder / "token.lock"
+    # A link into a missing folder makes each save fail.
+    broken = lock.with_name("broken")
+    broken.symlink_to("missing/lock")
+    broken.replace(lock)
+    assert "gamma: cannot write" in cloud.seedbed("cloud", "new-token").out
+    assert statuses(cloud, old) == {401}
+    lock.unlink()
+    wait_for("the saved token", lambda: text_of(cloud["gamma"].folder / "token") == text_of(cloud.token))
+
+
 def test_an_edited_token_spreads(cloud):
     old = text_of(cloud.token)
     cloud["beta"].kill()
@@ -128,8 +150,9 @@ def test_a_new_secret_holds_on_a_later_machine_which_serves_nothing_once_retired
     cloud.wait_until_good()
     old = text_of(cloud.token)
     old_key = cloud.add_user("shop", "cluster:read")
+    assert under_the_first_secret(cloud, old_key) == text_of(old_key)
     sealed = text_of(cloud["beta"].folder / "authority")
-    invitation = cloud.seedbed("cloud", "invite", "--dir", cloud["beta"].folder).out.strip()
+    invitation = cloud.seedbed("cloud", "invite", "--dir", cloud["alpha"].folder).out.strip()
     cloud.seedbed("cloud", "new-token", "--secret", "--yes")
     token = text_of(cloud.token)
     assert text_of(cloud["beta"].folder / "authority") != sealed
@@ -141,6 +164,7 @@ def test_a_new_secret_holds_on_a_later_machine_which_serves_nothing_once_retired
     delta = cloud.join("delta", invitation)
     assert send(delta, old) == 401
     wait_for("the new key", lambda: statuses(cloud, text_of(new_key)) == {200})
+    assert statuses(cloud, under_the_first_secret(cloud, new_key)) == {401}
 
     cloud.wait_until_good()
     stream = open_events(delta, token)

@@ -61,7 +61,7 @@ fn adopted(
         configuration.members.retain(|member| member.node.0 != *before.node);
         configuration
     });
-    if mine == theirs || plan.is_cloud() && with_current_addresses(mine, roster_service) == theirs {
+    if mine == theirs || plan.is_cloud() && as_in_use(mine, roster_service) == theirs {
         return None;
     }
     let text = settings_file(&before.cluster, *before.node, &before.listen, &theirs).ok()?;
@@ -82,8 +82,10 @@ fn adopted(
     (file.epoch >= before.epoch && file.document() != before.document()).then_some(file)
 }
 
-/// The same configuration with the addresses that the node uses now. It follows a member that has moved without a restart.
-fn with_current_addresses(mut configuration: Configuration, roster_service: &RosterService) -> Configuration {
+/// The same configuration without the differences that need no restart in a cloud: the address of a member that has moved, and
+/// the entry of the inviting node, if that has joined itself.
+fn as_in_use(mut configuration: Configuration, roster_service: &RosterService) -> Configuration {
+    configuration.members.retain(|member| member.votes || member.node.0 < FIRST_JOINED);
     for member in &mut configuration.members {
         if let Some(current) = roster_service.roster().member(member.node) {
             member.address = current.address;

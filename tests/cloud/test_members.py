@@ -82,7 +82,9 @@ def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
         assert '"name":"shop"' in audit
         changes = [line.split(" cloud ")[1].split(" {")[0] for line in audit.splitlines() if " cloud " in line]
         assert changes == [
-            "replace alpha alpha", "promote delta", "promote epsilon", "demote alpha", "promote alpha", "retire beta", "retire gamma"]
+            "replace alpha alpha", "promote delta", "promote epsilon", "demote alpha", "promote alpha",
+            "retire beta", "retire gamma",
+        ]
         assert "/voters" not in audit
 
 

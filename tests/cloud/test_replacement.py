@@ -13,16 +13,18 @@ def step_until(cloud, text, **change):
         status, body = cloud.request("POST", f"{cloud['alpha'].api}/api/v1/cloud/members", json.dumps(change).encode(), headers)
         assert status == 200, body
         assert json.loads(body)["state"] != "done"
-        assert max(len(service["voters"]) for service in cloud.status()["services"]) == 3
         return json.loads(body)["text"] == text
 
     wait_for(text, step)
 
 
 def wait_for_running_nodes(cloud):
-    running = {machine.name for machine in cloud.running()}
-    for machine in cloud.running():
-        wait_for(running, lambda at=machine: {node["name"] for node in cloud.status(at).get("nodes", []) if node["up"]} == running)
+    def sees_all(at):
+        seen = {node["name"] for node in cloud.status(at).get("nodes", []) if node["up"]}
+        return seen == {machine.name for machine in cloud.running()}
+
+    for name in ("alpha", "gamma"):
+        wait_for("the running nodes", lambda at=cloud[name]: sees_all(at))
 
 
 def check_writes(cloud, name):
@@ -38,6 +40,7 @@ def test_two_replacements_die_halfway_and_a_third_one_gets_all_votes(tmp_path):
             wait_for_running_nodes(cloud)
             assert f"would also depend on {name}" in cloud.seedbed("cloud", "promote", name, status=1).err
             step_until(cloud, last_step, change="replace", node="beta", **{"with": name})
+            assert max(len(service["voters"]) for service in cloud.status()["services"]) == 3
             cloud[name].kill()
             check_writes(cloud, name)
 

@@ -581,7 +581,21 @@ fn is_converged(view: WorldView<'_>) -> bool {
     let Some(first) = all.next() else { return true };
     let Some(first) = first else { return false };
     let expected = summary(first);
-    all.all(|other| other.is_some_and(|other| summary(other) == expected && is_same(first, other)))
+    // One replica may have removed a tombstone that another one must keep until the absent member confirms it.
+    let ignores_tombstones = nodes(view).any(|node| view.is_left_down(node));
+    let agrees = |other: &Replica| {
+        summary(other) == expected && is_same(first, other)
+            || ignores_tombstones && has_same_live_documents(first.store(), other.store())
+    };
+    all.all(|other| other.is_some_and(agrees))
+}
+
+fn has_same_live_documents(one: &Store, other: &Store) -> bool {
+    one.collection_states().eq(other.collection_states())
+        && one.collections().all(|(name, _)| {
+            let own = one.entries(name.as_str()).filter(|(_, state)| state.is_alive());
+            own.eq(other.entries(name.as_str()).filter(|(_, state)| state.is_alive()))
+        })
 }
 
 /// Whether two replicas with equal fingerprints hold the same documents. Compares the documents themselves if

@@ -27,7 +27,8 @@ def wreck(tmp_path_factory):
         cloud["gamma"].kill()
         cloud.join("delta")
         wait_for("the documents", lambda: "tea" in cloud.seedbed("docs", "export", "orders", at=cloud["delta"], status=None).out)
-        wait_for("a leader", lambda: cloud.seedbed("kv", "put", "late", "the-last-value", status=None).returncode == 0)
+        for value in ("a", "b", "the-last-value"):
+            wait_for("a leader", lambda value=value: cloud.seedbed("kv", "put", "late", value, status=None).returncode == 0)
         cloud["alpha"].kill()
         cloud["beta"].kill()
         cloud.seedbed("docs", "add", "orders", '{"item": "coffee"}', at=cloud["delta"])
@@ -84,10 +85,18 @@ def test_the_restored_cloud_has_the_best_of_all_folders_and_never_mixes_with_the
         assert "is in use" in rescue(new, new["alpha"].folder, tmp_path / "no.tar", status=2).err
     successor = new["alpha"].folder
     assert "different clouds" in rescue(new, successor, wreck["delta"].folder, tmp_path / "no.tar", status=2).err
-    # With the same members, the logs still tell them apart.
-    shutil.copy(wreck["alpha"].folder / "NODE.toml", successor)
-    assert "different histories" in rescue(new, successor, wreck["beta"].folder, tmp_path / "no.tar", status=2).err
     assert not list(tmp_path.glob("no.tar*"))
+
+
+def test_logs_that_have_forked_are_refused_although_the_members_match(wreck, tmp_path):
+    rescue(wreck, wreck["gamma"].folder, tmp_path / "stale.tar")
+    with Cloud(tmp_path / "fork") as fork:
+        fork.found(verb=("restore", tmp_path / "stale.tar"))
+        for value in "abc":
+            wait_for("a leader", lambda value=value: fork.seedbed("kv", "put", "late", value, status=None).returncode == 0)
+    folder = fork["alpha"].folder
+    shutil.copy(wreck["alpha"].folder / "NODE.toml", folder)
+    assert "different histories" in rescue(fork, folder, wreck["beta"].folder, tmp_path / "no.tar", status=2).err
 
 
 @pytest.mark.parametrize("name", ["alpha", "beta"])

@@ -1,7 +1,7 @@
 //! Checks that folders are of one cloud.
 //!
 //! A restored cloud has the name and the secret of its predecessor, but other node keys. So the keys decide, also for nodes that
-//! have no log. Where the keys are the same, the ancestry of the logs still tells two histories apart.
+//! have no log. Where the keys are the same, the ancestry of the logs still shows whether they have forked.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -106,7 +106,10 @@ pub(super) fn fit(stage: &Path, original: &Path, folder: &Path) -> Result<(), Ba
     replace(&stage.join(NODE_FILE), format!("{HEAD}{}", file.document()).as_bytes())?;
     if !file.service.is_empty() {
         Doubt::Unconfirmed.mark(&stage.join("data"))?;
-        write_environment(&file, stage, folder)?;
+        // The nodes of `seedbed up` have neither a name nor that file.
+        if file.name.is_some() {
+            write_environment(&file, stage, folder)?;
+        }
     }
     Ok(())
 }

@@ -16,6 +16,9 @@ import urllib.parse
 import zlib
 
 UNSIGNED = "UNSIGNED-PAYLOAD"
+# On a busy machine, a copy or a completion may fail after its status 200. Tests see the status of its error, which is mostly 400.
+LATE_ERRORS = {"AccessDenied": 403, "NoSuchBucket": 404, "NoSuchKey": 404, "NoSuchUpload": 404, "ConditionalRequestConflict": 409,
+               "PreconditionFailed": 412, "InvalidRange": 416, "InternalError": 500, "ServiceUnavailable": 503}
 
 
 def sha256(content):
@@ -118,7 +121,10 @@ class Request:
             connection.sendall(rest)
         with http.client.HTTPResponse(connection, method=self.line.split()[0]) as response:
             response.begin()
-            return Answer(response.status, response.headers, response.read())
+            answer = Answer(response.status, response.headers, response.read())
+        if response.chunked and answer.status == 200 and answer.body.endswith(b"</Error>"):
+            answer.status = LATE_ERRORS.get(answer.texts("Code")[0], 400)
+        return answer
 
 
 class Wire:

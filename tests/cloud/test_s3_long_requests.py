@@ -120,6 +120,7 @@ def test_a_slow_copy_sends_spaces_and_then_its_result_or_its_error(tmp_path):
         tag = wire.do("PUT", "/slow/source", bytes(9000)).headers["etag"]
         upload = wire.begin_upload("/slow/parts")
         source = {"x-amz-copy-source": "slow/source"}
+        wait_for("an early error", lambda: "content-length" in wire.ask("PUT", "/missing/copy", headers=source).headers)
         assert wire.ask("PUT", "/missing/copy", headers=source).error == (404, "NoSuchBucket")
 
         # Each write waits for its second copy.

@@ -3,7 +3,7 @@
     python3 benches/backups/memory.py target/release/seedbed FOLDER --size 4096    # the catalogue holds the content
     python3 benches/backups/memory.py target/release/seedbed FOLDER --size 4097    # each file has a chunk
 
-The first run fills a cloud of one machine in FOLDER, and later runs use it again. The exit code is 1 if a figure exceeds the limit.
+The first run fills a cloud of one machine in FOLDER, and later runs use it again. The exit code is 1 above 300 MiB.
 """
 
 import argparse

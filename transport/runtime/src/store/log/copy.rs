@@ -7,10 +7,8 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use seedbed_contract::Tag;
-
 use super::manifest::Manifest;
-use super::{Log, blobs, missing, recover, segment, segments};
+use super::{Log, blobs, missing, segment, segments};
 use crate::store::StoreError;
 use crate::store::files::{self, failed};
 
@@ -74,39 +72,4 @@ fn copy_segment(from: &Path, to: &Path) -> Result<(), StoreError> {
         }
     }
     new.sync_all().map_err(files::refused(to))
-}
-
-/// The records that a [`copy`] of the store would hold, oldest first. It writes nothing, so it works on a full disk.
-///
-/// # Errors
-/// If there is no sound store in `dir`.
-pub fn read_live(dir: &Path) -> Result<Vec<(Tag, Vec<u8>)>, StoreError> {
-    for attempt in 1..ATTEMPTS {
-        match read_once(dir) {
-            Ok(records) => return Ok(records),
-            Err(_) => std::thread::sleep(PAUSE * attempt),
-        }
-    }
-    read_once(dir)
-}
-
-fn read_once(dir: &Path) -> Result<Vec<(Tag, Vec<u8>)>, StoreError> {
-    let manifest = Manifest::load(dir)?.ok_or_else(|| missing(dir))?;
-    let folder = segments(dir);
-    let recovered = recover::recover_with(&folder, &manifest, &mut |number| {
-        let path = segment::path(&folder, number);
-        // The header is read last, so it shows if the store has reused the file meanwhile.
-        let bytes = read_backwards(&path).map_err(failed(&path))?;
-        Ok((segment::check_header(&path, &bytes, bytes.len() as u64, manifest.id, number)?, bytes))
-    })?;
-    Ok(recovered.replay.into_records())
-}
-
-fn read_backwards(path: &Path) -> std::io::Result<Vec<u8>> {
-    let file = File::open(path)?;
-    let mut bytes = vec![0; file.metadata()?.len().min(segment::LENGTH_MAX) as usize];
-    for (nth, piece) in bytes.chunks_mut(PIECE as usize).enumerate().rev() {
-        file.read_exact_at(piece, nth as u64 * PIECE)?;
-    }
-    Ok(bytes)
 }

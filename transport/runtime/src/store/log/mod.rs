@@ -38,7 +38,7 @@ use seedbed_contract::{Blob, BlobId, Life, Tag};
 
 use self::blobs::Blobs;
 pub use self::blobs::{blob_ids, import_blob, read_blob};
-pub use self::copy::{copy, read_live};
+pub use self::copy::copy;
 use self::entry::Kind;
 pub use self::image::Image;
 use self::manifest::{Manifest, StoreId};

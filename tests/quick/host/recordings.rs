@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use proptest::prelude::*;
-use seedbed_contract::{Duration, Input, Life, NodeId, Protocol, Subject};
+use seedbed_contract::{Context, Duration, Input, InputOf, Life, NodeId, Protocol, Subject};
 use seedbed_core_elections::raft::{Parameters, Raft};
 use seedbed_runtime::host::{ExitReason, Setup, start};
 use seedbed_runtime::recording::{About, Recorder, RecordingError, Verdict, about, replay};
 
 use crate::elections::Cluster;
 use crate::fixture::{Net, Scratch, Shelf, soon};
-use crate::puppet::{Act, Lived, ME, PEER, Puppet, setup};
+use crate::puppet::{Act, Lived, ME, Message, PEER, Puppet, setup};
 
 fn raft() -> About {
     About { protocol: "raft".into(), nodes: 3, params: String::new() }
@@ -110,6 +110,50 @@ async fn a_recording_is_never_written_over_and_nobody_else_may_read_it() {
     let file = scratch.path().join("node-0.life-0.rec");
     assert_eq!(std::fs::metadata(file).unwrap().permissions().mode() & 0o777, 0o600);
     assert!(!format!("{first:?}").contains("key"));
+}
+
+/// A later version of the puppet. While all members read only version 1, it replies with the number in its configuration.
+#[derive(Clone, serde::Serialize)]
+struct Successor(u64);
+
+impl Protocol for Successor {
+    const VERSION: u16 = 2;
+    const OLDEST: u16 = 1;
+    type Config = u64;
+    type Message = Message;
+    type Timer = u8;
+    type Command = Vec<Act>;
+    type Reply = u64;
+    type Record = u64;
+    type Notice = ();
+    type Job = u64;
+    type Outcome = u64;
+
+    fn boot(reply: &Arc<u64>, _: NodeId) -> Self {
+        Self(**reply)
+    }
+
+    fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+        if let Input::Command { id, .. } = input
+            && cx.version == Self::OLDEST
+        {
+            cx.reply(id, self.0);
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_later_version_replays_a_recording_if_it_has_the_same_effects() {
+    let scratch = Scratch::new("earlier");
+    let net = Net::default();
+    let shelf = Shelf::default();
+    let node = start(setup(), net.join(ME), shelf.open(), recorder(&scratch, 0));
+    soon(node.command(vec![Act::Reply(7)])).await.unwrap();
+    soon(node.stop()).await;
+    let same = replay::<Successor>(scratch.path(), ME, |_| Ok(7)).unwrap();
+    assert_eq!(same[0].verdict, Verdict::Identical);
+    let refusal = replay::<Successor>(scratch.path(), ME, |_| Ok(8)).unwrap_err().to_string();
+    assert!(refusal.contains("recorded with version 1"), "{refusal}");
 }
 
 /// A recording of a puppet: its bytes.

@@ -111,19 +111,21 @@ pub fn replay_with<P: Protocol>(
 ) -> Result<Vec<ReplayReport>, RecordingError> {
     let lives = lives(dir, node)?;
     // One after the other: there may be more files than a process can open.
-    let mut is_known = false;
+    let mut replayable = Vec::new();
     for life in &lives {
-        is_known |= Reader::open(dir, node, *life)?.life.version == P::VERSION;
+        if is_replayable::<P>(Reader::open(dir, node, *life)?, &configure) {
+            replayable.push(*life);
+        }
     }
     let run = |life| {
         let reader = Reader::open(dir, node, life)?;
-        if !is_known {
+        if replayable.is_empty() {
             let (then, now) = (reader.life.version, P::VERSION);
             return Err(reader.unusable(format!(
                 "recorded with version {then} of the protocol, but this program has version {now}"
             )));
         }
-        if reader.life.version != P::VERSION {
+        if !replayable.contains(&life) {
             return Ok(ReplayReport {
                 life: reader.life.life,
                 steps: 0,
@@ -137,6 +139,19 @@ pub fn replay_with<P: Protocol>(
         Replayer::<P>::new(reader, &Arc::new(config)).run(messages.as_deref_mut())
     };
     lives.into_iter().map(run).collect()
+}
+
+/// A life of an earlier version counts only if this program repeats it. A difference would show a correction, and not a fault.
+fn is_replayable<P: Protocol>(
+    reader: Reader,
+    configure: &impl Fn(&About) -> Result<P::Config, String>,
+) -> bool {
+    let version = reader.life.version;
+    if !(P::OLDEST..P::VERSION).contains(&version) {
+        return version == P::VERSION;
+    }
+    let Ok(config) = configure(&reader.life.about) else { return false };
+    Replayer::<P>::new(reader, &Arc::new(config)).run(None).is_ok_and(|report| report.is_identical())
 }
 
 /// A life that is lived again.
@@ -153,7 +168,8 @@ struct Replayer<P: Protocol> {
 impl<P: Protocol> Replayer<P> {
     fn new(reader: Reader, config: &Arc<P::Config>) -> Self {
         let (keys, state) = (Keys::new(reader.life.key), P::boot(config, reader.life.node));
-        Self { reader, keys, state, effects: VecDeque::new(), steps: 0, version: P::VERSION }
+        let version = reader.life.version;
+        Self { reader, keys, state, effects: VecDeque::new(), steps: 0, version }
     }
 
     fn run(mut self, mut messages: Option<&mut Messages>) -> Result<ReplayReport, RecordingError> {

@@ -65,12 +65,12 @@ impl Cursor {
     fn open<P: Protocol>(folder: &std::path::Path, (node, life): LifeId) -> Result<Self, RecordingError> {
         let reader = Reader::open(folder, node, life)?;
         let (then, now) = (reader.life.version, P::VERSION);
-        if then != now {
+        if !(P::OLDEST..=now).contains(&then) {
             return Err(reader.unusable(format!(
                 "recorded with version {then} of the protocol, but this program has version {now}"
             )));
         }
-        Ok(Self { reader, steps: 0, version: now, time: 0, origin: 0, is_timed: false })
+        Ok(Self { reader, steps: 0, version: then, time: 0, origin: 0, is_timed: false })
     }
 
     fn next<P: Protocol>(&mut self) -> Recorded<P> {

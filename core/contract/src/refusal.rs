@@ -8,7 +8,7 @@ pub const ENTRY_MAX: usize = 64 << 10;
 /// What the operator of a node with another history than its leader can do.
 const WAY_BACK: &str = "To keep the writes of this node, stop all nodes, move the data of this service away on the other \
                         voters, and start all again, this node first. To keep those of the others, move it away on this node. See \"Two \
-                        histories\" in docs/cloud/lost-disks.md";
+                        histories\" in docs/cloud/troubleshooting.md";
 
 /// Why a request got no answer.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize, thiserror::Error)]

@@ -33,7 +33,8 @@ pub trait Subject: Protocol {
     const HAS_SHORT_STEPS: bool = false;
 
     /// Whether a deployed node packs its blobs into segments, on threads of their own. Otherwise, each blob is a file. Blobs
-    /// that were stored in one way are not found in the other.
+    /// that were stored in one way are not found in the other. If a segment is removed or truncated, the protocol gets
+    /// `BlobInput::Damaged` for its blobs, without a load.
     const PACKS_BLOBS: bool = false;
     /// The name of the parameter that holds a secret of the cluster's members, if there is one. If a cluster
     /// file does not set it, Seedbed draws a random text and gives it to every member.

@@ -64,7 +64,9 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
     let is_date = rows.first().is_some_and(|row| is_moment(table.text(*row, column)));
     let mut nanos = if is_date || halves.is_some() {
         dates(&table, column, &rows, halves)?
-    } else if let Some(nanos) = compact_dates(&table, column, &rows).filter(|_| keys.unit.is_none()) {
+    } else if keys.unit.is_none()
+        && let Some(nanos) = compact_dates(&table, column, &rows)
+    {
         nanos
     } else {
         numbers(&table, column, &rows, keys.unit.or(body.moment_unit(column)))?

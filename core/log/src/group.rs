@@ -346,7 +346,7 @@ impl<M: Machine> Group<M> {
         }
         Some(match self.foreigner {
             Some(node) => format!(
-                "there is no leader, and {node} holds a log of another identity: see \"Two histories\" in docs/cloud/lost-disks.md"
+                "there is no leader, and {node} holds a log of another identity: see \"Two histories\" in docs/cloud/troubleshooting.md"
             ),
             None => "there is no leader: no majority of the voters can be reached".into(),
         })

@@ -165,7 +165,7 @@ fn raised_versions_outlast_checkpoints_and_restarts() {
     let mut network = Network::with(1, Parameters { checkpoint: Bytes(1 << 10), ..at_once() });
     network.stop(0);
     network.start_on(0, restored(1_000));
-    network.run();
+    network.settle();
     let last = (0..100).map(|number| network.commit(number)).max().unwrap();
     assert!(last > 1_100 && network.node(0).last_checkpoint() > 0);
     network.stop(0);

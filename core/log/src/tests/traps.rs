@@ -148,7 +148,7 @@ fn a_follower_that_lacks_forgotten_entries_gets_the_state() {
         network.run();
     }
     // The memory holds a part of the log longer than the disk.
-    let upto = network.node(0).applied();
+    let upto = network.node(0).last_checkpoint();
     network.nodes[0].node.as_mut().unwrap().log.forget(upto, 0, usize::MAX);
     network.start(2);
     for _ in 0..40 {

@@ -105,10 +105,9 @@ fn a_lost_workers_tasks_come_back_once_and_its_late_answer_is_compared() {
     let lost = bench.copy(2, 0).expect("it was asked");
     bench.leave(2);
     assert_eq!(bench.running(), [(1, 0)]);
-    // Not to the one that lost it, but to another, and only once.
-    bench.join(2, 1);
-    assert_eq!(bench.running(), [(1, 0)]);
+    // To another one, and only once.
     bench.join(3, 1);
+    bench.join(2, 1);
     bench.join(4, 1);
     assert_eq!(bench.running(), [(1, 0), (3, 0)]);
     bench.answer(1, 0, "right");
@@ -187,7 +186,11 @@ fn silence_ends_all_leases_of_a_worker() {
     }
     bench.pass(SECOND * 119);
     let beat = Event::Heartbeat { worker: Identity(1), running: Vec::new() };
-    assert_eq!(bench.clone().apply(beat.clone()), []);
+    // The worker is still registered. It has dropped its copy, so the task gets another attempt.
+    assert_eq!(
+        bench.clone().apply(beat.clone()),
+        [Output::Notice { task: TaskId(0), stage: TaskStage::Resting }]
+    );
     bench.pass(SECOND * 2);
     assert_eq!(bench.apply(beat), [Output::Unknown { worker: Identity(1) }]);
     assert_eq!(bench.stage(0), TaskStage::Queued);

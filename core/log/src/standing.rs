@@ -188,7 +188,10 @@ impl<M: Machine> Group<M> {
 
     /// Tells a node that has started what it may have forgotten.
     pub(super) fn on_returned(&mut self, from: NodeId, stamp: Option<&Stamp>, cx: &mut Cx<'_, M>) {
-        let members = Some(self.members.current()).filter(|members| members.is_voter(self.me));
+        // An empty node of a growing group knows only the configured voters. The only voter must not take them for those of its log.
+        let knows_members = !self.is_host_of_growing_group() || self.log.last().index > 0;
+        let members =
+            Some(self.members.current()).filter(|members| knows_members && members.is_voter(self.me));
         // What others remember would hide this bug.
         let is_hiding = self.has(Flaw::Unsynced);
         let had = match self.leading {

@@ -16,7 +16,7 @@ const MODEL_VERSION: u32 = 13;
 const GOLDEN: [(&str, &[&str]); 12] = [
     ("cloud", &["73bd13e156310866", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
     ("raft", &["acfbcaa9799540c8", "3df7b249134af6bd"]),
-    ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "10a8220e6e86c4f0", "41d3efc3a98e44f1"]),
+    ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "6767ac66298c6bba", "c275e82bdad9e752"]),
     ("documents", &["9058e2165d6326ea", "e8a08e8b8adfe3ed", "89ca12e3ac5696b2", "2119f59d1aaa450e"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
     ("network", &["25499dc0b63022b1", "5f7e988a0add0dc1"]),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::{Ipv6Addr, TcpListener};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -113,6 +114,7 @@ impl NewAddress {
         let path = self.dir.join(NODE_FILE);
         let mut plan = NodePlan::load(&path, registry)?;
         let name = check_node(&plan)?;
+        check_owner(&path)?;
         let data = plan.path(&plan.file.data);
         let mut book = AddressBook::open(&data)?;
         self.note_peers(&plan, &mut book)?;
@@ -205,6 +207,18 @@ impl NewAddress {
         own.address = file.listen.clone();
         Ok(())
     }
+}
+
+/// Only the user who writes the new files can read them, so a command of root would lock the node of a service out.
+fn check_owner(node_file: &Path) -> Result<()> {
+    let owner = std::fs::metadata(node_file)?.uid();
+    ensure!(
+        owner == rustix::process::geteuid().as_raw(),
+        "{} belongs to another user, whose node could not read the new files: run this command as that user, for example \
+         with `sudo -u '#{owner}'`",
+        node_file.display()
+    );
+    Ok(())
 }
 
 /// Returns the name of the node, if the command can change it.

@@ -202,10 +202,13 @@ pub(crate) fn write_durably(path: &Path, text: &str) -> Result<()> {
     let write = || -> io::Result<()> {
         let mut file =
             OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&temporary)?;
-        if let Ok(old) = fs::metadata(&target)
-            && fchown(&file, Some(old.uid()), Some(old.gid())).is_ok()
-        {
-            file.set_permissions(old.permissions())?;
+        if let Ok(old) = fs::metadata(&target) {
+            let new = file.metadata()?;
+            // With `SystemCallFilter=~@privileged`, systemd kills a node even for a `fchown` that changes nothing.
+            let has_same_owner = new.uid() == old.uid() && new.gid() == old.gid();
+            if has_same_owner || fchown(&file, Some(old.uid()), Some(old.gid())).is_ok() {
+                file.set_permissions(old.permissions())?;
+            }
         }
         writeln!(file, "{text}")?;
         file.sync_all()?;

@@ -22,7 +22,9 @@ def test_a_slow_backup_from_a_machine_without_votes_restores_onto_fewer_machines
             with subprocess.Popen(command, env=old.environment(old["delta"]), stdout=subprocess.PIPE) as backup:
                 # The backup waits for its reader, while the client replaces each of its objects.
                 start, written = backup.stdout.read(1000), writer.acknowledged
-                while writer.acknowledged < written + 3 * writer.names:
+                # A node ends a backup whose client reads nothing for 30 s.
+                deadline = time.monotonic() + 15
+                while writer.acknowledged < written + 3 * writer.names and time.monotonic() < deadline:
                     time.sleep(0.1)
                 archive.write_bytes(start + backup.stdout.read())
             assert backup.returncode == 0

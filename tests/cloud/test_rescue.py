@@ -145,6 +145,28 @@ def test_a_machine_without_a_vote_gives_its_documents_and_names_the_rest(wreck, 
         assert "documents" in [part["name"] for part in json.load(entries.extractfile("cloud.json"))["services"]]
 
 
+def test_a_service_that_no_folder_holds_repeats_no_version(wreck, tmp_path):
+    archive = tmp_path / "rescued.tar"
+    rescue(wreck, wreck["delta"].folder, archive, status=1)
+    with Cloud(tmp_path / "new") as new:
+        new.found(verb=("restore", archive))
+        wait_for("a leader", lambda: new.seedbed("kv", "put", "late", "a", status=None).returncode == 0)
+        assert int(new.seedbed("kv", "put", "late", "b").out) > archive.stat().st_mtime * 1e6
+
+
+def test_damaged_credentials_do_not_prevent_a_rescue(wreck, tmp_path):
+    folder = copy(wreck["gamma"], tmp_path)
+    (folder / "token.credentials").write_text("{")
+    assert "all users need new keys" in rescue(wreck, folder, tmp_path / "rescued.tar", status=1).out
+    run(wreck.program, "cloud", "verify", tmp_path / "rescued.tar", status=1)
+
+
+def test_an_intact_copy_does_not_stand_for_the_damaged_folder_of_a_voter(wreck, tmp_path):
+    folder = copy(wreck["gamma"], tmp_path)
+    flip(last_segment(folder, "kv"), 0)
+    assert "without the voters alpha, beta, gamma\n" in rescue(wreck, folder, wreck["gamma"].folder, tmp_path / "rescued.tar").out
+
+
 def test_the_time_of_a_copy_is_not_taken_for_that_of_the_data(wreck, tmp_path):
     folder = copy(wreck["gamma"], tmp_path)
     year_2096 = 4_000_000_000

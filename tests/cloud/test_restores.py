@@ -10,6 +10,7 @@ import re
 import shutil
 import subprocess
 import tarfile
+import warnings
 
 import pytest
 from clouds import Cloud, run, wait_for
@@ -149,6 +150,7 @@ def fill_disk(machine):
 
 def test_a_backup_has_all_acknowledged_writes_when_all_disks_are_full(tmp_path):
     if run("sh", "-c", 'unshare -rm mount -t tmpfs none "$0"', tmp_path, status=None).returncode != 0:
+        warnings.warn("backups from full disks are not tested: this system has no user namespaces", stacklevel=1)
         pytest.skip("it needs user namespaces")
 
     def request(cloud, machine, method, path, body=None):

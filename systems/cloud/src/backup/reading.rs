@@ -323,7 +323,9 @@ impl Reader<'_, '_> {
                 }
             }
             State::Catalogue(mut log, mut check) => {
-                for page in check.end_pages() {
+                // The node's write timeout runs while a new backup is not read, so that skips pages which it would discard.
+                let needs_pages = !matches!(self.purpose, Purpose::Save);
+                for page in check.end_pages().take_while(|_| needs_pages) {
                     log.add_page(page, &mut self.purpose)?;
                 }
                 log.end(&mut self.purpose)?;

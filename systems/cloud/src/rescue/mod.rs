@@ -14,7 +14,7 @@ mod newest_log;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use seedbed_contract::settings::Value;
 use seedbed_core_files::{self as files, CLUSTER_KEY};
 use seedbed_real::deploy::NodeFile;
@@ -23,9 +23,12 @@ use seedbed_runner::run::Registry;
 use self::blobs::{AuditFiles, Chunks, Modules};
 use self::folder::{Folder, Source};
 use crate::backup::{About, Part, Writer};
-use crate::credentials::Credentials;
-use crate::files::{DOCUMENTS, SCHEDULER, parameter, service_with, set_parameter};
+use crate::credentials::{Credentials, random_secret};
+use crate::files::{DOCUMENTS, SCHEDULER, members_secret, parameter, service_with, set_parameter};
 use crate::logs::{NO_HOOK, Pages, log_of};
+
+const NO_CREDENTIALS: &str = "no folder has readable credentials, so the restored cloud gets a new secret and a new \
+                              certificate authority: all users need new keys, and clients the new ca.pem";
 
 /// The folders of a rescue. Their nodes cannot start while this exists.
 pub(crate) struct Inputs {
@@ -78,10 +81,20 @@ impl Inputs {
     pub(crate) fn plan(&self, with_cluster_key: bool, registry: &Registry) -> Result<Plan> {
         let file = self.settings();
         let mut notes = Vec::new();
-        let credentials = self.credentials(&mut notes)?;
+        let mut warnings = Vec::new();
+        let credentials = match self.credentials(&mut notes) {
+            Some(credentials) => credentials,
+            None => {
+                warnings.push(NO_CREDENTIALS.to_owned());
+                // The secret in the settings may have been withdrawn.
+                let secret = members_secret(&file).map(|_| random_secret()).transpose()?;
+                Credentials { secret, ..Credentials::default() }
+            }
+        };
         let mut about = About::new(&file, &credentials, with_cluster_key);
         about.rescued = true;
         about.notes.extend(notes);
+        about.warnings.extend(warnings);
         if let Some(time) = self.folders[0].modified() {
             about.made = humantime::format_rfc3339_seconds(time).to_string();
         }
@@ -134,7 +147,7 @@ impl Inputs {
     }
 
     /// The newest credentials, without the API token: all folders may have missed its withdrawal.
-    fn credentials(&self, notes: &mut Vec<String>) -> Result<Credentials> {
+    fn credentials(&self, notes: &mut Vec<String>) -> Option<Credentials> {
         let mut found = Vec::new();
         for folder in &self.folders {
             match Credentials::of_folder(&folder.plan) {
@@ -144,9 +157,7 @@ impl Inputs {
         }
         // Of equal ones, the last wins, which is that of the newest folder.
         let newest = found.into_iter().rev().max_by_key(|it| (it.generation, it.authority.is_some()));
-        let mut newest = newest.with_context(|| notes.join("\n"))?;
-        newest.token = None;
-        Ok(newest)
+        newest.map(|newest| Credentials { token: None, ..newest })
     }
 }
 

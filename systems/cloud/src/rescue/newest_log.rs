@@ -14,6 +14,7 @@ use super::blobs::Chunks;
 use super::folder::{Contents, Source, names_of};
 use super::identity::ADVICE;
 use crate::backup::About;
+use crate::files::SCHEDULER;
 use crate::logs::{Pages, ReplicatedLog};
 
 /// A log that is not empty.
@@ -120,8 +121,13 @@ fn describe(service: &ServiceInputs<'_>, chosen: &Candidate<'_>, all: &[Candidat
         chosen.summary.last.index,
         chosen.source.age()
     );
-    let is_present =
-        |voter: &NodeId| all.iter().any(|it| it.source.folder.node() == *voter && it.defect().is_none());
+    // An intact copy of a voter's folder may be older than a damaged one.
+    let is_present = |voter: &NodeId| {
+        let folders = service.sources.iter().filter(|source| source.folder.node() == *voter).count();
+        let intact =
+            all.iter().filter(|it| it.source.folder.node() == *voter && it.defect().is_none()).count();
+        intact > 0 && intact == folders
+    };
     let absent: Vec<NodeId> =
         chosen.summary.voters.iter().copied().filter(|voter| !is_present(voter)).collect();
     if !absent.is_empty() {
@@ -131,6 +137,13 @@ fn describe(service: &ServiceInputs<'_>, chosen: &Candidate<'_>, all: &[Candidat
         );
     }
     about.notes.push(note);
+    if service.protocol == SCHEDULER && !absent.is_empty() {
+        about.notes.push(
+            "WebAssembly modules that only those voters hold are missing, and tasks that name them fail: store your modules \
+             again after the restore"
+                .into(),
+        );
+    }
     if service.protocol == seedbed_core_users::NAME {
         about.notes.push(
             "users, keys and grants that were removed after that entry return, and so does a secret that was replaced later: \

@@ -123,3 +123,11 @@ def test_folder_markers_follow_their_folder(plain, bucket):
     assert wire.do("GET", f"/{bucket}/new/").body == b""
     assert "dropped" in plain.seedbed("files", "mv", f"{bucket}/new", f"outside-{bucket}").err
     assert wire.do("GET", f"/{bucket}").texts("Key") == []
+
+
+def test_a_folder_marker_does_not_stop_a_move_to_the_root(plain, bucket):
+    wire = Wire(plain)
+    for key in ("old/", f"old/moved-{bucket}"):
+        wire.do("PUT", f"/{bucket}/{key}")
+    plain.seedbed("files", "mv", f"{bucket}/old", "/")
+    assert wire.do("GET", f"/{bucket}").texts("Key") == ["old/"]

@@ -230,19 +230,27 @@ fn remove(remote: &mut Remote, name: &str, is_recursive: bool, is_confirmed: boo
 }
 
 fn rename(remote: &mut Remote, name: &str, to: &str) -> anyhow::Result<()> {
-    let sources: Vec<String> = remote.find(name)?.into_iter().map(|file| file.name).collect();
+    let files = remote.find(name)?;
+    let sources: Vec<String> = files.iter().map(|file| file.name.clone()).collect();
     let targets = sources
         .iter()
         .map(|source| source.strip_prefix(&folder(name)).map_or(to.into(), |rest| folder(to) + rest));
     if let Some(both) = targets.clone().find(|target| sources.binary_search(target).is_ok()) {
         bail!("{} would be both moved and replaced: choose another name", plain(&both));
     }
-    for (source, target) in sources.iter().zip(targets) {
+    for (file, target) in files.iter().zip(targets) {
+        let source = &file.name;
         let route = format!("{}?to={}", remote::path("storage/moves", source), escaped(&target));
         match remote.0.change(Method::POST, &route, &[], &[]) {
-            Err(error) if source.ends_with('/') && error.status == Some(StatusCode::CONFLICT.as_u16()) => {
+            Err(error) if file.is_folder_marker() && error.status == Some(StatusCode::CONFLICT.as_u16()) => {
                 remote.0.change(Method::DELETE, &remote::path("files", source), &[], &[])?;
                 eprintln!("dropped {}: only a folder within a bucket can have a marker", plain(source));
+            }
+            // The target may be the root, or the node may run an earlier version. The files must still move.
+            Err(error)
+                if file.is_folder_marker() && error.status == Some(StatusCode::BAD_REQUEST.as_u16()) =>
+            {
+                eprintln!("skipped {}: the node cannot move this folder marker", plain(source));
             }
             moved => drop(moved?),
         }

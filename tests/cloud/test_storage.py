@@ -125,9 +125,9 @@ def test_folder_markers_follow_their_folder(plain, bucket):
     assert wire.do("GET", f"/{bucket}").texts("Key") == []
 
 
-def test_a_folder_marker_does_not_stop_a_move_to_the_root(plain, bucket):
+def test_a_marker_that_cannot_move_does_not_stop_its_folder(plain, bucket):
     wire = Wire(plain)
-    for key in ("old/", f"old/moved-{bucket}"):
+    for key in ("old/a//", "old/b"):
         wire.do("PUT", f"/{bucket}/{key}")
-    plain.seedbed("files", "mv", f"{bucket}/old", "/")
-    assert wire.do("GET", f"/{bucket}").texts("Key") == ["old/"]
+    plain.seedbed("files", "mv", f"{bucket}/old", f"{bucket}/new")
+    assert wire.do("GET", f"/{bucket}").texts("Key") == ["new/b", "old/a//"]

@@ -12,7 +12,7 @@
 //! Repairs must not multiply tokens, even if a timeout is too short: a token that was late, but not lost,
 //! then travels twice. So owners number their tours, and each node passes on a tour once, and no older tour
 //! of the same owner. No node starts two tours of one kind within the shorter of `timeout_min` and
-//! `election_timeout`. A successor that was slow to acknowledge gets more time, until it holds up a tour.
+//! `election_timeout`. A successor that was slow to acknowledge gets more time, as long as it acknowledges at all.
 //!
 //! Deviations from the paper: a node that has passed on a higher id takes part in the election without
 //! sending its own, as in later presentations. A leader that receives the token of a lower node announces
@@ -58,6 +58,8 @@ pub struct Ring {
     seen: OrderedMap<(Leg, NodeId), LastTour>,
     /// The last round trip to each successor.
     round_trips: OrderedMap<NodeId, Duration>,
+    /// For each successor, when it was first sent a token since its last acknowledgement.
+    silent_since: OrderedMap<NodeId, Time>,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
@@ -170,6 +172,7 @@ impl Protocol for Ring {
             hops: OrderedMap::new(),
             seen: OrderedMap::new(),
             round_trips: OrderedMap::new(),
+            silent_since: OrderedMap::new(),
         }
     }
 
@@ -298,26 +301,8 @@ impl Ring {
     }
 
     fn pass_on(&mut self, token: Token, cx: &mut Context<'_, Self>) {
-        self.forget_stale_round_trips(token, cx.now);
         let to = self.successor(cx.me);
         self.attempt(token, Hop { tour: token.tour, to, attempts: 0, silent: Vec::new() }, cx);
-    }
-
-    /// A new tour replaces the hop of the one before, and counts its attempts anew. If a successor that was once slow kept
-    /// its long timeout after it has failed, no tour would live long enough to skip it.
-    fn forget_stale_round_trips(&mut self, token: Token, now: Time) {
-        let Parameters { hop_timeout, election_timeout, .. } = self.config.parameters;
-        let Some(hop) = self.hops.get(&(token.leg, token.owner)) else { return };
-        let is_unacknowledged = hop.silent.iter().any(|(node, _)| *node == hop.to);
-        let is_overdue = hop.silent.first().is_some_and(|(_, sent)| now.since(*sent) * 2 >= election_timeout);
-        if !is_unacknowledged || !is_overdue {
-            return;
-        }
-        for (node, _) in &hop.silent {
-            if self.hop_timeout(*node) > hop_timeout {
-                self.round_trips.remove(node);
-            }
-        }
     }
 
     fn attempt(&mut self, token: Token, mut hop: Hop, cx: &mut Context<'_, Self>) {
@@ -330,19 +315,26 @@ impl Ring {
         }
         hop.attempts += 1;
         cx.send(hop.to, Message::Pass(token));
-        cx.set(Timer::Hop(token.leg, token.owner), self.hop_timeout(hop.to));
+        let silent_since = *self.silent_since.entry(hop.to).or_insert(cx.now);
+        cx.set(Timer::Hop(token.leg, token.owner), self.hop_timeout(hop.to, cx.now.since(silent_since)));
         self.hops.insert((token.leg, token.owner), hop);
     }
 
     /// One and a half times the last round trip to this node, within the bounds of the parameters.
-    fn hop_timeout(&self, to: NodeId) -> Duration {
-        let Parameters { hop_timeout, election_timeout, .. } = self.config.parameters;
+    fn hop_timeout(&self, to: NodeId, silence: Duration) -> Duration {
+        let Parameters { hop_timeout, election_timeout, attempts, .. } = self.config.parameters;
+        // A new tour replaces the hop of the one before, and counts its attempts anew. If a successor that was once slow kept
+        // its long timeout after it has failed, no tour would live long enough to skip it.
+        if silence.as_nanos() > election_timeout.as_nanos().saturating_mul(attempts.into()) {
+            return hop_timeout;
+        }
         let last = self.round_trips.get(&to).map_or(0, |round_trip| round_trip.as_nanos());
         Duration::from_nanos(last.saturating_add(last / 2)).min(election_timeout).max(hop_timeout)
     }
 
     /// Handles an acknowledgement, in time or late: the token has arrived.
     fn on_ack(&mut self, from: NodeId, token: Token, cx: &mut Context<'_, Self>) {
+        self.silent_since.remove(&from);
         let hop = self.hops.get_mut(&(token.leg, token.owner)).filter(|hop| hop.tour == token.tour);
         if let Some(hop) = hop
             && let Some(index) = hop.silent.iter().position(|(node, _)| *node == from)

@@ -172,3 +172,33 @@ check = [{ eventually = "one-leader", stays = true }]
 fn a_ring_skips_a_successor_that_was_slow_before_it_failed() {
     Fixture::new("claims-ring").write("ring.toml", SLOW_THEN_DOWN).run("ring.toml", "out", &[]);
 }
+
+/// Node 2 becomes the only voter, gives node 4 a vote, and loses its disk. The former voters know nothing of node 4.
+const FORGOTTEN_VOTER: &str = r#"
+protocol = "cache"
+strict = true
+params.log.checkpoint = "1KiB"
+run = { duration = "7s", seeds = 1 }
+cluster.start = { distribution = "uniform", to = "1500ms" }
+network.latency = { distribution = "uniform", from = "1ms", to = "9ms" }
+disk.sync = { distribution = "uniform", from = "1ms", to = "30ms" }
+fault = [
+    { kind = "partition", sides = ["1+3"], at = "1400ms", lasts = "500ms" },
+    { kind = "crash", target = "2", disk = "everything", at = "3800ms", lasts = "300ms" },
+]
+command = [
+    { at = "400ms", to = 3, what.Get = "/0" },
+    { at = "600ms", to = 1, what.Get = "/0" },
+    { at = "1s", to = 0, what.Get = "/1" },
+    { at = "1200ms", to = 2, what.Log.Members.Remove = 0 },
+    { at = "1900ms", to = 2, what.Log.Members.Add = 4 },
+    { at = "2s", to = 2, what.Log.Members.Remove = 1 },
+]
+draw = [{ seed = 0 }]
+check = [{ check = "leader-completeness" }]
+"#;
+
+#[test]
+fn a_wiped_voter_asks_the_nodes_to_which_it_alone_may_have_given_a_vote() {
+    Fixture::new("claims-forgotten").write("voter.toml", FORGOTTEN_VOTER).run("voter.toml", "out", &[]);
+}

@@ -22,7 +22,7 @@ impl Subject for Cache {
         Ok(Config {
             parameters: parameters.clone(),
             nodes,
-            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.into(),
+            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.among(nodes).into(),
         })
     }
 

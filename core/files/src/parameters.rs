@@ -153,7 +153,8 @@ impl Config {
         let keys = super::cipher::cluster_keys(&parameters.cluster_key);
         let parameters = Parameters { cluster_key: String::new(), ..parameters.clone() };
         let log =
-            replication::Config::new(&parameters.log, parameters.voters.min(nodes), parameters.clone())?;
+            replication::Config::new(&parameters.log, parameters.voters.min(nodes), parameters.clone())?
+                .among(nodes);
         Ok(Self { parameters, keys, log: Arc::new(log), nodes, has_real_bytes: false })
     }
 

@@ -29,7 +29,7 @@ impl Subject for FunctionNode {
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         Ok(Config {
-            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.into(),
+            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.among(nodes).into(),
             parameters: parameters.clone(),
             nodes,
         })

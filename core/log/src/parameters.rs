@@ -123,6 +123,8 @@ pub struct Config<R> {
     pub(super) hosts: Voters,
     /// Whether nodes other than the hosts run a replica, too, and may become members.
     pub(super) is_on_all_nodes: bool,
+    /// The number of nodes that run a replica, unless the driver names them.
+    pub(super) replicas: u32,
     pub(super) election: Arc<raft::Config>,
     /// What the machine needs to know.
     pub rules: Arc<R>,
@@ -146,6 +148,7 @@ impl<R> Config<R> {
             rules: Arc::new(rules),
             is_volatile: false,
             is_on_all_nodes: false,
+            replicas: voters,
         })
     }
 
@@ -159,6 +162,12 @@ impl<R> Config<R> {
     #[must_use]
     pub fn on_all_nodes(self) -> Self {
         Self { is_on_all_nodes: true, ..self }
+    }
+
+    /// The same in a cluster in which so many nodes run a replica, and may get a vote later.
+    #[must_use]
+    pub fn among(self, nodes: u32) -> Self {
+        Self { replicas: nodes, ..self }
     }
 
     /// The same for a group of one node that keeps nothing on disk.

@@ -112,6 +112,7 @@ impl<M: Machine> Group<M> {
         let members = self.latest_members(recovery);
         let mut nodes: OrderedSet<NodeId> = self.witnesses_of(members).others(self.me).collect();
         nodes.extend(self.bystanders());
+        nodes.extend(self.possible_later_voters(recovery, members));
         let is_waiting = self.is_recovering();
         if is_waiting {
             nodes.extend(self.leader().into_iter().chain(recovery.contact).filter(|node| *node != self.me));
@@ -136,6 +137,7 @@ impl<M: Machine> Group<M> {
         }
         let (is_member, is_voter) = (members.contains(self.me), members.is_voter(self.me));
         let tally = self.tally(recovery, members, cx.now);
+        let may_have_later_voters = !self.possible_later_voters(recovery, members).is_empty();
         let of_voters = recovery.answers.iter().filter(|(node, _)| members.is_voter(**node));
         let target = of_voters.map(|(_, report)| report.last).max().unwrap_or_default();
         let leader_has_answered =
@@ -156,6 +158,9 @@ impl<M: Machine> Group<M> {
             self.history.trust = Trust::Recovering { has_seen_log: true };
             self.note_history(cx);
             cx.notify(Notice::Recovering);
+        }
+        if may_have_later_voters {
+            return self.await_target(target, false);
         }
         let holds_target = self.log.last() >= target;
         if !is_voter {
@@ -195,7 +200,9 @@ impl<M: Machine> Group<M> {
         if !members.contains(self.me) {
             return None;
         }
-        if self.is_unconfirmed_sole_voter(recovery, members, Time::MAX) {
+        if self.is_unconfirmed_sole_voter(recovery, members, Time::MAX)
+            || !self.possible_later_voters(recovery, members).is_empty()
+        {
             return Some(super::sole_voter::UNCONFIRMED.into());
         }
         let silent: Vec<String> = self.silent_voters().iter().map(ToString::to_string).collect();
@@ -220,7 +227,7 @@ impl<M: Machine> Group<M> {
         })
     }
 
-    fn is_log_known(&self, recovery: &Recovery) -> bool {
+    pub(super) fn is_log_known(&self, recovery: &Recovery) -> bool {
         self.has_seen_log() || recovery.answers.values().any(|report| report.has_seen_log)
     }
 

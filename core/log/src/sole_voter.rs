@@ -1,6 +1,7 @@
 //! A restored disk whose log names its own node as the only voter proves nothing: other nodes may have got votes after the
 //! backup, and continued without this one. The node is its own majority, so the usual [recovery](super::recovery) would end at
-//! once, and begin a second history. It therefore waits for all other nodes of the cluster, without a timeout.
+//! once, and begin a second history. It therefore waits for all other nodes of the cluster, without a timeout. So does a wiped
+//! node that learns of such a log from a former voter.
 
 use seedbed_contract::{Machine, NodeId, Time};
 
@@ -17,6 +18,21 @@ impl<M: Machine> Group<M> {
     /// Whether the node has not finished its recovery from a restore.
     pub(super) fn is_restored(&self) -> bool {
         self.is_recovering() && self.occasion.restore.is_some()
+    }
+
+    /// The nodes that have not answered, if `members` make this node the only voter. It may then have given any of them a vote,
+    /// without the knowledge of the outgoing voters.
+    pub(super) fn possible_later_voters(&self, recovery: &Recovery, members: &Membership) -> Vec<NodeId> {
+        let is_sole_voter = members.voters.len() == 1 && members.voters.contains(&self.me);
+        if !is_sole_voter || !self.is_log_known(recovery) || self.occasion.is_alone {
+            return Vec::new();
+        }
+        let mut nodes: Vec<NodeId> = self.nodes.iter().copied().collect();
+        if nodes.is_empty() {
+            nodes.extend((0..self.config.replicas).map(NodeId));
+        }
+        nodes.retain(|node| *node != self.me && !recovery.answers.contains_key(node));
+        nodes
     }
 
     /// Whether this node is the restored only voter of `members`, and another node may hold a later log.

@@ -199,7 +199,7 @@ impl Config {
         let log = replication::Parameters { flaw, ..parameters.log.clone() };
         // A new log begins with all hubs. An existing one may have fewer voters, because `replicas` can be raised.
         let log = replication::Config::new(&log, replicas, rules.compatible())?.growing_to(replicas);
-        let log = if parameters.any_hub { log.on_all_nodes() } else { log };
+        let log = if parameters.any_hub { log.on_all_nodes().among(nodes) } else { log };
         Ok(Self {
             rules: Arc::new(rules),
             log: Arc::new(if parameters.durable { log } else { log.volatile() }),

@@ -103,7 +103,12 @@ impl Folder {
         let path = self.stored_path();
         let Some(text) = read_trimmed(&path)? else { return Ok(None) };
         // The error of the parser is dropped, because it may quote a secret.
-        let damaged = || format!("{} is damaged: copy it from another machine of the cloud", path.display());
+        let damaged = || {
+            format!(
+                "{} is damaged: copy it from another machine, or else use `seedbed cloud rescue`",
+                path.display()
+            )
+        };
         let Head { format } = serde_json::from_str(&text).ok().with_context(damaged)?;
         ensure!(
             format == FORMAT,

@@ -24,6 +24,8 @@ def wreck(tmp_path_factory):
         cloud.found("beta", "gamma")
         cloud.stock = Stock(cloud, folder)
         cloud.wait_for_copies()
+        # Nodes copy the audit log only every few seconds.
+        wait_for("the audit record", lambda: "collections/orders" in cloud.seedbed("cloud", "audit", at=cloud["beta"]).out)
         cloud["gamma"].kill()
         cloud.join("delta")
         wait_for("the documents", lambda: "tea" in cloud.seedbed("docs", "export", "orders", at=cloud["delta"], status=None).out)

@@ -202,3 +202,31 @@ check = [{ check = "leader-completeness" }]
 fn a_wiped_voter_asks_the_nodes_to_which_it_alone_may_have_given_a_vote() {
     Fixture::new("claims-forgotten").write("voter.toml", FORGOTTEN_VOTER).run("voter.toml", "out", &[]);
 }
+
+/// All three start together, but node 1 misses the first election. It then meets only node 0, which has lost its disk.
+const MISSED_ELECTION: &str = r#"
+protocol = "kv"
+strict = true
+run = { duration = "5s", heal = "5s", seeds = 3 }
+cluster.nodes = 3
+network.latency = "2ms"
+workload = { kind = "constant", every = "50ms", to = "0", stop = "5s", command.keys = 2 }
+fault = [
+    { kind = "AWAY", at = "50ms", lasts = "2250ms" },
+    { kind = "crash", target = "0", disk = "everything", at = "2s", lasts = "200ms" },
+    { kind = "partition", sides = ["2"], at = "2s" },
+]
+check = [{ check = "linearizable" }, { eventually = "caught-up" }]
+"#;
+
+#[test]
+fn a_wiped_voter_founds_no_log_with_one_that_has_missed_the_first_election() {
+    let fixture = Fixture::new("claims-missed-election");
+    for (name, away) in [("cut", r#""partition", sides = ["1"]"#), ("down", r#""crash", target = "1""#)] {
+        fixture.write("missed.toml", MISSED_ELECTION.replace(r#""AWAY""#, away)).run(
+            "missed.toml",
+            name,
+            &[],
+        );
+    }
+}

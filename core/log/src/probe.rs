@@ -669,7 +669,8 @@ fn is_minority_down<M: Machine>(view: &dyn View<Group<M>>) -> bool {
 /// A minority of the nodes can take the quorum with it: not all nodes vote, and a voter that has missed the founding of the log
 /// recovers before it votes.
 fn lacks_quorum<M: Machine>(view: &dyn View<Group<M>>) -> bool {
-    let can_vote = |node| !view.is_left_down(node) && !view.state(node).is_some_and(Group::is_recovering);
+    let waits = |state: &Group<M>| state.is_recovering() || state.has_missed_founding();
+    let can_vote = |node| !view.is_left_down(node) && !view.state(node).is_some_and(waits);
     live(view).any(|(_, state)| !state.raft.voters().is_quorum(can_vote))
 }
 

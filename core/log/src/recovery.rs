@@ -8,7 +8,8 @@
 //!
 //! Two cases deviate. If no majority of the voters is whole, as after the restore of a cluster, nobody could lead and hand
 //! out the entries. A node that has its answers then votes, but only for a candidate that holds all that it was told of. And
-//! a first start looks like a lost disk, so a majority founds a new log if none of it has ever seen one.
+//! a first start looks like a lost disk, so a majority founds a new log if none of it has ever seen one. Unless all
+//! voters answer, its nodes must be at their first start together.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Machine, NodeId, Occasion, Restore, Time};
@@ -39,6 +40,18 @@ pub(super) struct Recovery {
     pub(super) contact: Option<NodeId>,
     /// The end of the latest log that a voter has told it of.
     pub(super) target: Position,
+    /// The nodes that have asked it for its report while it knew of no log.
+    #[serde(skip_serializing_if = "OrderedSet::is_empty")]
+    pub(super) fellow_founders: OrderedSet<NodeId>,
+}
+
+impl Recovery {
+    /// Whether a node has ended its first start without this life of this node. It has then agreed to found a log with others, or
+    /// with an earlier life. That log may exist, although the node has never received an entry of it.
+    fn is_earlier_founder(&self, node: NodeId) -> bool {
+        let has_started = self.answers.get(&node).is_some_and(|report| !report.is_recovering);
+        has_started && !self.fellow_founders.contains(&node)
+    }
 }
 
 /// What a node tells one that recovers.
@@ -93,6 +106,12 @@ impl<M: Machine> Group<M> {
         self.history.trust == Trust::Recovering { has_seen_log: true }
     }
 
+    /// Whether the node has an empty disk, and others have agreed to found a log without it.
+    pub(super) fn has_missed_founding(&self) -> bool {
+        let Standing::Recovering(recovery) = &self.standing else { return false };
+        recovery.answers.keys().any(|node| recovery.is_earlier_founder(*node))
+    }
+
     pub(super) fn has_seen_log(&self) -> bool {
         self.is_recovering() || self.log.last().index > 0 || self.cluster_commit.index > 0
     }
@@ -144,7 +163,12 @@ impl<M: Machine> Group<M> {
             self.leader().map(|leader| leader == self.me || recovery.answers.contains_key(&leader));
 
         if !self.is_log_known(recovery) {
-            if (tally.is_complete || tally.has_majority) && !self.awaits_first_host(recovery) {
+            let is_founder = |node: NodeId| {
+                node == self.me || recovery.answers.contains_key(&node) && !recovery.is_earlier_founder(node)
+            };
+            let has_founders = self.occasion.is_alone || self.witnesses_of(members).is_quorum(is_founder);
+            if (tally.is_complete || tally.has_majority && has_founders) && !self.awaits_first_host(recovery)
+            {
                 self.end_recovery(Position::default(), cx);
             }
             return;

@@ -159,14 +159,12 @@ impl<M: Machine> Group<M> {
             }
             Standing::Recovering(recovery) => self.nodes_to_ask(recovery),
         };
+        // Such a node needs no report. If it asked for one, the others would take this for its first start.
+        let is_earlier_founder = matches!(self.standing, Standing::Restarted { .. }) && !self.has_seen_log();
         for node in nodes {
-            self.send_stamped(
-                node,
-                Message::Returned,
-                &[],
-                Detail::Question(self.requests.life_number()),
-                cx,
-            );
+            let detail =
+                if is_earlier_founder { Detail::None } else { Detail::Question(self.requests.life_number()) };
+            self.send_stamped(node, Message::Returned, &[], detail, cx);
         }
         self.rejoin_if_answered(cx);
         self.advance_recovery(cx);
@@ -211,6 +209,11 @@ impl<M: Machine> Group<M> {
         let members = members.map(|members| Box::new(members.clone()));
         let detail = match stamp.map(|stamp| &stamp.detail) {
             Some(Detail::Question(question)) => {
+                if !self.has_seen_log()
+                    && let Standing::Recovering(recovery) = &mut self.standing
+                {
+                    recovery.fellow_founders.insert(from);
+                }
                 Detail::Answer { question: *question, report: Box::new(self.report()) }
             }
             _ => Detail::None,

@@ -116,6 +116,7 @@ def test_the_status_tells_how_to_part_two_nodes_with_one_name(tmp_path):
         second = cloud.found("beta", "gamma").join("beta")
         wait_for("the warning", lambda: "Two nodes have the name beta" in cloud.status()["verdict"]["text"])
         second.kill()
+        wait_for("the choice", lambda: "(down)" in cloud.seedbed("cloud", "retire", "beta", status=2).err)
         file = second.folder / "NODE.toml"
         file.write_text(file.read_text().replace('name = "beta"', 'name = "delta"'))
         second.start()

@@ -163,6 +163,15 @@ def test_damaged_credentials_do_not_prevent_a_rescue(wreck, tmp_path):
     run(wreck.program, "cloud", "verify", tmp_path / "rescued.tar", status=1)
 
 
+@pytest.mark.parametrize("damage", [lambda file: file.write_text("{"), lambda file: file.unlink()], ids=["damaged", "missing"])
+def test_an_older_folder_does_not_stand_for_lost_credentials(wreck, tmp_path, damage):
+    folder = copy(wreck["beta"], tmp_path)
+    damage(folder / "token.credentials")
+    rescue(wreck, folder, wreck["gamma"].folder, tmp_path / "same.tar")
+    (folder / "token").write_text("later" * 10)
+    assert "all users need new keys" in rescue(wreck, folder, wreck["gamma"].folder, tmp_path / "later.tar", status=1).out
+
+
 def test_an_intact_copy_does_not_stand_for_the_damaged_folder_of_a_voter(wreck, tmp_path):
     folder = copy(wreck["gamma"], tmp_path)
     flip(last_segment(folder, "kv"), 0)

@@ -89,6 +89,8 @@ impl Restore {
         };
         if info.nodes == ["."] && info.protocol == Cloud::PROTOCOL {
             text += "It recovers from the other machines of the cloud. If it is the only one, add --alone to its first start.\n";
+            text += "Until it reaches one of them, it accepts the API token of the backup's time. If machines have moved since, run \
+                     `seedbed cloud address` first.\n";
         }
         print(&text)?;
         if let Some(step) = node_backup::remaining_step(&self.dir) {

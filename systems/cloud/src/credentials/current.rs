@@ -38,6 +38,24 @@ impl Credentials {
         Self::of(plan, &stored, edited)
     }
 
+    /// The same, but refuses a folder that has lost its record. The secret in its `NODE.toml` may have been withdrawn.
+    pub(crate) fn of_intact_folder(plan: &NodePlan) -> Result<Self> {
+        let folder = Folder::of(plan);
+        let credentials = Self::of_folder(plan)?;
+        let path = folder.stored_path();
+        // Earlier releases wrote neither the record nor its lock.
+        let is_lost = folder.lock_path().exists() && !path.exists();
+        ensure!(!is_lost || credentials.has_derived_token(), "{} is missing", path.display());
+        Ok(credentials)
+    }
+
+    /// Whether one folder knows the token in another one, and so each replacement that has reached that one.
+    pub(crate) fn is_as_recent(plan: &NodePlan, other: &NodePlan) -> bool {
+        let Ok(Some(token)) = Folder::of(other).read_token() else { return false };
+        let Ok(Stored { record, .. }) = Folder::of(plan).load(&plan.file) else { return false };
+        record.is_withdrawn(&token) || record.token == Some(token)
+    }
+
     pub(super) fn of(plan: &NodePlan, stored: &Stored, edited_token: Option<String>) -> Result<Self> {
         let record = &stored.record;
         let secret = record.secret_text().or(members_secret(&plan.file));

@@ -73,6 +73,10 @@ impl Folder {
         with_suffix(&self.token, CREDENTIALS_SUFFIX)
     }
 
+    pub(super) fn lock_path(&self) -> PathBuf {
+        with_suffix(&self.token, ".lock")
+    }
+
     pub(super) fn secret_path(&self) -> PathBuf {
         self.token.with_file_name(SECRET_FILE)
     }
@@ -134,7 +138,7 @@ impl Folder {
 
     /// Merges this state into the stored one, and updates the files that are copies of it.
     pub(super) fn save(&self, mut stored: Stored) -> Result<()> {
-        let lock_path = with_suffix(&self.token, ".lock");
+        let lock_path = self.lock_path();
         let lock = OpenOptions::new().create(true).append(true).mode(0o600).open(&lock_path);
         let _lock = lock
             .and_then(|lock| lock.lock().map(|()| lock))

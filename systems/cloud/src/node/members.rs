@@ -83,7 +83,7 @@ pub(super) enum Margin {
 #[derive(Clone, Copy)]
 enum Preference {
     Up,
-    /// One that is still in the cloud, and of these one that is down.
+    /// One that is still in the cloud. Of two, the operator must choose: a repeated command would otherwise remove both.
     Leaving,
     /// One that is down, even if it has left the cloud.
     Dead,
@@ -181,7 +181,7 @@ impl CloudNode {
             all.filter(|it| it.name == text || it.node.to_string() == text).collect();
         let rank = |it: &NodeState| match preference {
             Preference::Up => (it.up, !it.revoked),
-            Preference::Leaving => (overview.find(it.node).is_some(), !it.up),
+            Preference::Leaving => (overview.find(it.node).is_some(), true),
             Preference::Dead => (!it.up, overview.find(it.node).is_some()),
         };
         let best = found.iter().map(rank).max();
@@ -195,7 +195,9 @@ impl CloudNode {
                 Ok(first.clone())
             }
             several => {
-                let numbers: Vec<String> = several.iter().map(|it| it.node.to_string()).collect();
+                let describe =
+                    |it: &NodeState| format!("{} ({})", it.node, if it.up { "up" } else { "down" });
+                let numbers: Vec<String> = several.iter().map(describe).collect();
                 Err(Problem::bad_request(format!(
                     "several nodes have that name: choose one of {}",
                     numbers.join(", ")

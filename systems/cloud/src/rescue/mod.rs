@@ -27,7 +27,7 @@ use crate::credentials::{Credentials, random_secret};
 use crate::files::{DOCUMENTS, SCHEDULER, members_secret, parameter, service_with, set_parameter};
 use crate::logs::{NO_HOOK, Pages, log_of};
 
-const NO_CREDENTIALS: &str = "no folder has readable credentials, so the restored cloud gets a new secret and a new \
+const NO_CREDENTIALS: &str = "the latest credentials cannot be read, so the restored cloud gets a new secret and a new \
                               certificate authority: all users need new keys, and clients the new ca.pem";
 
 /// The folders of a rescue. Their nodes cannot start while this exists.
@@ -149,11 +149,23 @@ impl Inputs {
     /// The newest credentials, without the API token: all folders may have missed its withdrawal.
     fn credentials(&self, notes: &mut Vec<String>) -> Option<Credentials> {
         let mut found = Vec::new();
+        let mut intact = Vec::new();
+        let mut damaged = Vec::new();
         for folder in &self.folders {
-            match Credentials::of_folder(&folder.plan) {
-                Ok(credentials) => found.push(credentials),
-                Err(error) => notes.push(format!("the credentials of {folder} cannot be read: {error:#}")),
+            match Credentials::of_intact_folder(&folder.plan) {
+                Ok(credentials) => {
+                    found.push(credentials);
+                    intact.push(&folder.plan);
+                }
+                Err(error) => {
+                    notes.push(format!("the credentials of {folder} cannot be read: {error:#}"));
+                    damaged.push(&folder.plan);
+                }
             }
+        }
+        // An older folder, such as that of a retired machine, would bring back a withdrawn secret.
+        if !damaged.iter().all(|other| intact.iter().any(|plan| Credentials::is_as_recent(plan, other))) {
+            return None;
         }
         // Of equal ones, the last wins, which is that of the newest folder.
         let newest = found.into_iter().rev().max_by_key(|it| (it.generation, it.authority.is_some()));

@@ -455,8 +455,8 @@ fn first_start(dir: &Path, options: &Options) -> Result<Manifest, StoreError> {
 }
 
 fn missing(dir: &Path) -> StoreError {
-    let what = "there is no store in this folder. If this node has run before, check that its disk is mounted; if not, \
-                set `Options::create` for its first start";
+    let what = "there is no store in this folder. If this node has run before, check that its disk is mounted. If the \
+                store is lost, see \"A node has lost data\" in docs/cloud/troubleshooting.md";
     damaged(dir, what)
 }
 

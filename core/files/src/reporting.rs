@@ -173,7 +173,10 @@ impl Files {
                     incarnation: report.incarnation,
                     report: report.number,
                 });
-                let may_delete = !reporting.is_catalogue_behind() && self.log.halted().is_none();
+                // A catalogue of another history takes this node's chunks for orphans. The next comparison finds true orphans
+                // again. A node with a full disk cannot confirm a leader before it has made room.
+                let may_halt = self.log.is_leader_unconfirmed() && !self.log.is_full();
+                let may_delete = !reporting.is_catalogue_behind() && self.log.halted().is_none() && !may_halt;
                 self.delete_spare(&report, index, if may_delete { &places } else { &[] }, cx);
             }
             (Reply::Refused(FileError::Foreign), _) => reporting.is_foreign = true,

@@ -20,6 +20,15 @@ impl<M: Machine> Group<M> {
         self.committed_position().max(self.remembered_commit)
     }
 
+    /// Whether the node follows a leader that has not yet shown to have its committed entries. The node may still halt, so it
+    /// should destroy nothing on that leader's word.
+    #[must_use]
+    pub fn is_leader_unconfirmed(&self) -> bool {
+        let known = self.known_commit();
+        let has_matched = self.commit_index >= known.index && known.term == self.term();
+        self.leader().is_some_and(|leader| leader != self.me) && known.index > 0 && !has_matched
+    }
+
     /// Whether the sender of a stamp and this node have committed entries of different logs.
     pub(super) fn is_foreign(&self, stamp: &Stamp) -> bool {
         let identities = self.lineage.identity.zip(stamp.identity);

@@ -204,6 +204,26 @@ fn after_an_old_copy_the_holder_halts_and_keeps_the_write() {
     assert_way_back(network, Refusal::Contradicted, &[1, 7]);
 }
 
+#[test]
+fn heartbeats_alone_do_not_confirm_the_leader_of_another_history() {
+    let (mut network, copy) = Network::with_a_bare_majority(3, at_once());
+    network.nodes[1].disk = copy;
+    network.start_all([1, 2]);
+    assert!(!network.node(1).is_leader_unconfirmed());
+    assert!(!network.node(2).is_leader_unconfirmed());
+    network.start(0);
+    network.queue.clear();
+    let heartbeat = Timer::Election(seedbed_core_elections::raft::Timer::Heartbeat);
+    network.step(network.leader().unwrap(), Input::Timer { timer: heartbeat });
+    for (from, to, message, blob) in std::mem::take(&mut network.queue) {
+        if matches!(message, crate::Message::Election { .. }) {
+            network.step(to.0, Input::Message { from, message, blob });
+        }
+    }
+    assert_eq!(network.node(0).halted(), None);
+    assert!(network.node(0).is_leader_unconfirmed());
+}
+
 /// Both histories have a leader in term 2, so their entries have the same positions.
 #[test]
 fn the_holder_tells_two_leaders_of_one_term_apart_by_entries_and_by_states() {

@@ -119,7 +119,8 @@ def test_a_damaged_store_is_named_and_blocks_nothing(wreck, tmp_path):
     folder = copy(wreck["gamma"], tmp_path)
     segment = last_segment(folder, "kv")
     flip(segment, 0)
-    assert f"{segment} is damaged" in rescue(wreck, folder, wreck["beta"].folder, tmp_path / "both.tar").out
+    assert f"{segment} is damaged" in rescue(wreck, folder, wreck["beta"].folder, tmp_path / "both.tar", status=1).out
+    rescue(wreck, folder, wreck["alpha"].folder, wreck["beta"].folder, tmp_path / "majority.tar")
     assert b"the-last-value" in pages(tmp_path / "both.tar", "kv")
     assert "no folder has readable data of `kv`" in rescue(wreck, folder, tmp_path / "one.tar", status=1).out
     assert b"stock/large.bin" in pages(tmp_path / "one.tar", "files")
@@ -129,7 +130,7 @@ def test_the_writes_before_the_damage_of_the_only_log_are_kept(wreck, tmp_path):
     folder = copy(wreck["beta"], tmp_path)
     segment = last_segment(folder, "files")
     flip(segment, segment.read_bytes().index(b"stock/"))
-    assert "the writes after the damage are missing" in rescue(wreck, folder, tmp_path / "rescued.tar", status=1).out
+    assert "any writes after the damage are missing" in rescue(wreck, folder, tmp_path / "rescued.tar", status=1).out
     assert pages(tmp_path / "rescued.tar", "files")
 
 
@@ -175,7 +176,53 @@ def test_an_older_folder_does_not_stand_for_lost_credentials(wreck, tmp_path, da
 def test_an_intact_copy_does_not_stand_for_the_damaged_folder_of_a_voter(wreck, tmp_path):
     folder = copy(wreck["gamma"], tmp_path)
     flip(last_segment(folder, "kv"), 0)
-    assert "without the voters alpha, beta, gamma\n" in rescue(wreck, folder, wreck["gamma"].folder, tmp_path / "rescued.tar").out
+    output = rescue(wreck, folder, wreck["gamma"].folder, tmp_path / "rescued.tar", status=1).out
+    assert "without the voters alpha, beta, gamma\n" in output
+
+
+def test_a_truncated_segment_keeps_its_records(wreck, tmp_path):
+    folder = copy(wreck["gamma"], tmp_path)
+    segment = last_segment(folder, "files")
+    os.truncate(segment, len(segment.read_bytes().rstrip(b"\0")) - 1)
+    assert "it is truncated" in rescue(wreck, folder, tmp_path / "rescued.tar", status=1).out
+    assert b"stock/large.bin" in pages(tmp_path / "rescued.tar", "files")
+
+
+def test_a_store_without_its_manifest_keeps_its_records(wreck, tmp_path):
+    folder = copy(wreck["beta"], tmp_path)
+    (folder / "data/services/kv/store/store").unlink()
+    rescue(wreck, folder, tmp_path / "rescued.tar", status=1)
+    assert b"the-last-value" in pages(tmp_path / "rescued.tar", "kv")
+
+
+def test_a_zeroed_end_is_noted_and_is_damage_after_a_shutdown(wreck, tmp_path):
+    folder = copy(wreck["beta"], tmp_path)
+    segment = last_segment(folder, "kv")
+    content = segment.read_bytes()
+    segment.write_bytes(content[: content.index(b"the-last-value")].ljust(len(content), b"\0"))
+    assert "kv/store has no end mark" in rescue(wreck, folder, tmp_path / "rescued.tar", status=None).out
+    (folder / "data/events.jsonl").write_text(json.dumps({"wall": "2001-01-01T00:00:00Z", "kind": "stop", "service": "kv"}))
+    assert "although its node has shut down" in rescue(wreck, folder, tmp_path / "stopped.tar", status=1).out
+
+
+def test_the_node_file_of_another_machine_replaces_a_lost_one(wreck, tmp_path):
+    folder = copy(wreck["beta"], tmp_path)
+    arguments = [folder, wreck["gamma"].folder, tmp_path / "rescued.tar"]
+    (folder / "NODE.toml").write_text("")
+    assert "copy NODE.toml from another machine" in rescue(wreck, *arguments, status=2).err
+    shutil.copy(wreck["gamma"].folder / "NODE.toml", folder)
+    rescue(wreck, *arguments)
+    assert b"the-last-value" in pages(tmp_path / "rescued.tar", "kv")
+
+
+def test_the_backup_of_a_node_keeps_the_time_of_its_data(wreck, tmp_path):
+    folder = copy(wreck["gamma"], tmp_path)
+    year_2001 = 1_000_000_000
+    for path in folder.rglob("*.log"):
+        os.utime(path, (year_2001, year_2001))
+    run(wreck.program, "backup", folder, tmp_path / "node.tar")
+    run(wreck.program, "restore", tmp_path / "node.tar", tmp_path / "unpacked")
+    assert "as of 2001-" in rescue(wreck, tmp_path / "unpacked", tmp_path / "rescued.tar", status=None).out
 
 
 def test_the_time_of_a_copy_is_not_taken_for_that_of_the_data(wreck, tmp_path):

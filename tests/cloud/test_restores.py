@@ -195,3 +195,11 @@ def test_a_service_that_the_backup_lacks_repeats_no_version(old, tmp_path):
     with Cloud(tmp_path / "new") as new:
         wait_until_ready(new.found(verb=("restore", tmp_path / "rescued.tar")))
         assert int(new.seedbed("kv", "put", "key", "value").out) > 10**15
+
+
+def test_a_comment_in_the_key_file_is_refused_without_quoting_the_key(old, tmp_path):
+    key = old.cluster_key.read_text().split()[0]
+    (tmp_path / "keys").write_text(f"# my key\n{key}\n")
+    error = run(old.program, "cloud", "verify", old.folder / "first.tar", "--cluster-key", tmp_path / "keys", status=2).err
+    assert "line 1 of" in error
+    assert key not in error

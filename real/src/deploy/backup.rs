@@ -12,7 +12,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Component, Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use seedbed_contract::Restore;
 use seedbed_contract::settings;
@@ -467,14 +467,28 @@ fn unpack(entries: tar::Entries<'_, &File>, folder: &Path, archive: &Path) -> Re
             tar::EntryType::Regular | tar::EntryType::GNUSparse => {
                 path.parent().map_or(Ok(()), make)?;
                 let out = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
-                let written =
-                    out.and_then(|mut out| io::copy(&mut entry, &mut out).and_then(|_| out.sync_all()));
+                let written = out.and_then(|mut out| {
+                    io::copy(&mut entry, &mut out)?;
+                    if let Some(time) = segment_time(&path, entry.header()) {
+                        // The data are sound on a file system that refuses this.
+                        let _ = out.set_modified(time);
+                    }
+                    out.sync_all()
+                });
                 written.map_err(failed(&path))?;
             }
             _ => return Err(invalid("it holds something else than files and folders")),
         }
     }
     Ok(())
+}
+
+/// When a file was last written, if it is a segment of a log. A rescue reports that as the age of the data.
+fn segment_time(path: &Path, header: &tar::Header) -> Option<SystemTime> {
+    if path.extension()? != "log" {
+        return None;
+    }
+    SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(header.mtime().ok()?))
 }
 
 /// Marks each store, so that its node knows that it lacks whatever came after the backup.

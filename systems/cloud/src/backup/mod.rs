@@ -39,6 +39,7 @@ pub(crate) use self::archive::{Aborted, Writer};
 pub(crate) use self::making::{serve, serve_part};
 pub(crate) use self::reading::{Findings, Purpose, read};
 pub(crate) use self::restoring::{CannotWrite, Target, check_finished, unless_missing};
+pub(crate) use self::settings::without_source;
 use crate::credentials::Credentials;
 
 pub(crate) const BACKUP: &str = "/api/v1/cloud/backup";

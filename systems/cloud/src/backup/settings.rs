@@ -5,7 +5,7 @@ use seedbed_contract::settings::Value;
 use seedbed_core_files as files;
 use seedbed_core_files::cipher::{self, Purpose};
 use seedbed_real::deploy::{NodeFile, NodePlan, Service};
-use seedbed_runner::format::Document;
+use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::Registry;
 
 use super::About;
@@ -61,7 +61,8 @@ impl ClusterKeys {
 
 impl Settings {
     pub(super) fn parse(text: &str, keys: &ClusterKeys) -> Result<Self> {
-        let mut file: NodeFile = Document::parse(NODE_FILE, text)?.read()?;
+        let hide = |report: Report| without_source(&report);
+        let mut file: NodeFile = Document::parse(NODE_FILE, text).map_err(hide)?.read().map_err(hide)?;
         let mut cluster_keys = None;
         if let Some(service) = service_with(&mut file.service, files::NAME) {
             set_parameter(service, files::CLUSTER_KEY, Some(Value::Text(keys.all())));
@@ -95,8 +96,9 @@ impl Settings {
                 unknown_protocol(name, &service.protocol)
             );
         }
-        let document = Document::parse(NODE_FILE, &self.shared().example_node()?.document())?;
-        NodePlan::read(document, ".".into(), registry)?.host(registry)?;
+        let hide = |report: Report| without_source(&report);
+        let document = Document::parse(NODE_FILE, &self.shared().example_node()?.document()).map_err(hide)?;
+        NodePlan::read(document, ".".into(), registry).map_err(hide)?.host(registry).map_err(hide)?;
         Ok(())
     }
 
@@ -105,6 +107,12 @@ impl Settings {
         self.authority = usable_authority(sealed, &self.file);
         self.authority.is_some()
     }
+}
+
+/// The problems of a node's file without its lines, which hold secrets.
+pub(crate) fn without_source(report: &Report) -> anyhow::Error {
+    let messages: Vec<&str> = report.problems().iter().map(|problem| problem.message.as_str()).collect();
+    anyhow::Error::msg(messages.join("; "))
 }
 
 /// The services of a backup with their default parameters, for a reader that cannot decrypt the real ones.

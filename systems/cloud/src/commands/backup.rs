@@ -18,6 +18,8 @@ use crate::backup::{self, Aborted, BACKUP, CannotWrite, Findings, Purpose};
 const BUFFER: usize = 256 << 10;
 /// The longest file with cluster keys, in bytes.
 const KEYS_MAX: u64 = 4096;
+/// The shortest cluster key that a node accepts, in bytes.
+const KEY_MIN: usize = 32;
 const NOT_ARRIVED: &str = "the backup has not arrived whole: see the log of the node, and try again";
 const NOT_WRITTEN: &str = "cannot write the backup";
 
@@ -77,7 +79,16 @@ fn read_cluster_key(path: &Path) -> Result<String> {
         "{} has more than {KEYS_MAX} bytes, which is too long for cluster keys",
         path.display()
     );
-    Ok(text.trim_start_matches('\u{feff}').split_whitespace().collect::<Vec<_>>().join(" "))
+    let text = text.trim_start_matches('\u{feff}');
+    for (index, line) in text.lines().enumerate() {
+        ensure!(
+            line.split_whitespace().all(|key| key.len() >= KEY_MIN),
+            "line {} of {} is not a cluster key: the file must hold only keys of at least {KEY_MIN} characters, and no comments",
+            index + 1,
+            path.display()
+        );
+    }
+    Ok(text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
 /// Writes all that is read.

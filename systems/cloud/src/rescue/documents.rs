@@ -64,7 +64,8 @@ pub(super) fn rescue(service: &ServiceInputs<'_>, about: &mut About) -> Result<O
     let mut intact = Vec::new();
     for source in &service.sources {
         source.accept_format(StoredService::check_format::<Replica>(&source.path, service.protocol))?;
-        let Contents { records, damage } = source.read()?;
+        let Contents { records, damage, note } = source.read()?;
+        about.notes.extend(note);
         let mut records = match decode(records.into_iter().map(|(_, bytes)| bytes)) {
             Ok(records) => records,
             Err(error) => {
@@ -73,7 +74,7 @@ pub(super) fn rescue(service: &ServiceInputs<'_>, about: &mut About) -> Result<O
             }
         };
         if let Some(damage) = damage {
-            about.notes.push(damage);
+            about.warnings.push(format!("{damage}; writes that had reached only this store may be missing"));
             // With these, a document that the store has lost would count as deleted, and vanish from the other stores too.
             records.retain(|record| !matches!(record, Record::Versions { .. }));
             if records.is_empty() {
@@ -89,7 +90,7 @@ pub(super) fn rescue(service: &ServiceInputs<'_>, about: &mut About) -> Result<O
     }
     let name = service.name;
     if intact.is_empty() {
-        about.warnings.push(format!("all stores of `{name}` are damaged, so documents are missing"));
+        about.warnings.push(format!("all stores of `{name}` are damaged, so documents may be missing"));
     } else {
         let nodes = names_of(&intact, &service.inputs.folders);
         about

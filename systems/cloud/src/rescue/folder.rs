@@ -11,10 +11,14 @@ use seedbed_contract::{NodeId, Tag};
 use seedbed_real::deploy::{FormatError, NodePlan};
 use seedbed_runner::run::Registry;
 use seedbed_runtime::store::StoreError;
-use seedbed_runtime::store::log::StoppedStore;
+use seedbed_runtime::store::log::{Salvaged, StoppedStore};
 
-use super::age::last_event_of_copy;
+use super::age::{has_shut_down, last_event_of_copy};
+use crate::backup::without_source;
 use crate::files::NODE_FILE;
+
+const NODE_FILE_REMEDY: &str = "If that file is lost, copy NODE.toml from another machine of the same cloud into the folder, \
+                                for the rescue only. Or name only the other folders, and lose what this one alone holds";
 
 pub(super) struct Folder {
     pub(super) plan: NodePlan,
@@ -32,6 +36,7 @@ pub(super) struct Source<'a> {
     pub(super) folder: &'a Folder,
     /// The folder of the service.
     pub(super) path: PathBuf,
+    has_shut_down: bool,
     store: &'a Result<StoppedStore, StoreError>,
 }
 
@@ -40,6 +45,8 @@ pub(super) struct Contents {
     pub(super) records: Vec<(Tag, Vec<u8>)>,
     /// Why these are not all of its records.
     pub(super) damage: Option<String>,
+    /// Says that its end is doubtful, although no damage is proven.
+    pub(super) note: Option<String>,
 }
 
 impl Folder {
@@ -59,10 +66,12 @@ impl Folder {
     }
 
     fn open(file: &Path, registry: &Registry) -> Result<Self> {
-        let mut plan = NodePlan::load(file, registry)?;
+        let mut plan = NodePlan::load(file, registry).map_err(|report| {
+            anyhow::anyhow!("cannot use {}: {}. {NODE_FILE_REMEDY}", file.display(), without_source(&report))
+        })?;
         ensure!(
             !plan.file.service.is_empty(),
-            "{} is not the file of a cloud's node: for a cluster of one protocol, use `seedbed backup`",
+            "{} is not the file of a cloud's node: for a cluster of one protocol, use `seedbed backup`. {NODE_FILE_REMEDY}",
             file.display()
         );
         // In a copy, an absolute path still leads to the original, or to nothing.
@@ -99,6 +108,7 @@ impl Folder {
         self.plan.file.service.get(service).filter(|known| known.protocol.value == protocol)?;
         Some(Source {
             folder: self,
+            has_shut_down: has_shut_down(&self.data, service),
             path: self.plan.service_folder(service),
             store: self.stores.get(service)?,
         })
@@ -150,15 +160,15 @@ fn node_files(path: &Path) -> Result<Vec<PathBuf>> {
         let number = name.to_str().and_then(|name| name.strip_prefix('n'));
         if number.is_some_and(|number| number.parse::<u32>().is_ok()) {
             let file = entry.path().join(NODE_FILE);
-            ensure!(
-                file.exists(),
-                "{} is missing: name the folders of the other nodes one by one",
-                file.display()
-            );
+            ensure!(file.exists(), "{} is missing. {NODE_FILE_REMEDY}", file.display());
             files.push(file);
         }
     }
-    ensure!(!files.is_empty(), "{} is not the folder of a node: it has no {NODE_FILE}", path.display());
+    ensure!(
+        !files.is_empty(),
+        "{} is not the folder of a node: it has no {NODE_FILE}. {NODE_FILE_REMEDY}",
+        path.display()
+    );
     files.sort();
     Ok(files)
 }
@@ -168,15 +178,29 @@ impl Source<'_> {
     pub(super) fn read(&self) -> Result<Contents> {
         let store = match self.store {
             Ok(store) => store,
-            Err(error) => return Ok(Contents { records: Vec::new(), damage: Some(error.to_string()) }),
-        };
-        match store.records() {
-            Ok(records) => Ok(Contents { records, damage: None }),
-            Err(StoreError::Later { .. }) => Err(self.of_later_version()),
             Err(error) => {
-                Ok(Contents { records: store.records_before_damage(), damage: Some(error.to_string()) })
+                return Ok(Contents { records: Vec::new(), damage: Some(error.to_string()), note: None });
             }
+        };
+        let Salvaged { records, damage, has_end_mark, .. } = store.read();
+        if matches!(damage, Some(StoreError::Later { .. })) {
+            return Err(self.of_later_version());
         }
+        if damage.is_none() && !has_end_mark && self.has_shut_down {
+            let damage = format!(
+                "{} is damaged: it has no end mark, although its node has shut down",
+                store.path().display()
+            );
+            return Ok(Contents { records, damage: Some(damage), note: None });
+        }
+        let note = (damage.is_none() && !has_end_mark).then(|| {
+            format!(
+                "{} has no end mark. That is harmless after a crash or in a copy of a running node; otherwise its last \
+                 writes were erased",
+                store.path().display()
+            )
+        });
+        Ok(Contents { records, damage: damage.map(|error| error.to_string()), note })
     }
 
     /// Takes the result of a check of its file `format`. A damaged file is no obstacle: the records have their own checksums.

@@ -24,11 +24,17 @@ struct Candidate<'a> {
     is_damaged: bool,
 }
 
+struct Survey<'a> {
+    candidates: Vec<Candidate<'a>>,
+    /// The folders whose log cannot be read whole.
+    damaged: Vec<String>,
+}
+
 impl Candidate<'_> {
     /// Why it does not hold all that its node has acknowledged.
     const fn defect(&self) -> Option<&'static str> {
         if self.is_damaged {
-            Some("is damaged, so the writes after the damage are missing")
+            Some("is damaged, so any writes after the damage are missing")
         } else if self.summary.is_recovering {
             Some("had not caught up since its disk was emptied or restored")
         } else {
@@ -44,7 +50,7 @@ pub(super) fn rescue(
     about: &mut About,
     chunks: &mut Chunks,
 ) -> Result<Option<Pages>> {
-    let mut candidates = survey(service, log, about)?;
+    let Survey { mut candidates, damaged } = survey(service, log, about)?;
     check_one_history(service.name, &candidates)?;
     candidates.sort_by_key(|it| std::cmp::Reverse((it.summary.last, it.defect().is_none())));
     for candidate in &candidates {
@@ -59,7 +65,7 @@ pub(super) fn rescue(
             });
         match replayed {
             Ok(pages) => {
-                describe(service, candidate, &candidates, about);
+                describe(service, candidate, &candidates, &damaged, about);
                 return Ok(Some(pages));
             }
             Err(reason) => {
@@ -73,18 +79,20 @@ pub(super) fn rescue(
     Ok(None)
 }
 
-fn survey<'a>(
-    service: &'a ServiceInputs<'a>,
-    log: &ReplicatedLog,
-    about: &mut About,
-) -> Result<Vec<Candidate<'a>>> {
+fn survey<'a>(service: &'a ServiceInputs<'a>, log: &ReplicatedLog, about: &mut About) -> Result<Survey<'a>> {
+    let mut damaged = Vec::new();
     let mut candidates = Vec::new();
     for source in &service.sources {
         source.accept_format(log.check_format(&source.path, service.protocol))?;
-        let Contents { records, damage } = source.read()?;
+        let Contents { records, damage, note } = source.read()?;
+        about.notes.extend(note);
         let is_damaged = damage.is_some();
         about.notes.extend(damage);
-        match log.summary(records) {
+        let summary = log.summary(records);
+        if is_damaged || summary.is_err() {
+            damaged.push(source.folder.to_string());
+        }
+        match summary {
             // The node has never been a member of this log.
             Ok(summary) if summary.last == Position::default() => {}
             Ok(summary) if summary.is_diverged => about.notes.push(format!(
@@ -95,7 +103,7 @@ fn survey<'a>(
             Err(reason) => about.notes.push(format!("{} is left out: {reason}", source.path.display())),
         }
     }
-    Ok(candidates)
+    Ok(Survey { candidates, damaged })
 }
 
 fn check_one_history(service: &str, candidates: &[Candidate<'_>]) -> Result<()> {
@@ -113,7 +121,13 @@ fn check_one_history(service: &str, candidates: &[Candidate<'_>]) -> Result<()> 
 }
 
 /// Says where the chosen log ends, and who may have more.
-fn describe(service: &ServiceInputs<'_>, chosen: &Candidate<'_>, all: &[Candidate<'_>], about: &mut About) {
+fn describe(
+    service: &ServiceInputs<'_>,
+    chosen: &Candidate<'_>,
+    all: &[Candidate<'_>],
+    damaged: &[String],
+    about: &mut About,
+) {
     let name = service.name;
     let folder = chosen.source.folder;
     let mut note = format!(
@@ -153,5 +167,11 @@ fn describe(service: &ServiceInputs<'_>, chosen: &Candidate<'_>, all: &[Candidat
     }
     if let Some(defect) = chosen.defect() {
         about.warnings.push(format!("the newest log of `{name}`, in {folder}, {defect}"));
+    } else if !damaged.is_empty() && absent.len() * 2 >= chosen.summary.voters.len() {
+        // Only the intact logs of a majority are certain to hold each acknowledged write.
+        about.warnings.push(format!(
+            "the log of `{name}` in {} is damaged, and may have had writes that the other folders lack",
+            damaged.join(", ")
+        ));
     }
 }

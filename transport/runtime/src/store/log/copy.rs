@@ -71,5 +71,7 @@ fn copy_segment(from: &Path, to: &Path) -> Result<(), StoreError> {
             new.write_all_at(piece, start).map_err(files::refused(to))?;
         }
     }
+    // A rescue reports this time as the age of the data. The copy is sound without it.
+    let _ = old.metadata().and_then(|metadata| new.set_modified(metadata.modified()?));
     new.sync_all().map_err(files::refused(to))
 }

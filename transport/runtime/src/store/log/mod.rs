@@ -23,6 +23,7 @@ mod image;
 mod manifest;
 mod prefix;
 mod recover;
+mod salvage;
 mod segment;
 mod stopped;
 #[cfg(test)]
@@ -43,6 +44,7 @@ use self::entry::Kind;
 pub use self::image::Image;
 use self::manifest::{Manifest, StoreId};
 use self::prefix::Prefix;
+pub use self::salvage::Salvaged;
 pub use self::stopped::StoppedStore;
 use self::writer::Writer;
 use super::files::{self, damaged, failed, refused};

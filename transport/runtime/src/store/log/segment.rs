@@ -106,7 +106,7 @@ impl Header {
         bytes
     }
 
-    fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let bytes = bytes.get(..HEADER)?;
         let id = StoreId(*bytes[16..].first_chunk()?);
         let header = Self { id, number: word(bytes, 32), first: word(bytes, 40), length: word(bytes, 48) };

@@ -5,11 +5,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use seedbed_contract::Tag;
-
-use super::manifest::Manifest;
-use super::recover::{RecoveredLog, recover};
-use super::{ADVICE, segment, segments};
+use super::salvage::{Salvaged, salvage};
+use super::{ADVICE, segments};
 use crate::store::StoreError;
 use crate::store::files::{self, damaged, failed};
 
@@ -58,35 +55,12 @@ impl StoppedStore {
         Ok(())
     }
 
-    /// The records that the node would find at its start, oldest first.
-    ///
-    /// # Errors
-    /// If the store is damaged or missing. A torn end is not damage.
-    pub fn records(&self) -> Result<Vec<(Tag, Vec<u8>)>, StoreError> {
-        let read = || {
-            let manifest =
-                Manifest::load(&self.dir)?.ok_or_else(|| damaged(&self.dir, "it holds no store"))?;
-            Ok(recover(&segments(&self.dir), &manifest)?.replay.into_records())
-        };
-        read().map_err(without_advice)
-    }
-
-    /// The records before the first damage. Older ones may be missing too, if a checkpoint after the damage has replaced them.
+    /// All records that can still be read.
     #[must_use]
-    pub fn records_before_damage(&self) -> Vec<(Tag, Vec<u8>)> {
-        let Ok(Some(manifest)) = Manifest::load(&self.dir) else { return Vec::new() };
-        let folder = segments(&self.dir);
-        let mut recovered = RecoveredLog::default();
-        for number in manifest.first..=manifest.last {
-            let Ok((header, bytes)) = segment::read(&folder, manifest.id, number) else { break };
-            if number == manifest.first {
-                recovered.next = header.first;
-            }
-            if header.first != recovered.next || recovered.scan(&folder, &header, &bytes).is_err() {
-                break;
-            }
-        }
-        recovered.replay.into_records()
+    pub fn read(&self) -> Salvaged {
+        let mut salvaged = salvage(&self.dir);
+        salvaged.damage = salvaged.damage.map(without_advice);
+        salvaged
     }
 
     /// When its records were last written, according to the file system.

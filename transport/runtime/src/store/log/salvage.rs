@@ -1,0 +1,131 @@
+//! Reads what is left of a log that a node may refuse to open.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use seedbed_contract::Tag;
+
+use super::entry::{Entry, Kind};
+use super::manifest::{self, Manifest};
+use super::recover::{RecoveredLog, recover_with};
+use super::segment::{self, Header, LENGTH_MAX, START};
+use super::segments;
+use crate::store::StoreError;
+use crate::store::files::{self, damaged, failed};
+
+/// What can be read of a store.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Salvaged {
+    /// The records before the first damage, oldest first. Older ones may be missing too, if a checkpoint after the damage has
+    /// replaced them.
+    pub records: Vec<(Tag, Vec<u8>)>,
+    /// Why these may not be all records. A torn end is not damage.
+    pub damage: Option<StoreError>,
+    /// Whether the log ends with the mark of a sync. If not, a crash has interrupted a write, or the end was erased.
+    pub has_end_mark: bool,
+}
+
+/// A segment, filled up with zeros to its original length. The checksums of the entries show where that is right.
+struct Padded {
+    header: Header,
+    bytes: Vec<u8>,
+    is_shortened: bool,
+}
+
+impl Padded {
+    fn read(folder: &Path, manifest: &Manifest, number: u64) -> Result<Self, StoreError> {
+        let path = segment::path(folder, number);
+        let mut bytes = read_start(&path, LENGTH_MAX)?;
+        let length = Header::decode(&bytes).map_or(0, |header| header.length);
+        let header = segment::check_header(&path, &bytes, length, manifest.id, number)?;
+        let is_shortened = (bytes.len() as u64) < length;
+        bytes.resize(length as usize, 0);
+        Ok(Self { header, bytes, is_shortened })
+    }
+
+    fn entry_at(&self, offset: u64) -> Option<Entry<'_>> {
+        Entry::decode(self.bytes.get(offset as usize..)?, self.header.salt())
+    }
+
+    fn has_only_batches(&self) -> bool {
+        let mut offset = START;
+        while let Some(entry) = self.entry_at(offset) {
+            if entry.kind != Kind::Batch {
+                return entry.kind == Kind::Mark;
+            }
+            offset += entry.size();
+        }
+        true
+    }
+}
+
+fn read_start(path: &Path, limit: u64) -> Result<Vec<u8>, StoreError> {
+    let mut bytes = Vec::new();
+    File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes)).map_err(failed(path))?;
+    Ok(bytes)
+}
+
+pub(super) fn salvage(dir: &Path) -> Salvaged {
+    read_whole(dir).unwrap_or_else(|error| Salvaged {
+        records: records_before_damage(dir),
+        damage: Some(error),
+        has_end_mark: false,
+    })
+}
+
+fn read_whole(dir: &Path) -> Result<Salvaged, StoreError> {
+    let manifest = Manifest::load(dir)?.ok_or_else(|| damaged(&manifest::path(dir), "it is missing"))?;
+    let folder = segments(dir);
+    let recovered = recover_with(&folder, &manifest, &mut |number| {
+        Padded::read(&folder, &manifest, number).map(|padded| (padded.header, padded.bytes))
+    })?;
+    let mut has_end_mark = true;
+    let mut damage = None;
+    if let Some(last) = &recovered.last {
+        let padded = Padded::read(&folder, &manifest, manifest.last)?;
+        // A later entry would have overwritten the mark.
+        has_end_mark = padded.entry_at(last.end).is_some_and(|entry| entry.kind == Kind::Mark);
+        if padded.is_shortened && !has_end_mark {
+            damage = Some(damaged(&segment::path(&folder, manifest.last), "it is truncated"));
+        }
+    }
+    Ok(Salvaged { records: recovered.replay.into_records(), damage, has_end_mark })
+}
+
+fn records_before_damage(dir: &Path) -> Vec<(Tag, Vec<u8>)> {
+    let folder = segments(dir);
+    let Some(manifest) = Manifest::load(dir).ok().flatten().or_else(|| infer_manifest(&folder)) else {
+        return Vec::new();
+    };
+    let mut recovered = RecoveredLog::default();
+    let mut has_only_batches = true;
+    for number in manifest.first..=manifest.last {
+        let Ok(padded) = Padded::read(&folder, &manifest, number) else { break };
+        if number == manifest.first {
+            recovered.next = padded.header.first;
+        }
+        // Batches only begin a log. Later ones are from an interrupted compaction, and repeat the records so far.
+        let is_repetition =
+            !has_only_batches && padded.entry_at(START).is_some_and(|entry| entry.kind == Kind::Batch);
+        if is_repetition
+            || padded.header.first != recovered.next
+            || recovered.scan(&folder, &padded.header, &padded.bytes).is_err()
+        {
+            break;
+        }
+        has_only_batches &= padded.has_only_batches();
+    }
+    recovered.replay.into_records()
+}
+
+/// A manifest of the segments that exist. It cannot show that they are all.
+fn infer_manifest(folder: &Path) -> Option<Manifest> {
+    let numbers: Vec<u64> =
+        files::list(folder).ok()?.iter().filter_map(|path| segment::number(path)).collect();
+    let first = *numbers.iter().min()?;
+    let last = *numbers.iter().max()?;
+    let header = Header::decode(&read_start(&segment::path(folder, first), START).ok()?)?;
+    Some(Manifest { first, last, ..Manifest::new(header.id) })
+}

@@ -230,3 +230,21 @@ fn a_wiped_voter_founds_no_log_with_one_that_has_missed_the_first_election() {
         );
     }
 }
+
+/// The first registration of the worker arrives again after its second one.
+const LATE_REGISTRATION: &str = r#"
+protocol = "scheduler"
+params.validation = "none"
+run = { duration = "3s", heal = "10s", seeds = 1 }
+cluster.nodes = 2
+network.latency = "3ms"
+workload = { kind = "constant", every = "1s", start = "2s", count = 1, to = "0", command.work = "100ms" }
+fault = [{ kind = "crash", target = "1", at = "100ms", lasts = "70ms" }]
+message = [{ from = 1, to = 0, fate = "double", by = "1s" }]
+check = [{ eventually = "all-done" }]
+"#;
+
+#[test]
+fn a_worker_registers_again_if_the_hub_addresses_its_earlier_life() {
+    Fixture::new("claims-late").write("late.toml", LATE_REGISTRATION).run("late.toml", "out", &[]);
+}

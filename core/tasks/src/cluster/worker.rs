@@ -265,6 +265,11 @@ impl Worker {
             Message::Refused { worker, .. } if worker == self.me => self.is_welcome = false,
             // Others are for an earlier life, which may have had another capacity.
             Message::Assign { begun, assignments } if begun == self.begun => self.take(assignments, cx),
+            // A late registration of an earlier life may have replaced this one. If not, the hub only repeats its welcome.
+            Message::Welcome { .. } | Message::Assign { .. } if self.is_welcome => {
+                self.is_welcome = false;
+                self.join_when_idle(cx);
+            }
             Message::Revoke { copies } => copies.into_iter().for_each(|copy| self.stop(copy, cx)),
             Message::Taken { copies } => copies.iter().for_each(|copy| drop(self.results.remove(copy))),
             Message::Module { module } => match blob {

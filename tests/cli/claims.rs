@@ -241,7 +241,7 @@ network.latency = "3ms"
 workload = { kind = "constant", every = "1s", start = "2s", count = 1, to = "0", command.work = "100ms" }
 fault = [{ kind = "crash", target = "1", at = "100ms", lasts = "70ms" }]
 message = [{ from = 1, to = 0, fate = "double", by = "1s" }]
-check = [{ eventually = "all-done" }]
+check = [{ metric = "validated >= 1" }]
 "#;
 
 #[test]

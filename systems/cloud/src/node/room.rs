@@ -57,7 +57,10 @@ fn folder_shortage(folder: &Path) -> Option<String> {
         // Not every service has every folder.
         Err(rustix::io::Errno::NOENT) => return None,
         Err(error) => {
-            return Some(format!("cannot write to {}: {error}. Check the disk and the permissions.", place()));
+            return Some(format!(
+                "cannot write to {}: {error}. Check the disk and the permissions.",
+                place()
+            ));
         }
     };
     let available = disk.f_bavail.saturating_mul(disk.f_frsize);

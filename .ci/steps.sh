@@ -266,9 +266,9 @@ step_cloud() {
     need_python_tools
     need_pip --requirement tests/cloud/tools.txt
     need_conda s3 awscli=2.36.47 rclone=1.73.3 restic=0.18.1
-    # The tests mostly wait, so several run at a time.
+    # The tests mostly wait, so several files run at a time. The tests of one file share their clouds.
     SEEDBED=$seedbed PATH=$PATH:$tools/s3/bin \
-        "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 4 --basetemp "$scratch/clouds" tests/cloud
+        "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 4 --dist loadfile --basetemp "$scratch/clouds" tests/cloud
 }
 
 step pages "the pages of a cloud and of an incident in a browser, and the exports of an incident"

@@ -8,21 +8,21 @@ from clouds import Cloud
 BUCKETS = itertools.count()
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def plain(tmp_path_factory):
-    """Three machines without TLS, which all tests share."""
+    """Three machines without TLS, which the tests of one file share. They stop after it, because idle nodes take CPU time."""
     with Cloud(tmp_path_factory.mktemp("plain"), tls=False) as cloud:
         yield cloud.found("beta", "gamma")
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def secure(tmp_path_factory):
     """The same with TLS."""
     with Cloud(tmp_path_factory.mktemp("secure")) as cloud:
         yield cloud.found("beta", "gamma")
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def bucket_maker(plain):
     """A client of boto3 takes long to make."""
     return plain.s3()

@@ -248,7 +248,9 @@ step bugs "the hunt finds the planted bugs"
 step_bugs() {
     need_programs
     # A search is seeded, and ends at its bug within seconds. The time limit only ends one that would never find it.
-    "$seedbed" score scenarios/bugs/{cache,files,liveness,raft,scheduler}.toml --tries 1 --for 10min --plain-for 100ms
+    "$seedbed" score scenarios/bugs/{cache,files,liveness,raft}.toml --tries 1 --for 10min --plain-for 100ms
+    # The run that shows `answer-early` takes minutes to shrink in a debug build.
+    "$seedbed" score scenarios/bugs/scheduler.toml --tries 1 --for 10min --plain-for 100ms --no-shrink
 }
 
 step languages "programs for Maelstrom in other languages than Rust, and their tutorial"

@@ -301,7 +301,10 @@ step_examples() {
         [ "$(basename "$scenario")" != Cargo.toml ] || continue
         "$target/debug/textbook" run "$scenario" --quick --out "$scratch/textbook/$(basename "$scenario" .toml)"
     done
+    # This example is a whole command line, which the step cloud runs as a cloud.
+    "$target/debug/examples/own_service" list sum
     for program in examples/*.rs; do
+        [ "$program" != examples/own_service.rs ] || continue
         "$target/debug/examples/$(basename "$program" .rs)"
     done
     for workload in pingpong phold gossip idle; do

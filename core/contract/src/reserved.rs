@@ -44,11 +44,6 @@ impl Tag {
     }
 }
 
-impl Duration {
-    /// Makes an [`Effect::SetTimer`] stand for [`Context::set_after_sync`](super::Context::set_after_sync).
-    pub const AFTER_SYNC: Self = Self::from_nanos(u64::MAX - 0x5EED);
-}
-
 impl<M, T, A, R, N, J> Effect<M, T, A, R, N, J> {
     /// The reason, if this effect stands for [`Context::halt`](super::Context::halt).
     #[must_use]

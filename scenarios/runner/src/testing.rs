@@ -13,9 +13,11 @@ use seedbed_contract::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::experiment::source::Source;
+use crate::experiment::{Experiment, Request};
 use crate::format::Document;
 use crate::hunt::Target;
-use crate::run::{Experiment, Registry, Request, Source};
+use crate::registry::Registry;
 
 /// The name of the protocol's only check.
 pub(crate) const CHECK: &str = "not-all-marks";

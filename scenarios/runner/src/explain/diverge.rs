@@ -7,8 +7,8 @@ use std::ops::Range;
 
 use super::event::Sort;
 use super::trace::{EVENTS_MAX, FORMAT, Gist, Trace};
+use crate::execution::trial::Listener;
 use crate::hunt::Case;
-use crate::run::trial::Listener;
 
 const DIFFERENCES_MAX: usize = 20;
 /// A trace goes on for so many events after the one at which its page opens.

@@ -7,7 +7,7 @@ use seedbed_contract::{NodeId, Time};
 use seedbed_sim::network::Disturbance;
 use serde::{Deserialize, Serialize};
 
-use crate::run::trial::input_sort;
+use crate::execution::trial::input_sort;
 
 /// A step of a node, or a fault.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::event::{Event, Sort};
 use super::{RecordedRun, Side, Trace, diverge};
-use crate::run::trial::{Happening, Listener, Stepped};
+use crate::execution::trial::{Happening, Listener, Stepped};
 use crate::testing::Command::{self, Count, Hide, Promise, Take, TakeLater, Tell};
 use crate::testing::target;
 

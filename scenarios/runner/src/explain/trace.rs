@@ -6,15 +6,15 @@ use std::ops::Range;
 use seedbed_contract::{CommandId, NodeId};
 use serde::{Deserialize, Serialize};
 
-use super::causes::Roots;
+use super::causes::{self, Roots};
 use super::event::{Event, Sort};
-use super::story::Sentence;
+use super::routine;
+use super::story::{self, Sentence};
 use super::tracer::{Exchange, Tracer};
 use super::twins::Twins;
-use super::{causes, routine, story};
+use crate::execution::driver::Encoding;
 use crate::hunt::{Case, Failure};
-use crate::run::driver::Encoding;
-use crate::run::maelstrom::{Purpose, RequestId};
+use crate::workload::maelstrom::{Purpose, RequestId};
 
 /// A trace holds so many events in full: those up to the violation.
 pub const EVENTS_MAX: usize = 10_000;

@@ -11,7 +11,7 @@ use seedbed_sim::{Digest, Down, Drop, Loss};
 
 use super::event::{Deed, DeedKind, Event, FaultShape, LostMessage, Sort};
 use super::trace::{Gist, Healing, MARKS_MAX, Trace, cut};
-use crate::run::trial::{Happening, Listener, StepEffect, Stepped};
+use crate::execution::trial::{Happening, Listener, StepEffect, Stepped};
 
 const TEXT_MAX: usize = 400;
 

@@ -10,7 +10,7 @@ use foldhash::fast::FixedState;
 use super::known::{Known, SHARDS, shard_of};
 use super::moves::{Move, MoveKind, Rules, hash};
 use super::search::{Outcome, ProbeList, Stop};
-use crate::run::caught;
+use crate::common::panics::caught;
 
 /// A chunk has at most so many states.
 pub(super) const STATES_MAX: usize = 256;

@@ -17,8 +17,12 @@ use super::moves::{CRASH, START, SYNC};
 use super::node::{Local, fingerprint};
 use super::observer::{StateCopy, TypedObserver, hash_of};
 use super::search::{Enabled, Model, Observer, Outcome, ProbeList, Stop, Unnumbered};
-use crate::run::{COPIES_DIFFER, Description, Plan, Probes, command};
+use crate::common::description::Description;
+use crate::execution::branches::COPIES_DIFFER;
+use crate::execution::probes::Probes;
+use crate::plan::prepare::Plan;
 use crate::scenario::{ExploreSpec, Rule};
+use crate::workload::agenda::command;
 
 /// What the steady clocks of all nodes show in every step.
 pub(super) const NOW: Time = Time(86_400_000_000_000);

@@ -10,7 +10,8 @@ use seedbed_contract::{Effect, Findings, Input, Life, NodeId, Observation, Subje
 use super::model::{NOW, PAUSE, Seen, TypedModel};
 use super::moves::{CRASH, START};
 use super::search::{Observer, ProbeList, Stop};
-use crate::run::{Probes, caught};
+use crate::common::panics::caught;
+use crate::execution::probes::Probes;
 
 /// A thread keeps copies of so many states of each node.
 const COPIES_PER_NODE: usize = 1024;

@@ -11,7 +11,7 @@ use super::swarm::{
 };
 use super::variants::FEW_NODES;
 use super::{Case, Line};
-use crate::run::trial::RiskKind;
+use crate::execution::trial::RiskKind;
 use crate::scenario::{CrashSpec, DiskLoss};
 
 /// A branch keeps the faults that the earlier run had after the moment.

@@ -19,15 +19,19 @@ use super::novelty::Coverage;
 use super::remote::{SentCase, faults_as_json};
 use super::tally::{Reach, Scope};
 use super::variants::Invented;
+use crate::batch::ARBITRARY;
+use crate::batch::supervise::{examine, examine_first_part};
+use crate::batch::workers::transcript::Extent;
+use crate::batch::workers::{AuditedRun, Workers};
+use crate::common::description::Nature;
+use crate::common::run_failure::RunGuarantee;
+use crate::execution::branches::COPIES_DIFFER;
+use crate::execution::driver::Encoding;
+use crate::execution::prepared_run::Ready;
+use crate::execution::trial::{BranchEnd, Branches, Examined, Listener, Trial};
+use crate::experiment::{Experiment, Point};
 use crate::format::Document;
-use crate::run::driver::Encoding;
-use crate::run::transcript::Extent;
-use crate::run::trial::{BranchEnd, Branches, Examined, Listener, Trial};
-use crate::run::workers::{AuditedRun, Workers};
-use crate::run::{
-    ARBITRARY, COPIES_DIFFER, Experiment, Nature, Point, Ready, Registry, RunGuarantee, examine,
-    examine_first_part,
-};
+use crate::registry::Registry;
 use crate::scenario::{Check, CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
 
 /// One point of a scenario, with all that it takes to vary it.

@@ -9,11 +9,11 @@ use seedbed_sim::network::{Disturbance, names};
 
 use super::sends::LossyCrash;
 use super::{Case, Line};
-use crate::run::maelstrom::RequestId;
-use crate::run::trial::{Happening, Listener};
+use crate::execution::trial::{Happening, Listener};
 use crate::scenario::{
     Behaviour, CommandSpec, ConductSpec, DiskLoss, Json, MessageFate, MessageSpec, Scenario, What,
 };
+use crate::workload::maelstrom::RequestId;
 
 /// The faults of a run before its healing, each with its nodes and times.
 pub(super) fn faults(case: &Case, all: &[Timed]) -> Vec<Line> {

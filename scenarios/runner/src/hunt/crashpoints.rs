@@ -8,8 +8,8 @@ use seedbed_contract::{Duration, NodeId, Time};
 use super::tally::Reach;
 use super::vet::{must_end, note, take_machine_failure};
 use super::{Case, Finding, Line, Tally};
-use crate::run::driver::Encoding;
-use crate::run::trial::{BranchEnd, Happening, Listener};
+use crate::execution::driver::Encoding;
+use crate::execution::trial::{BranchEnd, Happening, Listener};
 use crate::scenario::{CrashSpec, DiskLoss};
 
 const POINTS_MAX: usize = 5_000_000;

@@ -5,8 +5,9 @@ use std::fmt;
 use seedbed_contract::{CommandId, Time};
 use serde::{Deserialize, Serialize};
 
-use crate::run::trial::Examined;
-use crate::run::{Ready, RunGuarantee};
+use crate::common::run_failure::RunGuarantee;
+use crate::execution::prepared_run::Ready;
+use crate::execution::trial::Examined;
 use crate::scenario::Rule;
 
 /// The most characters of a message in one line.

@@ -8,7 +8,7 @@ use seedbed_sort::ColdSort;
 
 use super::swarm::{EVEN, Odds, one_side, pick, spread};
 use super::{Case, Line};
-use crate::run::liars::of_file;
+use crate::plan::byzantine::of_file;
 use crate::scenario::{Behaviour, ConductSpec, What};
 
 /// A fresh run has liars. The others may have faults that cannot be combined with liars, such as lost disks.

@@ -9,7 +9,7 @@ use seedbed_sim::Digest;
 use seedbed_sim::network::names;
 use serde::{Deserialize, Serialize};
 
-use crate::run::trial::{Happening, Listener, Risk, RiskKind};
+use crate::execution::trial::{Happening, Listener, Risk, RiskKind};
 
 /// Later notices of a run are not read, because that takes longer than the run itself.
 const NOTICES_MAX: u32 = 2000;

@@ -1,4 +1,4 @@
-//! The runs of a hunt in [worker processes](crate::run::workers). A case travels in the form that a scenario file has.
+//! The runs of a hunt in [worker processes](crate::batch::workers). A case travels in the form that a scenario file has.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -13,9 +13,11 @@ use super::novelty::Coverage;
 use super::sends::LossyCrash;
 use super::tally::Reach;
 use super::{Case, Failure, Line};
-use crate::run::trial::BranchEnd;
-use crate::run::workers::Order;
-use crate::run::{Ready, Registry, RunGuarantee};
+use crate::batch::workers::Order;
+use crate::common::run_failure::RunGuarantee;
+use crate::execution::prepared_run::Ready;
+use crate::execution::trial::BranchEnd;
+use crate::registry::Registry;
 use crate::scenario::{Additions, CrashSpec, Scenario};
 
 /// A worker keeps so many scenarios ready to run.

@@ -12,7 +12,7 @@ use super::sends::crash_between;
 use super::swarm::{self, EVEN, Odds, Role, spread};
 use super::vet::{must_end, note, repeat, take_machine_failure};
 use super::{Case, Finding, Tally, Target};
-use crate::run::trial::RiskKind;
+use crate::execution::trial::RiskKind;
 
 /// So many runs are drawn together, whatever the number of threads. The first rounds are small, so that their results guide the
 /// search early. Later ones are a share of the runs so far.

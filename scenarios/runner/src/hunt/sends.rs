@@ -8,7 +8,7 @@ use super::novelty::Sighting;
 use super::search::SEEDS;
 use super::swarm::{EVEN, Odds};
 use super::{Case, Line};
-use crate::run::trial::RiskKind;
+use crate::execution::trial::RiskKind;
 use crate::scenario::{CrashSpec, DiskLoss, What};
 
 const INSTANT: Duration = Duration::from_nanos(1);

@@ -16,7 +16,7 @@ use super::reduce::{Reducer, Watcher};
 use super::swarm::{EVEN, Odds};
 use super::variants::{FEW_NODES, resize};
 use super::{Case, Failure, Line, Search, Target};
-use crate::run::RunGuarantee;
+use crate::common::run_failure::RunGuarantee;
 
 /// Events for reducing one run, and for all searches with their reductions.
 const REDUCING: u64 = 6_000_000;

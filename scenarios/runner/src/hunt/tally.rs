@@ -12,9 +12,11 @@ use super::failure::name_of;
 use super::line::{kind_of, kind_of_crash};
 use super::swarm::is_crash;
 use super::{Case, Line, Target};
-use crate::run::details::warnings;
-use crate::run::trial::Examined;
-use crate::run::{Point, RunFailure, unjudged};
+use crate::common::remarks::unjudged;
+use crate::common::run_failure::RunFailure;
+use crate::execution::details::warnings;
+use crate::execution::trial::Examined;
+use crate::experiment::Point;
 use crate::scenario::{Check, DiskLoss, Expect, Rule};
 
 /// These kinds do nothing of their own to nodes that use no disk.

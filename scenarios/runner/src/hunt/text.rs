@@ -6,8 +6,8 @@ use seedbed_contract::Time;
 use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 
 use super::{Case, Failure, Target, line};
-use crate::run::guests::GuestName;
-use crate::run::programs;
+use crate::registry::guests::GuestName;
+use crate::registry::programs;
 use crate::scenario::{HuntSpec, Scenario};
 
 impl Target<'_> {

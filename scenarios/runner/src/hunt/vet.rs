@@ -5,7 +5,7 @@ use seedbed_contract::ready::LINEARIZABLE;
 use super::case::{Ran, Variation};
 use super::novelty::Coverage;
 use super::{Case, Failure};
-use crate::run::RunGuarantee;
+use crate::common::run_failure::RunGuarantee;
 
 /// A kind of failure.
 #[derive(Clone, Debug)]

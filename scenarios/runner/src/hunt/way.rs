@@ -9,8 +9,8 @@ use seedbed_sim::network::names;
 use super::failure::FailureKind;
 use super::line::kind_of;
 use super::{Case, Failure, Line};
-use crate::run::driver::Encoding;
-use crate::run::trial::{Happening, Listener};
+use crate::execution::driver::Encoding;
+use crate::execution::trial::{Happening, Listener};
 use crate::scenario::Nemesis;
 
 /// So many of the first words of a message say what is wrong. Later ones often tell of the data.

@@ -1,0 +1,216 @@
+//! Checks of metrics: whether a run keeps a bound, both sides of which may be formulas.
+//!
+//! A formula that names another point of the sweep, as `sent[loss = 0]` does, can be judged only when all runs are done.
+
+use std::collections::BTreeMap;
+
+use seedbed_reports as reports;
+use seedbed_reports::{Extent, Formula, Place, Quantity, Relation, Unit};
+
+use super::judgement::{CheckOutcome, excuse_of_failure};
+use super::runs::{FinishedRun, value_columns};
+use crate::execution::prepared_run::{RuleViolation, RunOutcome};
+use crate::experiment::charts::parameter_at;
+use crate::experiment::{Experiment, Point};
+use crate::plan::metrics::Figure;
+use crate::scenario::{Rule, Threshold};
+
+/// What a bound comes to in one run.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Kept {
+    Yes,
+    /// With what was seen.
+    No(String),
+    /// A figure has no value.
+    Undefined,
+    /// It depends on how long censored values would have become.
+    Censored,
+    /// It needs other runs.
+    Later,
+}
+
+impl Kept {
+    /// Why the bound is not judged, if it is not.
+    pub(crate) fn excuse(&self) -> Option<String> {
+        let excuse = match self {
+            Self::Yes | Self::No(_) => return None,
+            Self::Undefined => "its figure has no value",
+            Self::Censored => "it depends on censored values, which timed out or had not ended with the run",
+            Self::Later => "it needs the runs of other points",
+        };
+        Some(excuse.into())
+    }
+
+    fn of(holds: Option<bool>, message: String) -> Self {
+        match holds {
+            Some(true) => Self::Yes,
+            Some(false) => Self::No(message),
+            None => Self::Censored,
+        }
+    }
+}
+
+/// Judges a bound by one run alone.
+pub(crate) fn judge(experiment: &Experiment, point: &Point, outcome: &RunOutcome, bound: &Threshold) -> Kept {
+    let of_run = |name: &str| Figure::named(&experiment.columns, name)?.of_run(outcome);
+    match of_run(&bound.metric) {
+        Some(seen) if bound.formula.is_none() => {
+            let holds = match seen.is_exact() {
+                true => Some(bound.holds(seen.low)),
+                false => Relation::split(&bound.to_string())
+                    .and_then(|it| seen.compare(it.sign, Extent::exactly(bound.bound))),
+            };
+            Kept::of(holds, format!("{} is {}", bound.metric, shown(seen)))
+        }
+        _ if !bound.has_formula() => Kept::Undefined,
+        _ if compares_points(bound) => Kept::Later,
+        _ => {
+            let names = Names::new(experiment);
+            names.judge(point, bound, &|name, _| names.value(point, name, &of_run))
+        }
+    }
+}
+
+fn shown(extent: Extent) -> String {
+    match extent {
+        Extent { low, .. } if extent.is_exact() => low.to_string(),
+        Extent { low, high: f64::INFINITY, .. } => format!("at least {low}"),
+        Extent { low: f64::NEG_INFINITY, high, .. } => format!("at most {high}"),
+        Extent { low, high, .. } => format!("{low} to {high}"),
+    }
+}
+
+/// Judges the bounds that compare points of the sweep. That replaces the outcomes which runs have from an earlier folder.
+pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedRun]) {
+    let names = Names::new(experiment);
+    let columns = value_columns(experiment);
+    let of_point = |point: &Point| {
+        let rules = point.ready.rules().iter().zip(&point.checks).enumerate();
+        let later = rules.filter_map(|(index, (rule, check))| match rule {
+            Rule::Metric(bound) if compares_points(bound) => Some((index, check.role?, bound.clone())),
+            _ => None,
+        });
+        later.collect::<Vec<_>>()
+    };
+    let bounds: Vec<_> = experiment.points.iter().map(of_point).collect();
+    if bounds.iter().all(Vec::is_empty) {
+        return;
+    }
+    let index: BTreeMap<(u64, Vec<String>), usize> =
+        runs.iter().enumerate().map(|(at, row)| ((row.run.seed, row.run.keys.clone()), at)).collect();
+    for at in 0..runs.len() {
+        let number = runs[at].run.point as usize;
+        let point = &experiment.points[number];
+        for (rule, role, bound) in &bounds[number] {
+            let value = |name: &str, places: &[Place]| {
+                let label = |(axis, own): &(String, String)| {
+                    places.iter().find(|place| place.key == *axis).map_or(own, |place| &place.value).clone()
+                };
+                let other =
+                    &runs[*index.get(&(runs[at].run.seed, point.labels.iter().map(label).collect()))?];
+                let of_run = |name: &str| figure_of(other, experiment, &columns, name);
+                names.value(&experiment.points[other.run.point as usize], name, &of_run)
+            };
+            let outcome = match names.judge(point, bound, &value) {
+                Kept::No(message) => {
+                    CheckOutcome::Violated(vec![RuleViolation { rule: *rule, at: None, message }])
+                }
+                kept => runs[at]
+                    .failed
+                    .map(excuse_of_failure)
+                    .or(kept.excuse())
+                    .map_or(CheckOutcome::Held, CheckOutcome::NotJudged),
+            };
+            runs[at].forget(&point.checks[*rule].label, *role);
+            runs[at].note_rule(experiment, *rule, outcome);
+        }
+    }
+}
+
+/// A figure of a finished run, whose values belong to these columns. A run without a proper end has none to compare.
+fn figure_of(run: &FinishedRun, experiment: &Experiment, columns: &[String], name: &str) -> Option<Extent> {
+    if run.failed.is_some() {
+        return None;
+    }
+    let figure = Figure::named(&experiment.columns, name)?;
+    let [finished, censored] = [false, true].map(|censored| {
+        let samples = run.samples.iter().filter(|it| it.metric == figure.metric() && it.censored == censored);
+        samples.map(|sample| sample.value).collect::<Vec<f64>>()
+    });
+    figure.extent(&run.run.values[columns.iter().position(|column| column == name)?], &finished, &censored)
+}
+
+fn compares_points(bound: &Threshold) -> bool {
+    let mut sides = bound.formula.iter().chain([&bound.metric]);
+    sides.any(|side| Formula::parse(side).is_ok_and(|formula| !formula.places().is_empty()))
+}
+
+/// What the names of formulas stand for.
+struct Names {
+    columns: Vec<reports::Column>,
+}
+
+impl Names {
+    fn new(experiment: &Experiment) -> Self {
+        Self { columns: experiment.columns.iter().flat_map(|column| column.rows()).collect() }
+    }
+
+    /// `value` gives a name's value at a place, in the base unit.
+    fn judge(
+        &self,
+        point: &Point,
+        bound: &Threshold,
+        value: &dyn Fn(&str, &[Place]) -> Option<Extent>,
+    ) -> Kept {
+        let text = bound.to_string();
+        let judged = || {
+            let (left, sign) = (Formula::parse(&bound.metric).ok()?, Relation::split(&text)?.sign);
+            let unit = left.unit(&|name| self.unit(point, name)).ok()?;
+            let side = |formula: &Formula| Some(formula.extent(value)?.map(|base| unit.shown(base)));
+            let seen = side(&left)?;
+            let with_unit = |extent: Extent| {
+                format!("{} {}", shown(extent.map(rounded)), unit.name()).trim_end().to_owned()
+            };
+            let mut message = format!("{} is {}", bound.metric, with_unit(seen));
+            let mut limit = Extent::exactly(bound.bound);
+            if let Some(right) = &bound.formula {
+                limit = side(&Formula::parse(right).ok()?)?;
+                message += &format!(", and {right} is {}", with_unit(limit));
+            }
+            Some(Kept::of(seen.compare(sign, limit), message))
+        };
+        judged().unwrap_or(Kept::Undefined)
+    }
+
+    fn column(&self, name: &str) -> Option<&reports::Column> {
+        self.columns.iter().find(|column| column.name == name)
+    }
+
+    fn unit(&self, point: &Point, name: &str) -> Option<Unit> {
+        match self.column(name) {
+            Some(column) => Some(Unit::named(&column.unit)),
+            None => setting(point, name).map(|quantity| Unit::of(&quantity)),
+        }
+    }
+
+    /// The value of a name in the base unit, where `of_run` gives the columns of a run. Of many values it is their mean.
+    fn value(&self, point: &Point, name: &str, of_run: &dyn Fn(&str) -> Option<Extent>) -> Option<Extent> {
+        let Some(column) = self.column(name) else {
+            return setting(point, name).map(|it| Extent::exactly(Unit::base(&it)));
+        };
+        let shown =
+            if column.role == reports::Role::Sample { of_run(&format!("{name}.mean")) } else { of_run(name) };
+        Some(shown?.map(|shown| Unit::named(&column.unit).in_base(shown)))
+    }
+}
+
+/// The value of an axis of the sweep, or else of a parameter.
+fn setting(point: &Point, name: &str) -> Option<Quantity> {
+    let label = point.labels.iter().find(|(axis, _)| axis == name).map(|(_, label)| label.as_str());
+    Quantity::parse(label.or_else(|| parameter_at(point, name))?.trim_matches('"'))
+}
+
+/// A computed number without the last digits, which a change of units may have changed.
+pub(super) fn rounded(number: f64) -> f64 {
+    format!("{number:.11e}").parse().unwrap_or(number)
+}

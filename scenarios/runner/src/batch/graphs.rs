@@ -1,0 +1,58 @@
+//! What a report needs to draw the overlays of an experiment: the degrees of one run of each, and the links of small ones.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::{NodeId, Overlay};
+use seedbed_reports as reports;
+
+use crate::experiment::Experiment;
+use crate::scenario::Cluster;
+
+/// Each overlay is generated once more for the report, which would take seconds for a larger one.
+const DEGREES_NODES_MAX: u32 = 100_000;
+
+/// Adds the first run of each different overlay to the tables.
+pub(crate) fn add(experiment: &Experiment, tables: &mut reports::Experiment) {
+    let mut seen = BTreeSet::new();
+    for runs in tables.runs.chunk_by(|one, other| one.point == other.point) {
+        let (run, point) = (&runs[0], &experiment.points[runs[0].point as usize]);
+        let (Some(spec), cluster) = (&point.scenario.overlay, &point.scenario.cluster) else { continue };
+        let is_wanted = cluster.nodes <= DEGREES_NODES_MAX && seen.len() < reports::Degree::OVERLAYS_MAX;
+        if !is_wanted || !seen.insert(format!("{} {:?}", cluster.nodes, spec.value)) {
+            continue;
+        }
+        if let Some(overlay) = point.ready.overlay(run.seed) {
+            tables.degrees.extend(degrees(&overlay, run));
+            tables.links.extend(links(&overlay, cluster, run));
+        }
+    }
+}
+
+fn degrees(overlay: &Overlay, run: &reports::Run) -> Vec<reports::Degree> {
+    let mut counts: BTreeMap<u32, u32> = BTreeMap::new();
+    for node in (0..overlay.nodes()).map(NodeId) {
+        *counts.entry(overlay.neighbours(node).len() as u32).or_default() += 1;
+    }
+    let row = |(degree, nodes)| reports::Degree { point: run.point, seed: run.seed, degree, nodes };
+    counts.into_iter().map(row).collect()
+}
+
+/// Each link once, and each node without a link. An overlay that is too large to draw has no rows.
+fn links(overlay: &Overlay, cluster: &Cluster, run: &reports::Run) -> Vec<reports::Link> {
+    if overlay.nodes() as usize > reports::Link::NODES_MAX || overlay.links() > reports::Link::LINKS_MAX {
+        return Vec::new();
+    }
+    let mut links = Vec::new();
+    for node in (0..overlay.nodes()).map(NodeId) {
+        let neighbours = overlay.neighbours(node);
+        let later = neighbours.iter().filter(|other| **other > node).map(|other| cluster.name(*other));
+        let link = |neighbour| reports::Link {
+            point: run.point,
+            seed: run.seed,
+            node: cluster.name(node),
+            neighbour,
+        };
+        links.extend(later.chain(neighbours.is_empty().then(String::new)).map(link));
+    }
+    links
+}

@@ -1,0 +1,223 @@
+//! What an experiment says of its input files: how it has read each, and how much of it the runs have used.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::distribution::{Reading, RowsUsed};
+use seedbed_contract::settings::{Node, Value};
+use seedbed_contract::{Metric, Time};
+use seedbed_reports::{self as reports, About};
+
+use super::runs::{FinishedRun, value_columns};
+use crate::experiment::Experiment;
+use crate::experiment::copy::Remembered;
+use crate::plan::metrics::Column;
+use crate::registry::programs;
+use crate::scenario::{Arrivals, Scenario, Workload};
+use crate::workload::later_commands;
+
+/// As a column, it stays with its run in a journal, a shard, or a folder that gets more seeds.
+pub(crate) const COMMANDS_BY_WORKLOAD: Metric = Metric::word(
+    "commands_by_workload",
+    "the commands that each workload has sent, with those of the warm-up, separated by `;`",
+);
+
+/// The most ways of reading one file that its line names.
+const WAYS_MAX: usize = 4;
+
+/// How the points of an experiment have read its files.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Readings {
+    /// By the name of the file, and then by the point.
+    files: BTreeMap<String, BTreeMap<usize, Vec<Reading>>>,
+    /// The number of points that are ready.
+    points: usize,
+}
+
+impl Readings {
+    pub(crate) fn of(files: &Remembered<'_>) -> Self {
+        files.readings.take()
+    }
+
+    pub(crate) fn note(&mut self, name: &str, reading: Reading) {
+        let known = self.files.entry(name.into()).or_default().entry(self.points).or_default();
+        if !known.contains(&reading) {
+            known.push(reading);
+        }
+    }
+
+    /// Further readings are those of the next point.
+    pub(crate) const fn end_point(&mut self) {
+        self.points += 1;
+    }
+
+    /// The column that tells how far the clients have come, if they follow a trace.
+    pub(crate) fn column(&self) -> Option<Column> {
+        let mut all = self.files.values().flat_map(BTreeMap::values).flatten();
+        all.any(|reading| matches!(reading.used, RowsUsed::Commands | RowsUsed::Arrivals))
+            .then_some(Column::Word(COMMANDS_BY_WORKLOAD))
+    }
+}
+
+/// One line for each file, and a warning for each trace that is cut short.
+pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
+    let mut lines = Vec::new();
+    for (name, text) in &experiment.files {
+        let Some(points) = experiment.readings.files.get(name) else {
+            let is_code = name.starts_with(programs::PREFIX) || name.ends_with(".py");
+            if !is_code {
+                let reading = Reading::new("text", text.lines().count(), "line");
+                lines.push(About::input(format!("{name}: {reading}; the protocol got all of it")));
+            }
+            continue;
+        };
+        let ways = ways(name, points, experiment, runs);
+        let mut described: Vec<String> =
+            ways.iter().take(WAYS_MAX).map(|way| format!("{}; {}", way.description, way.share())).collect();
+        if ways.len() > WAYS_MAX {
+            described.push(format!("in {} more ways", ways.len() - WAYS_MAX));
+        }
+        lines.push(About::input(format!("{name}: {}", described.join("; also "))));
+        let doubts = points
+            .values()
+            .flatten()
+            .flat_map(|reading| &reading.doubts)
+            .map(|doubt| format!("{name}: {doubt}"));
+        let warnings: BTreeSet<String> =
+            ways.iter().filter_map(|way| way.warning(name)).chain(doubts).collect();
+        lines.extend(warnings.into_iter().take(WAYS_MAX).map(About::warning));
+    }
+    lines.extend(later_commands::about(experiment, runs));
+    lines
+}
+
+/// One way in which a file was read, and what the runs have used of it.
+struct Way<'e> {
+    reading: &'e Reading,
+    description: String,
+    /// The numbers of rows that runs have used.
+    used: BTreeSet<u64>,
+    /// The keys that have cut it short.
+    limits: BTreeSet<&'static str>,
+}
+
+fn ways<'e>(
+    name: &str,
+    points: &'e BTreeMap<usize, Vec<Reading>>,
+    experiment: &Experiment,
+    runs: &[FinishedRun],
+) -> Vec<Way<'e>> {
+    let column = value_columns(experiment).iter().position(|name| name == COMMANDS_BY_WORKLOAD.name);
+    // For each point, the different lists of commands that its runs have.
+    let mut sent: BTreeMap<usize, BTreeSet<Vec<u64>>> = BTreeMap::new();
+    for run in runs {
+        let counts = match column.map(|column| &run.run.values[column]) {
+            Some(reports::Value::Text(list)) => {
+                list.split(';').map_while(|count| count.parse().ok()).collect()
+            }
+            _ => Vec::new(),
+        };
+        sent.entry(run.run.point as usize).or_default().insert(counts);
+    }
+    let mut ways: Vec<Way<'e>> = Vec::new();
+    for (point, readings) in points {
+        for reading in readings {
+            let description = reading.to_string();
+            let place = ways.iter().position(|way| way.description == description).unwrap_or_else(|| {
+                ways.push(Way { reading, description, used: BTreeSet::new(), limits: BTreeSet::new() });
+                ways.len() - 1
+            });
+            for counts in sent.get(point).into_iter().flatten() {
+                ways[place].add(name, &reading.used, &experiment.points[*point].scenario, counts);
+            }
+        }
+    }
+    ways
+}
+
+impl Way<'_> {
+    /// Adds a run whose workloads have sent so many commands.
+    fn add(&mut self, name: &str, used: &RowsUsed, scenario: &Scenario, sent: &[u64]) {
+        let rows = self.reading.rows;
+        let workloads = scenario.workload.iter().zip(sent.iter().copied());
+        match used {
+            RowsUsed::Chosen(count) => _ = self.used.insert(*count),
+            RowsUsed::Faults(times) => {
+                let due = times.iter().filter(|at| **at < Time::ZERO + scenario.run.duration).count();
+                self.used.insert(due as u64);
+                self.limits.extend((due < times.len()).then_some("`run.duration`"));
+                self.limits
+                    .extend(((times.len() as u64) < rows).then_some("the fault's `target` and `from`"));
+            }
+            RowsUsed::Arrivals => {
+                for (workload, count) in workloads {
+                    if matches!(&workload.arrivals, Arrivals::Trace { file, .. } if file.value == name) {
+                        self.used.insert(count.min(rows));
+                        self.limits.extend((count < rows).then(|| limit(workload, count)));
+                    }
+                }
+            }
+            RowsUsed::Commands => {
+                // The commands of all workloads are numbered together, so no two of them take the same row.
+                let own = workloads.filter(|(workload, _)| {
+                    workload.command.as_ref().is_some_and(|command| names(command, name))
+                });
+                let Some(count) = own.clone().map(|(_, count)| count).reduce(|sum, count| sum + count) else {
+                    return;
+                };
+                self.used.insert(count.min(rows));
+                if sent.iter().sum::<u64>() < rows {
+                    self.limits.extend(own.map(|(workload, count)| limit(workload, count)));
+                } else if count < rows {
+                    self.limits.insert("the other workloads, each of whose commands skips a row");
+                }
+            }
+            _ => _ = self.used.insert(rows),
+        }
+    }
+
+    fn share(&self) -> String {
+        let Reading { rows, noun, .. } = *self.reading;
+        // Rounded down, so that 100 % means all.
+        let percent = |count: u64| (count * 1000 / rows.max(1)) as f64 / 10.0;
+        match self.used.first().copied().zip(self.used.last().copied()) {
+            None => "no run says how much it used".into(),
+            Some((least, _)) if least >= rows => "the runs used 100 %".into(),
+            Some((least, most)) if least == most => {
+                format!("the runs used {least} of {rows} {noun}s ({} %)", percent(least))
+            }
+            Some((least, most)) => format!(
+                "the runs used {least} to {most} of {rows} {noun}s ({} to {} %)",
+                percent(least),
+                percent(most)
+            ),
+        }
+    }
+
+    fn warning(&self, name: &str) -> Option<String> {
+        let limits = Vec::from_iter(self.limits.iter().copied()).join("; ");
+        (!limits.is_empty()).then(|| {
+            format!(
+                "{name} is cut short: {}, so the figures are not those of the whole trace: check {limits}",
+                self.share()
+            )
+        })
+    }
+}
+
+/// What may have stopped a workload after so many commands.
+fn limit(workload: &Workload, sent: u64) -> &'static str {
+    match workload.stop {
+        _ if sent >= workload.count => "`workload.count`",
+        Some(_) => "`workload.stop` and `run.duration`",
+        None => "`run.duration`",
+    }
+}
+
+/// Whether a setting has the name of a file among its values.
+fn names(node: &Node, file: &str) -> bool {
+    match &node.value {
+        Value::Table(table) => table.entries().iter().any(|entry| names(&entry.node, file)),
+        Value::List(items) => items.iter().any(|item| names(item, file)),
+        _ => node.text() == Some(file),
+    }
+}

@@ -1,0 +1,244 @@
+//! What each check comes to in one run: held, violated or not judged.
+
+use std::fmt;
+
+use seedbed_contract::Time;
+use seedbed_reports::{self as reports, CheckRole};
+
+use super::bounds::{self, Kept};
+use crate::common::remarks::Remarks;
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::execution::prepared_run::{RuleViolation, RunOutcome};
+use crate::experiment::{Engine, Experiment, Point};
+use crate::registry::guests::DebuggerStop;
+use crate::scenario::Rule;
+
+/// What a check came to in one run.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub enum CheckOutcome {
+    /// The run has judged it, and found no violation.
+    Held,
+    /// The run has found these violations.
+    Violated(Vec<RuleViolation>),
+    /// The run could not judge it, for this reason.
+    NotJudged(String),
+}
+
+/// A check with its outcome in one run.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct JudgedCheck {
+    /// Its name in reports.
+    pub label: String,
+    /// What the scenario says of it.
+    pub role: CheckRole,
+    /// What it came to.
+    pub outcome: CheckOutcome,
+}
+
+/// What one run came to, judged by the checks of its point.
+#[derive(Debug)]
+pub struct Judgement {
+    digest: Option<u64>,
+    figures: Vec<(String, String)>,
+    checks: Vec<JudgedCheck>,
+    warnings: Vec<String>,
+    is_strict: bool,
+    /// Whether the machine has kept the run from ending.
+    is_stalled: bool,
+}
+
+impl Experiment {
+    /// The first violation of a run, as a debugger needs it.
+    #[must_use]
+    pub fn first_violation(&self, point: &Point, outcome: &RunOutcome) -> Option<DebuggerStop> {
+        let rules = point.ready.rules();
+        let of_rule = |RuleViolation { rule, at, message }| match &rules[rule] {
+            Rule::Promise(name) | Rule::Always(name, _) => DebuggerStop { check: name.clone(), at, message },
+            late => DebuggerStop { check: late.to_string(), at: None, message },
+        };
+        let of_failure =
+            |RunFailure { owed, at, message }| DebuggerStop { check: owed.name().into(), at, message };
+        let broken = outcomes(self, point, outcome).into_iter().flat_map(|outcome| match outcome {
+            Some(CheckOutcome::Violated(seen)) => seen,
+            _ => Vec::new(),
+        });
+        broken
+            .map(of_rule)
+            .chain(outcome.failure.clone().map(of_failure))
+            .min_by_key(|stop| stop.at.unwrap_or(Time::MAX))
+    }
+
+    /// Judges one run of one of its points.
+    #[must_use]
+    pub fn judge(&self, point: &Point, outcome: &RunOutcome) -> Judgement {
+        let names = self.columns.iter().flat_map(|column| column.rows());
+        let names = names.filter(|row| row.role != reports::Role::Sample).map(|row| row.name);
+        let values =
+            self.columns.iter().flat_map(|column| column.values(outcome)).map(|value| value.to_string());
+        let mut figures: Vec<(String, String)> = names.zip(values).collect();
+        for (metric, values) in outcome.findings.unfinished.iter().filter(|(_, values)| !values.is_empty()) {
+            let longest = values.iter().copied().fold(0.0, f64::max);
+            figures.push((
+                format!("{metric}, censored"),
+                format!("{}, the longest at least {longest}", values.len()),
+            ));
+        }
+        let checks =
+            point.checks.iter().zip(outcomes(self, point, outcome)).filter_map(|(check, outcome)| {
+                Some(JudgedCheck { label: check.label.clone(), role: check.role?, outcome: outcome? })
+            });
+        let unchecked = point.unchecked.iter().map(|unchecked| JudgedCheck {
+            label: unchecked.check.value.clone(),
+            role: CheckRole::Unchecked,
+            outcome: CheckOutcome::NotJudged("`[[unchecked]]` leaves it out".into()),
+        });
+        let failure = outcome.failure.as_ref().map(|failure| self.judge_failure(point, failure));
+        Judgement {
+            digest: outcome.digest,
+            figures,
+            checks: checks.chain(unchecked).chain(failure).collect(),
+            warnings: Remarks::of(&outcome.findings).warnings.into_iter().collect(),
+            is_strict: self.is_strict(),
+            is_stalled: outcome.failure.as_ref().is_some_and(|failure| self.is_stall(failure.owed)),
+        }
+    }
+
+    /// Whether a run with this failure has hit the last limit in real time, which says nothing of its protocol.
+    pub(super) fn is_stall(&self, owed: RunGuarantee) -> bool {
+        owed == RunGuarantee::Machine && self.request.engine == Engine::Sim
+    }
+
+    pub(super) fn judge_failure(&self, point: &Point, failure: &RunFailure) -> JudgedCheck {
+        let RunFailure { owed, at, message } = failure.clone();
+        let outcome = match self.is_stall(owed) {
+            true => CheckOutcome::NotJudged(message),
+            false => CheckOutcome::Violated(vec![RuleViolation { rule: point.checks.len(), at, message }]),
+        };
+        JudgedCheck { label: owed.name().into(), role: CheckRole::Named, outcome }
+    }
+}
+
+impl Judgement {
+    /// Whether the run passes: it has ended, and violates no named check that must hold. In strict mode, it violates no other
+    /// safety check either. [`checks`](Self::checks) tells which ones were judged.
+    #[must_use]
+    pub fn holds(&self) -> bool {
+        !self.is_stalled && !self.has_failed()
+    }
+
+    /// Whether the machine has kept the run from ending, and nothing had failed by then.
+    #[must_use]
+    pub fn lacks_verdict(&self) -> bool {
+        self.is_stalled && !self.has_failed()
+    }
+
+    /// All checks with their outcomes.
+    #[must_use]
+    pub fn checks(&self) -> &[JudgedCheck] {
+        &self.checks
+    }
+
+    /// The same without its digest and its figures, so that it shows only the checks.
+    #[must_use]
+    pub fn only_checks(self) -> Self {
+        Self { digest: None, figures: Vec::new(), ..self }
+    }
+
+    fn has_failed(&self) -> bool {
+        let mut violated =
+            self.checks.iter().filter(|check| matches!(check.outcome, CheckOutcome::Violated(_)));
+        violated.any(|check| {
+            check.role == CheckRole::Named || (self.is_strict && check.role == CheckRole::Unnamed)
+        })
+    }
+}
+
+/// Digest, figures and checks, a line each.
+impl fmt::Display for Judgement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(digest) = self.digest {
+            writeln!(f, "digest {digest:016x}")?;
+        }
+        let width = self.figures.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+        for (name, value) in self.figures.iter().filter(|(_, value)| !value.is_empty()) {
+            writeln!(f, "{name:<width$}  {value}")?;
+        }
+        let indented = |text: &str| text.replace('\n', "\n    ");
+        for JudgedCheck { label, role, outcome } in &self.checks {
+            match outcome {
+                CheckOutcome::Held => writeln!(f, "\u{2713} {label}")?,
+                CheckOutcome::NotJudged(reason) => {
+                    writeln!(f, "? {label}: not judged: {}", indented(reason))?
+                }
+                CheckOutcome::Violated(seen) => {
+                    match role {
+                        CheckRole::Expected => writeln!(f, "\u{2713} {label}: broken, as expected")?,
+                        CheckRole::Unnamed => {
+                            writeln!(f, "\u{2717} {label}, which the scenario does not name")?
+                        }
+                        _ => writeln!(f, "\u{2717} {label}")?,
+                    }
+                    for broken in seen {
+                        let at = broken.at.map_or_else(String::new, |at| format!("{at}: "));
+                        writeln!(f, "    {at}{}", indented(&broken.message))?;
+                    }
+                }
+            }
+        }
+        self.warnings.iter().try_for_each(|warning| writeln!(f, "warning: {}", indented(warning)))
+    }
+}
+
+/// What each rule of a point came to in a run. `None` for those that are not meant for the point.
+pub(super) fn outcomes(
+    experiment: &Experiment,
+    point: &Point,
+    run: &RunOutcome,
+) -> Vec<Option<CheckOutcome>> {
+    let excuses = Remarks::of(&run.findings).unjudged;
+    let is_stalled = run.failure.as_ref().is_some_and(|failure| experiment.is_stall(failure.owed));
+    let outcome = |index: usize, rule: &Rule| {
+        let mut seen: Vec<RuleViolation> = run.broken.iter().filter(|it| it.rule == index).cloned().collect();
+        let excuse = match rule {
+            Rule::Promise(name) => {
+                let violations = run.findings.violations.iter().filter(|violation| violation.check == name);
+                seen.extend(violations.map(|it| RuleViolation {
+                    rule: index,
+                    at: Some(it.at),
+                    message: it.message.clone(),
+                }));
+                excuses.get(name).cloned()
+            }
+            Rule::Always(_, from) if Time::ZERO + *from >= run.end => {
+                Some(format!("the run has ended before `from` = {from}"))
+            }
+            Rule::Always(name, _) | Rule::Eventually(name, _) => excuses.get(name).cloned(),
+            // The machine has decided how far its metrics got.
+            Rule::Metric(_) if is_stalled => None,
+            Rule::Metric(bound) => match bounds::judge(experiment, point, run, bound) {
+                Kept::No(message) => {
+                    seen.push(RuleViolation { rule: index, at: None, message });
+                    None
+                }
+                kept => kept.excuse(),
+            },
+        };
+        if !seen.is_empty() {
+            return CheckOutcome::Violated(seen);
+        }
+        let failure = run.failure.as_ref().map(|failure| excuse_of_failure(failure.owed));
+        failure.or(excuse).map_or(CheckOutcome::Held, CheckOutcome::NotJudged)
+    };
+    let rules = point.ready.rules().iter().zip(&point.checks).enumerate();
+    rules.map(|(index, (rule, check))| check.role.is_some().then(|| outcome(index, rule))).collect()
+}
+
+/// Why nobody can say that a check has held in a run without a proper end.
+pub(super) fn excuse_of_failure(owed: RunGuarantee) -> String {
+    match owed {
+        RunGuarantee::Machine => "the machine has kept the run from ending".into(),
+        owed => format!("the run violates `{}`", owed.name()),
+    }
+}

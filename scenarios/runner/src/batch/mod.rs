@@ -1,0 +1,394 @@
+//! All points with all seeds, over all cores; what they came to, as tables.
+
+pub(crate) mod bounds;
+pub(crate) mod graphs;
+pub(crate) mod inputs;
+pub(crate) mod journal;
+pub(crate) mod judgement;
+pub(crate) mod precision;
+pub(crate) mod runs;
+pub(crate) mod setup;
+pub(crate) mod supervise;
+pub(crate) mod tables;
+pub(crate) mod timeline;
+pub(crate) mod verdicts;
+pub(crate) mod warnings;
+pub mod watchdog;
+pub(crate) mod workers;
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use rayon::prelude::*;
+use seedbed_contract::Time;
+use seedbed_reports as reports;
+
+use self::bounds::Kept;
+use self::judgement::CheckOutcome;
+use self::runs::{FinishedRun, Runs, Shard};
+use self::timeline::Timeline;
+use self::workers::{AuditedRun, Order, Workers};
+use crate::common::monitor::FirstPart;
+use crate::common::remarks::Remarks;
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::execution::no_effect::{Part, Reason, Unused};
+use crate::execution::prepared_run::RunOutcome;
+use crate::experiment::{Engine, Experiment, Point};
+use crate::plan::metrics::Column;
+use crate::scenario::{ChartSpec, Kind, Rule};
+
+/// The most values of one metric that are kept of one run: of more, every second, third, ... is kept. Fewer,
+/// where all runs together would come to more than the second number.
+const SAMPLES_MAX: usize = 10_000;
+const SAMPLES_ALL_MAX: usize = 8_000_000;
+/// The same for the stretches and faults of timelines.
+const ROWS_MAX: usize = 20_000;
+const ROWS_ALL_MAX: usize = 400_000;
+
+/// One run to be done.
+#[derive(Clone, Copy, Debug)]
+pub struct Job {
+    /// Which point.
+    pub point: usize,
+    /// Which seed.
+    pub seed: u64,
+}
+
+/// What an experiment came to.
+#[derive(Debug)]
+pub struct Results {
+    /// All tables.
+    pub tables: reports::Experiment,
+    /// How many runs there were, and how many of them broke a check.
+    pub tally: Tally,
+}
+
+/// What an experiment came to, with the outcomes of all its checks.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct JudgedResults {
+    /// The other tables.
+    pub results: Results,
+    /// For each check, the runs in which it held, was violated, or was not judged.
+    pub verdicts: reports::Verdicts,
+    /// The runs that the machine has kept from ending. They count as one broken check, so that the experiment does not pass.
+    pub stalled_runs: usize,
+}
+
+/// Counts over an experiment.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Tally {
+    /// Runs done.
+    pub runs: usize,
+    /// Runs in which some check did not hold.
+    pub broken_runs: usize,
+    /// Checks that do not come out as expected.
+    pub broken_checks: usize,
+}
+
+/// Runs everything in the simulator, on the current thread pool; `progress` is told how many runs are done.
+#[must_use]
+pub fn run_all(experiment: &Experiment, progress: &(dyn Fn(usize) + Sync)) -> Results {
+    let runs = run_some(experiment, &Runs::default().missing(experiment, Shard::WHOLE), progress, &|_| ());
+    results(experiment, runs)
+}
+
+/// Does some runs in the simulator, on the current thread pool; `keep` gets each run when it ends.
+pub fn run_some(
+    experiment: &Experiment,
+    jobs: &[Job],
+    progress: &(dyn Fn(usize) + Sync),
+    keep: &(dyn Fn(&FinishedRun) + Sync),
+) -> Vec<FinishedRun> {
+    run_each(jobs, (progress, keep), &|job| {
+        let point = &experiment.points[job.point];
+        match experiment.workers_of(point) {
+            Some(workers) => run_in_worker(experiment, workers, job),
+            None => finish(experiment, job, simulate(experiment, job)),
+        }
+    })
+}
+
+/// Whether this is the first run of its protocol, which is repeated to see whether it comes out the same.
+fn is_repeated(experiment: &Experiment, job: Job) -> bool {
+    let protocol = &experiment.points[job.point].scenario.protocol;
+    let first = || experiment.points.iter().position(|first| first.scenario.protocol == *protocol);
+    job.seed == experiment.seeds.start && first() == Some(job.point)
+}
+
+/// Does the run of a guest. Its repeat is in another process, where objects have other addresses.
+fn run_in_worker(experiment: &Experiment, workers: &Workers, job: Job) -> FinishedRun {
+    let Job { point, seed } = job;
+    let run = |difference| {
+        let order = Order::Run { point, seed, seeds: experiment.seeds.clone(), difference };
+        workers.ask::<FinishedRun>(&order).unwrap_or_else(|message| {
+            let failure = Some(RunFailure { owed: RunGuarantee::NoPanic, at: None, message });
+            finish(experiment, job, RunOutcome { failure, ..RunOutcome::default() })
+        })
+    };
+    let mut finished = run(None);
+    finished.warnings.extend(workers.take_data_warnings());
+    if finished.failed.is_some() || !is_repeated(experiment, job) {
+        return finished;
+    }
+    workers
+        .difference(&AuditedRun::Point { point, seed })
+        .map_or(finished, |difference| run(Some(difference)))
+}
+
+/// The worker's part of [`run_in_worker`].
+pub(crate) fn run_for_parent(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
+    let (mut outcome, _) = supervise::run(&experiment.points[job.point].ready, job.seed, FirstPart::Ignored);
+    if let Some(difference) = difference {
+        let message = format!("this run differs when another process repeats it. {difference}");
+        outcome.failure = Some(RunFailure { owed: RunGuarantee::Deterministic, at: None, message });
+    }
+    finish(experiment, job, outcome)
+}
+
+fn results(experiment: &Experiment, runs: Vec<FinishedRun>) -> Results {
+    let mut all = Runs::default();
+    // Each is there once, so none can differ from another.
+    let _ = all.add(runs);
+    all.results(experiment)
+}
+
+/// Runs one point with one seed, in this process.
+fn simulate(experiment: &Experiment, job: Job) -> RunOutcome {
+    let (point, seed) = (&experiment.points[job.point], job.seed);
+    let protocol = &point.scenario.protocol.value;
+    if !is_repeated(experiment, job) || !point.ready.nature().repeats() {
+        return supervise::run(&point.ready, seed, FirstPart::Ignored).0;
+    }
+    let (mut outcome, digest) = supervise::run(&point.ready, seed, FirstPart::Told);
+    // The digest in the results leaves out the contents of messages, so two further repetitions compare those.
+    let repeats = || {
+        let (again, first_part) = supervise::run(&point.ready, seed, FirstPart::Alone);
+        if again.failure.is_some_and(|failure| failure.owed == RunGuarantee::Machine) {
+            return None;
+        }
+        Some(
+            first_part == digest
+                && supervise::audit(&point.ready, seed)? == supervise::audit(&point.ready, seed)?,
+        )
+    };
+    // A repetition that the machine has kept from ending shows nothing.
+    if outcome.failure.is_none() && repeats() == Some(false) {
+        let message = format!("`{protocol}` gave another digest when this run was repeated. {ARBITRARY}");
+        outcome.failure = Some(RunFailure { owed: RunGuarantee::Deterministic, at: None, message });
+    }
+    outcome
+}
+
+/// What to look for in a protocol whose runs cannot be repeated.
+pub const ARBITRARY: &str = "This protocol is not deterministic: check whether it iterates over a HashMap, reads a \
+                             clock, or has a random generator of its own. For a library, \
+                             `seedbed-isolate` simulates these. A program must not depend on files outside its folder, \
+                             or on the processor's own random bits (RDRAND and RDSEED, which `std::random_device` of C++ uses).";
+
+/// Runs everything for real, as many runs at once as the current thread pool has threads.
+#[must_use]
+pub fn run_all_real(
+    experiment: &Experiment,
+    scratch: &crate::common::scratch::Scratch,
+    progress: &(dyn Fn(usize) + Sync),
+) -> Results {
+    let jobs = Runs::default().missing(experiment, Shard::WHOLE);
+    results(experiment, run_some_real(experiment, scratch, &jobs, progress, &|_| ()))
+}
+
+/// Does some runs for real; `keep` gets each run when it ends.
+pub fn run_some_real(
+    experiment: &Experiment,
+    scratch: &crate::common::scratch::Scratch,
+    jobs: &[Job],
+    progress: &(dyn Fn(usize) + Sync),
+    keep: &(dyn Fn(&FinishedRun) + Sync),
+) -> Vec<FinishedRun> {
+    run_each(jobs, (progress, keep), &|job| {
+        let point = &experiment.points[job.point];
+        let mut run = finish(experiment, job, point.ready.run_real(job.seed, scratch));
+        if experiment.workers_of(point).is_some() {
+            // The nodes of a guest have run on many threads of this process.
+            run.warnings.extend(crate::registry::guests::told());
+        }
+        run
+    })
+}
+
+/// Is told how many runs are done.
+type Progress<'a> = &'a (dyn Fn(usize) + Sync);
+/// Gets each run when it ends.
+type Keep<'a> = &'a (dyn Fn(&FinishedRun) + Sync);
+
+fn run_each(
+    jobs: &[Job],
+    (progress, keep): (Progress<'_>, Keep<'_>),
+    run: &(dyn Fn(Job) -> FinishedRun + Sync),
+) -> Vec<FinishedRun> {
+    let done = AtomicUsize::new(0);
+    jobs.par_iter()
+        .with_max_len(1)
+        .map(|&job| {
+            let run = run(job);
+            keep(&run);
+            progress(done.fetch_add(1, Ordering::Relaxed) + 1);
+            run
+        })
+        .collect()
+}
+
+/// Judges a run, and makes its rows.
+fn finish(experiment: &Experiment, job: Job, mut outcome: RunOutcome) -> FinishedRun {
+    let point = &experiment.points[job.point];
+    let outcomes = judgement::outcomes(experiment, point, &outcome);
+    for ((rule, check), judged) in point.ready.rules().iter().zip(&point.checks).zip(&outcomes) {
+        if let (Rule::Metric(bound), Some(index), Some(CheckOutcome::NotJudged(_))) =
+            (rule, check.index, judged)
+            && bounds::judge(experiment, point, &outcome, bound) == Kept::Undefined
+        {
+            Unused { part: Part::Check(index), reason: Reason::Undefined }.note(&mut outcome.findings);
+        }
+    }
+    let failure = outcome.failure.as_ref().map(|failure| experiment.judge_failure(point, failure));
+    let mut run = row(experiment, job, outcome);
+    for (rule, outcome) in outcomes.into_iter().enumerate() {
+        if let Some(outcome) = outcome {
+            run.note_rule(experiment, rule, outcome);
+        }
+    }
+    if let Some(failure) = failure {
+        run.note(experiment, failure);
+    }
+    run
+}
+
+impl Experiment {
+    /// The Gantt chart of one run; none if nothing was told of what ran.
+    ///
+    /// # Errors
+    /// If it cannot be drawn.
+    pub fn gantt(
+        &self,
+        point: &Point,
+        seed: u64,
+        outcome: &RunOutcome,
+    ) -> reports::Result<Option<reports::Drawing>> {
+        if outcome.findings.bar_nodes.is_empty() {
+            return Ok(None);
+        }
+        let timeline = Timeline { point: 0, seed, cluster: &point.scenario.cluster, rows_max: ROWS_MAX };
+        let run = reports::Run {
+            point: 0,
+            keys: point.labels.iter().map(|(_, label)| label.clone()).collect(),
+            seed,
+            digest: String::new(),
+            verdict: reports::Verdict::Holds,
+            violated: Vec::new(),
+            values: Vec::new(),
+        };
+        let tables = reports::Experiment {
+            columns: tables::keys(self),
+            runs: vec![run],
+            bars: timeline.bars(outcome, ROWS_MAX),
+            bar_nodes: timeline.bar_nodes(outcome, ROWS_ALL_MAX),
+            faults: timeline.faults(outcome),
+            ..reports::Experiment::default()
+        };
+        reports::draw(&tables, &tables::gantt(self)).map(Some)
+    }
+}
+
+/// The rows of a run, without the outcomes of its checks.
+fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
+    let point = &experiment.points[job.point];
+    let (index, seed) = (job.point as u32, job.seed);
+    // A timeline shows one run of each point: the first.
+    let is_first = seed == experiment.seeds.start;
+    let rows_max = if is_first { (ROWS_ALL_MAX / experiment.points.len()).clamp(1, ROWS_MAX) } else { 0 };
+    let timeline = Timeline { point: index, seed, cluster: &point.scenario.cluster, rows_max };
+    let bars_max = if is_first { bars_max(experiment, job.point) } else { 0 };
+    let kept = samples_max(experiment);
+    let findings = &outcome.findings;
+    let finished = findings.samples.iter().map(|(metric, values)| (*metric, values, false));
+    let unfinished = findings.unfinished.iter().map(|(metric, values)| (*metric, values, true));
+    let samples = finished.chain(unfinished).flat_map(|(metric, values, censored)| {
+        let counts = [&findings.samples, &findings.unfinished]
+            .map(|all| all.get(metric).map_or(0, |it| finite(it).count()));
+        finite(values).step_by(thinned_alike(counts, kept)).map(move |value| reports::Sample {
+            point: index,
+            seed,
+            metric: metric.into(),
+            value,
+            censored,
+        })
+    });
+    FinishedRun {
+        samples: samples.collect(),
+        spans: timeline.spans(&outcome),
+        bars: timeline.bars(&outcome, bars_max.min(ROWS_MAX)),
+        bar_nodes: timeline.bar_nodes(&outcome, bars_max),
+        series: timeline.series(&outcome, kept),
+        faults: timeline.faults(&outcome),
+        run: reports::Run {
+            point: index,
+            keys: point.labels.iter().map(|(_, label)| label.clone()).collect(),
+            seed,
+            digest: match (outcome.digest, experiment.request.engine) {
+                (Some(digest), _) => format!("{digest:016x}"),
+                // It came to no end.
+                (None, Engine::Sim) => String::new(),
+                (None, Engine::Real) => "real".into(),
+            },
+            verdict: reports::Verdict::Holds,
+            violated: Vec::new(),
+            values: experiment.columns.iter().flat_map(|column| column.values(&outcome)).collect(),
+        },
+        violations: Vec::new(),
+        held: vec![None; point.checks.len()],
+        verdicts: Vec::new(),
+        warnings: Remarks::of(findings).warnings.into_iter().collect(),
+        failed: outcome.failure.map(|failure| failure.owed),
+    }
+}
+
+/// How many bars may be kept of a point: none, unless a Gantt chart shows it. Each shows the first of its
+/// points.
+fn bars_max(experiment: &Experiment, point: usize) -> usize {
+    let gantts = experiment.scenario().chart.iter().filter(|spec| spec.kind == Kind::Gantt);
+    let first = |spec: &ChartSpec| experiment.points.iter().position(|at| spec.selects(&at.labels));
+    match gantts.clone().any(|spec| first(spec) == Some(point)) {
+        true => ROWS_ALL_MAX / gantts.count().max(1),
+        false => 0,
+    }
+}
+
+/// Every how many of so many values one is kept, so that at most `most` are: a power of two, so that fewer can still be
+/// kept of those that were, and the same ones remain.
+pub(crate) fn thinned(count: usize, most: usize) -> usize {
+    count.div_ceil(most).max(1).next_power_of_two()
+}
+
+/// The same for the finished and the censored values of a metric. Both need the same step, or the share of the censored
+/// ones would change. The first of each kind is always kept.
+pub(crate) fn thinned_alike(counts: [usize; 2], most: usize) -> usize {
+    let mut step = 1;
+    while counts.iter().map(|count| count.div_ceil(step)).sum::<usize>() > most.max(counts.len()) {
+        step *= 2;
+    }
+    step
+}
+
+fn finite(values: &[f64]) -> impl Iterator<Item = f64> {
+    values.iter().copied().filter(|value| value.is_finite())
+}
+
+/// How many values of one metric are kept of each run.
+pub(crate) fn samples_max(experiment: &Experiment) -> usize {
+    let sampled = experiment.columns.iter().filter(|column| matches!(column, Column::Samples(_))).count();
+    let runs = experiment.points.len() * (experiment.seeds.end - experiment.seeds.start) as usize;
+    (SAMPLES_ALL_MAX / (runs * sampled).max(1)).clamp(1, SAMPLES_MAX)
+}
+
+pub(crate) fn seconds(at: Time) -> f64 {
+    at.since(Time::ZERO).as_secs_f64()
+}

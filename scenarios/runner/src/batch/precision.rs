@@ -1,0 +1,155 @@
+//! `run --until`: more seeds, in fixed rounds, until an interval is narrow enough.
+
+use std::str::FromStr;
+
+use seedbed_reports::stats::{Interval, Pool};
+
+use super::runs::Runs;
+use crate::experiment::Experiment;
+use crate::plan::metrics::Column;
+
+/// An interval that is to be narrow enough at every point of the sweep.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Precision {
+    metric: String,
+    figure: Figure,
+    width: Width,
+}
+
+/// What the interval is about.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Figure {
+    Mean,
+    Quantile(f64),
+}
+
+/// The greatest half width.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Width {
+    /// As a share of the figure.
+    Share(f64),
+    /// In the unit of the metric.
+    Absolute(f64),
+}
+
+/// The fewest seeds: with fewer, an interval can be narrow by chance.
+const SEEDS_FIRST: u64 = 30;
+
+impl FromStr for Precision {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let expected =
+            || format!("expected `METRIC = WIDTH`, such as `unavailable_ms.p95 = 5%`, found `{text}`");
+        let (name, width) = text.split_once('=').ok_or_else(expected)?;
+        let (metric, figure) = match name.trim().rsplit_once('.') {
+            Some((metric, "mean")) => (metric, Figure::Mean),
+            Some((metric, "p50" | "median")) => (metric, Figure::Quantile(0.5)),
+            Some((metric, "p95")) => (metric, Figure::Quantile(0.95)),
+            Some((metric, "p99")) => (metric, Figure::Quantile(0.99)),
+            Some((_, other)) => return Err(format!("expected .mean, .p50, .p95 or .p99, found `.{other}`")),
+            None => (name.trim(), Figure::Mean),
+        };
+        let (number, share) = match width.trim().strip_suffix('%') {
+            Some(percent) => (percent, true),
+            None => (width, false),
+        };
+        let number: f64 = number.trim().parse().map_err(|_| expected())?;
+        if !(number > 0.0 && number.is_finite()) || metric.is_empty() {
+            return Err(expected());
+        }
+        let width = if share { Width::Share(number / 100.0) } else { Width::Absolute(number) };
+        Ok(Self { metric: metric.into(), figure, width })
+    }
+}
+
+impl Precision {
+    /// The number of seeds of the first round, if the scenario asks for so many.
+    #[must_use]
+    pub fn first(seeds: u64) -> u64 {
+        seeds.max(SEEDS_FIRST)
+    }
+
+    /// The number of seeds of the next round: half as many again, whatever was found.
+    #[must_use]
+    pub const fn next(seeds: u64) -> u64 {
+        seeds + seeds.div_ceil(2)
+    }
+
+    /// Whether the interval of these values is narrow enough.
+    #[must_use]
+    pub fn is_met(&self, pool: &Pool) -> bool {
+        let (value, interval) = match self.figure {
+            Figure::Mean => (pool.mean(), pool.mean_interval()),
+            Figure::Quantile(p) => (pool.quantile(p), pool.quantile_interval(p)),
+        };
+        let (Some(value), Some(Interval { low, high })) = (value, interval) else { return false };
+        let most = match self.width {
+            Width::Share(share) => share * value.abs(),
+            Width::Absolute(width) => width,
+        };
+        (high - low) / 2.0 <= most
+    }
+
+    /// The number of seeds of the first round that is not over, if there are runs of so many.
+    #[must_use]
+    pub fn round(seeds: u64, done: u64) -> u64 {
+        let rounds = std::iter::successors(Some(Self::first(seeds)), |seeds| Some(Self::next(*seeds)));
+        rounds.into_iter().find(|round| *round >= done).unwrap_or(done)
+    }
+
+    /// Whether the experiment has the metric.
+    ///
+    /// # Errors
+    /// The metrics that it has.
+    pub fn check(&self, experiment: &Experiment) -> Result<(), String> {
+        let with_numbers = |column: &&Column| matches!(column, Column::Number(_) | Column::Samples(_));
+        let metrics = experiment.columns.iter().filter(with_numbers).map(|column| column.metric().name);
+        match metrics.clone().any(|name| name == self.metric) {
+            true => Ok(()),
+            false => Err(format!(
+                "--until: unknown metric `{}`: expected one of {}",
+                self.metric,
+                metrics.collect::<Vec<_>>().join(", ")
+            )),
+        }
+    }
+
+    /// The number of points at which the interval is still too wide.
+    ///
+    /// # Errors
+    /// If no run of a point has a value: more would not have any, either.
+    pub fn open(&self, runs: &Runs, experiment: &Experiment) -> Result<usize, String> {
+        let points = runs.values(experiment, &self.metric);
+        match points.iter().any(|pool| pool.ascending().is_empty()) {
+            true => Err(format!("no run of a point has a value of `{}`", self.metric)),
+            false => Ok(points.iter().filter(|pool| !self.is_met(pool)).count()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_precision_is_read_and_met() {
+        let values: Vec<f64> = (0..100).map(|i| 100.0 + f64::from(i % 10)).collect();
+        let pool = Pool::new(values.iter().map(std::slice::from_ref));
+        let is_met = |text: &str| text.parse::<Precision>().map(|precision| precision.is_met(&pool));
+        assert_eq!(is_met("unavailable_ms = 1%"), Ok(true));
+        assert_eq!(is_met("unavailable_ms.mean = 0.1 %"), Ok(false));
+        assert_eq!(is_met("unavailable_ms.p95=2"), Ok(true));
+        assert_eq!(is_met("unavailable_ms.p99=50%"), Ok(false), "100 values do not bound it");
+        for wrong in ["unavailable_ms", "=5%", "a.p42 = 5%", "a = -5%", "a = many"] {
+            assert!(is_met(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn rounds_grow_by_half() {
+        let rounds = std::iter::successors(Some(Precision::first(10)), |seeds| Some(Precision::next(*seeds)));
+        assert_eq!(rounds.take(5).collect::<Vec<_>>(), [30, 45, 68, 102, 153]);
+        assert_eq!([0, 30, 31, 60, 102].map(|done| Precision::round(10, done)), [30, 30, 45, 68, 102]);
+    }
+}

@@ -1,0 +1,366 @@
+//! Finished runs: of this command, of an earlier one that was interrupted, or of folders from several machines.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_reports::{self as reports, CheckRole};
+use serde::{Deserialize, Serialize};
+
+use super::{Job, JudgedResults, Results, samples_max, tables, thinned, thinned_alike};
+use crate::common::run_failure::RunGuarantee;
+use crate::experiment::Experiment;
+use crate::plan::checks::NamedCheck;
+use crate::plan::metrics::{ALSO_VIOLATED, NOT_JUDGED, free_name};
+
+/// What one run adds to the tables.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct FinishedRun {
+    pub(crate) run: reports::Run,
+    pub(crate) samples: Vec<reports::Sample>,
+    pub(crate) spans: Vec<reports::Span>,
+    pub(super) bars: Vec<reports::Bar>,
+    pub(super) bar_nodes: Vec<reports::BarNode>,
+    pub(crate) series: Vec<reports::Series>,
+    pub(crate) faults: Vec<reports::Fault>,
+    pub(super) violations: Vec<reports::Violation>,
+    /// For each rule of the point whether it held; none if it was not judged, or is not meant for the point.
+    pub(super) held: Vec<Option<bool>>,
+    /// What it owed and did not keep.
+    pub(crate) failed: Option<RunGuarantee>,
+    pub(super) verdicts: Vec<reports::RunVerdict>,
+    pub(crate) warnings: Vec<String>,
+}
+
+/// The finished runs of an experiment, by point and seed.
+#[derive(Debug, Default)]
+pub struct Runs(BTreeMap<(u32, u64), FinishedRun>);
+
+/// A part of an experiment's runs, for one of several machines: every `count`-th, from `index` on.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Shard {
+    /// From 0.
+    pub index: usize,
+    /// The number of parts.
+    pub count: usize,
+}
+
+impl Shard {
+    /// All runs.
+    pub const WHOLE: Self = Self { index: 0, count: 1 };
+}
+
+impl Runs {
+    /// How many there are.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Whether there are none.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// All of them, in order.
+    #[must_use]
+    pub fn into_runs(self) -> Vec<FinishedRun> {
+        self.0.into_values().collect()
+    }
+
+    /// All of them, in order.
+    pub fn iter(&self) -> impl Iterator<Item = &FinishedRun> {
+        self.0.values()
+    }
+
+    /// Adds runs.
+    ///
+    /// # Errors
+    /// If one is there already and came out differently.
+    pub fn add(&mut self, runs: impl IntoIterator<Item = FinishedRun>) -> Result<(), String> {
+        for run in runs {
+            let place = (run.run.point, run.run.seed);
+            match self.0.get(&place) {
+                Some(known) if known.run.digest != run.run.digest => {
+                    let keys = run.run.keys.join(", ");
+                    return Err(format!(
+                        "seed {} of point {} ({keys}) came out differently in two folders",
+                        place.1, place.0
+                    ));
+                }
+                Some(_) => {}
+                None => drop(self.0.insert(place, run)),
+            }
+        }
+        Ok(())
+    }
+
+    /// The runs of a part of an experiment that are still to be done.
+    #[must_use]
+    pub fn missing(&self, experiment: &Experiment, shard: Shard) -> Vec<Job> {
+        let all = (0..experiment.points.len())
+            .flat_map(|point| experiment.seeds.clone().map(move |seed| Job { point, seed }));
+        let own = all.skip(shard.index).step_by(shard.count);
+        own.filter(|job| !self.0.contains_key(&(job.point as u32, job.seed))).collect()
+    }
+
+    /// The tables of an experiment with these runs.
+    #[must_use]
+    pub fn results(self, experiment: &Experiment) -> Results {
+        self.judged_results(experiment).results
+    }
+
+    /// Drops the runs that the machine has kept from ending, so that they are missing.
+    pub fn forget_stalled(&mut self, experiment: &Experiment) {
+        self.0.retain(|_, run| !run.is_stalled(experiment));
+    }
+
+    /// The tables of an experiment with these runs, and those of its verdicts.
+    #[must_use]
+    pub fn judged_results(self, experiment: &Experiment) -> JudgedResults {
+        let kept = samples_max(experiment);
+        let runs = self.0.into_values().map(|run| run.fitted(experiment, kept)).collect();
+        tables::assemble(experiment, runs)
+    }
+
+    /// The values of a metric at each point, over all its runs.
+    #[must_use]
+    pub fn values(&self, experiment: &Experiment, metric: &str) -> Vec<reports::stats::Pool> {
+        let place = value_columns(experiment).iter().position(|name| name == metric);
+        let mut points = vec![Vec::new(); experiment.points.len()];
+        for run in self.iter() {
+            let mut found = [Vec::new(), Vec::new()];
+            for sample in run.samples.iter().filter(|sample| sample.metric == metric) {
+                found[usize::from(sample.censored)].push(sample.value);
+            }
+            if let Some(reports::Value::Number(number)) = place.map(|place| &run.run.values[place]) {
+                found[0] = vec![*number];
+            }
+            points[run.run.point as usize].push(found);
+        }
+        let pool = |runs: Vec<[Vec<f64>; 2]>| {
+            reports::stats::Pool::censored(
+                runs.iter().map(|[some, others]| (some.as_slice(), others.as_slice())),
+            )
+        };
+        points.into_iter().map(pool).collect()
+    }
+
+    /// Reads the runs in a folder of results. Points and columns are found by name, so the folder may hold a part of the
+    /// experiment.
+    ///
+    /// # Errors
+    /// If it has a point that the experiment does not have.
+    pub fn of_tables(tables: &reports::Experiment, experiment: &Experiment) -> Result<Self, String> {
+        Self::of_judged_tables(tables, &reports::Verdicts::default(), experiment)
+    }
+
+    /// The same with the messages of the folder's verdicts.
+    ///
+    /// # Errors
+    /// If it has a point that the experiment does not have.
+    pub fn of_judged_tables(
+        tables: &reports::Experiment,
+        verdicts: &reports::Verdicts,
+        experiment: &Experiment,
+    ) -> Result<Self, String> {
+        let own = tables.columns_of(&[reports::Role::Metric, reports::Role::Text]);
+        let places: BTreeMap<&str, usize> = own.map(|column| column.name.as_str()).zip(0..).collect();
+        let wanted: Vec<Option<usize>> =
+            value_columns(experiment).iter().map(|name| places.get(name.as_str()).copied()).collect();
+        let axes: Vec<&str> =
+            tables.columns_of(&[reports::Role::Key]).map(|column| column.name.as_str()).collect();
+        let mut points = BTreeMap::new();
+        for (index, point) in experiment.points.iter().enumerate() {
+            let labels = axes.iter().map(|axis| point.labels.iter().find(|(name, _)| name == axis));
+            let labels = labels.map(|label| label.map_or("", |(_, label)| label));
+            points.insert(labels.collect::<Vec<&str>>(), index as u32);
+        }
+        let flaws: BTreeSet<(u32, u64, &str)> =
+            tables.flaws.iter().map(|flaw| (flaw.point, flaw.seed, flaw.check.as_str())).collect();
+        let mut runs = BTreeMap::new();
+        let not_judged = free_name(NOT_JUDGED, &experiment.columns);
+        let also_violated = free_name(ALSO_VIOLATED, &experiment.columns);
+        let mut renamed = BTreeMap::new();
+        for run in &tables.runs {
+            let keys: Vec<&str> = run.keys.iter().map(String::as_str).collect();
+            let Some(point) = points.get(&keys).copied() else {
+                let point = keys.join(", ");
+                return Err(format!(
+                    "the scenario has no point {point}: values of `--set` must be written as in the sweep"
+                ));
+            };
+            renamed.insert(run.point, point);
+            let place = &experiment.points[point as usize];
+            let lists = |column: &str, label: &str| {
+                let list = places.get(column).map(|place| format!(";{};", run.values[*place]));
+                list.is_some_and(|list| list.contains(&format!(";{label};")))
+            };
+            let stall = Some(RunGuarantee::Machine).filter(|owed| lists(not_judged, owed.name()));
+            let failed = run.violated.iter().find_map(|name| RunGuarantee::named(name)).or(stall);
+            let held = |check: &NamedCheck| {
+                let is_violated = match check.role? {
+                    CheckRole::Named => run.violated.contains(&check.label),
+                    CheckRole::Expected => flaws.contains(&(run.point, run.seed, check.label.as_str())),
+                    // Older folders say nothing of unnamed checks.
+                    _ if !places.contains_key(also_violated) => return None,
+                    _ => lists(also_violated, &check.label),
+                };
+                let is_judged = is_violated || (failed.is_none() && !lists(not_judged, &check.label));
+                is_judged.then_some(!is_violated)
+            };
+            let values =
+                wanted.iter().map(|at| at.map_or(reports::Value::Empty, |at| run.values[at].clone()));
+            runs.insert(
+                (point, run.seed),
+                FinishedRun {
+                    held: place.checks.iter().map(held).collect(),
+                    verdicts: Vec::new(),
+                    warnings: Vec::new(),
+                    run: reports::Run {
+                        point,
+                        keys: place.labels.iter().map(|(_, label)| label.clone()).collect(),
+                        values: values.collect(),
+                        ..run.clone()
+                    },
+                    failed,
+                    samples: Vec::new(),
+                    spans: Vec::new(),
+                    bars: Vec::new(),
+                    bar_nodes: Vec::new(),
+                    series: Vec::new(),
+                    faults: Vec::new(),
+                    violations: Vec::new(),
+                },
+            );
+        }
+        let mut runs = Self(runs);
+        macro_rules! rows {
+            ($($table:ident),+) => {
+                $(for row in &tables.$table {
+                    if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
+                        let point = run.run.point;
+                        run.$table.push({
+                            let mut row = row.clone();
+                            row.point = point;
+                            row
+                        });
+                    }
+                })+
+            };
+        }
+        rows!(samples, spans, bars, bar_nodes, series, faults);
+        // What is said of all runs together is found out again.
+        let is_of_run = |check: &str| {
+            RunGuarantee::named(check).is_some()
+                || experiment.points.iter().any(|point| point.checks.iter().any(|known| known.label == check))
+        };
+        for row in tables.violations.iter().filter(|row| is_of_run(&row.check)) {
+            if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
+                let point = run.run.point;
+                let command =
+                    tables::replay_command(experiment, &experiment.points[point as usize], row.seed);
+                run.violations.push(reports::Violation { point, command, ..row.clone() });
+            }
+        }
+        for row in &verdicts.runs {
+            if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
+                let mut row = row.clone();
+                row.point = run.run.point;
+                row.command =
+                    tables::replay_command(experiment, &experiment.points[row.point as usize], row.seed);
+                run.verdicts.push(row);
+            }
+        }
+        for row in &verdicts.warnings {
+            if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
+                run.warnings.push(row.text.clone());
+            }
+        }
+        Ok(runs)
+    }
+}
+
+impl FinishedRun {
+    /// The seed of the run.
+    #[must_use]
+    pub const fn seed(&self) -> u64 {
+        self.run.seed
+    }
+
+    /// Whether the machine has kept the run from ending.
+    #[must_use]
+    pub fn is_stalled(&self, experiment: &Experiment) -> bool {
+        self.failed.is_some_and(|owed| experiment.is_stall(owed))
+    }
+
+    /// The same with as many values as there is room for in an experiment of this size.
+    fn fitted(mut self, experiment: &Experiment, kept: usize) -> Self {
+        thin_samples(&mut self.samples, kept);
+        thin(&mut self.series, |one, other| one.name == other.name, kept);
+        if self.run.seed != experiment.seeds.start {
+            // A timeline shows the first run of each point.
+            self.spans.clear();
+            self.bars.clear();
+            self.bar_nodes.clear();
+            self.faults.clear();
+        }
+        self
+    }
+}
+
+/// Keeps at most so many rows of each metric. Those of one metric stand together.
+fn thin<R>(rows: &mut Vec<R>, is_same: impl Fn(&R, &R) -> bool, most: usize) {
+    let mut kept = Vec::with_capacity(rows.len());
+    for of_metric in rows.chunk_by(&is_same) {
+        let step = thinned(of_metric.len(), most);
+        kept.extend((0..of_metric.len()).map(|at| at.is_multiple_of(step)));
+    }
+    let mut kept = kept.into_iter();
+    rows.retain(|_| kept.next().unwrap_or(true));
+}
+
+/// Keeps at most so many samples of each metric, finished and censored ones in the same proportion.
+fn thin_samples(samples: &mut Vec<reports::Sample>, most: usize) {
+    if samples.len() <= most {
+        return;
+    }
+    let mut counts: BTreeMap<&str, [usize; 2]> = BTreeMap::new();
+    let mut ranks = Vec::with_capacity(samples.len());
+    for sample in samples.iter() {
+        let count = &mut counts.entry(&sample.metric).or_default()[usize::from(sample.censored)];
+        ranks.push(*count);
+        *count += 1;
+    }
+    let is_kept = |(sample, rank): (&reports::Sample, usize)| {
+        rank.is_multiple_of(thinned_alike(counts[sample.metric.as_str()], most))
+    };
+    let mut kept = samples.iter().zip(ranks).map(is_kept).collect::<Vec<bool>>().into_iter();
+    samples.retain(|_| kept.next().unwrap_or(true));
+}
+
+/// The names of what a run has in `runs.csv`, in order.
+pub(crate) fn value_columns(experiment: &Experiment) -> Vec<String> {
+    let columns = experiment.columns.iter().flat_map(|column| column.rows());
+    let own = columns.filter(|row| [reports::Role::Metric, reports::Role::Text].contains(&row.role));
+    own.map(|row| row.name).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_thinned_twice_is_what_is_thinned_once() {
+        for count in [1usize, 7, 100, 1000, 1025] {
+            for (first, then) in [(500, 100), (64, 10), (1000, 7)] {
+                let all: Vec<usize> = (0..count).collect();
+                let (mut once, mut twice) = (all.clone(), all);
+                thin(&mut once, |_, _| true, then);
+                thin(&mut twice, |_, _| true, first);
+                thin(&mut twice, |_, _| true, then);
+                assert_eq!(once, twice, "{count}, {first}, {then}");
+                assert!(once.len() <= then);
+            }
+        }
+    }
+}

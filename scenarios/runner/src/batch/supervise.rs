@@ -1,0 +1,357 @@
+//! Simulated runs on threads of their own. A step that never returns ends its run, not the experiment: no
+//! thread can be ended from outside, so it is left alone and a new one takes its place.
+
+use std::cell::Cell;
+use std::io::{self, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+use seedbed_sim::fault::Timed;
+
+use super::watchdog::{MONITOR, REAL_TIME_MAX, StepTime, Thread};
+use crate::common::event_log::EventLog;
+use crate::common::monitor::{FirstPart, Monitor};
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::execution::prepared_run::{Options, Ready, RunOutcome};
+use crate::execution::trial::{Examined, Listener, Trial};
+use crate::experiment::Point;
+
+/// How often a run is looked at.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// How long a step may compute or be blocked. Most take microseconds.
+const STEP_TIME_MAX: Duration = Duration::from_millis(if cfg!(test) { 500 } else { 10_000 });
+/// The same for the repetition that finds the input of a step that does not return.
+const RETRACE_TIME_MAX: Duration = Duration::from_secs(60);
+/// The longest input that is told, in bytes.
+const INPUT_MAX: usize = 500;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+thread_local! {
+    /// Carries out the runs of this thread, one after the other.
+    static RUNNER: Cell<Option<Runner>> = const { Cell::new(None) };
+}
+
+static WAITS_FOR_DEBUGGER: AtomicBool = AtomicBool::new(false);
+static HAS_GIVEN_UP: AtomicBool = AtomicBool::new(false);
+static DESCRIBE_HANG: OnceLock<fn() -> Option<String>> = OnceLock::new();
+
+/// From now on, a step may take any time, because somebody looks at it in a debugger.
+pub fn wait_for_debugger() {
+    WAITS_FOR_DEBUGGER.store(true, Ordering::Relaxed);
+}
+
+/// `describe` says where a guest hangs, or returns `None` if none does. No repeat of the run could tell that, because the step
+/// that hangs keeps the interpreter.
+pub fn describe_hangs_with(describe: fn() -> Option<String>) {
+    let _ = DESCRIBE_HANG.set(describe);
+}
+
+/// Whether a thread of this process was left alone in its step.
+pub(super) fn has_given_up() -> bool {
+    HAS_GIVEN_UP.load(Ordering::Relaxed)
+}
+
+/// The end of a run that a guest does not let go on.
+fn hang_of_guest() -> Option<RunOutcome> {
+    let message = DESCRIBE_HANG.get()?()?;
+    let failure = Some(RunFailure { owed: RunGuarantee::NoHang, at: None, message });
+    Some(RunOutcome { failure, ..RunOutcome::default() })
+}
+
+/// A thread for runs.
+struct Runner {
+    jobs: Sender<Job>,
+    thread: Thread,
+}
+
+impl Runner {
+    fn start() -> Self {
+        let (jobs, queue) = channel::<Job>();
+        let (introduce, introduction) = channel();
+        std::thread::spawn(move || {
+            let _ = introduce.send(Thread::current());
+            queue.into_iter().for_each(|job| job());
+        });
+        Self { jobs, thread: introduction.recv().expect("a new thread tells its number") }
+    }
+}
+
+/// What has a limited time.
+#[derive(Clone, Copy)]
+enum Limit {
+    EachStep,
+    WholeRetrace,
+}
+
+/// Why a thread was left alone in its step.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Abandoned {
+    Hangs,
+    /// The machine has given it too little time to tell.
+    Starved,
+}
+
+impl Abandoned {
+    /// The end of its run. `of_hang` gives that of a step that hangs, unless a guest knows better.
+    fn outcome(self, of_hang: impl FnOnce() -> RunOutcome) -> RunOutcome {
+        if self == Self::Hangs {
+            return hang_of_guest().unwrap_or_else(of_hang);
+        }
+        let message = format!(
+            "the machine is too busy for a verdict: a step got less than {} s of CPU time in {} s",
+            STEP_TIME_MAX.as_secs(),
+            REAL_TIME_MAX.as_secs()
+        );
+        let failure = Some(RunFailure { owed: RunGuarantee::Machine, at: None, message });
+        RunOutcome { failure, ..RunOutcome::default() }
+    }
+}
+
+/// Does something on another thread, unless it takes too long there.
+fn apart<T: Send + 'static>(
+    monitor: &Arc<Monitor>,
+    limit: Limit,
+    act: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Abandoned> {
+    let (tell, told) = channel();
+    let runner = RUNNER.take().unwrap_or_else(Runner::start);
+    let shared = Arc::clone(monitor);
+    // If it has ended, nobody tells anything, either.
+    let _ = runner.jobs.send(Box::new(move || {
+        MONITOR.set(Some(shared));
+        drop(tell.send(act()));
+    }));
+    let mut last_step = None;
+    let mut step_time = None;
+    loop {
+        match told.recv_timeout(LOOK_EVERY) {
+            Ok(done) => {
+                RUNNER.set(Some(runner));
+                return Ok(done);
+            }
+            Err(RecvTimeoutError::Disconnected) => panic!("the thread of a run has ended"),
+            Err(RecvTimeoutError::Timeout) => {}
+        }
+        let step = monitor.under_way();
+        let is_still = std::mem::replace(&mut last_step, step) == step && step.is_some();
+        let time_max = match limit {
+            Limit::WholeRetrace => RETRACE_TIME_MAX,
+            Limit::EachStep if is_still && !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed) => STEP_TIME_MAX,
+            Limit::EachStep => {
+                step_time = None;
+                continue;
+            }
+        };
+        let time = step_time.get_or_insert_with(|| StepTime::new(runner.thread));
+        time.look(LOOK_EVERY);
+        let hangs = time.charged() >= time_max;
+        if hangs || time.is_starved() {
+            HAS_GIVEN_UP.store(true, Ordering::Relaxed);
+            return Err(if hangs { Abandoned::Hangs } else { Abandoned::Starved });
+        }
+    }
+}
+
+/// Runs one point with one seed, and tells its digest after the first part if that is asked, or at its end if
+/// it came before.
+pub(crate) fn run(ready: &Arc<dyn Ready>, seed: u64, first_part: FirstPart) -> (RunOutcome, Option<u64>) {
+    let monitor = Arc::new(Monitor::new(first_part, u64::MAX));
+    let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
+    let ran = apart(&monitor, Limit::EachStep, move || there.run_watched(seed, Options::default(), &seen));
+    let outcome = ran.unwrap_or_else(|why| why.outcome(|| stuck(ready, seed, None, &monitor)));
+    let digest = monitor.digest().or(outcome.digest);
+    (outcome, digest)
+}
+
+/// The digest of the first part of a run, with the contents of its messages.
+pub(crate) fn audit(ready: &Arc<dyn Ready>, seed: u64) -> Option<u64> {
+    let monitor = Arc::new(Monitor::new(FirstPart::Alone, u64::MAX));
+    let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
+    let ran = apart(&monitor, Limit::EachStep, move || {
+        there.run_watched(seed, Options { audit: true, ..Options::default() }, &seen)
+    });
+    monitor.digest().or(ran.ok()?.digest)
+}
+
+/// Runs a trial, unless a step hangs: then the listener is lost.
+pub(crate) fn examine<L: Listener + Send + 'static>(
+    ready: &Arc<dyn Ready>,
+    trial: Trial,
+    listener: Option<L>,
+) -> (Examined, Option<L>) {
+    examine_with(ready, trial, listener, &Arc::default())
+}
+
+/// The same for the first part of a trial.
+pub(crate) fn examine_first_part<L: Listener + Send + 'static>(
+    ready: &Arc<dyn Ready>,
+    trial: Trial,
+    listener: Option<L>,
+) -> (Examined, Option<L>) {
+    let monitor = Arc::new(Monitor::new(FirstPart::Alone, u64::MAX));
+    let (mut examined, listener) = examine_with(ready, trial, listener, &monitor);
+    examined.outcome.digest = monitor.digest().or(examined.outcome.digest);
+    (examined, listener)
+}
+
+fn examine_with<L: Listener + Send + 'static>(
+    ready: &Arc<dyn Ready>,
+    trial: Trial,
+    mut listener: Option<L>,
+    monitor: &Arc<Monitor>,
+) -> (Examined, Option<L>) {
+    let (ready, seen) = (Arc::clone(ready), Arc::clone(monitor));
+    let ran = apart(monitor, Limit::EachStep, move || {
+        (ready.examine(&trial, listener.as_mut().map(|it| it as _), &seen), listener)
+    });
+    ran.unwrap_or_else(|why| {
+        let failure = Some(RunFailure {
+            owed: RunGuarantee::NoHang,
+            at: None,
+            message: "a step does not return".into(),
+        });
+        (why.outcome(|| RunOutcome { failure, ..RunOutcome::default() }).into(), None)
+    })
+}
+
+/// How `seedbed replay` repeats a run.
+#[derive(Default)]
+pub struct Replay {
+    /// Exactly these faults, instead of what the scenario's generators come to.
+    pub faults: Option<Vec<Timed>>,
+    /// The digest takes in the contents of messages, too.
+    pub audit: bool,
+    /// Takes every event in a line.
+    pub log: Option<Box<dyn Write + Send>>,
+}
+
+impl std::fmt::Debug for Replay {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Replay")
+            .field("faults", &self.faults)
+            .field("audit", &self.audit)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Runs one point with one seed, and says whether the log could be written. It is whole up to a step that
+/// does not return.
+pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<()>) {
+    let monitor = Arc::new(Monitor::default());
+    let (ready, seen) = (Arc::clone(&point.ready), Arc::clone(&monitor));
+    let Replay { faults, audit, log } = how;
+    let log = log.map(|log| Shared { out: Arc::new(Mutex::new(log)), monitor: Arc::clone(&monitor) });
+    let (there, struck) = (log.clone(), faults.clone());
+    let ran = apart(&monitor, Limit::EachStep, move || {
+        let mut log = there.map(|log| EventLog::new(Box::new(log)));
+        let outcome = ready.run_watched(seed, Options { faults: struck, log: log.as_mut(), audit }, &seen);
+        (outcome, log.map_or(Ok(()), |log| log.finish().map(drop)))
+    });
+    ran.unwrap_or_else(|why| {
+        let written = log.map_or(Ok(()), |mut log| log.flush());
+        (why.outcome(|| stuck(&point.ready, seed, faults, &monitor)), written)
+    })
+}
+
+/// A log that two threads can reach. Its reader may take its time, which is no step's fault.
+#[derive(Clone)]
+struct Shared {
+    out: Arc<Mutex<Box<dyn Write + Send>>>,
+    monitor: Arc<Monitor>,
+}
+
+impl Write for Shared {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.monitor.rest();
+        self.out.lock().unwrap_or_else(PoisonError::into_inner).write(bytes)
+    }
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.lock().unwrap_or_else(PoisonError::into_inner).flush()
+    }
+}
+
+/// What a run came to whose step does not return. The same run comes to the same step: it is repeated up to
+/// there, to tell the input.
+fn stuck(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, seen: &Monitor) -> RunOutcome {
+    let step = seen.under_way().unwrap_or(u64::MAX);
+    let monitor = Arc::new(Monitor::new(FirstPart::Ignored, step));
+    let (there, told) = (Arc::clone(ready), Arc::clone(&monitor));
+    let _ = apart(&monitor, Limit::WholeRetrace, move || {
+        drop(there.run_watched(seed, Options { faults, ..Options::default() }, &told));
+    });
+    let (at, mut input) = match monitor.input() {
+        Some((at, input)) => (Some(at), input),
+        None => {
+            (None, "its input is unknown, because a repetition of the run did not reach this step".into())
+        }
+    };
+    // It may still be on its way there.
+    monitor.end();
+    input.truncate(input.floor_char_boundary(INPUT_MAX));
+    let seconds = STEP_TIME_MAX.as_secs();
+    let message = format!("a step did not return within {seconds} s: {input}");
+    RunOutcome {
+        failure: Some(RunFailure { owed: RunGuarantee::NoHang, at, message }),
+        ..RunOutcome::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_contract::Time;
+
+    use super::*;
+    use crate::scenario::Rule;
+
+    /// A run whose third step returns only if its seed is even.
+    struct Stubborn;
+
+    impl Ready for Stubborn {
+        fn model<'a>(&'a self, _: &'a crate::scenario::ExploreSpec) -> Box<dyn crate::explore::Model + 'a> {
+            unreachable!("nothing explores this run")
+        }
+
+        fn examine(&self, _: &Trial, _: Option<&mut dyn Listener>, monitor: &Arc<Monitor>) -> Examined {
+            self.run_watched(0, Options::default(), monitor).into()
+        }
+
+        fn run_watched(&self, seed: u64, _: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome {
+            let steps = || {
+                for step in 1..=5 {
+                    monitor.step(|| (Time(step), format!("step {step}")));
+                    if step == 3 && seed % 2 == 1 {
+                        loop {
+                            std::thread::park();
+                        }
+                    }
+                }
+            };
+            let ran = crate::common::panics::caught(steps);
+            monitor.rest();
+            RunOutcome { digest: ran.ok().map(|()| seed), ..RunOutcome::default() }
+        }
+        fn run_real(&self, _: u64, _: &crate::common::scratch::Scratch) -> RunOutcome {
+            RunOutcome::default()
+        }
+        fn rules(&self) -> &[Rule] {
+            &[]
+        }
+        fn parameters(&self) -> &str {
+            ""
+        }
+    }
+
+    #[test]
+    fn a_step_that_does_not_return_ends_its_run_alone() {
+        let ready: Arc<dyn Ready> = Arc::new(Stubborn);
+        let run = |seed| run(&ready, seed, FirstPart::Ignored).0;
+        assert_eq!(run(2).digest, Some(2));
+        let failure = run(3).failure.expect("it never returns");
+        assert_eq!((failure.owed, failure.at), (RunGuarantee::NoHang, Some(Time(3))));
+        assert!(failure.message.ends_with(" s: step 3"), "{}", failure.message);
+        assert_eq!(run(4).digest, Some(4), "another thread takes its place");
+    }
+}

@@ -1,0 +1,169 @@
+//! Warnings about the parts of a scenario that had no effect in any run.
+//!
+//! Each run lists its own such parts: see [`crate::execution::no_effect`]. A part is the same at all points at which it is written
+//! the same. So a fault that strikes at one point gives no warning, but a swept time that lies after the end does.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::settings::Spanned;
+use seedbed_reports::Value;
+
+use super::runs::{FinishedRun, value_columns};
+use super::setup::written;
+use crate::execution::no_effect::{Part, Reason, Unused};
+use crate::experiment::{Experiment, Point};
+use crate::plan::metrics::NO_EFFECT;
+use crate::scenario::{CpuSpec, Scenario};
+
+/// The most warnings that are told one by one.
+const WARNINGS_MAX: usize = 50;
+/// The most points that a warning names.
+const POINTS_NAMED: usize = 3;
+
+/// All warnings of an experiment with these runs: those that the file alone shows, then those of the runs.
+pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<String> {
+    let mut warnings = experiment.warnings().to_vec();
+    let points = unused_at_points(experiment, runs);
+    let parts: BTreeSet<Part> = points.values().flat_map(|unused| unused.keys().copied()).collect();
+    for part in parts {
+        warnings.extend(of_part(experiment, part, &points));
+    }
+    if warnings.len() > WARNINGS_MAX {
+        let more = warnings.split_off(WARNINGS_MAX).len();
+        warnings.push(format!("{more} more parts had no effect: see the column `no_effect` of runs.csv"));
+    }
+    warnings
+}
+
+/// The parts that had no effect in any run of a point, each with the reasons.
+type UnusedParts = BTreeMap<Part, BTreeSet<Reason>>;
+
+/// These parts for each point that has a run with a proper end.
+fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> BTreeMap<usize, UnusedParts> {
+    let column = value_columns(experiment).iter().position(|name| name == NO_EFFECT.name);
+    let mut points: BTreeMap<usize, UnusedParts> = BTreeMap::new();
+    for run in runs {
+        let listed: BTreeMap<Part, Reason> = match column.map(|column| &run.run.values[column]) {
+            Some(Value::Text(list)) => Unused::list(list).map(|it| (it.part, it.reason)).collect(),
+            _ => BTreeMap::new(),
+        };
+        let first = || listed.keys().map(|part| (*part, BTreeSet::new())).collect();
+        points.entry(run.run.point as usize).or_insert_with(first).retain(|part, reasons| {
+            // A run that ended early shows what had an effect, but not why the rest had none.
+            reasons.extend(listed.get(part).filter(|_| run.failed.is_none()));
+            listed.contains_key(part)
+        });
+    }
+    points.values_mut().for_each(|unused| unused.retain(|_, reasons| !reasons.is_empty()));
+    points
+}
+
+/// A part as it is written at some points, and what their runs say of it.
+struct Version<'e> {
+    text: String,
+    points: Vec<&'e Point>,
+    reasons: BTreeSet<Reason>,
+    has_effect: bool,
+}
+
+/// One warning for each version of a part that had no effect.
+fn of_part(experiment: &Experiment, part: Part, points: &BTreeMap<usize, UnusedParts>) -> Vec<String> {
+    let mut versions: Vec<Version<'_>> = Vec::new();
+    for (index, unused) in points {
+        let point = &experiment.points[*index];
+        let Some(text) = text(part, point) else { continue };
+        let place = versions.iter().position(|version| version.text == text).unwrap_or_else(|| {
+            versions.push(Version { text, points: Vec::new(), reasons: BTreeSet::new(), has_effect: false });
+            versions.len() - 1
+        });
+        let version = &mut versions[place];
+        version.points.push(point);
+        version.reasons.extend(unused.get(&part).into_iter().flatten());
+        version.has_effect |= !unused.contains_key(&part);
+    }
+    let warning = |version: &Version<'_>| {
+        let scenario = &version.points[0].scenario;
+        let at = if version.points.len() < experiment.points.len() {
+            places(&version.points)
+        } else {
+            String::new()
+        };
+        let reasons: Vec<String> =
+            version.reasons.iter().map(|reason| why(part, *reason, scenario)).collect();
+        format!(
+            "{} had no effect in any run{at}: {}",
+            name(part, scenario, &version.text),
+            reasons.join(", or ")
+        )
+    };
+    versions.iter().filter(|version| !version.has_effect).map(warning).collect()
+}
+
+/// The part as it is written at a point, unless the point lacks it.
+fn text(part: Part, point: &Point) -> Option<String> {
+    let scenario = &point.scenario;
+    let text = match part {
+        Part::Fault(index) => written(scenario.fault.get(index)?),
+        Part::Message(index) => written(scenario.script.message.get(index)?),
+        Part::Command(index) => written(scenario.script.command.get(index)?),
+        Part::Crash(index) => written(scenario.script.crash.get(index)?),
+        Part::Workload(index) => written(scenario.workload.get(index)?),
+        Part::Link(index) => written(scenario.network.link.get(index)?),
+        // Such a check is not judged, which has a warning of its own.
+        Part::Check(_) => return None,
+        Part::Network => written(&scenario.network),
+        Part::Disk => written(&scenario.disk),
+        Part::Cpu => written(&CpuSpec { step: None, ..scenario.cpu.clone() }),
+    };
+    (!text.is_empty()).then_some(text)
+}
+
+/// What the user calls a part: its name, or else its key and what is written there.
+fn name(part: Part, scenario: &Scenario, text: &str) -> String {
+    let named =
+        |list: &str, name: &Option<Spanned<String>>| Some(format!("the {list} `{}`", name.as_ref()?.value));
+    let own = match part {
+        Part::Fault(index) => named("fault", &scenario.fault[index].name),
+        Part::Workload(index) => named("workload", &scenario.workload[index].name),
+        _ => None,
+    };
+    own.unwrap_or_else(|| format!("`{part}` ({text})"))
+}
+
+/// ` at protocol = bully; protocol = ring`.
+fn places(points: &[&Point]) -> String {
+    let place = |point: &&Point| {
+        let labels = point.labels.iter().map(|(axis, label)| format!("{axis} = {label}"));
+        labels.collect::<Vec<_>>().join(", ")
+    };
+    let named: Vec<String> = points.iter().take(POINTS_NAMED).map(place).collect();
+    match points.len() - named.len() {
+        0 => format!(" at {}", named.join("; ")),
+        more => format!(" at {} and {more} more", named.join("; ")),
+    }
+}
+
+fn why(part: Part, reason: Reason, scenario: &Scenario) -> String {
+    let run = &scenario.run;
+    match (part, reason) {
+        (Part::Workload(_), Reason::NotDue) => "its clients sent no command".into(),
+        (Part::Command(_), Reason::NotDue) => format!("the run ends at {}", run.duration + run.heal),
+        (_, Reason::NotDue) => format!("it was not due within `run.duration` = {}", run.duration),
+        (Part::Workload(_), Reason::NoTarget) => "`to` never selected a node".into(),
+        (Part::Command(_), Reason::NoTarget) => "its node never took it".into(),
+        (Part::Link(_), Reason::NoTarget) => {
+            "it selects no link, or later entries set all of its links".into()
+        }
+        (_, Reason::NoTarget) => "it found no target when it was due".into(),
+        (Part::Crash(_), Reason::NoMatch) => "its node took no such step within `run.duration`".into(),
+        (_, Reason::NoMatch) => {
+            "it matched no message within `run.duration`, or only one that was lost or changed anyway".into()
+        }
+        (Part::Network, Reason::NotUsed) => "no node sent a message".into(),
+        (Part::Cpu, Reason::NotUsed) => {
+            "these keys apply to jobs, and no node ran a job that takes CPU time".into()
+        }
+        (_, Reason::NotUsed) => "no node used its disk".into(),
+        (_, Reason::Undefined) => "its figure had no value".into(),
+    }
+}

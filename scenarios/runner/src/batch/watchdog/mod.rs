@@ -1,0 +1,178 @@
+//! Tells a step that hangs from one that waits for a core, so that the load of the machine changes no verdict.
+//!
+//! A step is charged its CPU time, and the time in which it is blocked. It is not charged while it waits for a core or a disk.
+//!
+//! A thread that sleeps may be waiting for another thread or for a child process, and nobody knows for which. So it counts as blocked
+//! only while none of them can run. Otherwise it is charged the CPU time of the busiest one.
+
+mod threads;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+pub use self::threads::{Thread, Usage};
+use crate::common::monitor::Monitor;
+
+/// A step that has neither returned nor used up its time after so much real time ends its run without a verdict.
+pub const REAL_TIME_MAX: Duration = Duration::from_secs(600);
+
+thread_local! {
+    /// That of the run on this thread.
+    pub(super) static MONITOR: RefCell<Option<Arc<Monitor>>> = const { RefCell::new(None) };
+}
+
+/// The runner stops watching the current step of this thread, because the step has a watchdog of its own.
+pub fn exempt_step() {
+    MONITOR.with_borrow(|monitor| monitor.iter().for_each(|monitor| monitor.rest()));
+}
+
+/// The threads that time a step. No step waits for them.
+fn watchers() -> MutexGuard<'static, BTreeSet<Thread>> {
+    static WATCHERS: Mutex<BTreeSet<Thread>> = Mutex::new(BTreeSet::new());
+    WATCHERS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The time of one step. The thread that makes it also looks at it.
+#[derive(Debug)]
+pub struct StepTime {
+    thread: Thread,
+    watcher: Thread,
+    /// What the last look has seen. Empty before the first.
+    last: BTreeMap<Thread, Usage>,
+    /// The time in which its own thread has computed, or was blocked.
+    own: Duration,
+    /// The CPU time of each other thread while its own one slept.
+    others: BTreeMap<Thread, Duration>,
+    real: Duration,
+}
+
+impl StepTime {
+    /// For a step that is under way on this thread.
+    #[must_use]
+    pub fn new(thread: Thread) -> Self {
+        Self {
+            thread,
+            watcher: Thread::current(),
+            last: BTreeMap::new(),
+            own: Duration::ZERO,
+            others: BTreeMap::new(),
+            real: Duration::ZERO,
+        }
+    }
+
+    /// The step is still under way after the caller has slept for `interval`. The caller must hold no lock that the step needs.
+    ///
+    /// Intervals count and not the clock, so the time in which the machine was suspended does not.
+    pub fn look(&mut self, interval: Duration) {
+        self.real += interval;
+        watchers().insert(self.watcher);
+        let mut threads = threads::with_descendants(std::process::id());
+        if threads.contains_key(&self.thread) {
+            let watchers = watchers().clone();
+            threads.retain(|thread, _| *thread == self.thread || !watchers.contains(thread));
+            self.charge(threads, interval);
+        } else {
+            self.own += interval.mul_f64(share_of_core());
+        }
+    }
+
+    fn charge(&mut self, threads: BTreeMap<Thread, Usage>, interval: Duration) {
+        let is_asleep = !threads[&self.thread].is_runnable;
+        let has_new_worker =
+            threads.iter().any(|(thread, usage)| usage.is_runnable && !self.last.contains_key(thread));
+        if !threads.values().any(|usage| usage.is_runnable) {
+            self.own += interval;
+        } else if is_asleep && has_new_worker && !self.last.is_empty() {
+            // Threads that live for less than an interval take their CPU times with them.
+            self.own += interval.mul_f64(share_of_core());
+        } else if !self.last.is_empty() {
+            for (thread, usage) in &threads {
+                // A thread that is new to the list may have computed long before this step.
+                let used =
+                    self.last.get(thread).map_or(Duration::ZERO, |last| usage.cpu.saturating_sub(last.cpu));
+                if *thread == self.thread {
+                    self.own += used;
+                } else if is_asleep {
+                    *self.others.entry(*thread).or_default() += used;
+                }
+            }
+        }
+        self.last = threads;
+    }
+
+    /// The time in which it has computed or was blocked. If that is too much, it hangs.
+    #[must_use]
+    pub fn charged(&self) -> Duration {
+        self.own + self.others.values().copied().max().unwrap_or_default()
+    }
+
+    /// Whether it has reached [`REAL_TIME_MAX`].
+    #[must_use]
+    pub fn is_starved(&self) -> bool {
+        self.real >= REAL_TIME_MAX
+    }
+}
+
+impl Drop for StepTime {
+    fn drop(&mut self) {
+        watchers().remove(&self.watcher);
+    }
+}
+
+/// Where `/proc` does not tell: the share of a core that a thread of this process gets now. It spins, and sees how much of the time
+/// it was away.
+fn share_of_core() -> f64 {
+    const SPIN: Duration = Duration::from_millis(50);
+    /// Two readings of the clock that are further apart had a preemption between them.
+    const GAP_MAX: Duration = Duration::from_micros(200);
+    let began = Instant::now();
+    let mut elapsed = Duration::ZERO;
+    let mut running = Duration::ZERO;
+    while elapsed < SPIN {
+        let gap = began.elapsed().saturating_sub(elapsed);
+        elapsed += gap;
+        if gap < GAP_MAX {
+            running += gap;
+        }
+    }
+    running.div_duration_f64(elapsed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ASLEEP: Usage = Usage { cpu: Duration::ZERO, is_runnable: false };
+
+    const fn runnable(milliseconds: u64) -> Usage {
+        Usage { cpu: Duration::from_millis(milliseconds), is_runnable: true }
+    }
+
+    /// The milliseconds that 100 looks charge, one a second. Each thread uses so much in each second, and the first has the step.
+    fn charged(threads: &[Usage]) -> u128 {
+        let mut time = StepTime::new(Thread(Some(0)));
+        for look in 0..100 {
+            let seen =
+                |(id, usage): (u32, &Usage)| (Thread(Some(id)), Usage { cpu: usage.cpu * look, ..*usage });
+            time.charge((0..).zip(threads).map(seen).collect(), Duration::from_secs(1));
+        }
+        time.charged().as_millis()
+    }
+
+    #[test]
+    fn a_step_that_waits_for_a_core_is_charged_only_its_cpu_time() {
+        assert_eq!(charged(&[runnable(10), runnable(900)]), 990);
+    }
+
+    #[test]
+    fn a_blocked_step_is_charged_all_the_time() {
+        assert_eq!(charged(&[ASLEEP, ASLEEP]), 100_000);
+    }
+
+    #[test]
+    fn a_step_that_waits_for_other_threads_is_charged_the_time_of_the_busiest() {
+        assert_eq!(charged(&[ASLEEP, runnable(10), runnable(20)]), 1980);
+    }
+}

@@ -1,0 +1,50 @@
+//! Finds the random generators of a guest that ignore the run's seed.
+//!
+//! One run cannot tell a constant seed from a drawn one. So if the first run of a point seeds a generator, a second run with
+//! another seed shows whether the generator's seed changes with it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use crate::batch::supervise;
+use crate::common::monitor::FirstPart;
+use crate::execution::prepared_run::Ready;
+
+/// So many seeds are compared for each place in the code.
+const SEEDS_MAX: usize = 1000;
+
+/// The hashes of seeds, by the warning that names their place.
+type Noted = BTreeMap<String, BTreeSet<u64>>;
+
+static NOTED: Mutex<Noted> = Mutex::new(BTreeMap::new());
+
+/// Notes the hash of a seed that a guest gives a generator. The warning is for the case that all runs have the same.
+pub fn note_generator_seed(warning: String, seed: u64) {
+    let mut noted = NOTED.lock().unwrap_or_else(PoisonError::into_inner);
+    let seeds = noted.entry(warning).or_default();
+    if seeds.len() < SEEDS_MAX {
+        seeds.insert(seed);
+    }
+}
+
+/// What has been noted since the last call.
+pub(super) fn take() -> Noted {
+    std::mem::take(&mut *NOTED.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
+/// The warnings about the run with this seed, which has just ended.
+pub(super) fn warnings(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
+    let mut first = take();
+    if first.is_empty() {
+        return Vec::new();
+    }
+    supervise::run(ready, seed.wrapping_add(1), FirstPart::Ignored);
+    let second = take();
+    // Drawn seeds may be equal by chance, but not most of them.
+    first.retain(|warning, seeds| {
+        second
+            .get(warning)
+            .is_some_and(|other| 2 * seeds.intersection(other).count() > seeds.len().min(other.len()))
+    });
+    first.into_keys().collect()
+}

@@ -1,0 +1,134 @@
+//! The worker's side: it reads the experiment, and carries out orders.
+
+use std::fs::File;
+use std::io::{self, BufReader};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::channel;
+
+use serde::Serialize;
+
+use super::transcript::{Extent, Transcript};
+use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data, pipe, seeds};
+use crate::batch::runs::FinishedRun;
+use crate::batch::{self, Job, supervise};
+use crate::experiment::source::Source;
+use crate::experiment::{Experiment, Request, Seeds};
+use crate::format::Document;
+use crate::hunt::{CaseReceiver, Target};
+use crate::registry::{Registry, guests};
+
+/// The pipes between a worker and its parent.
+#[derive(Debug)]
+pub struct Parent {
+    orders: File,
+    answers: File,
+}
+
+impl Parent {
+    /// Duplicates standard input and output. The caller should then redirect both, so that no guest can use them.
+    ///
+    /// # Errors
+    /// If the system refuses.
+    pub fn of_standard_streams() -> io::Result<Self> {
+        #[cfg(unix)]
+        let (orders, answers) = {
+            use std::os::fd::AsFd;
+            (io::stdin().as_fd().try_clone_to_owned()?, io::stdout().as_fd().try_clone_to_owned()?)
+        };
+        #[cfg(windows)]
+        let (orders, answers) = {
+            use std::os::windows::io::AsHandle;
+            (io::stdin().as_handle().try_clone_to_owned()?, io::stdout().as_handle().try_clone_to_owned()?)
+        };
+        Ok(Self { orders: orders.into(), answers: answers.into() })
+    }
+}
+
+/// Works for the parent process. When that has no more orders or has ended, this process ends, even in the midst of a run.
+///
+/// # Errors
+/// If a pipe fails.
+pub fn serve(registry: &Registry, Parent { orders, mut answers }: Parent) -> io::Result<()> {
+    // A worker prints no warnings.
+    guests::take_warnings();
+    let mut orders = BufReader::new(orders);
+    let Greeting::<SentExperiment> { experiment: sent, is_copy } = pipe::receive(&mut orders)?;
+    if is_copy {
+        data::note_result_folder(Path::new(&sent.folder));
+    }
+    let (give, given) = channel::<Order>();
+    std::thread::Builder::new().name("orders".into()).spawn(move || {
+        while pipe::receive(&mut orders).is_ok_and(|order| give.send(order).is_ok()) {}
+        std::process::exit(0)
+    })?;
+    let mut experiment = match read(sent, registry) {
+        Ok(experiment) => experiment,
+        Err(problem) => return answer::<()>(&mut answers, Err(problem)),
+    };
+    // The parent has loaded the same code, and has printed these itself.
+    let warnings_of_load = guests::take_warnings();
+    answer(&mut answers, Ok(()))?;
+    let mut cases = CaseReceiver::new(registry, experiment.files.clone());
+    for order in given {
+        match order {
+            Order::Run { point, seed, seeds, difference } => {
+                experiment.seeds = seeds;
+                let mut run = run_with_warnings(&experiment, Job { point, seed }, difference);
+                run.warnings.splice(..0, warnings_of_load.iter().cloned());
+                answer(&mut answers, Ok(run))
+            }
+            Order::Case(case, order) => answer(&mut answers, Ok(cases.carry_out(&case, &order))),
+            Order::Audit { run, has_steps } => {
+                let (case, extent) = match run {
+                    AuditedRun::Case(case) => (cases.case(&case), Extent::Whole),
+                    AuditedRun::Point { point, seed } => {
+                        let target = Target::new(&experiment, &experiment.points[point], registry);
+                        (target.ok().map(|target| target.seed(seed)), Extent::FirstPart)
+                    }
+                };
+                let transcript = case.map(|case| Transcript::of(&case, extent, has_steps));
+                // The run that this repeats has given the same ones.
+                guests::take_warnings();
+                answer(&mut answers, Ok(transcript))
+            }
+        }?;
+    }
+    Ok(())
+}
+
+fn run_with_warnings(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
+    seeds::take();
+    let mut run = batch::run_for_parent(experiment, job, difference);
+    run.warnings.extend(guests::take_warnings());
+    if job.seed == experiment.seeds.start && run.failed.is_none() {
+        run.warnings.extend(seeds::warnings(&experiment.points[job.point].ready, job.seed));
+        // The second run is none of the experiment.
+        guests::take_warnings();
+    }
+    run
+}
+
+fn read(sent: SentExperiment, registry: &Registry) -> Result<Experiment, String> {
+    let SentExperiment { text, path, folder, files, sets, is_quick, program } = sent;
+    let path = PathBuf::from(path);
+    // Each order has its own seeds.
+    let request = Request { sets, is_quick, program, seeds: Some(Seeds(0..1)), ..Request::default() };
+    let experiment = Document::parse(&path.to_string_lossy(), &text).and_then(|document| {
+        Experiment::read(&Source::with_files(document, &path, Path::new(&folder), files), registry, request)
+    });
+    let mut experiment = experiment.map_err(|report| report.render(false))?;
+    experiment.workers = None;
+    Ok(experiment)
+}
+
+fn answer<T: Serialize>(to: &mut File, result: Result<T, String>) -> io::Result<()> {
+    pipe::send(
+        to,
+        &Answer {
+            result,
+            warnings: guests::take_warnings(),
+            data_files: data::take_read(),
+            is_spoilt: supervise::has_given_up(),
+        },
+    )
+}

@@ -1,0 +1,119 @@
+//! A run step by step, to find the first value in which its repeat in another process differs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::{NodeId, Time};
+use serde::{Deserialize, Serialize};
+
+use crate::execution::trial::{Happening, Listener};
+use crate::hunt::Case;
+
+/// Later steps are not noted.
+const STEPS_MAX: usize = 200_000;
+/// The most characters of a value in a message.
+const SHOWN_MAX: usize = 150;
+
+const ADVICE: &str = "Look for `id()`, for `hash()` of objects, for a set that holds None or objects without a `__hash__` of \
+                      their own, for a library with a generator or a clock in native code, for state in globals, and for files \
+                      and threads.";
+
+/// How much of a run is compared.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Extent {
+    FirstPart,
+    Whole,
+}
+
+/// What a process has made of a run.
+#[derive(Default, Deserialize, Serialize)]
+pub(super) struct Transcript {
+    /// It covers the contents of messages.
+    pub(super) digest: Option<u64>,
+    steps: Vec<Step>,
+}
+
+#[derive(Deserialize, PartialEq, Serialize)]
+struct Step {
+    at: Time,
+    node: NodeId,
+    input: String,
+    effects: Vec<String>,
+    /// The values of the state that the step has set or removed, by their paths.
+    changes: BTreeMap<String, Option<String>>,
+}
+
+/// Notes the steps of a run.
+#[derive(Default)]
+struct Scribe {
+    steps: Vec<Step>,
+    input: String,
+    states: BTreeMap<NodeId, BTreeMap<String, String>>,
+}
+
+impl Listener for Scribe {
+    fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
+        match what {
+            _ if self.steps.len() >= STEPS_MAX => {}
+            Happening::Step(sort, _, input) => self.input = format!("the {sort} {input:?}"),
+            Happening::Stepped(after) => {
+                let (new, old) = (after.leaves(), self.states.remove(&node).unwrap_or_default());
+                let changed = new.keys().chain(old.keys()).filter(|path| new.get(*path) != old.get(*path));
+                let changes = changed.map(|path| (path.clone(), new.get(path).cloned())).collect();
+                let input = std::mem::take(&mut self.input);
+                self.steps.push(Step { at: now, node, input, effects: after.effects(), changes });
+                self.states.insert(node, new);
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Transcript {
+    pub(super) fn of(case: &Case, extent: Extent, has_steps: bool) -> Self {
+        let (digest, scribe) = case.audit(extent, has_steps.then(Scribe::default));
+        Self { digest, steps: scribe.map(|scribe| scribe.steps).unwrap_or_default() }
+    }
+
+    /// Says where two runs with different digests part.
+    pub(super) fn difference(&self, other: &Self) -> String {
+        let Some((here, there)) = self.steps.iter().zip(&other.steps).find(|(here, there)| here != there)
+        else {
+            return format!("No single step shows the difference. {ADVICE}");
+        };
+        let Step { at, node, input, .. } = here;
+        let (at, input) = (at.since(Time::ZERO), shortened(input));
+        format!("At {at}, {node} gets {input}, and {}. {ADVICE}", here.difference(there))
+    }
+}
+
+impl Step {
+    fn difference(&self, other: &Self) -> String {
+        if (self.at, self.node, &self.input) != (other.at, other.node, &other.input) {
+            return format!("in the other process {} gets {}", other.node, shortened(&other.input));
+        }
+        let paths: BTreeSet<&String> = self.changes.keys().chain(other.changes.keys()).collect();
+        if let Some(path) = paths.into_iter().find(|path| self.changes.get(*path) != other.changes.get(*path))
+        {
+            let [here, there] = [self, other].map(|step| match step.changes.get(path) {
+                Some(Some(value)) => shortened(value),
+                Some(None) => "missing".into(),
+                None => "unchanged".into(),
+            });
+            return format!("then `{path}` is {here} in one process and {there} in the other");
+        }
+        let equal = self.effects.iter().zip(&other.effects).take_while(|(here, there)| here == there).count();
+        let [here, there] = [self, other].map(|step| {
+            step.effects
+                .get(equal)
+                .map_or_else(|| "nothing".into(), |effect| format!("`{}`", shortened(effect)))
+        });
+        format!("its effect number {} is {here} in one process and {there} in the other", equal + 1)
+    }
+}
+
+fn shortened(text: &str) -> String {
+    match text.char_indices().nth(SHOWN_MAX) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.into(),
+    }
+}

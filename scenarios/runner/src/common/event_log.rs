@@ -1,0 +1,177 @@
+//! The event log: one line per event, in fixed columns.
+//!
+//! ```text
+//! seconds.nanoseconds  node  event     peer  detail
+//! ```
+
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::fmt::Write as _;
+use std::io::Write;
+
+use seedbed_contract::{CommandId, EffectOf, InputOf, Life, NodeId, Subject, Time};
+use seedbed_sim::fault::Action;
+use seedbed_sim::{Down, Watch, World};
+
+/// Where lines go. The first error is kept, and nothing is written after it.
+pub struct EventLog {
+    out: Box<dyn Write>,
+    error: Option<std::io::Error>,
+    lines: u64,
+}
+
+impl std::fmt::Debug for EventLog {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("EventLog").field("lines", &self.lines).finish_non_exhaustive()
+    }
+}
+
+/// Details longer than this are cut: a log of one line per event must stay readable.
+const DETAIL_MAX: usize = 200;
+
+impl EventLog {
+    /// Writes to `out`, which should be buffered.
+    #[must_use]
+    pub fn new(out: Box<dyn Write>) -> Self {
+        Self { out, error: None, lines: 0 }
+    }
+
+    /// Writes what is left.
+    ///
+    /// # Errors
+    /// The first that there was.
+    pub fn finish(mut self) -> std::io::Result<u64> {
+        match self.error.take() {
+            Some(error) => Err(error),
+            None => self.out.flush().map(|()| self.lines),
+        }
+    }
+
+    fn line(&mut self, line: &str) {
+        if self.error.is_none() {
+            self.lines += 1;
+            self.error = self.out.write_all(line.as_bytes()).err();
+        }
+    }
+}
+
+thread_local! {
+    /// What guests have printed and the log does not have yet. `None` unless this thread writes a log.
+    static PRINTED: RefCell<Option<String>> = const { RefCell::new(None) };
+}
+
+/// Adds what a guest prints to the log of the run on this thread. Returns false if there is none.
+pub fn print_to_log(text: &str) -> bool {
+    PRINTED.with_borrow_mut(|printed| printed.as_mut().map(|printed| printed.push_str(text)).is_some())
+}
+
+/// Writes the events of a run to a log.
+pub(crate) struct Logger<'a> {
+    log: &'a mut EventLog,
+    text: String,
+    /// The time and the node of the last step.
+    last_step: (Time, Option<NodeId>),
+}
+
+/// A step that panics has printed what matters most.
+impl Drop for Logger<'_> {
+    fn drop(&mut self) {
+        self.write_printed();
+        PRINTED.set(None);
+    }
+}
+
+impl<'a> Logger<'a> {
+    pub(crate) fn new(log: &'a mut EventLog) -> Self {
+        log.line(&format!("{:>20} {:>8} {:<9} {:>8} detail\n", "time", "node", "event", "peer"));
+        PRINTED.set(Some(String::new()));
+        Self { log, text: String::new(), last_step: (Time::ZERO, None) }
+    }
+
+    fn write_printed(&mut self) {
+        let printed = PRINTED.with_borrow_mut(|printed| printed.as_mut().map(std::mem::take));
+        let (now, node) = self.last_step;
+        for line in printed.unwrap_or_default().lines() {
+            self.write(now, node, "print", None, format_args!("{}", line.replace(char::is_control, " ")));
+        }
+    }
+
+    fn write(
+        &mut self,
+        now: Time,
+        node: Option<NodeId>,
+        event: &str,
+        peer: Option<NodeId>,
+        detail: std::fmt::Arguments<'_>,
+    ) {
+        let name = |node: Option<NodeId>| node.map_or_else(|| "-".to_owned(), |node| node.to_string());
+        self.text.clear();
+        // Writing to a string cannot fail.
+        let _ = write!(self.text, "{:>20} {:>8} {event:<9} {:>8} ", now.to_string(), name(node), name(peer));
+        let start = self.text.len();
+        let _ = write!(self.text, "{detail}");
+        if self.text.len() - start > DETAIL_MAX {
+            let end = self.text.floor_char_boundary(start + DETAIL_MAX);
+            self.text.truncate(end);
+            self.text.push_str("..");
+        }
+        self.text.push('\n');
+        self.log.line(&self.text);
+    }
+}
+
+impl<P: Subject> Watch<P> for Logger<'_> {
+    fn step(&mut self, world: &World<P>, node: NodeId, _: &InputOf<P>) {
+        // Between steps, only a probe can print.
+        self.last_step.1 = None;
+        self.write_printed();
+        self.last_step = (world.now(), Some(node));
+    }
+    fn stepped(&mut self, _: &World<P>, _: NodeId, _: &VecDeque<EffectOf<P>>) {
+        self.write_printed();
+    }
+    fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
+        let (step, nth) = (ordinal >> 24, ordinal & 0xff_ffff);
+        self.write(world.now(), Some(from), "send", Some(to), format_args!("{message:?} #{step}.{nth}"));
+    }
+    fn delivered(&mut self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {
+        self.write(world.now(), Some(to), "receive", Some(from), format_args!("{message:?}"));
+    }
+    fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: seedbed_sim::Drop) {
+        self.write(world.now(), Some(to), "drop", Some(from), format_args!("{why:?}"));
+    }
+    fn timer(&mut self, world: &World<P>, node: NodeId, timer: &P::Timer) {
+        self.write(world.now(), Some(node), "timer", None, format_args!("{timer:?}"));
+    }
+    fn command(&mut self, world: &World<P>, node: NodeId, id: CommandId, command: &P::Command) {
+        self.write(world.now(), Some(node), "command", None, format_args!("#{} {command:?}", id.0));
+    }
+    fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
+        self.write(world.now(), Some(node), "notice", None, format_args!("{notice:?}"));
+    }
+    fn reply(&mut self, world: &World<P>, node: NodeId, id: CommandId, reply: &P::Reply) {
+        self.write(world.now(), Some(node), "reply", None, format_args!("#{} {reply:?}", id.0));
+    }
+    fn refused(&mut self, world: &World<P>, node: NodeId, id: CommandId) {
+        self.write(world.now(), Some(node), "refuse", None, format_args!("#{}", id.0));
+    }
+    fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
+        self.write(world.now(), Some(node), "up", None, format_args!("life {}", life.0));
+    }
+    fn halts(&mut self, world: &World<P>, node: NodeId, reason: &str) {
+        self.write(world.now(), Some(node), "halt", None, format_args!("{}", reason.escape_debug()));
+    }
+    fn departs(&mut self, world: &World<P>, node: NodeId) {
+        self.write(world.now(), Some(node), "depart", None, format_args!(""));
+    }
+
+    fn down(&mut self, world: &World<P>, node: NodeId, why: Down) {
+        self.write(world.now(), Some(node), "down", None, format_args!("{why:?}"));
+    }
+    fn heals(&mut self, world: &World<P>) {
+        self.write(world.now(), None, "heal", None, format_args!("the faults end"));
+    }
+    fn fault(&mut self, world: &World<P>, action: &Action) {
+        self.write(world.now(), action.node(), "fault", None, format_args!("{action}"));
+    }
+}

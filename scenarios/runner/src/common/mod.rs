@@ -1,0 +1,10 @@
+//! Values that all later modules share: failures, warnings, the event log, and what a protocol says of itself.
+
+pub(crate) mod description;
+pub(crate) mod event_log;
+pub(crate) mod leaves;
+pub(crate) mod monitor;
+pub mod panics;
+pub(crate) mod remarks;
+pub(crate) mod run_failure;
+pub(crate) mod scratch;

@@ -1,0 +1,79 @@
+//! What a run says besides its metrics and violations: which checks it could not judge, and its warnings.
+//!
+//! `Findings` and `RunOutcome` are frozen, so the remarks travel in the findings as one word, which is no column of the results.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::Findings;
+use serde::{Deserialize, Serialize};
+
+const WORD: &str = "remarks of the run";
+/// The most warnings that one run keeps.
+const WARNINGS_MAX: usize = 20;
+
+#[derive(Default, Deserialize, Serialize)]
+pub(crate) struct Remarks {
+    /// The checks and conditions that were not judged, each with the reason.
+    pub(crate) unjudged: BTreeMap<String, String>,
+    pub(crate) warnings: BTreeSet<String>,
+}
+
+thread_local! {
+    /// The warnings of the run on this thread.
+    static WARNINGS: RefCell<BTreeSet<String>> = const { RefCell::new(BTreeSet::new()) };
+}
+
+/// Adds a warning to the results of the simulated run on this thread. Equal warnings count once.
+pub fn warn(text: impl Into<String>) {
+    WARNINGS.with_borrow_mut(|warnings| {
+        if warnings.len() < WARNINGS_MAX {
+            warnings.insert(text.into());
+        }
+    });
+}
+
+/// Moves the warnings of this thread into the findings of the run that has just ended.
+pub(crate) fn collect_warnings(findings: &mut Findings) {
+    let mut warnings = WARNINGS.take();
+    if !warnings.is_empty() {
+        Remarks::change(findings, |remarks| remarks.warnings.append(&mut warnings));
+    }
+}
+
+impl Remarks {
+    pub(crate) fn of(findings: &Findings) -> Self {
+        let read = |json: &String| serde_json::from_str(json).expect("`change` has written this word");
+        findings.words.get(WORD).map(read).unwrap_or_default()
+    }
+
+    fn change(findings: &mut Findings, change: impl FnOnce(&mut Self)) {
+        let mut remarks = Self::of(findings);
+        change(&mut remarks);
+        findings.words.insert(WORD, serde_json::to_string(&remarks).expect("texts can be written as JSON"));
+    }
+}
+
+/// The checks and conditions that a run could not judge.
+pub mod unjudged {
+    use super::{BTreeMap, Findings, Remarks};
+
+    /// The most characters of a reason.
+    const REASON_MAX: usize = 1_000;
+
+    /// Says that a check was not judged. The first reason counts, and a violation counts more.
+    pub fn note(findings: &mut Findings, check: &str, reason: impl Into<String>) {
+        let reason = reason.into().chars().take(REASON_MAX).collect();
+        Remarks::change(findings, |remarks| {
+            remarks.unjudged.entry(check.into()).or_insert(reason);
+        });
+    }
+
+    /// Their names, each with the reason.
+    #[must_use]
+    pub fn of(findings: &Findings) -> BTreeMap<String, String> {
+        let mut unjudged = Remarks::of(findings).unjudged;
+        unjudged.retain(|check, _| !findings.violated.contains_key(check.as_str()));
+        unjudged
+    }
+}

@@ -1,0 +1,58 @@
+//! Branches of a run. Each is a copy of it, so they share the time before they part.
+
+use seedbed_contract::{Duration, Findings, Subject, Time};
+
+use super::run::Run;
+use super::trial::BranchEnd;
+use crate::common::panics::caught;
+use crate::common::remarks::unjudged;
+use crate::plan::prepare::Plan;
+use crate::scenario::{CrashSpec, Rule};
+
+/// Why a tool that copies worlds refuses a protocol.
+pub(crate) const COPIES_DIFFER: &str = "a copy of a node does not behave like the node, so this command would give wrong answers. \
+    Perhaps `clone` shares the state, as with `Arc<Mutex<_>>`. For code that cannot be cloned, implement `seedbed::Library` instead \
+    of `Protocol`";
+
+impl Plan {
+    /// Whether a promise is violated among so many of its first rules.
+    pub(crate) fn is_violated(&self, rules: usize, findings: &Findings) -> bool {
+        let is_violated = |name: &str| findings.violated.contains_key(name);
+        self.rules[..rules].iter().any(|rule| matches!(rule, Rule::Promise(name) if is_violated(name)))
+    }
+}
+
+impl<P: Subject> Run<'_, P> {
+    /// Goes on up to this time. Returns the digest to which a copy comes, which must be that of the run itself.
+    pub(super) fn digest_of_copy(&mut self, at: Duration) -> u64 {
+        self.until(Time::ZERO + at, &mut None);
+        let mut copy = self.clone();
+        match caught(|| copy.play(&mut None)) {
+            Ok(()) => copy.world.digest(),
+            Err(_) => copy.world.history_digest(),
+        }
+    }
+
+    /// Goes on up to the crash. Returns what comes of a copy that has the crash, if it heals `length` later.
+    pub(super) fn branch(&mut self, crash: &CrashSpec, length: Duration) -> BranchEnd {
+        self.until(Time::ZERO + crash.at, &mut None);
+        let mut branch = self.clone();
+        branch.duration = self.duration.min(crash.at + length);
+        if branch.duration < self.duration
+            && let Some(clients) = &mut branch.observer.clients
+        {
+            clients.stop(branch.duration);
+        }
+        branch.world.crash_at(crash.point());
+        if caught(|| branch.play(&mut None)).is_err() || branch.is_cut_short || branch.failure.is_some() {
+            return BranchEnd::Suspect;
+        }
+        let (findings, _) =
+            branch.observer.finish(branch.world.now(), branch.world.traffic(), branch.world.tally());
+        let plan = &self.prepared.plan;
+        if plan.is_violated(plan.rules.len(), &findings) || !branch.conditions.finish(true).is_empty() {
+            return BranchEnd::Suspect;
+        }
+        BranchEnd::Passed { unjudged: unjudged::of(&findings) }
+    }
+}

@@ -1,0 +1,154 @@
+//! Tells a coarse [`Listener`] the little that guides a hunt.
+
+use std::collections::VecDeque;
+use std::fmt::Debug;
+
+use seedbed_contract::{Effect, EffectOf, NodeId, Subject, Tag, Time, View};
+use seedbed_sim::{CrashPoint, Down, Watch, World};
+
+use super::trial::{Happening, Listener, Risk, RiskKind};
+
+/// Serves a coarse listener.
+pub(super) struct CoarseRelay<'a> {
+    listener: &'a mut dyn Listener,
+    nodes: Vec<Known>,
+}
+
+/// What the relay knows of a node.
+#[derive(Clone, Copy, Default)]
+struct Known {
+    /// The role that the listener has heard last.
+    role: &'static str,
+    last_step: Time,
+    /// The node's steps at that time.
+    steps: u64,
+    /// When messages have last left after their steps, and a bit for each of their receivers.
+    last_release: Time,
+    reached: u64,
+}
+
+/// Stand for the effects on the disk that have no single record.
+#[derive(Debug)]
+enum Change {
+    Checkpoint,
+    Removal,
+    StoreBlob,
+    DropBlob,
+}
+
+impl<'a> CoarseRelay<'a> {
+    pub(crate) fn new(listener: &'a mut dyn Listener, nodes: u32) -> Self {
+        Self { listener, nodes: vec![Known::default(); nodes as usize] }
+    }
+
+    /// A hunt aims no faults at such a node, so it need not hear of it.
+    const fn is_second_twin(&self, node: NodeId) -> bool {
+        node.0 as usize >= self.nodes.len()
+    }
+
+    /// Returns the number of this step among those of its node at this time.
+    fn note_step(&mut self, now: Time, node: NodeId, role: &'static str) -> u64 {
+        let known = &mut self.nodes[node.0 as usize];
+        known.steps = if known.last_step == now { known.steps + 1 } else { 1 };
+        known.last_step = now;
+        // Most steps keep the role, and equal addresses show that faster than equal texts.
+        if !std::ptr::eq(role, known.role) && role != std::mem::replace(&mut known.role, role) {
+            self.listener.hear(now, node, Happening::Role(role));
+        }
+        known.steps
+    }
+
+    /// Tells of each place in a step at which others have seen a part of it, and not the rest.
+    fn note_sends<P: Subject>(
+        &mut self,
+        now: Time,
+        node: NodeId,
+        step: u64,
+        effects: &VecDeque<EffectOf<P>>,
+    ) {
+        let mut has_sent = false;
+        let mut has_notified = false;
+        for (effect, before) in effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(0..) {
+            let what: &dyn Debug = match effect {
+                Effect::Send { message, .. } => message,
+                Effect::Reply { reply, .. } => reply,
+                Effect::Notify { notice } => notice,
+                _ => continue,
+            };
+            let is_notice = matches!(effect, Effect::Notify { .. });
+            if has_sent || has_notified && !is_notice {
+                let kind = RiskKind::FurtherSend;
+                self.listener.risk(now, node, Risk { step, effects: before, kind, reached: 0, what });
+            }
+            has_sent |= !is_notice;
+            has_notified |= is_notice;
+        }
+    }
+}
+
+impl<P: Subject> Watch<P> for CoarseRelay<'_> {
+    fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
+        if self.is_second_twin(node) {
+            return;
+        }
+        let step = self.note_step(world.now(), node, world.state(node).map_or("", P::role));
+        self.note_sends::<P>(world.now(), node, step, effects);
+        // A record that the node has not asked to sync holds nothing back.
+        let mut has_cached = world.cached_records(node) > 0;
+        let (mut has_unsynced, mut has_written) = (world.has_unsynced(node), false);
+        for (effect, before) in effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(0..) {
+            let write = if has_written { RiskKind::FurtherWrite } else { RiskKind::FirstWrite };
+            let is_early = |is_durable: bool| has_cached || has_unsynced && !is_durable;
+            let (kind, what): (RiskKind, &dyn Debug) = match effect {
+                Effect::Send { durable, message, .. } if is_early(*durable) => (RiskKind::Unsynced, message),
+                Effect::Reply { durable, reply, .. } if is_early(*durable) => (RiskKind::Unsynced, reply),
+                Effect::Persist { tag, record } => {
+                    has_cached = tag.unsynced_part().is_some();
+                    (write, record)
+                }
+                Effect::Checkpoint { tag: Tag::SYNC, .. } => {
+                    has_cached = false;
+                    continue;
+                }
+                Effect::Checkpoint { records, .. } if records.is_empty() => (write, &Change::Removal),
+                Effect::Checkpoint { .. } => (write, &Change::Checkpoint),
+                Effect::StoreBlob { .. } => (write, &Change::StoreBlob),
+                Effect::DropBlob { .. } => (write, &Change::DropBlob),
+                _ => continue,
+            };
+            if kind != RiskKind::Unsynced {
+                (has_unsynced, has_written) = (true, true);
+            }
+            self.listener.risk(world.now(), node, Risk { step, effects: before, kind, reached: 0, what });
+        }
+    }
+
+    fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
+        let now = world.now();
+        let Some(known) = self.nodes.get_mut(from.0 as usize).filter(|known| known.last_step != now) else {
+            return;
+        };
+        let reached = if known.last_release == now { known.reached } else { 0 };
+        known.last_release = now;
+        // A node without a bit counts as one that the messages have not reached.
+        known.reached = reached | 1_u64.checked_shl(to.0).unwrap_or(0);
+        if reached != 0 && reached != known.reached {
+            let kind = RiskKind::FurtherRelease;
+            self.listener.risk(now, from, Risk { step: 0, effects: 0, kind, reached, what: message });
+        }
+    }
+
+    fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
+        if !self.is_second_twin(node) {
+            self.listener.hear(world.now(), node, Happening::Notice(notice));
+        }
+    }
+
+    fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
+        if self.is_second_twin(node) {
+            return;
+        }
+        self.nodes[node.0 as usize].role = "";
+        self.listener.hear(world.now(), node, Happening::Down);
+    }
+}

@@ -1,0 +1,173 @@
+//! Conditions that are looked at while a run goes on: what must always hold, and what must come to hold once
+//! everything is healed.
+
+use seedbed_contract::{Duration, Findings, Subject, Time, View};
+use seedbed_sort::ColdSort;
+
+use super::prepared_run::RuleViolation;
+use super::probes::Probes;
+use crate::plan::checks::Origin;
+use crate::plan::prepare::Plan;
+use crate::scenario::Rule;
+
+/// The conditions of one run, each until it is decided.
+#[derive(Clone)]
+pub struct Conditions<'a> {
+    /// The rule's index, the condition, and from when it must hold.
+    always: Vec<(usize, &'a str, Time)>,
+    /// The rule's index, the condition, and how long after healing it may take.
+    eventually: Vec<(usize, &'a str, Duration)>,
+    staying: Vec<Staying<'a>>,
+    healed: Option<Time>,
+    /// What the ready checks say of the conditions that have not become true, by the index of the rule.
+    reasons: Vec<(usize, String)>,
+    broken: Vec<RuleViolation>,
+}
+
+/// A condition that must be true from some time after the healing to the end of the run.
+#[derive(Clone)]
+struct Staying<'a> {
+    rule: usize,
+    name: &'a str,
+    within: Duration,
+    /// Whether it was true after the last event.
+    is_true: bool,
+    violation: Option<RuleViolation>,
+}
+
+impl Staying<'_> {
+    fn look(&mut self, healed: Time, now: Time, is_true: bool) {
+        let Self { rule, name, within, .. } = *self;
+        let deadline = healed + within;
+        if now > deadline && !self.is_true {
+            // Nothing changes between events, so the state after the last one was that of the deadline.
+            let message =
+                format!("{name} is not true {within} after healing, from when on it must stay true");
+            self.violation = Some(RuleViolation { rule, at: Some(deadline), message });
+        } else if now > deadline && !is_true {
+            let message =
+                format!("{name} did not stay true: it is false {} after healing", now.since(healed));
+            self.violation = Some(RuleViolation { rule, at: Some(now), message });
+        }
+        self.is_true = is_true;
+    }
+}
+
+impl<'a> Conditions<'a> {
+    /// The conditions among the rules of a plan.
+    pub fn new(plan: &'a Plan) -> Self {
+        Self::healing_for(plan, plan.heal)
+    }
+
+    /// The same for a run that continues for this time after it has healed.
+    pub(super) fn healing_for(plan: &'a Plan, heal: Duration) -> Self {
+        let mut conditions = Self {
+            staying: Vec::new(),
+            always: Vec::new(),
+            eventually: Vec::new(),
+            healed: None,
+            reasons: Vec::new(),
+            broken: Vec::new(),
+        };
+        for (index, rule) in plan.rules.iter().enumerate() {
+            match rule {
+                Rule::Always(name, from) => conditions.always.push((index, name, Time::ZERO + *from)),
+                Rule::Eventually(name, within) if plan.origins.get(index) == Some(&Origin::Staying) => {
+                    let within = within.unwrap_or(Duration::from_nanos(heal.as_nanos() / 2));
+                    conditions.staying.push(Staying {
+                        rule: index,
+                        name,
+                        within,
+                        is_true: false,
+                        violation: None,
+                    });
+                }
+                Rule::Eventually(name, within) => {
+                    conditions.eventually.push((index, name, within.unwrap_or(plan.heal)));
+                }
+                Rule::Promise(_) | Rule::Metric(_) => {}
+            }
+        }
+        conditions
+    }
+
+    /// When something begins that must always hold, in order.
+    pub fn beginnings(&self) -> Vec<Time> {
+        let mut froms: Vec<Time> = self.always.iter().map(|(_, _, from)| *from).collect();
+        froms.cold_sort();
+        froms
+    }
+
+    /// Everything is healed: from here on liveness is owed.
+    pub fn heal(&mut self, at: Time) {
+        self.healed = Some(at);
+    }
+
+    /// Whether any is undecided.
+    #[inline]
+    pub fn are_open(&self) -> bool {
+        !(self.always.is_empty() && self.eventually.is_empty() && self.staying.is_empty())
+    }
+
+    /// Whether a condition has failed so far.
+    #[inline]
+    pub fn is_broken(&self) -> bool {
+        !self.broken.is_empty()
+    }
+
+    /// The same among so many of the first rules.
+    pub(super) fn is_broken_among(&self, rules: usize) -> bool {
+        self.broken.iter().any(|violation| violation.rule < rules)
+    }
+
+    /// Looks at all that is undecided. What must always hold is looked at until it is first broken.
+    pub fn look<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
+        let (now, broken) = (view.now(), &mut self.broken);
+        self.always.retain(|(rule, name, from)| {
+            let holds = now < *from || probe.holds(name, view);
+            if !holds {
+                let message = format!("{name} is not true");
+                broken.push(RuleViolation { rule: *rule, at: Some(now), message });
+            }
+            holds
+        });
+        if let Some(healed) = self.healed {
+            self.eventually
+                .retain(|(_, name, within)| now.since(healed) > *within || !probe.holds(name, view));
+        }
+        self.look_at_staying(probe, view);
+    }
+
+    fn look_at_staying<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
+        let Some(healed) = self.healed else { return };
+        for staying in self.staying.iter_mut().filter(|staying| staying.violation.is_none()) {
+            staying.look(healed, view.now(), probe.holds(staying.name, view));
+        }
+    }
+
+    /// The run is over. Asks why the conditions that are left have not become true.
+    pub fn end<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
+        self.look_at_staying(probe, view);
+        for (rule, name, _) in &self.eventually {
+            // One that has become true too late needs no other reason.
+            if let Some(why) = probe.why_not(name, view, findings).filter(|_| !probe.holds(name, view)) {
+                self.reasons.push((*rule, why));
+            }
+        }
+    }
+
+    /// What was broken. In a run that ended before its time, what has yet to hold is not.
+    pub fn finish(self, is_over: bool) -> Vec<RuleViolation> {
+        let mut broken = self.broken;
+        broken.extend(self.staying.into_iter().filter_map(|staying| staying.violation));
+        if let Some(healed) = self.healed.filter(|_| is_over) {
+            broken.extend(self.eventually.into_iter().map(|(rule, name, within)| {
+                let reason = self.reasons.iter().find(|(other, _)| *other == rule);
+                let reason = reason.map_or_else(String::new, |(_, why)| format!(": {why}"));
+                let message = format!("{name} did not become true within {within} after healing{reason}");
+                RuleViolation { rule, at: Some(healed + within), message }
+            }));
+        }
+        broken
+    }
+}

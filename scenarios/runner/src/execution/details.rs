@@ -1,0 +1,62 @@
+//! What a hunt must know of a run besides its [`RunOutcome`](crate::run::RunOutcome), which cannot grow.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::history::Violation;
+use seedbed_contract::{Findings, Subject};
+
+use super::run::Run;
+use crate::common::remarks::Remarks;
+use crate::scenario::DiskLoss;
+
+thread_local! {
+    /// `Findings` has no room for these, so they wait here from the verdict until the end of the run on this thread.
+    static ANOMALIES: RefCell<BTreeMap<&'static str, String>> = const { RefCell::new(BTreeMap::new()) };
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Details {
+    /// Where the run has panicked.
+    pub(crate) place: Option<String>,
+    /// For each violated check of a history, what is wrong, without the operations that show it.
+    pub(crate) anomalies: BTreeMap<&'static str, String>,
+    /// What the disk has lost in each crash that has struck within a step.
+    pub(crate) crashes_in_steps: Vec<DiskLoss>,
+    /// Whether a `[[message]]` has met its message.
+    pub(crate) has_changed_message: bool,
+    pub(crate) has_used_disk: bool,
+}
+
+/// The history of the run on this thread violates a check.
+pub(crate) fn note_anomaly(check: &'static str, violation: &Violation) {
+    ANOMALIES.with_borrow_mut(|all| _ = all.entry(check).or_insert_with(|| violation.why.clone()));
+}
+
+/// The warnings of a run.
+pub(crate) fn warnings(findings: &Findings) -> BTreeSet<String> {
+    Remarks::of(findings).warnings
+}
+
+impl Details {
+    /// The details of a run whose last event is over.
+    pub(crate) fn of<P: Subject>(run: &Run<'_, P>, place: Option<String>) -> Self {
+        let usage = run.world.usage();
+        let crashes = run.trial.iter().flat_map(|trial| &trial.script.crash);
+        Self {
+            place,
+            anomalies: BTreeMap::new(),
+            crashes_in_steps: crashes
+                .filter(|it| usage.has_crashed_at(&it.point()))
+                .map(|it| it.disk)
+                .collect(),
+            has_changed_message: run.world.network().applied_rules().contains(&true),
+            has_used_disk: usage.has_used_disk(),
+        }
+    }
+
+    /// Adds the anomalies, once the history has been judged.
+    pub(super) fn with_anomalies(self) -> Self {
+        Self { anomalies: ANOMALIES.take(), ..self }
+    }
+}

@@ -1,0 +1,14 @@
+//! One run of a plan with one seed, from its first event to its outcome.
+
+pub(crate) mod branches;
+pub(crate) mod coarse_relay;
+pub(crate) mod conditions;
+pub(crate) mod details;
+pub mod driver;
+pub(crate) mod no_effect;
+pub(crate) mod observer;
+pub(crate) mod past;
+pub(crate) mod prepared_run;
+pub(crate) mod probes;
+pub(crate) mod run;
+pub mod trial;

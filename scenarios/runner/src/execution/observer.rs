@@ -1,0 +1,361 @@
+//! Looks on while a world runs: tells the probe, minds the clients, keeps the log.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use seedbed_contract::{
+    CommandId, Declared, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Subject, Time, View,
+    expect_role,
+};
+use seedbed_sim::fault::Action;
+use seedbed_sim::network::Traffic;
+use seedbed_sim::{Down, Tally, Watch, World};
+
+use super::prepared_run::PreparedRun;
+use super::probes::Probes;
+use crate::common::monitor::Monitor;
+use crate::common::remarks::unjudged;
+use crate::common::run_failure::RunFailure;
+use crate::plan::metrics::{EVERY_RUN, open_commands};
+use crate::workload::agenda::FIRST_ID;
+use crate::workload::client_target::ClientTarget;
+use crate::workload::clients::Clients;
+use crate::workload::later_commands::LaterCommands;
+use crate::workload::maelstrom::{MaelstromPlan, Test, checks_with};
+use crate::workload::recorder::Recorder;
+use crate::workload::sessions::{News, Sessions};
+
+/// Looks on for one run.
+#[derive(Clone)]
+pub struct Observer<P: Subject> {
+    /// The protocol's own observer, and the ready checks.
+    pub probe: Probes<P>,
+    roles: &'static [&'static str],
+    checks_and_conditions: Arc<[&'static str]>,
+    /// What has been measured and violated so far.
+    pub findings: Findings,
+    /// The clients, if the scenario has a workload.
+    pub clients: Option<Clients>,
+    /// The operations of those clients that have memory.
+    sessions: Sessions<P>,
+    /// The clients and services of `[maelstrom]`.
+    pub(crate) maelstrom: Option<Box<Test>>,
+    /// What clients saw, if the scenario asks whether it is linearizable.
+    pub recorder: Option<Recorder<P>>,
+    /// What was measured in the warm-up, which is left out.
+    warm_up: Option<WarmUp>,
+    /// Tells another thread that the run gets on.
+    pub(crate) monitor: Arc<Monitor>,
+    /// Commands from recordings that have no reply yet.
+    pub recorded: BTreeSet<(NodeId, CommandId)>,
+    /// The recorded commands that a future gets again.
+    pub later: Option<Box<LaterCommands<P>>>,
+    /// Whether all commands come from recordings.
+    pub is_in_past: bool,
+    /// The commands of `[[command]]` that have reached their nodes.
+    pub(crate) delivered: BTreeSet<CommandId>,
+}
+
+/// What was known when the warm-up ended.
+#[derive(Clone)]
+struct WarmUp {
+    /// Every number, as if the run had ended then.
+    numbers: BTreeMap<&'static str, f64>,
+    /// Both parts of each ratio.
+    ratios: BTreeMap<&'static str, (f64, f64)>,
+    /// How many values each metric had.
+    samples: BTreeMap<&'static str, usize>,
+    /// How many censored values each metric had.
+    unfinished: BTreeMap<&'static str, usize>,
+}
+
+impl<P: Subject> Observer<P> {
+    /// Before the first moment of a run that has the configuration of its point.
+    pub fn new(prepared: &PreparedRun<P>, keys: &Keys) -> Self {
+        Self::of_run(prepared, &prepared.config, keys)
+    }
+
+    /// Before the first moment of a run with this configuration.
+    pub fn of_run(prepared: &PreparedRun<P>, config: &P::Config, keys: &Keys) -> Self {
+        let description = &*prepared.description;
+        let maelstrom = prepared.plan.maelstrom.as_ref();
+        let checks = checks_with(maelstrom.map(MaelstromPlan::spec), description.checks());
+        let conditions = description.conditions();
+        Self {
+            probe: Probes::new(config, prepared.plan.setup.nodes, &conditions),
+            checks_and_conditions: checks.iter().chain(&conditions).map(|check| check.name).collect(),
+            roles: description.roles(),
+            recorder: prepared.plan.is_recorded(&checks).then(|| Recorder::new(&prepared.plan, &checks)),
+            findings: Findings::of(Declared { metrics: description.metrics(), checks }),
+            sessions: Sessions::new(),
+            maelstrom: maelstrom.map(|plan| Test::new(plan, keys, description.nature(config)).into()),
+            clients: Some(&prepared.plan.clients)
+                .filter(|plans| !plans.is_empty())
+                .map(|plans| Clients::new(plans, keys)),
+            warm_up: None,
+            monitor: Arc::default(),
+            recorded: BTreeSet::new(),
+            later: None,
+            is_in_past: false,
+            delivered: BTreeSet::new(),
+        }
+    }
+
+    /// The warm-up is over: what was measured so far is left out.
+    pub fn warm_up(&mut self, view: &dyn View<P>, traffic: Traffic, tally: Tally) {
+        let counts = |all: &BTreeMap<&'static str, Vec<f64>>| -> BTreeMap<&'static str, usize> {
+            all.iter().map(|(name, values)| (*name, values.len())).collect()
+        };
+        let (samples, unfinished) = (counts(&self.findings.samples), counts(&self.findings.unfinished));
+        let mut findings = self.findings.clone();
+        self.probe.clone().observe(Observation::End, view, &mut findings);
+        findings.declared = None;
+        count(&mut findings, traffic, tally);
+        self.warm_up =
+            Some(WarmUp { numbers: findings.numbers, ratios: findings.ratios, samples, unfinished });
+        if let Some(clients) = &mut self.clients {
+            clients.warm_up();
+        }
+        if let Some(test) = &mut self.maelstrom {
+            test.warm_up(view.now());
+        }
+    }
+
+    /// What was found, with what every run counts; and what could not be found out.
+    pub fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
+        let Self { mut findings, clients, maelstrom, recorder, warm_up, later, .. } = self;
+        findings.censor_open_durations(end);
+        // What every run counts is declared by no protocol.
+        let declared = findings.declared.take();
+        let metrics = declared.as_ref().map_or(&[][..], |declared| &declared.metrics);
+        count(&mut findings, traffic, tally);
+        if let Some(warm_up) = warm_up {
+            warm_up
+                .leave_out(&mut findings, metrics.iter().chain(&EVERY_RUN).filter(|metric| metric.is_total));
+        }
+        if let Some(clients) = clients {
+            clients.finish(end, open_commands(metrics), &mut findings);
+        }
+        if let Some(later) = later {
+            later.finish(end, &mut findings);
+        }
+        let failure = recorder.and_then(|recorder| recorder.finish(&mut findings));
+        let undecided = maelstrom.and_then(|test| test.finish(end, open_commands(metrics), &mut findings));
+        (findings, failure.or(undecided))
+    }
+
+    /// When a client does something next.
+    #[inline]
+    pub fn next_of_clients(&self) -> Time {
+        match (&self.clients, &self.maelstrom) {
+            (Some(clients), _) => clients.next().min(self.sessions.next()),
+            (None, Some(test)) => test.next(),
+            (None, None) => self.later.as_ref().map_or(Time::MAX, |later| later.next()),
+        }
+    }
+
+    /// Lets the clients do what is due by now. Each group has its own kind of commands among the `loads`.
+    pub fn let_clients_act(&mut self, loads: &[P::Load], system: &mut dyn ClientTarget<P>) {
+        if let Some(later) = &mut self.later {
+            later.act(system);
+        }
+        if let Some(test) = &mut self.maelstrom {
+            return test.act_on(system, &mut self.findings);
+        }
+        let Some(clients) = &mut self.clients else { return };
+        clients.act(loads, system, &mut self.sessions, &mut self.recorder);
+        for news in self.sessions.take_news() {
+            match news {
+                News::Claim(claim) => self.probe.ready.claim(None, claim, system.now(), &mut self.findings),
+                News::Withdrawn(id) => self.probe.ready.withdraw(id),
+            }
+        }
+    }
+
+    /// Whether a client with memory waits for the replies to this command. It takes any number of them.
+    pub fn is_of_client_with_memory(&self, id: CommandId) -> bool {
+        self.sessions.has_sent(id)
+    }
+
+    /// A node answered a command.
+    pub fn replied(&mut self, keys: &Keys, id: CommandId, reply: &P::Reply, now: Time) {
+        if let Some(test) = &mut self.maelstrom {
+            return test.hear_reply::<P>(id, reply, now, &mut self.findings);
+        }
+        if let Some(clients) = self.clients.as_ref().filter(|_| self.sessions.has_sent(id)) {
+            if let Some(recorder) = &mut self.recorder {
+                recorder.attempt_ended(id, Some(reply));
+            }
+            return self.sessions.replied(clients, keys, id, reply, now);
+        }
+        let at = self.clients.as_mut().and_then(|clients| clients.replied(keys, id, P::answer(reply), now));
+        if let (Some(at), Some(recorder)) = (at.or((id.0 >= FIRST_ID).then_some(now)), &mut self.recorder) {
+            recorder.answered(id, at, reply);
+        }
+    }
+
+    /// A liar answers a command. If its client believes a single reply, the history leaves the outcome of the operation open.
+    #[cold]
+    fn distrust(&mut self, id: CommandId) {
+        let Some(recorder) = &mut self.recorder else { return };
+        match self.sessions.operation_of(id) {
+            None => recorder.gave_up(id),
+            Some(operation)
+                if self.clients.as_ref().is_some_and(|clients| clients.believes_one_reply(operation)) =>
+            {
+                recorder.gave_up(CommandId(operation));
+            }
+            Some(_) => {}
+        }
+    }
+
+    /// A command found no node.
+    pub fn refused(&mut self, keys: &Keys, id: CommandId, now: Time) {
+        if let Some(test) = &mut self.maelstrom {
+            return test.refused(id, now, &mut self.findings);
+        }
+        if let Some(clients) = self.clients.as_ref().filter(|_| self.sessions.has_sent(id)) {
+            if let Some(recorder) = &mut self.recorder {
+                recorder.attempt_ended(id, None);
+            }
+            return self.sessions.refused(clients, keys, id, now);
+        }
+        let at = self.clients.as_mut().and_then(|clients| clients.refused(keys, id, now));
+        if let (Some(at), Some(recorder)) = (at.or((id.0 >= FIRST_ID).then_some(now)), &mut self.recorder) {
+            recorder.refused(id, at);
+        }
+    }
+
+    /// Shows an event to the probe.
+    pub fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>) {
+        if matches!(what, Observation::Healed | Observation::End) {
+            let states = (0..view.nodes()).filter_map(|node| view.state(NodeId(node)));
+            states.for_each(|state| expect_role(state.role(), self.roles));
+        }
+        if let Some(test) = &mut self.maelstrom {
+            test.observe(&what, view.now());
+        }
+        let is_end = matches!(what, Observation::End);
+        self.probe.observe(what, view, &mut self.findings);
+        if is_end {
+            self.note_unjudged(view);
+        }
+    }
+
+    #[cold]
+    fn note_unjudged(&mut self, view: &dyn View<P>) {
+        for name in self.checks_and_conditions.iter() {
+            if let Some(reason) = self.probe.not_judged(name, view) {
+                unjudged::note(&mut self.findings, name, reason);
+            }
+        }
+    }
+}
+
+/// Each real node numbers its commands by itself, and probes need one number for each command.
+const fn unique(node: NodeId, id: CommandId) -> CommandId {
+    CommandId(1 << 63 | (node.0 as u64) << 53 ^ id.0)
+}
+
+/// Adds what every run counts.
+fn count(findings: &mut Findings, traffic: Traffic, tally: Tally) {
+    findings.number("sent", traffic.sent as f64);
+    findings.number("delivered", traffic.delivered as f64);
+    let dropped = traffic.lost + traffic.cut + traffic.overflowed + traffic.damaged + traffic.unheard;
+    findings.number("dropped", dropped as f64);
+    findings.number("crashes", tally.crashes as f64);
+    findings.number("halts", tally.halts as f64);
+    findings.number("records_lost", tally.records_lost as f64);
+}
+
+impl WarmUp {
+    fn leave_out<'m>(&self, findings: &mut Findings, totals: impl Iterator<Item = &'m Metric>) {
+        for total in totals {
+            if let (Some(number), Some(before)) =
+                (findings.numbers.get_mut(total.name), self.numbers.get(total.name))
+            {
+                *number -= before;
+                findings
+                    .unfinished
+                    .get_mut(total.name)
+                    .into_iter()
+                    .flatten()
+                    .for_each(|least| *least = *number);
+            }
+        }
+        for (metric, (part, whole)) in &findings.ratios {
+            let (before, all_before) = self.ratios.get(metric).copied().unwrap_or_default();
+            let whole = whole - all_before;
+            match whole > 0.0 {
+                true => drop(findings.numbers.insert(metric, (part - before) / whole)),
+                false => drop(findings.numbers.remove(metric)),
+            }
+        }
+        for (all, counts) in
+            [(&mut findings.samples, &self.samples), (&mut findings.unfinished, &self.unfinished)]
+        {
+            for (metric, values) in all {
+                values.drain(..counts.get(metric).copied().unwrap_or(0).min(values.len()));
+            }
+        }
+    }
+}
+
+impl<P: Subject> Watch<P> for Observer<P> {
+    fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
+        self.monitor.step(|| (world.now(), format!("{node} with the input {input:?}")));
+    }
+    fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
+        self.observe(Observation::Sent { from, to, message }, world);
+    }
+    fn command(&mut self, world: &World<P>, node: NodeId, mut id: CommandId, command: &P::Command) {
+        if self.is_in_past || self.recorded.contains(&(node, id)) {
+            self.recorded.insert((node, id));
+            id = unique(node, id);
+            if let Some(it) = &mut self.recorder {
+                it.sent(format!("r{:x}", id.0), id, world.now(), command);
+            }
+        } else if id.0 >= FIRST_ID {
+            self.delivered.insert(id);
+        }
+        self.observe(Observation::Command { node, id, command }, world);
+    }
+    fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
+        self.observe(Observation::Notice { node, notice }, world);
+    }
+    fn reply(&mut self, world: &World<P>, node: NodeId, id: CommandId, reply: &P::Reply) {
+        if let Some(later) = &mut self.later {
+            later.ended(node, id, Some(reply));
+        }
+        let id = if self.recorded.remove(&(node, id)) { unique(node, id) } else { id };
+        self.observe(Observation::Reply { node, id, reply }, world);
+        if world.is_byzantine(node) {
+            self.distrust(id);
+        }
+        self.replied(world.keys(), id, reply, world.now());
+    }
+    fn refused(&mut self, world: &World<P>, node: NodeId, id: CommandId) {
+        if let Some(later) = &mut self.later {
+            later.ended(node, id, None);
+        }
+        Self::refused(self, world.keys(), id, world.now());
+    }
+    fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
+        self.observe(Observation::Up { node, life }, world);
+    }
+    fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
+        self.observe(Observation::Down { node }, world);
+    }
+    fn fault(&mut self, world: &World<P>, action: &Action) {
+        match *action {
+            Action::Disturb { .. } | Action::Calm { .. } => self.observe(Observation::Links, world),
+            Action::Byzantine { node } => self.probe.mark(node, world, &mut self.findings),
+            Action::Pause { node } | Action::Resume { node } => {
+                if let Some(test) = &mut self.maelstrom {
+                    test.set_paused(node, matches!(action, Action::Pause { .. }));
+                }
+            }
+            _ => {}
+        }
+    }
+}

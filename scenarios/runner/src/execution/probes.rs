@@ -1,0 +1,146 @@
+//! A protocol's own probe together with the ready checks.
+
+use std::hash::Hasher;
+use std::sync::Arc;
+
+use seedbed_contract::ready::Judge;
+use seedbed_contract::{Check, Declared, Findings, NodeId, Observation, Probe, Subject, View};
+
+use crate::plan::byzantine::WithoutLiars;
+
+/// All that judges one run.
+#[derive(Clone)]
+pub struct Probes<P: Subject> {
+    pub(crate) own: P::Probe,
+    pub(crate) ready: Judge,
+    has_liars: bool,
+    /// Known from the end of the run on. It tells a ready check from one of the probe with the same name.
+    pub(crate) declared: Option<Arc<Declared>>,
+}
+
+impl<P: Subject> Probes<P> {
+    /// For a protocol that declares these conditions.
+    pub(crate) fn new(config: &P::Config, nodes: u32, conditions: &[Check]) -> Self {
+        Self {
+            own: P::Probe::new(config, nodes),
+            ready: Judge::new(conditions),
+            has_liars: false,
+            declared: None,
+        }
+    }
+
+    /// Shows an event to both.
+    #[inline]
+    pub(crate) fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        if self.has_liars {
+            return self.observe_among_liars(what, view, findings);
+        }
+        self.judge(&what, view, findings);
+        self.own.observe(what, view, findings);
+    }
+
+    /// A node has become Byzantine.
+    pub(crate) fn mark(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
+        self.has_liars = true;
+        self.ready.down(node);
+        if view.is_up(node) && !P::Probe::SEES_LIARS {
+            self.own.observe(Observation::Down { node }, &WithoutLiars(view), findings);
+        }
+    }
+
+    #[inline(never)]
+    fn observe_among_liars(
+        &mut self,
+        mut what: Observation<'_, P>,
+        view: &dyn View<P>,
+        findings: &mut Findings,
+    ) {
+        let without_liars = WithoutLiars(view);
+        let shown = if P::Probe::SEES_LIARS { view } else { &without_liars };
+        let is_of_life = matches!(what, Observation::Up { .. } | Observation::Down { .. });
+        let Some(node) = actor(&mut what).filter(|node| view.is_byzantine(**node)) else {
+            self.judge(&what, view, findings);
+            return self.own.observe(what, shown, findings);
+        };
+        // Probes know only identities, and the life of an identity is that of its first twin.
+        let is_second_twin = node.0 >= view.nodes();
+        node.0 %= view.nodes();
+        // Correct nodes may carry out a command that only a liar has got, so each probe must know of it.
+        let is_seen = P::Probe::SEES_LIARS
+            || matches!(what, Observation::Command { .. })
+            || matches!(what, Observation::Notice { notice, .. } if P::Probe::is_measurement(notice));
+        if is_seen && !(is_second_twin && is_of_life) {
+            self.own.observe(what, shown, findings);
+        }
+    }
+
+    /// Shows an event to the ready checks.
+    #[inline]
+    fn judge(&mut self, what: &Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        match *what {
+            Observation::Notice { node, notice } => {
+                if let Some(claim) = P::claim(notice) {
+                    self.ready.claim(Some(node), claim, view.now(), findings);
+                }
+            }
+            Observation::Command { node, id, command, .. } if P::shows_progress(command) => {
+                self.ready.command(node, id, view.now());
+            }
+            Observation::Command { node, id, .. } => self.ready.minor_command(node, id, view.now()),
+            Observation::Reply { id, reply, .. } => self.ready.reply(id, P::answer(reply)),
+            Observation::Down { node } => self.ready.down(node),
+            Observation::Healed => self.ready.heal(),
+            Observation::Sent { .. } | Observation::Up { .. } | Observation::Links => {}
+            Observation::End => self.declared.clone_from(&findings.declared),
+        }
+    }
+
+    pub(crate) fn holds(&self, condition: &str, view: &dyn View<P>) -> bool {
+        let without_liars = WithoutLiars(view);
+        let hides_liars = self.has_liars && !P::Probe::SEES_LIARS;
+        let of_own = || self.own.holds(condition, if hides_liars { &without_liars } else { view });
+        self.ready.holds(condition, &mut judged(view)).unwrap_or_else(of_own)
+    }
+
+    /// Why the run could not judge a check or a condition.
+    pub(crate) fn not_judged(&self, check: &str, view: &dyn View<P>) -> Option<String> {
+        let of_own = match self.has_liars && !P::Probe::SEES_LIARS {
+            true => self.own.not_judged(check, &WithoutLiars(view)),
+            false => self.own.not_judged(check, view),
+        };
+        let declared = self.declared.iter().flat_map(|it| &it.checks).find(|it| it.name == check);
+        of_own.or_else(|| self.ready.not_judged(declared?).map(String::from))
+    }
+
+    /// Why a condition does not hold, if it is a ready one.
+    pub(crate) fn why_not(
+        &self,
+        condition: &str,
+        view: &dyn View<P>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        self.ready.why_not(condition, &mut judged(view), findings)
+    }
+
+    pub(crate) fn memory(&self, hasher: &mut dyn Hasher) {
+        self.own.memory(hasher);
+        self.ready.memory(hasher);
+    }
+}
+
+fn judged<P: Subject>(view: &dyn View<P>) -> impl Iterator<Item = NodeId> {
+    (0..view.nodes()).map(NodeId).filter(|node| !view.is_left_down(*node) && !view.is_byzantine(*node))
+}
+
+/// The node at which an event happens.
+const fn actor<'a, P: Subject>(what: &'a mut Observation<'_, P>) -> Option<&'a mut NodeId> {
+    match what {
+        Observation::Notice { node, .. }
+        | Observation::Sent { from: node, .. }
+        | Observation::Command { node, .. }
+        | Observation::Reply { node, .. }
+        | Observation::Up { node, .. }
+        | Observation::Down { node } => Some(node),
+        Observation::Links | Observation::Healed | Observation::End => None,
+    }
+}

@@ -1,0 +1,259 @@
+//! A run under way: a world, its clients and its observer, from the first moment to the last.
+
+use std::sync::Arc;
+
+use seedbed_contract::{Duration, Observation, Subject, Time};
+use seedbed_sim::fault::Action;
+use seedbed_sim::{Loss, Watch, World};
+
+use super::conditions::Conditions;
+use super::no_effect::Evidence;
+use super::observer::Observer;
+use super::prepared_run::{PreparedRun, RunOutcome};
+use super::trial::Trial;
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::plan::network_metrics;
+use crate::plan::prepare::left_down;
+use crate::scenario::{Graph, Rule};
+use crate::workload::agenda::Agenda;
+use crate::workload::clients::Clients;
+
+/// A run under way.
+#[derive(Clone)]
+pub struct Run<'a, P: Subject> {
+    pub(crate) prepared: &'a PreparedRun<P>,
+    /// The simulated system.
+    pub world: World<P>,
+    pub(crate) graph: Option<Arc<Graph>>,
+    /// What looks on.
+    pub observer: Observer<P>,
+    pub(crate) conditions: Conditions<'a>,
+    /// The time before healing.
+    pub(crate) duration: Duration,
+    pub(crate) agenda: Agenda<'a>,
+    pub(crate) trial: Option<&'a Trial>,
+    /// A trial has ended at a violation.
+    pub(super) is_cut_short: bool,
+    /// Events, faults and acts of clients so far.
+    pub(crate) events: u64,
+    pub(crate) healed: Option<Time>,
+    pub(crate) failure: Option<RunFailure>,
+}
+
+/// How often the size of a run is looked at: every so many events.
+const LOOK_EVERY: u64 = 1 << 16;
+/// How many events the first part of a run has: one run of an experiment repeats it, to see whether it comes
+/// out the same.
+const FIRST_PART: u64 = 1 << 14;
+/// The most events under way, beside some for each node.
+const UNDER_WAY_MAX: usize = 20_000_000;
+const UNDER_WAY_PER_NODE: usize = 16;
+/// The most faults that strike in a run, and the most values that it measures.
+const FAULTS_MAX: usize = 5_000_000;
+const VALUES_MAX: usize = 50_000_000;
+
+impl<P: Subject> Run<'_, P> {
+    /// Starts the nodes, unless their recordings have.
+    pub fn start(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
+        let watch = &mut (&mut self.observer, &mut *log);
+        let Some(past) = self.prepared.past.as_ref().filter(|past| past.seed().is_none()) else {
+            return self.world.start(watch);
+        };
+        for &node in &past.told.restarted {
+            self.world.act(Action::Crash { node, loss: Loss::Nothing }, watch);
+            self.world.act(Action::Restart { node }, watch);
+        }
+    }
+
+    /// Goes on to the end.
+    pub(super) fn play(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
+        let plan = &self.prepared.plan;
+        let (healing, heal) = (Time::ZERO + self.duration, self.trial.map_or(plan.heal, |trial| trial.heal));
+        // Between events nothing changes: to look at each beginning, and then after every event, is to look
+        // always.
+        let warmup = Time::ZERO + plan.warmup;
+        let beginnings = self.conditions.beginnings();
+        let (before, after): (Vec<Time>, Vec<Time>) = beginnings.into_iter().partition(|from| *from < warmup);
+        for from in before {
+            self.until(from + Duration::from_nanos(1), log);
+            self.look();
+        }
+        if !plan.warmup.is_zero() {
+            self.until(warmup, log);
+            self.observer.warm_up(&self.world, self.world.traffic(), self.world.tally());
+            self.world.reset_meter();
+        }
+        for &from in after.iter().filter(|from| **from < healing) {
+            self.until(from + Duration::from_nanos(1), log);
+            self.look();
+        }
+        self.until(healing, log);
+        if !heal.is_zero() && self.failure.is_none() && !self.is_cut_short {
+            self.healed = Some(healing);
+            let nodes = self.trial.map_or(&plan.leave_down, |trial| &trial.leave_down);
+            let down = left_down(nodes.as_ref(), &self.world, self.world.keys());
+            self.world.heal_except(&down, &mut (&mut self.observer, &mut *log));
+            self.observer.observe(Observation::Healed, &self.world);
+            self.conditions.heal(healing);
+            self.look();
+            for &from in after.iter().filter(|from| (healing..healing + heal).contains(from)) {
+                self.until(from + Duration::from_nanos(1), log);
+                self.look();
+            }
+            self.until(healing + heal, log);
+        }
+        if !self.is_cut_short {
+            self.conditions.end(&self.observer.probe, &self.world, &mut self.observer.findings);
+            self.observer.observe(Observation::End, &self.world);
+        }
+    }
+
+    #[inline]
+    fn has_violation(&self) -> bool {
+        let findings = &self.observer.findings;
+        if !self.conditions.is_broken() && findings.violated.is_empty() {
+            return false;
+        }
+        let plan = &self.prepared.plan;
+        let ignores_unnamed = self.trial.is_some_and(|trial| trial.ignores_unnamed);
+        let rules = if ignores_unnamed { plan.named_rules() } else { plan.rules.len() };
+        self.conditions.is_broken_among(rules) || plan.is_violated(rules, findings)
+    }
+
+    fn look(&mut self) {
+        if self.conditions.are_open() {
+            self.conditions.look(&self.observer.probe, &self.world);
+        }
+    }
+
+    /// Goes on until `limit`, or until it gets too much.
+    pub fn until(&mut self, limit: Time, log: &mut Option<&mut dyn Watch<P>>) {
+        while self.failure.is_none() {
+            if self.trial.is_some() && self.has_violation() {
+                self.is_cut_short = true;
+                return;
+            }
+            self.events += 1;
+            if self.events == FIRST_PART && self.observer.monitor.first_part(|| self.world.digest()) {
+                let message = "the run was ended after its first part".into();
+                self.failure = Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message });
+                return;
+            }
+            if (self.events > self.prepared.plan.events_max || self.events.is_multiple_of(LOOK_EVERY))
+                && let Some(message) = self.excess()
+            {
+                let at = Some(self.world.now());
+                self.failure = Some(RunFailure { owed: RunGuarantee::BoundedRun, at, message });
+                return;
+            }
+            let written = self.agenda.next();
+            if written < limit && written <= self.world.now() && !self.must_set_up() {
+                self.agenda.act(&mut self.world, &mut self.observer.recorder);
+                continue;
+            }
+            let next = self.observer.next_of_clients();
+            // Clients act before events of the same moment.
+            if next < limit && next <= self.world.now() {
+                self.observer.let_clients_act(&self.prepared.loads, &mut self.world);
+                continue;
+            }
+            if self.healed.is_some() && self.is_over() {
+                return self.observer.monitor.rest();
+            }
+            let stop = next.min(written).min(limit);
+            let went_on = self.world.advance(stop, &mut (&mut self.observer, &mut *log));
+            if went_on {
+                self.look();
+            } else if stop == limit {
+                return self.observer.monitor.rest();
+            }
+        }
+    }
+
+    /// Whether the workload must act before a `[[command]]` of the same moment.
+    fn must_set_up(&self) -> bool {
+        self.observer.maelstrom.as_ref().is_some_and(|test| test.must_set_up(self.world.now()))
+    }
+
+    /// A run with `[maelstrom]` ends with its last reply, unless a condition or a `[[command]]` needs the rest of the time.
+    fn is_over(&self) -> bool {
+        let needs_time = |rule: &Rule| matches!(rule, Rule::Eventually(..));
+        self.observer.maelstrom.as_ref().is_some_and(|test| test.is_over())
+            && self.agenda.next() == Time::MAX
+            && !self.prepared.plan.rules.iter().any(needs_time)
+    }
+
+    /// What there is too much of, if there is.
+    fn excess(&self) -> Option<String> {
+        let events_max = self.prepared.plan.events_max;
+        if self.events > events_max {
+            return Some(format!(
+                "the run was ended after {events_max} events: raise `run.events_max` if it needs more"
+            ));
+        }
+        let under_way = self.world.under_way();
+        if under_way > UNDER_WAY_MAX + UNDER_WAY_PER_NODE * self.world.nodes() as usize {
+            return Some(format!("the run was ended to save memory: {under_way} events were pending"));
+        }
+        let faults = self.world.fault_trace().len();
+        if faults > FAULTS_MAX {
+            return Some(format!("the run was ended to save memory: {faults} faults had occurred"));
+        }
+        let findings = &self.observer.findings;
+        let latencies = self.observer.clients.as_ref().map_or(0, Clients::measured);
+        let values =
+            findings.samples.values().map(Vec::len).sum::<usize>() + findings.spans.len() + latencies;
+        (values > VALUES_MAX)
+            .then(|| format!("the run was ended to save memory: it had measured {values} values"))
+    }
+
+    pub(crate) fn outcome(self) -> RunOutcome {
+        let evidence = Evidence {
+            generators: self.world.faults().impacts(),
+            messages: self.world.network().applied_rules(),
+            sent: self.world.traffic().sent,
+            usage: Some(self.world.usage()),
+        };
+        // A trial has a script and faults of its own.
+        let unused = match self.trial {
+            None => self.prepared.plan.unused(&evidence, &self.observer),
+            Some(_) => Vec::new(),
+        };
+        let ends_after_first_part = self.observer.monitor.has_ended_after_first_part();
+        let (mut findings, undecided) =
+            self.observer.finish(self.world.now(), self.world.traffic(), self.world.tally());
+        for unused in unused {
+            unused.note(&mut findings);
+        }
+        let PreparedRun { plan, description, .. } = self.prepared;
+        if plan.counts_turnover {
+            let from = Time::ZERO + plan.warmup;
+            network_metrics::note_turnover(
+                self.world.fault_trace(),
+                from,
+                &description.metrics(),
+                &mut findings,
+            );
+        }
+        if let Some(meter) = self.world.network().meter() {
+            network_metrics::note_traffic(meter, &mut findings);
+        }
+        if let Some(graph) = self.graph.filter(|_| self.trial.is_none()) {
+            network_metrics::note_overlay(&graph, &mut findings);
+        }
+        // After a panic the states of nodes may be anything. A run that ends after its first part has told their digest already.
+        let has_panicked = |it: &RunFailure| {
+            matches!(it.owed, RunGuarantee::NoPanic | RunGuarantee::NoHang | RunGuarantee::Machine)
+        };
+        let is_sound = !self.failure.as_ref().is_some_and(has_panicked) && !ends_after_first_part;
+        RunOutcome {
+            digest: Some(if is_sound { self.world.digest() } else { self.world.history_digest() }),
+            broken: self.conditions.finish(self.failure.is_none() && !self.is_cut_short),
+            faults: self.world.fault_trace().to_vec(),
+            healed: self.healed,
+            end: self.world.now(),
+            failure: self.failure.or(undecided),
+            findings,
+        }
+    }
+}

@@ -1,0 +1,473 @@
+//! Runs for the tools that [hunt](crate::hunt) and [explain](crate::explain). Those do not know the types of a protocol, so
+//! they are compiled once.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt::{self, Debug};
+
+use seedbed_contract::{
+    CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Tag, Time, View,
+};
+use seedbed_sim::fault::{Action, Generator, Selector};
+use seedbed_sim::{CrashPoint, Digest, Down, Drop, Watch, World};
+use serde::{Deserialize, Serialize};
+
+use super::details::Details;
+use super::prepared_run::{Encoding, RunOutcome};
+use crate::scenario::{CrashSpec, Script};
+
+/// What differs from a prepared scenario. The seed is 0, unless the script has another one.
+#[derive(Debug)]
+pub struct Trial {
+    /// In the place of the scenario's.
+    pub(crate) script: Script,
+    /// Besides the scenario's.
+    pub(crate) faults: Vec<Generator>,
+    /// If false, the run has no generated faults at all.
+    pub(crate) has_faults_of_file: bool,
+    pub(crate) duration: Duration,
+    pub(crate) heal: Duration,
+    pub(crate) leave_down: Option<Selector>,
+    pub(crate) encoding: Encoding,
+    /// Whether the digest covers the contents of messages.
+    pub(crate) is_audit: bool,
+    /// Whether it continues after the violation of a check that its scenario does not name.
+    pub(crate) ignores_unnamed: bool,
+    pub(crate) branches: Branches,
+}
+
+impl Trial {
+    /// Whether it may have faults that its scenario has not.
+    pub(super) const fn adds_faults(&self) -> bool {
+        !(self.faults.is_empty()
+            && self.script.crash.is_empty()
+            && self.script.message.is_empty()
+            && self.leave_down.is_none())
+    }
+}
+
+/// Where a trial is copied.
+#[derive(Debug)]
+pub(crate) enum Branches {
+    /// The trial is one run.
+    None,
+    /// At each of these crashes, in the order of their times. A branch heals `length` after its crash.
+    Crashes { crashes: Vec<CrashSpec>, length: Duration },
+    /// At each of these times, without any change.
+    Copies(Vec<Duration>),
+}
+
+/// The end of a trial.
+#[derive(Debug)]
+pub struct Examined {
+    /// What the run has found.
+    pub outcome: RunOutcome,
+    pub(crate) events: u64,
+    pub(crate) is_cut_short: bool,
+    /// One for each branch that has run.
+    pub(crate) branches: Vec<BranchEnd>,
+    /// The digest of each unchanged copy.
+    pub(crate) copies: Vec<u64>,
+    pub(crate) details: Details,
+}
+
+/// What has come of a branch.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) enum BranchEnd {
+    /// It may violate a check, so it must be repeated as a whole run.
+    Suspect,
+    /// It violates no check. These ones it has not judged, each with the reason.
+    Passed { unjudged: BTreeMap<String, String> },
+}
+
+impl From<RunOutcome> for Examined {
+    fn from(outcome: RunOutcome) -> Self {
+        Self {
+            outcome,
+            events: 0,
+            is_cut_short: true,
+            branches: Vec::new(),
+            copies: Vec::new(),
+            details: Details::default(),
+        }
+    }
+}
+
+/// What happens at a node.
+#[derive(Clone, Copy)]
+#[expect(missing_debug_implementations, reason = "it borrows closures")]
+pub enum Happening<'a> {
+    /// A step begins: the sort of its input, the sender if any, and the content. The sort is `message`, `timer` or
+    /// `command`, or `input` for all others.
+    Step(&'static str, Option<NodeId>, &'a dyn Debug),
+    /// It has ended.
+    Stepped(&'a dyn Stepped),
+    /// It has changed the node's role. Only a coarse listener hears this.
+    Role(&'static str),
+    /// A message leaves: its receiver and its ordinal.
+    Sent(NodeId, u64, &'a dyn Debug),
+    /// The sender's life and the ordinal of the next message. Time and node mean nothing.
+    Decoded(Life, u64),
+    /// The message that has just left is lost by chance. If it has waited for an uplink, [`Decoded`](Self::Decoded) has named it.
+    Lost,
+    /// A command must wait. The node means nothing.
+    Queued(CommandId),
+    /// The node takes a command. The function returns it as JSON.
+    Command(CommandId, &'a dyn Fn() -> serde_json::Value),
+    /// The node reports something.
+    Notice(&'a dyn Debug),
+    /// A life begins.
+    Up(Life),
+    /// It ends.
+    Down,
+    /// A fault, at node 0 if it has none.
+    Fault(&'a Action),
+}
+
+/// The sorts of inputs in [`Happening::Step`]. Saved traces hold these names.
+pub(crate) mod input_sort {
+    pub(crate) const MESSAGE: &str = "message";
+    pub(crate) const TIMER: &str = "timer";
+    pub(crate) const COMMAND: &str = "command";
+    pub(crate) const OTHER: &str = "input";
+}
+
+/// An effect of a step, with the protocol's own values as their `Debug` text. `Display` puts it into words.
+///
+/// The marks of a saved trace are hashes of those words, so other words need another format of traces.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub enum StepEffect {
+    /// The node sends a message.
+    Send {
+        /// The receiver.
+        to: NodeId,
+        /// Whether the message waits until earlier writes are synced.
+        is_durable: bool,
+        /// The message.
+        message: String,
+    },
+    /// The node answers a command.
+    Reply {
+        /// Whether the reply waits until earlier writes are synced.
+        is_durable: bool,
+        /// The reply.
+        reply: String,
+    },
+    /// The node reports this notice.
+    Notice(String),
+    /// The node changes its log. The text says how.
+    Write(String),
+    /// The node uses a timer, a blob or a job, or it halts. The text says how.
+    Other(String),
+}
+
+/// What an effect writes to the log.
+fn written<P: Subject>(effect: &EffectOf<P>) -> Option<String> {
+    match effect {
+        Effect::Persist { tag, record } if tag.unsynced_part().is_some() => {
+            Some(format!("without a sync {record:?}"))
+        }
+        Effect::Persist { record, .. } => Some(format!("{record:?}")),
+        Effect::Checkpoint { tag, .. } if *tag != Tag::SYNC => Some(format!("{effect:?}")),
+        _ => None,
+    }
+}
+
+impl StepEffect {
+    fn of<P: Subject>(effect: &EffectOf<P>) -> Self {
+        match effect {
+            Effect::Send { to, durable, message, .. } => {
+                Self::Send { to: *to, is_durable: *durable, message: format!("{message:?}") }
+            }
+            Effect::Reply { durable, reply, .. } => {
+                Self::Reply { is_durable: *durable, reply: format!("{reply:?}") }
+            }
+            Effect::Notify { notice } => Self::Notice(format!("{notice:?}")),
+            Effect::SetTimer { timer, after: Duration::AFTER_SYNC } => {
+                Self::Other(format!("set {timer:?} to after the sync"))
+            }
+            Effect::SetTimer { timer, after } => Self::Other(format!("set {timer:?} to {after}")),
+            Effect::CancelTimer { timer } => Self::Other(format!("cancel {timer:?}")),
+            Effect::Persist { .. } => {
+                Self::Write(format!("write {}", written::<P>(effect).unwrap_or_default()))
+            }
+            Effect::Checkpoint { .. } => {
+                written::<P>(effect).map_or_else(|| Self::Other("sync".into()), Self::Write)
+            }
+            Effect::StoreBlob { tag: Tag::HALT, .. } => {
+                Self::Other(format!("halt: {}", effect.halt_reason().unwrap_or_default()))
+            }
+            other => Self::Other(format!("{other:?}")),
+        }
+    }
+}
+
+impl fmt::Display for StepEffect {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let when = |is_durable: &bool| if *is_durable { "" } else { " at once" };
+        match self {
+            Self::Send { to, is_durable, message } => {
+                write!(f, "send{} to {to}: {message}", when(is_durable))
+            }
+            Self::Reply { is_durable, reply } => write!(f, "reply{}: {reply}", when(is_durable)),
+            Self::Notice(notice) => write!(f, "notice: {notice}"),
+            Self::Write(words) | Self::Other(words) => f.write_str(words),
+        }
+    }
+}
+
+/// A node after a step.
+pub trait Stepped {
+    /// Its role.
+    fn role(&self) -> &'static str;
+    /// The effects of the step, in words.
+    fn effects(&self) -> Vec<String>;
+    /// The same effects, for a listener that must tell them apart. By default, each is a [`StepEffect::Other`].
+    fn typed_effects(&self) -> Vec<StepEffect> {
+        self.effects().into_iter().map(StepEffect::Other).collect()
+    }
+    /// What each [`StepEffect::Write`] among them writes, in their order. By default, this is not known.
+    fn written(&self) -> Vec<String> {
+        Vec::new()
+    }
+    /// The numbers of effects after which a crash makes a difference, each with whether something is not synced then.
+    fn crash_points(&self) -> Vec<(u32, bool)>;
+    /// A hash of its state.
+    fn digest(&self) -> u64;
+    /// The values in its state, by their paths.
+    fn leaves(&self) -> BTreeMap<String, String>;
+}
+
+/// A place in a step at which a crash may do harm.
+#[derive(Clone, Copy, Debug)]
+pub struct Risk<'a> {
+    /// The number of the step among those of its node at this time, from 1.
+    pub(crate) step: u64,
+    /// So many effects of the step come before.
+    pub(crate) effects: u32,
+    pub(crate) kind: RiskKind,
+    /// For [`RiskKind::FurtherRelease`], a bit for each node to which a message has left before.
+    pub(crate) reached: u64,
+    /// The record, the message or the reply.
+    pub(crate) what: &'a dyn Debug,
+}
+
+/// What the next effect does.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) enum RiskKind {
+    /// It is the first write of the step.
+    FirstWrite,
+    /// It is a further write.
+    FurtherWrite,
+    /// It sends a message or reply while earlier writes are not synced.
+    Unsynced,
+    /// It is a message, reply or notice after another one of the step, and not both are notices.
+    FurtherSend,
+    /// It is one of several messages that leave together after their step, because they have waited for a sync.
+    FurtherRelease,
+}
+
+impl RiskKind {
+    pub(crate) const COUNT: usize = Self::FurtherRelease as usize + 1;
+
+    pub(crate) const fn is_between_sends(self) -> bool {
+        matches!(self, Self::FurtherSend | Self::FurtherRelease)
+    }
+}
+
+/// Hears what happens in a trial.
+pub trait Listener {
+    /// One thing.
+    fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>);
+
+    /// A node replies to a command, in its step or after a sync.
+    fn replied(&mut self, now: Time, node: NodeId, id: CommandId, reply: &dyn Debug) {
+        let _ = (now, node, id, reply);
+    }
+
+    /// A message is lost for any reason. It is the one that has just left, or else one that would arrive now.
+    fn dropped(&mut self, from: NodeId, to: NodeId, why: Drop) {
+        let _ = (from, to, why);
+    }
+
+    /// The run heals.
+    fn heals(&mut self, now: Time) {
+        let _ = now;
+    }
+
+    /// A node stops, or cannot start, because of its disk. [`Happening::Down`] follows.
+    fn disk_fails(&mut self, node: NodeId, why: Down) {
+        let _ = (node, why);
+    }
+
+    /// A node halts itself. [`Happening::Down`] follows.
+    fn halts(&mut self, node: NodeId, reason: &str) {
+        let _ = (node, reason);
+    }
+
+    /// A node that has left in good order stops. [`Happening::Down`] follows.
+    fn departs(&mut self, node: NodeId) {
+        let _ = node;
+    }
+    /// The message of the next step comes from a second twin, which the step knows only by its identity.
+    fn sent_by_twin(&mut self, twin: NodeId) {
+        let _ = twin;
+    }
+    /// A step does something that a crash could interrupt with harm. Only a coarse listener hears this.
+    fn risk(&mut self, now: Time, node: NodeId, risk: Risk<'_>) {
+        let _ = (now, node, risk);
+    }
+
+    /// Whether it hears nothing but roles, notices, risks and the ends of lives. That is faster.
+    fn is_coarse(&self) -> bool {
+        false
+    }
+}
+
+impl Listener for () {
+    fn hear(&mut self, _: Time, _: NodeId, _: Happening<'_>) {}
+}
+
+/// A node of a world, just after a step.
+struct After<'a, P: Subject> {
+    state: &'a P,
+    effects: &'a VecDeque<EffectOf<P>>,
+    /// Whether writes of earlier steps are not synced yet.
+    has_unsynced: bool,
+}
+
+impl<P: Subject> Stepped for After<'_, P> {
+    fn role(&self) -> &'static str {
+        self.state.role()
+    }
+
+    fn effects(&self) -> Vec<String> {
+        self.typed_effects().iter().map(StepEffect::to_string).collect()
+    }
+
+    fn typed_effects(&self) -> Vec<StepEffect> {
+        self.effects.iter().map(StepEffect::of::<P>).collect()
+    }
+
+    fn written(&self) -> Vec<String> {
+        self.effects.iter().filter_map(written::<P>).collect()
+    }
+
+    fn crash_points(&self) -> Vec<(u32, bool)> {
+        let mut is_unsynced = self.has_unsynced;
+        let mut points = vec![(0, is_unsynced)];
+        for (effect, count) in self.effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(1..) {
+            is_unsynced |= matches!(
+                effect,
+                Effect::Persist { .. } | Effect::Checkpoint { .. } | Effect::StoreBlob { .. }
+            );
+            // Timers end with the node.
+            if !matches!(effect, Effect::SetTimer { .. } | Effect::CancelTimer { .. }) {
+                points.push((count, is_unsynced));
+            }
+        }
+        points
+    }
+
+    fn digest(&self) -> u64 {
+        let mut digest = Digest::new(0);
+        digest.encode(self.state);
+        digest.value()
+    }
+
+    fn leaves(&self) -> BTreeMap<String, String> {
+        crate::common::leaves::of(self.state)
+    }
+}
+
+/// Tells a listener every event of a world, in words.
+pub struct Relay<'a>(pub &'a mut dyn Listener);
+
+impl<P: Subject> Watch<P> for Relay<'_> {
+    fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
+        let what = match input {
+            Input::Message { from, message, .. } => {
+                Happening::Step(input_sort::MESSAGE, Some(*from), message)
+            }
+            Input::Timer { timer } => Happening::Step(input_sort::TIMER, None, timer),
+            Input::Command { command, .. } => Happening::Step(input_sort::COMMAND, None, command),
+            other => Happening::Step(input_sort::OTHER, None, other),
+        };
+        self.0.hear(world.now(), node, what);
+    }
+
+    fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
+        if let Some(state) = world.state(node) {
+            let after = After { state, effects, has_unsynced: world.has_unsynced(node) };
+            self.0.hear(world.now(), node, Happening::Stepped(&after));
+        }
+    }
+
+    fn decoded(&mut self, life: Life, ordinal: u64) {
+        self.0.hear(Time::ZERO, NodeId(0), Happening::Decoded(life, ordinal));
+    }
+
+    fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
+        self.0.hear(world.now(), from, Happening::Sent(to, ordinal, message));
+    }
+
+    fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: Drop) {
+        if why == Drop::Lost && to.0 < world.nodes() {
+            self.0.hear(world.now(), from, Happening::Lost);
+        }
+        self.0.dropped(from, to, why);
+    }
+
+    fn reply(&mut self, world: &World<P>, node: NodeId, id: CommandId, reply: &P::Reply) {
+        self.0.replied(world.now(), node, id, reply);
+    }
+
+    fn delivered(&mut self, world: &World<P>, from: NodeId, _: NodeId, _: &P::Message) {
+        if from != world.identity(from) {
+            self.0.sent_by_twin(from);
+        }
+    }
+
+    fn departs(&mut self, _: &World<P>, node: NodeId) {
+        self.0.departs(node);
+    }
+
+    fn halts(&mut self, _: &World<P>, node: NodeId, reason: &str) {
+        self.0.halts(node, reason);
+    }
+
+    fn command(&mut self, world: &World<P>, node: NodeId, id: CommandId, command: &P::Command) {
+        self.0.hear(
+            world.now(),
+            node,
+            Happening::Command(id, &|| serde_json::to_value(command).unwrap_or_default()),
+        );
+    }
+
+    fn queued(&mut self, world: &World<P>, id: CommandId) {
+        self.0.hear(world.now(), NodeId(0), Happening::Queued(id));
+    }
+
+    fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
+        self.0.hear(world.now(), node, Happening::Notice(notice));
+    }
+
+    fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
+        self.0.hear(world.now(), node, Happening::Up(life));
+    }
+
+    fn down(&mut self, world: &World<P>, node: NodeId, why: Down) {
+        if why != Down::Crash {
+            self.0.disk_fails(node, why);
+        }
+        self.0.hear(world.now(), node, Happening::Down);
+    }
+
+    fn heals(&mut self, world: &World<P>) {
+        self.0.heals(world.now());
+    }
+
+    fn fault(&mut self, world: &World<P>, action: &Action) {
+        self.0.hear(world.now(), action.node().unwrap_or_default(), Happening::Fault(action));
+    }
+}

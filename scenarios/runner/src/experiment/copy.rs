@@ -1,0 +1,213 @@
+//! The copy of a scenario that `seedbed run` leaves with the results: its text, the files that it names, and what the
+//! command asked beside it. Whoever runs the copy gets the same digests.
+
+use std::any::Any;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use seedbed_contract::settings;
+use seedbed_contract::settings::{Problem, Value};
+use seedbed_sim::distribution::{Files, Reading};
+
+use super::{Experiment, Request};
+use crate::batch::inputs::Readings;
+
+settings! {
+    /// What the command asked beside the scenario file.
+    pub struct Asked {
+        /// The scenario file, as the command named it.
+        pub file: String = String::new();
+        /// The values of `--set`.
+        pub set: Vec<String> = Vec::new();
+        /// The value of `--engine`.
+        pub engine: String = "sim".into();
+        /// The value of `--seeds`.
+        pub seeds: Option<String> = None;
+        /// Whether `--quick` was set.
+        pub quick: bool = false;
+        /// The files that the scenario names.
+        pub files: Vec<CopiedFile> = Vec::new();
+    }
+}
+
+settings! {
+    /// A file that a scenario names, and its copy.
+    pub struct CopiedFile {
+        /// Its name in the scenario.
+        pub name: String;
+        /// Where its copy is.
+        pub copy: String;
+    }
+}
+
+/// The table of a copy that holds [`Asked`].
+pub(super) const KEY: &str = "request";
+/// The name of the copy.
+pub const COPY: &str = "scenario.toml";
+/// The folder of the files that the scenario names.
+const FOLDER: &str = "files";
+/// Stands between the scenario and what was asked beside it.
+const MARK: &str =
+    "\n\n# `seedbed run` has added the rest: what the command asked beside the file.\n[request]\n";
+/// So many hexadecimal digits of a file's hash are part of its copy's name.
+const DIGITS: usize = 32;
+
+impl Asked {
+    /// What is asked now, after what was asked then.
+    pub(crate) fn then(self, now: &Request) -> Result<Request, Problem> {
+        let mut sets = Vec::new();
+        for set in &self.set {
+            let (key, value) = set.split_once('=').ok_or_else(|| {
+                Problem::new(crate::format::NOWHERE, format!("`{KEY}.set` has no `=` in `{set}`"))
+            })?;
+            sets.push((key.to_owned(), value.to_owned()));
+        }
+        sets.extend(now.sets.iter().cloned());
+        let seeds = match (&now.seeds, &self.seeds) {
+            (None, Some(seeds)) => {
+                Some(seeds.parse().map_err(|error| Problem::new(crate::format::NOWHERE, error))?)
+            }
+            (seeds, _) => seeds.clone(),
+        };
+        let engine = match self.engine.as_str() {
+            "real" => super::Engine::Real,
+            _ => now.engine,
+        };
+        Ok(Request { sets, seeds, engine, is_quick: now.is_quick || self.quick, ..now.clone() })
+    }
+}
+
+/// The scenario's part of a copy.
+pub(super) fn original(text: &str) -> &str {
+    text.rfind(MARK).map_or(text, |end| &text[..end])
+}
+
+/// Reads the files that a scenario names, or their copies, and remembers them.
+pub(crate) struct Remembered<'a> {
+    files: &'a dyn Files,
+    copies: BTreeMap<String, String>,
+    read: RefCell<BTreeMap<String, String>>,
+    /// What points of the sweep have made of the files.
+    kept: RefCell<BTreeMap<String, Arc<dyn Any + Send + Sync>>>,
+    pub(crate) readings: RefCell<Readings>,
+}
+
+impl<'a> Remembered<'a> {
+    pub(crate) fn new(files: &'a dyn Files, copies: Vec<CopiedFile>) -> Self {
+        let copies = copies.into_iter().map(|file| (file.name, file.copy)).collect();
+        Self {
+            files,
+            copies,
+            read: RefCell::default(),
+            kept: RefCell::default(),
+            readings: RefCell::default(),
+        }
+    }
+
+    /// All that was read, by name.
+    pub(super) fn into_read(self) -> BTreeMap<String, String> {
+        self.read.into_inner()
+    }
+}
+
+impl Files for Remembered<'_> {
+    fn read(&self, name: &str) -> Result<String, String> {
+        if let Some(text) = self.read.borrow().get(name) {
+            return Ok(text.clone());
+        }
+        let text = match self.copies.get(name) {
+            None => self.files.read(name)?,
+            Some(copy) => {
+                let text = self.files.read(copy)?;
+                if !copy.contains(&hash(&text)) {
+                    return Err(format!(
+                        "{copy} is not the file that the results were made with: it has changed"
+                    ));
+                }
+                text
+            }
+        };
+        self.read.borrow_mut().insert(name.into(), text.clone());
+        Ok(text)
+    }
+
+    fn note(&self, name: &str, reading: Reading) {
+        self.readings.borrow_mut().note(name, reading);
+    }
+
+    fn kept(&self, key: &str) -> Option<Arc<dyn Any + Send + Sync>> {
+        self.kept.borrow().get(key).cloned()
+    }
+
+    fn keep(&self, key: String, value: Arc<dyn Any + Send + Sync>) {
+        self.kept.borrow_mut().insert(key, value);
+    }
+}
+
+fn hash(text: &str) -> String {
+    blake3::hash(text.as_bytes()).to_hex()[..DIGITS].to_owned()
+}
+
+impl Experiment {
+    /// A name for all that decides what its runs come to, beside point, seed and program.
+    #[must_use]
+    pub fn identity(&self) -> String {
+        let mut hasher = blake3::Hasher::new();
+        let mut add = |part: &str| {
+            hasher.update(&(part.len() as u64).to_le_bytes());
+            hasher.update(part.as_bytes());
+        };
+        add(&self.text);
+        add(self.request.engine.name());
+        add(if self.request.is_quick { "quick" } else { "" });
+        self.request.sets.iter().for_each(|(key, value)| add(&format!("{key}={value}")));
+        for (name, text) in &self.files {
+            add(name);
+            add(text);
+        }
+        add(&seedbed_sim::MODEL_VERSION.to_string());
+        hasher.finalize().to_hex().to_string()
+    }
+
+    /// Writes the copy into a folder.
+    ///
+    /// # Errors
+    /// If a file cannot be written; with its path.
+    pub fn write_copy(&self, dir: &Path) -> Result<(), (PathBuf, std::io::Error)> {
+        let copy = dir.join(COPY);
+        if std::fs::read_to_string(&copy).is_ok_and(|known| !known.contains(MARK)) {
+            let error =
+                std::io::Error::other("it is a file of yours, which is not replaced: choose another folder");
+            return Err((copy, error));
+        }
+        let write = |path: PathBuf, text: &str| std::fs::write(&path, text).map_err(|error| (path, error));
+        let mut files = Vec::new();
+        if !self.files.is_empty() {
+            std::fs::create_dir_all(dir.join(FOLDER)).map_err(|error| (dir.join(FOLDER), error))?;
+        }
+        for (name, text) in &self.files {
+            let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
+            let base = name.rsplit('/').next().unwrap_or_default();
+            let base: String = base.chars().map(|letter| if plain(letter) { letter } else { '-' }).collect();
+            let copy = format!("{FOLDER}/{}-{base}", hash(text));
+            write(dir.join(&copy), text)?;
+            files.push((name, copy));
+        }
+        let quoted = |text: &str| Value::Text(text.into()).to_string();
+        let sets: Vec<String> =
+            self.request.sets.iter().map(|(key, value)| quoted(&format!("{key}={value}"))).collect();
+        let mut text = format!("{}{MARK}", self.text);
+        let file = self.copy_of.as_ref().unwrap_or(&self.path);
+        text += &format!("file = {}\n", quoted(&file.display().to_string()));
+        text += &format!("set = [{}]\n", sets.join(", "));
+        text += &format!("seeds = \"{}..{}\"\n", self.seeds.start, self.seeds.end);
+        text += &format!("engine = \"{}\"\n", self.request.engine.name());
+        text += &format!("quick = {}\n", self.request.is_quick);
+        for (name, copy) in files {
+            text += &format!("\n[[{KEY}.files]]\nname = {}\ncopy = {}\n", quoted(name), quoted(&copy));
+        }
+        write(copy, &text)
+    }
+}

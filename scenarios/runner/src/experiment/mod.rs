@@ -1,0 +1,509 @@
+//! From a file to an experiment: its points, each checked and ready, and its seeds.
+
+pub(crate) mod charts;
+pub(crate) mod copy;
+pub(crate) mod ignored;
+pub(crate) mod invariants;
+pub(crate) mod references;
+pub(crate) mod sets;
+pub(crate) mod source;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+use std::sync::Arc;
+
+use seedbed_contract::Metric;
+use seedbed_contract::settings::{Aliases, Problem, Problems, Setting, Spanned, Value};
+use seedbed_sim::distribution::Files;
+
+use self::copy::{Asked, Remembered};
+use self::ignored::Ignored;
+use self::references::Labels;
+use self::sets::{Assigned, Set};
+use self::source::{STANDARD_INPUT, Source};
+use crate::batch::inputs::Readings;
+use crate::batch::workers::{SentExperiment, Workers};
+use crate::execution::prepared_run::Ready;
+use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
+use crate::plan::checks::{self, NamedCheck};
+use crate::plan::metrics::{self, Column, Measured};
+use crate::registry::Registry;
+use crate::registry::guests::GuestName;
+use crate::scenario::{Additions, RunSpec, SEEDS_MAX, Scenario, ScenarioFile, Unchecked};
+
+/// Which seeds: `N` for 0 to N-1, or `A..B`.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Seeds(pub Range<u64>);
+
+impl FromStr for Seeds {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let number =
+            |text: &str| text.trim().parse::<u64>().map_err(|_| format!("`{text}` is not an integer"));
+        let range = match text.split_once("..") {
+            Some((first, end)) => number(first)?..number(end)?,
+            None => 0..number(text)?,
+        };
+        match range.end.saturating_sub(range.start) {
+            0 => Err("the range contains no seed: write N of at least 1, or A..B with A below B".into()),
+            1..=SEEDS_MAX => Ok(Self(range)),
+            _ => Err(format!("expected at most {SEEDS_MAX} seeds")),
+        }
+    }
+}
+
+/// What runs a scenario.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub enum Engine {
+    /// The simulator.
+    #[default]
+    Sim,
+    /// Real sockets, disks and clocks, on this machine.
+    Real,
+}
+
+impl Engine {
+    /// What it is called.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Sim => "sim",
+            Self::Real => "real",
+        }
+    }
+}
+
+/// What a user asks beside the file.
+#[derive(Clone, Debug, Default)]
+pub struct Request {
+    /// `--set key=value`, in order.
+    pub sets: Vec<Set>,
+    /// The sizes of `[quick]`.
+    pub is_quick: bool,
+    /// Other seeds than the file's.
+    pub seeds: Option<Seeds>,
+    /// What is to run it: it must be able to.
+    pub engine: Engine,
+    /// What the command is called in reports; `seedbed`, if nothing is said.
+    pub program: String,
+    /// What reports call the file, if not by its path.
+    pub file: Option<PathBuf>,
+}
+
+/// A scenario file, read, checked, and ready to run.
+pub struct Experiment {
+    /// The file.
+    pub path: PathBuf,
+    /// What it says, as it was written.
+    pub text: Arc<str>,
+    /// What was asked beside it.
+    pub request: Request,
+    /// What was set beside the axes of its sweep.
+    pub plain_sets: Vec<Set>,
+    /// The names of the axes of its sweep.
+    pub axes: Vec<String>,
+    /// All points, in order: at least one.
+    pub points: Vec<Point>,
+    /// With which seeds each is run.
+    pub seeds: Range<u64>,
+    /// The columns of all its protocols.
+    pub(crate) columns: Vec<Column>,
+    /// The files that it names, with their texts.
+    pub(crate) files: BTreeMap<String, String>,
+    /// The file of which the scenario is a copy, as the command named it then.
+    pub copy_of: Option<PathBuf>,
+    warnings: Vec<String>,
+    /// How it has read these files.
+    pub(crate) readings: Readings,
+    /// The processes for the runs of its guests, if it has any.
+    pub(crate) workers: Option<Arc<Workers>>,
+}
+
+/// One point of the sweep.
+pub struct Point {
+    /// Each axis with this point's label.
+    pub labels: Vec<(String, String)>,
+    /// The arguments that choose it.
+    pub(crate) arguments: Vec<Set>,
+    /// The keys that the sweep sets here.
+    pub(crate) overlay: Vec<Set>,
+    /// The scenario here.
+    pub scenario: Scenario,
+    /// Ready to run.
+    pub ready: Arc<dyn Ready>,
+    /// What its rules are called, in the order of [`Ready::rules`].
+    pub(crate) checks: Vec<NamedCheck>,
+    /// The safety checks that are left out here.
+    pub(crate) unchecked: Vec<Unchecked>,
+    /// What the protocol cannot keep.
+    pub(crate) caveats: &'static [&'static str],
+}
+
+impl std::fmt::Debug for Experiment {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Experiment")
+            .field("path", &self.path)
+            .field("points", &self.points.len())
+            .finish_non_exhaustive()
+    }
+}
+
+impl std::fmt::Debug for Point {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Point").field("labels", &self.labels).finish_non_exhaustive()
+    }
+}
+
+impl Experiment {
+    /// Reads a file and all that it names, and checks every point of its sweep.
+    ///
+    /// # Errors
+    /// All that is wrong, with the places.
+    pub fn load(path: &Path, registry: &Registry, request: Request) -> Result<Self, Report> {
+        Self::read(&Source::open(path)?, registry, request)
+    }
+
+    /// The same for one that has been read.
+    ///
+    /// # Errors
+    /// All that is wrong, with the places.
+    pub fn read(source: &Source, registry: &Registry, request: Request) -> Result<Self, Report> {
+        let document = source.document(registry.library())?;
+        let text: Arc<str> = copy::original(&document.text()).into();
+        let mut document = document.with_aliases(aliases(registry));
+        let asked = part::<Asked>(&document, copy::KEY)?;
+        document.remove(copy::KEY);
+        let copy_of = asked.as_ref().map(|asked| PathBuf::from(&asked.file));
+        let copies = asked.as_ref().map_or_else(Vec::new, |asked| asked.files.clone());
+        let request = match asked {
+            Some(asked) => asked.then(&request).map_err(|problem| document.report(problem.into()))?,
+            None => request,
+        };
+        let files = Remembered::new(&source.files, copies);
+        let (mut labels, mut measured) = (Labels::new(), Vec::new());
+        let written = part::<Vec<Axis>>(&document, "sweep")?.unwrap_or_default();
+        note_labels(&mut labels, &written);
+        let mut guests = BTreeSet::new();
+        let mut load_guest = |name: &Spanned<String>| match GuestName::parse(name) {
+            Some(guest) if !guests.contains(name.as_str()) => {
+                registry.load_guest_from(name, guest, &source.files.folder, &files)?;
+                guests.insert(name.value.clone());
+                Ok::<(), Problem>(())
+            }
+            _ => Ok(()),
+        };
+        for node in written.iter().flat_map(|axis| axis.values_of("protocol")) {
+            // Charts may name the metrics of a guest that `--set` leaves out. If it does run, its point tells what is wrong.
+            let _ = node.text().map(|name| load_guest(&name.to_owned().into()));
+        }
+        note_columns(&mut measured, &document, &written, registry);
+        let assigned = Assigned::new(&mut document, &request.sets, request.is_quick)?;
+        let mut ignored = Ignored::new(&assigned, request.sets.len(), request.is_quick);
+        note_labels(&mut labels, &assigned.axes);
+        let expanded = expand_beside(&assigned.axes, &assigned.arguments)
+            .map_err(|problems| document.report(problems))?;
+        refuse_common(&expanded).map_err(|problems| document.report(problems))?;
+        // They have been read: no point needs a copy.
+        ["sweep", "quick"].iter().for_each(|key| document.remove(key));
+        let (mut points, mut columns) = (Vec::new(), Vec::new());
+        let mut unchecked = None;
+        let mut at = |point: &format::Point| {
+            let document = assigned.at(&document, point)?;
+            let file = document.read::<ScenarioFile>()?;
+            unchecked.get_or_insert_with(|| file.unchecked.clone());
+            let scenario = &file.scenario;
+            load_guest(&scenario.protocol).map_err(|problem| document.report(problem.into()))?;
+            if request.engine == Engine::Real {
+                crate::registry::refuse::refuse(scenario, document.root(), registry)
+                    .map_err(|problems| document.report(problems))?;
+            }
+            let made = make(file, point, &document, registry, &files, &mut columns)
+                .map_err(|problems| document.report(problems))?;
+            ignored.look_at_assignments(&assigned, point, &document);
+            ignored.look(&made, &document, registry);
+            Ok::<Point, Report>(made)
+        };
+        for point in &expanded {
+            let made = at(point).map_err(|report| {
+                // What is wrong at the other end of the sweep, too, is not wrong because of the point.
+                let other = if point.index == 0 { expanded.len() - 1 } else { 0 };
+                let elsewhere = if other == point.index { None } else { at(&expanded[other]).err() };
+                report.at_point(&point.labels, elsewhere.as_ref())
+            });
+            points.push(made?);
+            files.readings.borrow_mut().end_point();
+        }
+        let of_verdicts = columns_of_verdicts(&points, &columns);
+        add_columns(&mut columns, of_verdicts);
+        let first: &Scenario = &points[0].scenario;
+        add_columns(&mut measured, columns.iter().copied());
+        references::check(
+            first,
+            &unchecked.unwrap_or_default(),
+            &assigned.axes,
+            &labels,
+            &points,
+            &measured,
+            registry,
+        )
+        .map_err(|problems| document.report(problems))?;
+        let seeds = seeds(&document, &request, &first.run, points.len())
+            .map_err(|problem| document.report(problem.into()))?;
+        let axes = assigned.axes.iter().map(|axis| axis.name().to_owned()).collect();
+        let path = request.file.clone().unwrap_or_else(|| source.path.clone());
+        let readings = Readings::of(&files);
+        add_columns(&mut columns, readings.column());
+        let files = files.into_read();
+        let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
+        let workers = registry.loader().filter(|_| !guests.is_empty()).map(|loader| {
+            let sent = SentExperiment {
+                text: text.to_string(),
+                path: path.clone().into(),
+                folder: source.files.folder.clone().into(),
+                files: files.clone(),
+                sets: request.sets.clone(),
+                is_quick: request.is_quick,
+                program: request.program.clone(),
+            };
+            Arc::new(Workers::new(loader.clone(), sent))
+        });
+        Ok(Self {
+            path,
+            text,
+            request,
+            plain_sets,
+            axes,
+            points,
+            seeds,
+            columns,
+            files,
+            copy_of,
+            warnings,
+            readings,
+            workers,
+        })
+    }
+
+    /// The processes that do the simulated runs of a point. `None` if this process does them.
+    pub(crate) fn workers_of(&self, point: &Point) -> Option<&Arc<Workers>> {
+        self.workers.as_ref().filter(|_| GuestName::parse(&point.scenario.protocol).is_some())
+    }
+
+    /// One sentence for each key that every point ignores. The tables of its runs have these warnings, and further ones.
+    #[must_use]
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
+    }
+
+    /// Reads the copy of a scenario in a folder of results. `is_whole` leaves out what the command set at that time: the
+    /// request says it all.
+    ///
+    /// # Errors
+    /// All that is wrong, with the places.
+    pub fn of_copy(
+        path: &Path,
+        registry: &Registry,
+        request: Request,
+        is_whole: bool,
+    ) -> Result<Self, Report> {
+        let mut source = Source::open(path)?;
+        if is_whole {
+            for key in ["set", "seeds", "quick", "engine"] {
+                source.forget_asked(key);
+            }
+        }
+        Self::read(&source, registry, request)
+    }
+
+    /// Whether a key of `--set` is an axis of the sweep, of which it chooses a value.
+    #[must_use]
+    pub fn is_axis(&self, key: &str) -> bool {
+        !self.plain_sets.iter().any(|(plain, _)| plain == key)
+    }
+
+    /// Whether all its input files have the same content as those of another experiment.
+    #[must_use]
+    pub fn has_files_of(&self, other: &Self) -> bool {
+        self.files.iter().all(|(name, text)| other.files.get(name).is_none_or(|known| known == text))
+    }
+
+    /// Whether it also fails on a violation of an unnamed safety check, and on a named check that no run could judge.
+    #[must_use]
+    pub fn is_strict(&self) -> bool {
+        self.points[0].ready.additions().strict
+    }
+
+    /// The scenario at its first point.
+    #[must_use]
+    pub fn scenario(&self) -> &Scenario {
+        &self.points[0].scenario
+    }
+
+    /// The name of its results: that of the file, without its ending.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let path = self.copy_of.as_ref().unwrap_or(&self.path);
+        if path == Path::new(STANDARD_INPUT) {
+            return "stdin".into();
+        }
+        path.file_stem().map_or_else(|| "scenario".into(), |stem| stem.to_string_lossy().into_owned())
+    }
+}
+
+/// The older names of the keys that a scenario may have, those of all protocols included.
+fn aliases(registry: &Registry) -> Aliases {
+    let protocols = registry.entries().flat_map(|(_, entry)| [entry.params(), entry.load()]);
+    Aliases::of(protocols.chain([ScenarioFile::shape()]))
+}
+
+/// Adds what the values of these axes are called: a file may name those that `--quick` or `--set` leave out.
+fn note_labels(labels: &mut Labels, axes: &[Axis]) {
+    for axis in axes {
+        let known = labels.entry(axis.name().to_owned()).or_default();
+        let new: Vec<String> = axis.labels().into_iter().filter(|label| !known.contains(label)).collect();
+        known.extend(new);
+    }
+}
+
+/// Adds what the protocols of a file measure: it may name metrics of those that `--set` leaves out.
+fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], registry: &Registry) {
+    let root = |key| document.root().table().and_then(|root| root.find(key));
+    let of_network = |key: &&str| root("network").and_then(|network| network.table()?.find(key)).is_some();
+    let measured = Measured {
+        has_clients: root("workload").or(root("maelstrom")).is_some(),
+        has_maelstrom: root("maelstrom").is_some(),
+        has_traffic: ["uplink", "downlink", "traffic"].iter().any(of_network),
+        has_overlay: root("overlay").is_some(),
+        has_turnover: false,
+        has_later_commands: false,
+    };
+    let plain = root("protocol").cloned();
+    for node in axes.iter().flat_map(|axis| axis.values_of("protocol")).chain(plain) {
+        if let Value::Text(name) = &node.value
+            && let Some(entry) = registry.find(name)
+        {
+            add_columns(columns, metrics::columns(entry, measured));
+        }
+    }
+}
+
+/// The columns that say what the verdict of a run rests on. They come last, so that older columns keep their places.
+fn columns_of_verdicts(points: &[Point], others: &[Column]) -> Vec<Column> {
+    let has_history = |point: &Point| {
+        point.scenario.maelstrom.is_none()
+            && point.ready.rules().iter().any(crate::workload::recorder::is_asked)
+    };
+    let list = |metric| Column::Word(Metric { name: metrics::free_name(metric, others), ..metric });
+    let mut columns = vec![list(metrics::NOT_JUDGED), list(metrics::ALSO_VIOLATED)];
+    if points.iter().any(has_history) {
+        columns.push(Column::Number(metrics::JUDGED_OPERATIONS));
+    }
+    columns
+}
+
+fn add_columns(columns: &mut Vec<Column>, more: impl IntoIterator<Item = Column>) {
+    for column in more {
+        if columns.iter().all(|known| known.metric().name != column.metric().name) {
+            columns.push(column);
+        }
+    }
+}
+
+/// One top-level part of a document, read on its own.
+pub(crate) fn part<T: Setting>(document: &Document, key: &str) -> Result<Option<T>, Report> {
+    let node = document.root().table().and_then(|table| table.find(key));
+    node.map(|node| seedbed_contract::settings::read(node))
+        .transpose()
+        .map_err(|problems| document.report(problems))
+}
+
+/// The top-level keys that say something about the whole experiment.
+const COMMON: [&str; 9] =
+    ["strict", "title", "question", "answer", "notes", "chart", "table", "sweep", "quick"];
+
+/// What is said about the whole experiment cannot vary from point to point.
+fn refuse_common(points: &[format::Point]) -> Result<(), Problems> {
+    let is_common = |key: &str| key == "run.seeds" || COMMON.contains(&key.split('.').next().unwrap_or(key));
+    match points.iter().flat_map(|point| &point.overlay).find(|(key, _)| is_common(key)) {
+        None => Ok(()),
+        Some((key, _)) => {
+            let problem = Problem::new(key.span, format!("a sweep cannot vary `{}`", key.value));
+            Err(problem.expected("a key that can differ between points").into())
+        }
+    }
+}
+
+/// With which seeds: as asked, or as the file says; not more runs than a machine can hold.
+fn seeds(
+    document: &Document,
+    request: &Request,
+    run: &RunSpec,
+    points: usize,
+) -> Result<Range<u64>, Problem> {
+    let seeds = request.seeds.clone().map_or(0..run.seeds, |seeds| seeds.0);
+    let runs = (seeds.end - seeds.start).saturating_mul(points as u64);
+    if runs <= RUNS_MAX {
+        return Ok(seeds);
+    }
+    let written = document.root().table().and_then(|root| root.find("run")?.table()?.find("seeds"));
+    let span = written.filter(|_| request.seeds.is_none()).map_or(NOWHERE, |node| node.span);
+    let message = format!("{points} points with {} seeds are {runs} runs", seeds.end - seeds.start);
+    Err(Problem::new(span, message).expected(format!("at most {RUNS_MAX} runs")))
+}
+
+/// The most runs of an experiment: what they came to is kept until all are done.
+pub const RUNS_MAX: u64 = 1_000_000;
+
+fn make(
+    ScenarioFile { mut scenario, strict, mut unchecked, crash_stop }: ScenarioFile,
+    point: &format::Point,
+    document: &Document,
+    registry: &Registry,
+    files: &dyn Files,
+    columns: &mut Vec<Column>,
+) -> Result<Point, Problems> {
+    let protocol = &scenario.protocol;
+    let Some(entry) = registry.find(protocol) else {
+        let unknown = Problem::unknown(protocol.span, "protocol", protocol, registry.names());
+        if protocol.ends_with(".py") {
+            return Err(unknown
+                .expected(format!("a file with a class, such as `{}:Gossip`", protocol.value))
+                .into());
+        }
+        return Err(crate::library::with_advice(unknown, registry.library().elsewhere()).into());
+    };
+    let params = registry.params(protocol, scenario.params.as_ref());
+    for own in scenario.class.iter_mut().filter_map(|class| class.params.as_mut()) {
+        *own = registry.params(protocol, Some(own));
+    }
+    invariants::add_to(&mut scenario, entry);
+    let mut ready = entry.prepare(&scenario, &params, files)?;
+    let mut left_out = BTreeSet::new();
+    unchecked.retain(|it| {
+        it.applies(&scenario.protocol, &point.labels) && left_out.insert(it.check.value.clone())
+    });
+    checks::refuse_unknown(&unchecked, &scenario, entry)?;
+    ready.amend(&Additions { strict, unchecked: left_out.into_iter().collect(), crash_stop });
+    add_columns(columns, metrics::columns(entry, Measured::of(&scenario)));
+    let (labels, arguments) = (point.labels.clone(), point.arguments.clone());
+    // `--set` may have replaced what the sweep sets.
+    let overlay = point
+        .overlay
+        .iter()
+        .filter_map(|(key, _)| Some((key.value.clone(), document.find(key)?.value.to_string())));
+    let overlay = overlay.collect();
+    let checks = checks::named(&scenario, entry, &*ready, &labels);
+    Ok(Point {
+        labels,
+        arguments,
+        overlay,
+        ready: ready.into(),
+        checks,
+        unchecked,
+        caveats: entry.caveats(),
+        scenario,
+    })
+}

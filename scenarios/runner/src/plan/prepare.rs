@@ -1,0 +1,617 @@
+//! From what a person wrote to what a world is made of; everything that can be wrong is found here, before a
+//! run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use seedbed_contract::import;
+use seedbed_contract::ready::LINEARIZABLE;
+use seedbed_contract::settings::{Problem, Problems, Span, Spanned};
+use seedbed_contract::{Duration, Keys, NodeId, Purpose};
+use seedbed_reports::sample_columns;
+use seedbed_sim::clock::Clocks;
+use seedbed_sim::distribution::{Distribution, DistributionSpec, Files, Reading, RowsUsed};
+use seedbed_sim::fault::{Generator, Kind, Scene, Selector, When};
+use seedbed_sim::network::{Access, Link, Network};
+use seedbed_sim::table::{self, ARRIVALS_MAX, Columns};
+use seedbed_sim::topology::{Map, TopologyError};
+use seedbed_sim::{Class, Classes, DiskModel, Setup};
+
+use super::byzantine;
+use super::checks::Origin;
+use super::layout::Layout;
+use super::metrics::{self, Column, Measured};
+use crate::execution::no_effect::Parts;
+use crate::registry::Entry;
+use crate::scenario::{
+    Additions, Arrivals, ClassSpec, ConductSpec, Exception, Fault, NodeDice, OverlayPlan, Rule, Scenario,
+    Script, Ties, What, Workload, distribution, members,
+};
+use crate::workload::maelstrom::{MaelstromPlan, checks_with};
+use crate::workload::persistent::Persistence;
+
+/// A scenario at one point of its sweep, checked and ready.
+#[derive(Debug)]
+pub struct Plan {
+    /// The name of the protocol.
+    pub protocol: String,
+    /// The world of each run, but for its seed.
+    pub setup: Setup,
+    /// What the neighbours of nodes are drawn from.
+    pub(crate) overlay: Option<OverlayPlan>,
+    /// The kinds of messages, if runs count their traffic.
+    pub(crate) counted_kinds: Option<&'static [&'static str]>,
+    /// The nodes that are absent until they join.
+    pub(crate) newcomers: Vec<NodeId>,
+    /// Whether runs count the nodes that join and leave.
+    pub(crate) counts_turnover: bool,
+    /// What the faults are drawn from.
+    pub generators: Vec<Generator>,
+    /// The time with faults.
+    pub duration: Duration,
+    /// The time without faults that follows.
+    pub heal: Duration,
+    /// The nodes that stay down then.
+    pub leave_down: Option<Selector>,
+    /// The time at the start that is not measured.
+    pub warmup: Duration,
+    /// A run ends after so many events.
+    pub events_max: u64,
+    /// What must hold.
+    pub rules: Vec<Rule>,
+    /// Where each rule comes from.
+    pub(crate) origins: Vec<Origin>,
+    /// The safety checks of the protocol with these settings.
+    pub(crate) safety: Vec<Rule>,
+    pub(crate) additions: Additions,
+    /// One for each workload.
+    pub clients: Vec<ClientPlan>,
+    /// The workload of `[maelstrom]`, which takes their place.
+    pub(crate) maelstrom: Option<MaelstromPlan>,
+    /// The commands, crashes, messages and draws that the scenario names one by one.
+    pub script: Script,
+    /// The seed from which nodes draw.
+    pub dice: NodeDice,
+    /// The parts of the scenario that may turn out to have no effect.
+    pub parts: Parts,
+}
+
+impl Plan {
+    /// What the faults of a run with these keys and this length are drawn from: the `generators`, and then the nemesis.
+    #[must_use]
+    pub fn generators_of(&self, keys: &Keys, duration: Duration) -> Vec<Generator> {
+        let nemesis = self.maelstrom.iter().flat_map(|plan| plan.faults(keys, duration));
+        self.generators.iter().cloned().chain(nemesis).collect()
+    }
+}
+
+/// The nodes that `run.leave_down` selects when a run heals, in ascending order.
+pub fn left_down(nodes: Option<&Selector>, scene: &dyn Scene, keys: &Keys) -> Vec<NodeId> {
+    /// No generator of faults draws at this address.
+    const ADDRESS: u64 = 0xD0 << 56;
+    nodes.map_or_else(Vec::new, |nodes| nodes.resolve(scene, keys.roll(Purpose::Layout), ADDRESS))
+}
+
+/// The workload, ready.
+#[derive(Clone, Debug)]
+pub struct ClientPlan {
+    pub arrivals: ArrivalPlan,
+    pub to: Selector,
+    pub access: Option<Distribution>,
+    pub loss: u64,
+    pub timeout: Duration,
+    pub start: Duration,
+    pub stop: Duration,
+    pub count: u64,
+    pub persistence: Persistence,
+}
+
+#[derive(Clone, Debug)]
+pub enum ArrivalPlan {
+    Open(Distribution),
+    Trace(Arc<[Duration]>),
+    Closed(u32, Distribution),
+}
+
+/// Collects problems while values are built.
+struct Builder<'a> {
+    files: &'a dyn Files,
+    problems: Problems,
+}
+
+pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files) -> Result<Plan, Problems> {
+    let mut builder = Builder { files, problems: Problems::default() };
+    let members = builder.sound(members(&scenario.class, scenario.cluster.nodes)).unwrap_or_default();
+    let classes = Arc::new(builder.classes(scenario, &members));
+    let (network, regions) = builder.network(scenario, &members, &classes);
+    // Even if the network is wrong, the selectors are checked.
+    let known = network.clone().unwrap_or_else(|| Network::default().with_classes(classes));
+    let layout = &Layout { cluster: &scenario.cluster, network: &known, regions: &regions };
+    let mut fault_of = Vec::new();
+    let generators = builder.faults(scenario, entry, layout, &mut fault_of);
+    builder.sound(byzantine::check_hunt(scenario, entry.lies()));
+    scenario.script.check(scenario.cluster.nodes, &mut builder.problems);
+    if let Some(nodes) = &scenario.run.leave_down {
+        builder.target(nodes, entry, layout);
+    }
+    if scenario.network.hints.is_some() && scenario.cluster.nodes > HINTED_NODES_MAX {
+        let message = format!(
+            "with `network.hints`, each of the {} nodes would hear of the start of each other one",
+            scenario.cluster.nodes
+        );
+        builder.problems.push(
+            Problem::new(scenario.protocol.span, message)
+                .expected(format!("at most {HINTED_NODES_MAX} nodes")),
+        );
+    }
+    let overlay = scenario.overlay.as_ref();
+    let overlay = overlay.and_then(|spec| builder.sound(OverlayPlan::new(spec, &scenario.cluster, files)));
+    let rules = builder.rules(scenario, entry);
+    let clients = scenario.workload.iter();
+    let clients = clients.filter_map(|workload| builder.clients(workload, scenario, entry, layout)).collect();
+    let maelstrom = MaelstromPlan::of(scenario, files, &mut builder.problems);
+    // A scenario with problems may select more links than are allowed.
+    let setup = builder.setup(scenario, network).filter(|_| builder.problems.is_empty());
+    let plan = setup.map(|setup| Plan {
+        parts: Parts::new(scenario, fault_of, &setup.network),
+        protocol: scenario.protocol.value.clone(),
+        setup,
+        overlay,
+        counted_kinds: scenario.counts_traffic().then(|| entry.message_kinds()),
+        newcomers: newcomers(&generators),
+        counts_turnover: scenario.has_turnover(),
+        generators,
+        duration: scenario.run.duration,
+        heal: scenario.run.heal,
+        leave_down: scenario.run.leave_down.as_ref().map(|nodes| nodes.value.clone()),
+        warmup: scenario.run.warmup,
+        events_max: scenario.run.events_max,
+        origins: Vec::new(),
+        safety: Vec::new(),
+        additions: Additions::default(),
+        rules,
+        clients,
+        maelstrom,
+        script: scenario.script.clone(),
+        dice: scenario.run.dice,
+    });
+    plan.ok_or(builder.problems)
+}
+
+fn newcomers(generators: &[Generator]) -> Vec<NodeId> {
+    let joining = |generator: &Generator| match &generator.kind {
+        Kind::Join { nodes, .. } => nodes.to_vec(),
+        _ => Vec::new(),
+    };
+    generators.iter().flat_map(joining).collect()
+}
+
+impl Builder<'_> {
+    fn distribution(&mut self, spec: Option<&Spanned<DistributionSpec>>) -> Option<Distribution> {
+        self.sound(distribution(spec?, self.files))
+    }
+
+    fn sound<T>(&mut self, built: Result<T, Problem>) -> Option<T> {
+        built.map_err(|problem| self.problems.push(problem)).ok()
+    }
+
+    fn checked<T>(&mut self, built: Result<T, impl ToString>, span: Span) -> Option<T> {
+        self.sound(built.map_err(|error| Problem::new(span, error.to_string())))
+    }
+
+    fn setup(&mut self, scenario: &Scenario, network: Option<Network>) -> Option<Setup> {
+        let (disk, clocks) = (&scenario.disk, &scenario.clocks);
+        Some(Setup {
+            nodes: scenario.cluster.nodes,
+            names: scenario.cluster.names.clone(),
+            seed: 0,
+            disk: DiskModel {
+                write: self.distribution(disk.write.as_ref()),
+                sync: self.distribution(disk.sync.as_ref()),
+                throughput: disk.throughput.map(|rate| rate.0 / 8),
+                capacity: disk.capacity.map(|bytes| bytes.0),
+                is_blocking: disk.blocking,
+                sync_error: disk.sync_error.parts(),
+            },
+            clocks: Clocks {
+                skew: self.distribution(clocks.skew.as_ref()),
+                drift_ppb: u64::from(clocks.drift_ppm) * 1000,
+                slack: self.distribution(clocks.slack.as_ref()),
+            },
+            step_cost: self.distribution(scenario.cpu.step.as_ref()),
+            cpus: scenario.cpu.models(),
+            start: self.distribution(scenario.cluster.start.as_ref()),
+            is_wire: scenario.run.wire,
+            is_audit: false,
+            shuffles_ties: scenario.run.ties == Ties::Keyed,
+            hints: scenario.network.hints,
+            network: network?,
+        })
+    }
+
+    /// `members` has the nodes of each of the `classes`.
+    fn network(
+        &mut self,
+        scenario: &Scenario,
+        members: &[Vec<NodeId>],
+        classes: &Arc<Classes>,
+    ) -> (Option<Network>, Vec<String>) {
+        let spec = &scenario.network;
+        let Some(usual) = self.sound(spec.link(self.files)) else {
+            return (None, Vec::new());
+        };
+        let (network, regions) = match &spec.map {
+            None => {
+                let of_classes = scenario.class.iter().flat_map(|class| &class.region.0);
+                for named in spec.regions.iter().chain(&scenario.cluster.place).chain(of_classes) {
+                    let problem = Problem::new(named.span, "there are no regions: they need a `network.map`");
+                    self.problems.push(problem);
+                }
+                (Network::uniform(usual.clone()), Vec::new())
+            }
+            Some(map) => match self.regions(scenario, members, map, &usual) {
+                None => return (None, Vec::new()),
+                Some(found) => found,
+            },
+        };
+        let mut network = network.with_classes(classes.clone());
+        let plain = network.clone();
+        let layout = &Layout { cluster: &scenario.cluster, network: &plain, regions: &regions };
+        for exception in &spec.link {
+            // What the exception does not say stays as it is between these regions.
+            let mut alike: BTreeMap<(&str, &str), Vec<(NodeId, NodeId)>> = BTreeMap::new();
+            for (from, to) in self.ends(exception, layout) {
+                alike.entry((plain.region(from), plain.region(to))).or_default().push((from, to));
+            }
+            for ends in alike.into_values() {
+                let (from, to) = ends[0];
+                let latency = usual.latency.clone().shifted(plain.map_latency(from, to));
+                if let Some(link) = self.sound(exception.link(&Link { latency, ..usual.clone() }, self.files))
+                {
+                    network = network.with_exceptions(ends, link);
+                }
+            }
+        }
+        if let Some(overhead) = self.distribution(spec.overhead.as_ref()) {
+            network = network.with_overhead(overhead);
+        }
+        let access = spec.access().unwrap_or(Access { uplink: None, downlink: None, sharing: spec.sharing });
+        (Some(network.with_access(access)), regions)
+    }
+
+    /// The links that an exception is about.
+    fn ends(&mut self, exception: &Exception, layout: &Layout<'_>) -> Vec<(NodeId, NodeId)> {
+        let (from, to) = (self.fixed(&exception.from, layout), self.fixed(&exception.to, layout));
+        if from.len().saturating_mul(to.len()) > EXCEPTIONS_MAX {
+            let message = format!("these are {} x {} links", from.len(), to.len());
+            let problem = Problem::new(exception.from.span, message);
+            self.problems.push(problem.expected(format!("at most {EXCEPTIONS_MAX} in one `network.link`")));
+            return Vec::new();
+        }
+        let there = from.iter().flat_map(|from| to.iter().map(move |to| (*from, *to)));
+        let apart = there.filter(|(from, to)| from != to);
+        if exception.both {
+            apart.flat_map(|(from, to)| [(from, to), (to, from)]).collect()
+        } else {
+            apart.collect()
+        }
+    }
+
+    fn regions(
+        &mut self,
+        scenario: &Scenario,
+        members: &[Vec<NodeId>],
+        map: &Spanned<String>,
+        usual: &Link,
+    ) -> Option<(Network, Vec<String>)> {
+        let (files, spec) = (self.files, &scenario.network);
+        let told = |error: TopologyError| Problem::new(map.span, format!("{}: {error}", map.value));
+        let source = format!("{:?} {:?}", map.value, spec.keys);
+        let parse = || Map::parse(&text(map, files)?, &spec.keys).map(Arc::new).map_err(told);
+        let file = self.sound(files.shared(&source, parse))?;
+        let names: Vec<&str> = file.regions().iter().map(String::as_str).collect();
+        let mut index = |name: &Spanned<String>, among: &[&str]| {
+            let found = among.iter().position(|known| *known == name.value);
+            if found.is_none() {
+                self.problems.push(Problem::unknown(name.span, "region", name, among.iter().copied()));
+            }
+            found
+        };
+        let used: Vec<usize> = if scenario.network.regions.is_empty() {
+            (0..names.len()).collect()
+        } else {
+            scenario.network.regions.iter().filter_map(|name| index(name, &names)).collect()
+        };
+        let used_names: Vec<&str> = used.iter().map(|&region| names[region]).collect();
+        let place: Vec<usize> =
+            scenario.cluster.place.iter().filter_map(|name| index(name, &used_names)).collect();
+        let places_of =
+            |class: &ClassSpec| class.region.0.iter().filter_map(|name| index(name, &used_names)).collect();
+        let places_of_classes: Vec<Vec<usize>> = scenario.class.iter().map(places_of).collect();
+        if used.is_empty() || place.len() < scenario.cluster.place.len() {
+            return None;
+        }
+        let of = (0..scenario.cluster.nodes as usize).map(|node| match place.as_slice() {
+            [] => (node % used.len()) as u16,
+            place => place[node % place.len()] as u16,
+        });
+        let mut of: Vec<u16> = of.collect();
+        for (nodes, places) in members.iter().zip(&places_of_classes) {
+            for (node, place) in nodes.iter().zip(places.iter().cycle()) {
+                of[node.0 as usize] = *place as u16;
+            }
+        }
+        let inhabited: BTreeSet<usize> = of.iter().map(|region| used[usize::from(*region)]).collect();
+        files.note(map, file.reading().with_use(RowsUsed::Chosen(inhabited.len() as u64)));
+        let key = format!("{source} {used:?} {:?}", file.needs_local().then_some(spec.local));
+        let matrix =
+            self.sound(files.shared(&key, || file.matrix(&used, spec.local).map(Arc::new).map_err(told)))?;
+        let names = matrix.regions.clone();
+        Some((Network::on_map(matrix, of, spec.local, usual.clone()), names))
+    }
+
+    fn fixed(&mut self, selector: &Spanned<Selector>, layout: &Layout<'_>) -> Vec<NodeId> {
+        self.sound(layout.fixed(selector)).unwrap_or_default()
+    }
+
+    /// A selector that is resolved while the run goes on.
+    fn target(&mut self, selector: &Spanned<Selector>, entry: &dyn Entry, layout: &Layout<'_>) {
+        self.problems.extend(layout.problems(selector, entry.roles()));
+    }
+
+    /// The classes, with the nodes of each.
+    fn classes(&mut self, scenario: &Scenario, members: &[Vec<NodeId>]) -> Classes {
+        let mut classes = Classes::default();
+        for (spec, nodes) in
+            scenario.class.iter().zip(members.iter().map(Vec::as_slice).chain(std::iter::repeat(&[][..])))
+        {
+            let class = Class {
+                name: spec.name.value.clone(),
+                uplink: spec.uplink.map(|rate| rate.0),
+                downlink: spec.downlink.map(|rate| rate.0),
+                step_cost: self.distribution(spec.step.as_ref()),
+            };
+            classes.add(class, nodes.iter().copied());
+        }
+        classes
+    }
+
+    /// The generators of the scenario's faults, and then those of the churn of its classes. Adds to `fault_of`, for each of the
+    /// former, the index of its fault.
+    fn faults(
+        &mut self,
+        scenario: &Scenario,
+        entry: &dyn Entry,
+        layout: &Layout<'_>,
+        fault_of: &mut Vec<usize>,
+    ) -> Vec<Generator> {
+        let mut generators = Vec::new();
+        for (index, fault) in scenario.fault.iter().enumerate() {
+            generators.extend(self.generators(fault, entry, layout));
+            fault_of.resize(generators.len(), index);
+        }
+        for churn in scenario.class.iter().filter_map(ClassSpec::churn) {
+            generators.extend(self.generators(&churn, entry, layout));
+        }
+        generators
+    }
+
+    fn generators(&mut self, fault: &Fault, entry: &dyn Entry, layout: &Layout<'_>) -> Vec<Generator> {
+        for selector in fault.selectors() {
+            self.target(selector, entry, layout);
+        }
+        if let What::Byzantine { conduct: ConductSpec { lie: Some(lie), .. }, .. } = &fault.what {
+            self.sound(byzantine::check_lie(lie, entry.lies()));
+        }
+        let nodes =
+            fault.target().filter(|_| fault.is_by_node()).map_or_else(Vec::new, |it| self.fixed(it, layout));
+        let generator = self.sound(fault.generator_with_names(&nodes, &layout.cluster.names, self.files));
+        // Without nodes, the fault strikes nobody, or it has been told why.
+        let Some(generator) = generator.filter(|_| !fault.is_by_node() || !nodes.is_empty()) else {
+            return Vec::new();
+        };
+        self.strikes_in_time(fault, &generator);
+        let generator = Generator { when: fault.delayed(generator.when), ..generator };
+        if fault.each {
+            nodes.into_iter().map(|node| generator.at_node(node)).collect()
+        } else {
+            vec![generator]
+        }
+    }
+
+    /// Time must pass between two strikes, and a trace must strike somebody.
+    fn strikes_in_time(&mut self, fault: &Fault, generator: &Generator) {
+        match (&generator.when, &fault.what, &fault.every) {
+            (When::Repeatedly { gap: distribution, .. }, _, Some(span))
+            | (When::Alternating { up: distribution, .. }, What::Churn { up: Some(span), .. }, _)
+                if distribution.longest().is_zero() =>
+            {
+                let problem = Problem::new(span.span, "the fault would occur endlessly at the same time");
+                self.problems.push(problem.expected("a time above 0s"));
+            }
+            (When::Recorded(outages), What::ChurnTrace { file, .. }, _) if outages.is_empty() => {
+                let message =
+                    format!("{}: the trace has no outages for these nodes and this time", file.value);
+                self.problems.push(Problem::new(file.span, message).help("check `target` and `from`"));
+            }
+            _ => {}
+        }
+    }
+
+    fn rules(&mut self, scenario: &Scenario, entry: &dyn Entry) -> Vec<Rule> {
+        let (mut rules, checks) = (Vec::new(), checks_with(scenario.maelstrom.as_ref(), entry.checks()));
+        let is_ready =
+            |name: &Spanned<String>| name.value == LINEARIZABLE.name && scenario.maelstrom.is_none();
+        for check in scenario.check.iter().filter(|check| check.is_for(&scenario.protocol)) {
+            let known = |problems: &mut Problems, name: &Spanned<String>, what, all: Vec<&'static str>| {
+                if !all.contains(&name.as_str()) {
+                    problems.push(Problem::unknown(name.span, what, name, all));
+                }
+            };
+            if let Some(name) = check.check.as_ref().filter(|name| !is_ready(name)) {
+                let all = checks.iter().map(|check| check.name).collect();
+                known(&mut self.problems, name, "check of this protocol", all);
+            }
+            if let Some(name) = check.always.as_ref().or(check.eventually.as_ref()) {
+                let all = entry.conditions().iter().map(|condition| condition.name).collect();
+                known(&mut self.problems, name, "condition of this protocol", all);
+            }
+            if let (Some(name), true) = (&check.eventually, scenario.run.heal.is_zero()) {
+                let message = "the run ends without healing: `run.heal` is zero";
+                self.problems
+                    .push(Problem::new(name.span, message).help("set `run.heal`, such as `heal = \"10s\"`"));
+            }
+            if let Some(within) = check.within.as_ref().filter(|within| within.value > scenario.run.heal) {
+                let problem =
+                    Problem::new(within.span, format!("{} is longer than `run.heal`", within.value));
+                self.problems.push(problem.expected(format!("at most {}", scenario.run.heal)));
+            }
+            if let Some(within) = check.within.as_ref().filter(|within| within.value == scenario.run.heal)
+                && check.stays()
+            {
+                let problem =
+                    Problem::new(within.span, "this leaves no time in which the condition could stay true");
+                self.problems.push(problem.expected(format!("less than `run.heal` = {}", scenario.run.heal)));
+            }
+            // Formulas may name axes of the sweep, so they are checked together with those of charts.
+            if let Some(threshold) = check.metric.as_ref().filter(|threshold| !threshold.has_formula()) {
+                let figures = figures(&metrics::columns(entry, Measured::of(scenario)));
+                if !figures.contains(&threshold.metric) {
+                    let names = figures.iter().map(String::as_str);
+                    let problem = Problem::unknown(threshold.span, "figure", &threshold.metric, names);
+                    let mean = format!("{}.mean", threshold.metric);
+                    self.problems.push(match figures.contains(&mean) {
+                        true => Problem { nearest: None, ..problem }.help(format!(
+                            "it has many values per run: set the bound for one of its figures, such as `{mean}`"
+                        )),
+                        false => problem,
+                    });
+                }
+            }
+            rules.extend(check.rule());
+        }
+        if scenario.check.is_empty() {
+            rules.extend(checks.iter().map(|check| Rule::Promise(check.name.into())));
+        }
+        rules
+    }
+
+    fn clients(
+        &mut self,
+        workload: &Workload,
+        scenario: &Scenario,
+        entry: &dyn Entry,
+        layout: &Layout<'_>,
+    ) -> Option<ClientPlan> {
+        self.target(&workload.to, entry, layout);
+        if workload.to.has(&|part| matches!(part, Selector::Twin(_))) {
+            let message = "clients know only identities: each command reaches one of two twins at random";
+            self.problems.push(
+                Problem::new(workload.to.span, message).help("write a `[[command]]` with `twin = true`"),
+            );
+        }
+        if workload.quorum > 1 && matches!(&workload.to.value, Selector::One(name) if !layout.has_class(name))
+        {
+            let message = "`quorum` is more than the nodes that `to` selects: write `to = \"all\"`";
+            self.problems.push(Problem::new(workload.to.span, message));
+        }
+        if workload.quorum > scenario.cluster.nodes {
+            let message = format!(
+                "`quorum` is {}, but the cluster has {} nodes",
+                workload.quorum, scenario.cluster.nodes
+            );
+            self.problems.push(Problem::new(workload.to.span, message));
+        }
+        let arrivals = match &workload.arrivals {
+            Arrivals::Constant { every } => {
+                ArrivalPlan::Open(self.checked(Distribution::constant(every.value), every.span)?)
+            }
+            Arrivals::Poisson { every } => {
+                ArrivalPlan::Open(self.checked(Distribution::exponential(every.value), every.span)?)
+            }
+            Arrivals::Trace { file, columns } => {
+                let files = self.files;
+                let times = files.shared_reading(file, &format!("{:?} {columns:?}", file.value), || {
+                    let (times, reading) = arrival_times(file, &text(file, files)?, columns)
+                        .map_err(|error| Problem::new(file.span, error))?;
+                    Ok((Arc::from(times), reading.with_use(RowsUsed::Arrivals)))
+                });
+                ArrivalPlan::Trace(self.sound(times)?)
+            }
+            Arrivals::Closed { clients, think } => {
+                ArrivalPlan::Closed(*clients, self.distribution(Some(think))?)
+            }
+        };
+        Some(ClientPlan {
+            arrivals,
+            to: match &workload.to.value {
+                // `any` draws other nodes, so it can replace `random(1)` only where no seed of an earlier version would change.
+                Selector::Random(1) if scenario.has_population() => Selector::Any,
+                to => to.clone(),
+            },
+            access: self.distribution(workload.access.as_ref()),
+            loss: workload.loss.parts(),
+            timeout: workload.timeout,
+            start: workload.start,
+            stop: workload.stop.unwrap_or(Duration::MAX),
+            count: workload.count,
+            persistence: Persistence {
+                attempts: workload.attempts,
+                patience: workload.patience,
+                backoff: workload.backoff,
+                quorum: workload.quorum,
+            },
+        })
+    }
+}
+
+/// The text of a file that the scenario names.
+fn text(name: &Spanned<String>, files: &dyn Files) -> Result<String, Problem> {
+    files
+        .read(name)
+        .map_err(|error| Problem::new(name.span, error).expected("a file, relative to the scenario's folder"))
+}
+
+/// The most nodes with `network.hints`, whose events grow with the square of the nodes.
+const HINTED_NODES_MAX: u32 = 10_000;
+
+/// The most links that one exception may be about.
+const EXCEPTIONS_MAX: usize = 1_000_000;
+
+/// The figures that a threshold can name: the number columns of `runs.csv`.
+pub(crate) fn figures(columns: &[Column]) -> Vec<String> {
+    let mut names = Vec::new();
+    for column in columns {
+        match column {
+            Column::Number(metric) => names.push(metric.name.to_owned()),
+            Column::Samples(metric) => {
+                names.extend(
+                    sample_columns(&metrics::row(metric, seedbed_reports::Role::Sample))
+                        .into_iter()
+                        .map(|column| column.name),
+                );
+            }
+            Column::Word(_) | Column::Series(_) => {}
+        }
+    }
+    names
+}
+
+/// The times of a file: of a log in the Standard Workload Format, those at which jobs were submitted; else those of a
+/// table.
+fn arrival_times(file: &str, text: &str, columns: &Columns) -> Result<(Vec<Duration>, Reading), String> {
+    if !is_job_log(text) {
+        return table::arrivals_with_reading(text, columns).map_err(|error| format!("{file}, {error}"));
+    }
+    let jobs = import::swf(text).map_err(|error| format!("{file}: {error}"))?;
+    if jobs.is_empty() || jobs.len() > ARRIVALS_MAX || !jobs.is_sorted_by_key(|job| job.submit) {
+        return Err(format!("{file}: expected 1 to {ARRIVALS_MAX} jobs in the order in which they came"));
+    }
+    Ok((jobs.iter().map(|job| job.submit).collect(), import::swf_reading(&jobs)))
+}
+
+/// Whether a text is in the Standard Workload Format: it begins with a comment after `;`, or with 18 numbers.
+fn is_job_log(text: &str) -> bool {
+    let line = text.lines().map(str::trim_start).find(|line| !line.is_empty()).unwrap_or_default();
+    line.starts_with(';') || line.split_whitespace().filter(|word| word.parse::<f64>().is_ok()).count() == 18
+}

@@ -1,0 +1,225 @@
+//! The protocols that scenarios can name.
+
+pub mod guests;
+pub mod programs;
+pub(crate) mod refuse;
+pub(crate) mod registration;
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use seedbed_contract::settings::{Node, Problem, Problems, Shape, Spanned, Table, Value};
+use seedbed_contract::{Check, Metric, Subject};
+use seedbed_sim::distribution::Files;
+
+use self::guests::{GuestName, Loader, NEEDS_WHEEL, table_name};
+use self::registration::Registration;
+use crate::common::description::{Description, OfType};
+use crate::execution::driver::Driver;
+use crate::execution::prepared_run::Ready;
+use crate::experiment::source::Beside;
+use crate::library::Library;
+use crate::scenario::Scenario;
+
+/// The protocols that scenarios can name. One registration makes a protocol known to every driver.
+#[derive(Default)]
+pub struct Registry {
+    entries: BTreeMap<&'static str, Box<dyn Entry>>,
+    library: Library,
+    loader: Option<Arc<dyn Loader>>,
+    /// The guests that files have named so far. They stay in memory for as long as the program runs.
+    guests: Mutex<BTreeMap<&'static str, &'static dyn Entry>>,
+}
+
+impl std::fmt::Debug for Registry {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_set().entries(self.entries.keys()).finish()
+    }
+}
+
+impl Registry {
+    /// Knows one more, for the simulator. A name given before means this one from now on.
+    #[must_use]
+    pub fn with<P: Subject>(self, name: &'static str) -> Self {
+        self.with_described::<P>(name, Arc::new(OfType), None)
+    }
+
+    /// Knows one more, for both engines.
+    #[must_use]
+    pub fn with_driver<P: Subject>(self, name: &'static str, driver: Arc<dyn Driver<P>>) -> Self {
+        self.with_described(name, Arc::new(OfType), Some(driver))
+    }
+
+    /// Knows one more, whose type stands for several protocols. With a driver, it runs on both engines.
+    #[must_use]
+    pub fn with_described<P: Subject>(
+        mut self,
+        name: &'static str,
+        description: Arc<dyn Description<P>>,
+        driver: Option<Arc<dyn Driver<P>>>,
+    ) -> Self {
+        self.entries.insert(name, Box::new(Registration { driver, description }));
+        self
+    }
+
+    /// Sets the scenarios and clusters that commands know by name.
+    #[must_use]
+    pub fn with_library(self, library: Library) -> Self {
+        Self { library, ..self }
+    }
+
+    /// Lets files name the code of [guests](crate::run::guests).
+    #[must_use]
+    pub fn with_loader(self, loader: Arc<dyn Loader>) -> Self {
+        Self { loader: Some(loader), ..self }
+    }
+
+    /// What loads guests, if the program can.
+    #[must_use]
+    pub const fn loader(&self) -> Option<&Arc<dyn Loader>> {
+        self.loader.as_ref()
+    }
+
+    /// Loads a guest whose file is in `folder`, or has an absolute path. From now on, `name` means it.
+    ///
+    /// # Errors
+    /// What is wrong with its code, at the place of the name.
+    pub fn load_guest(
+        &self,
+        name: &Spanned<String>,
+        guest: GuestName<'_>,
+        folder: &Path,
+    ) -> Result<(), Problem> {
+        self.load_guest_from(name, guest, folder, &Beside::new(folder, false))
+    }
+
+    pub(crate) fn load_guest_from(
+        &self,
+        name: &Spanned<String>,
+        guest: GuestName<'_>,
+        folder: &Path,
+        files: &dyn Files,
+    ) -> Result<(), Problem> {
+        let Some(loader) = &self.loader else {
+            return Err(Problem::new(name.span, "this program has no Python interpreter").help(NEEDS_WHEEL));
+        };
+        let key: &'static str = name.value.clone().leak();
+        let mut loaded =
+            loader.load(key, guest, folder, files).map_err(|text| match text.split_once('\n') {
+                Some((message, details)) => Problem::new(name.span, message).help(details),
+                None => Problem::new(name.span, text),
+            })?;
+        let entry = loaded.entries.remove(key).expect("a loader registers the guest under its name");
+        self.guests().insert(key, Box::leak(entry));
+        Ok(())
+    }
+
+    fn guests(&self) -> MutexGuard<'_, BTreeMap<&'static str, &'static dyn Entry>> {
+        self.guests.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The scenarios and clusters that commands know by name.
+    #[must_use]
+    pub const fn library(&self) -> &Library {
+        &self.library
+    }
+
+    /// All names, in alphabetical order. Those of loaded guests come last.
+    pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
+        let guests: Vec<&'static str> = self.guests().keys().copied().collect();
+        self.entries.keys().copied().chain(guests)
+    }
+
+    /// All protocols with their names.
+    pub fn entries(&self) -> impl Iterator<Item = (&'static str, &dyn Entry)> {
+        self.names().filter_map(|name| Some((name, self.find(name)?)))
+    }
+
+    /// The protocol of this name.
+    #[must_use]
+    pub fn find(&self, name: &str) -> Option<&dyn Entry> {
+        self.entries.get(name).map(|entry| &**entry).or_else(|| self.guests().get(name).copied())
+    }
+
+    /// Whether a key of `[params]` is the name of some protocol's own table.
+    pub(crate) fn is_table_name(&self, key: &str) -> bool {
+        self.names().any(|name| table_name(name) == key)
+    }
+
+    /// The part of `[params]` that is for this protocol: its own table, laid over what is for all.
+    #[must_use]
+    pub fn params(&self, name: &str, params: Option<&Node>) -> Node {
+        let Some(Node { span, value: Value::Table(table) }) = params else {
+            return params.cloned().unwrap_or_else(|| Node::unwritten(Value::Table(Table::default())));
+        };
+        let own = table.find(table_name(name)).and_then(Node::table);
+        // A key of a protocol's name that holds no table is wrong, and is found to be so when it is read.
+        let all = table.entries().iter();
+        let shared = all.filter(|entry| !self.is_table_name(&entry.key) || entry.node.table().is_none());
+        let mut merged = Table::default();
+        for entry in shared.chain(own.into_iter().flat_map(Table::entries)) {
+            merged.remove(&entry.key);
+            merged.insert(&entry.key, entry.span, entry.node.clone());
+        }
+        Node { span: *span, value: Value::Table(merged) }
+    }
+}
+
+/// What is known of a protocol without its type.
+pub trait Entry: Any + Send + Sync {
+    /// One line.
+    fn about(&self) -> &'static str;
+    /// What `[params]` may hold.
+    fn params(&self) -> Shape;
+    /// Which of them is a secret of the members, if one is.
+    fn secret(&self) -> Option<&'static str>;
+    /// What `[workload.command]` may hold.
+    fn load(&self) -> Shape;
+    /// What it measures.
+    fn metrics(&self) -> Vec<Metric>;
+    /// What it promises.
+    fn checks(&self) -> Vec<Check>;
+    /// Whether its usual commands are operations, which the check `linearizable` can judge.
+    fn names_operations(&self) -> bool {
+        false
+    }
+    /// What can be asked to hold.
+    fn conditions(&self) -> Vec<Check>;
+    /// Those conditions that it promises to keep after every event.
+    fn invariants(&self) -> Vec<Check> {
+        Vec::new()
+    }
+    /// What it cannot keep.
+    fn caveats(&self) -> &'static [&'static str];
+    /// What its nodes can be.
+    fn roles(&self) -> &'static [&'static str];
+    /// The lies that its Byzantine nodes can tell.
+    fn lies(&self) -> &'static [&'static str] {
+        &[]
+    }
+    /// The variants of its messages, if they are an enum.
+    fn message_kinds(&self) -> &'static [&'static str] {
+        &[]
+    }
+    /// What of its commands needs a simulation: the key that asks for it, and why.
+    fn unreal(&self, scenario: &Scenario) -> Option<(&'static str, String)>;
+    /// Makes a scenario ready to run with any seed.
+    ///
+    /// # Errors
+    /// What is wrong with its parameters, or with what it asks of the protocol.
+    fn prepare(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<Box<dyn Ready>, Problems>;
+    /// Whether it can run with these parameters among so many nodes.
+    ///
+    /// # Errors
+    /// What is wrong with them.
+    fn accepts(&self, params: &Node, nodes: u32) -> Result<(), Problems>;
+    /// What the real engine has attached to it. None if the program can only simulate the protocol.
+    fn attachment(&self) -> Option<&dyn Any>;
+}

@@ -1,0 +1,284 @@
+//! One registered protocol: what the registry knows of it while its type is still at hand.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use seedbed_contract::ready::LINEARIZABLE;
+use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value, with_files};
+use seedbed_contract::{Check, Metric, NodeId, Subject};
+use seedbed_sim::distribution::Files;
+use seedbed_sim::{Classes, CpuModel};
+
+use super::Entry;
+use super::guests::GuestName;
+use crate::common::description::{Description, Nature};
+use crate::execution::driver::Driver;
+use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun, Ready};
+use crate::plan::prepare::prepare;
+use crate::scenario::{ClassSpec, Scenario, Workload, speed_of};
+use crate::workload::recorder;
+
+/// The [`Entry`] of a protocol.
+pub struct Registration<P: Subject> {
+    /// The real engine, if the program has it.
+    pub driver: Option<Arc<dyn Driver<P>>>,
+    /// What the protocol says of itself.
+    pub description: Arc<dyn Description<P>>,
+}
+
+impl<P: Subject> Registration<P> {
+    fn prepared(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<PreparedRun<P>, Problems> {
+        let settings = with_files(self.description.read_params(params)?, files)?;
+        let mut loads = Vec::new();
+        for workload in scenario.workload.iter() {
+            loads.push(load(&*self.description, workload, &settings, params, files)?);
+        }
+        let config = P::config(&settings, scenario.cluster.nodes)
+            .map_err(|message| Problem::new(params.span, message))?;
+        loads.iter_mut().for_each(|load| P::fit(load, &config));
+        let mut plan = prepare(scenario, self, files)?;
+        match &plan.maelstrom {
+            Some(workload) => workload.fits::<P>()?,
+            None if self.description.nature(&config) == Nature::Values => {}
+            None => {
+                let problem = Problem::new(
+                    scenario.protocol.span,
+                    "a program gets its requests and services from `[maelstrom]`",
+                );
+                return Err(problem.help("add that table, with a key such as `workload = \"echo\"`").into());
+            }
+        }
+        for spec in &scenario.script.command {
+            let accepted = self.description.accepts(&crate::workload::agenda::command::<P>(spec)?);
+            accepted.map_err(|why| crate::workload::agenda::unknown_command(spec, &why))?;
+        }
+        let has_commands = !scenario.script.command.is_empty() || scenario.past.is_some();
+        // Without `[[check]]`, a scenario gets all checks of its protocol, also if it has no clients.
+        let is_asked = plan.is_recorded(&self.checks()) && !scenario.check.is_empty();
+        if is_asked && !has_commands && !recorder::is_named::<P>(&loads) {
+            return Err(unnamed(scenario).into());
+        }
+        let promises = |load: &P::Load| P::promises_linearizability(&config, load);
+        let is_promised = self.checks().contains(&LINEARIZABLE)
+            || if loads.is_empty() { promises(&P::Load::default()) } else { loads.iter().all(promises) };
+        let is_linearizable = is_promised && recorder::has_operations::<P>(scenario, &loads);
+        plan.add_safety_checks(scenario, self, is_linearizable);
+        if let Some(workload) = scenario.workload.iter().zip(&loads).find_map(|(workload, load)| {
+            ((workload.attempts > 1 || workload.quorum > 1) && P::client(load).is_some()).then_some(workload)
+        }) {
+            let message = "the protocol has clients of its own, which follow neither `attempts` nor `quorum`";
+            return Err(Problem::new(workload.to.span, message).help("remove these keys").into());
+        }
+        let of_class = |class: &ClassSpec| self.config_of_class(class, scenario, params, files);
+        let class_configs: Vec<_> = scenario.class.iter().map(of_class).collect::<Result<_, _>>()?;
+        let classes = plan.setup.network.classes();
+        let config_of = |node| {
+            classes.position(node).and_then(|class| class_configs[class].as_deref()).unwrap_or(&config)
+        };
+        if let Some(cpus) = cpus(&|node| P::cores(config_of(node), node), scenario) {
+            plan.setup.cpus = cpus;
+        }
+        apply_cpus_of_classes(&mut plan.setup.cpus, classes, scenario);
+        Ok(PreparedRun {
+            config: Arc::new(config),
+            parameters: written(&settings),
+            past: None,
+            loads,
+            plan,
+            description: self.description.clone(),
+            driver: self.driver.clone(),
+            class_configs,
+        })
+    }
+
+    /// The configuration of the nodes of a class, if it has parameters of its own.
+    fn config_of_class(
+        &self,
+        class: &ClassSpec,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<Option<Arc<P::Config>>, Problems> {
+        let Some(own) = &class.params else { return Ok(None) };
+        let settings = with_files(self.description.read_params(&overlaid(params, own))?, files)?;
+        let config = P::config(&settings, scenario.cluster.nodes)
+            .map_err(|message| Problem::new(own.span, message))?;
+        Ok(Some(Arc::new(config)))
+    }
+}
+
+impl<P: Subject> Entry for Registration<P> {
+    fn about(&self) -> &'static str {
+        self.description.about()
+    }
+    fn params(&self) -> Shape {
+        self.description.params()
+    }
+    fn secret(&self) -> Option<&'static str> {
+        P::SECRET
+    }
+    fn load(&self) -> Shape {
+        self.description.load()
+    }
+    fn metrics(&self) -> Vec<Metric> {
+        self.description.metrics()
+    }
+    fn checks(&self) -> Vec<Check> {
+        self.description.checks()
+    }
+    fn conditions(&self) -> Vec<Check> {
+        self.description.conditions()
+    }
+    fn caveats(&self) -> &'static [&'static str] {
+        P::caveats()
+    }
+    fn roles(&self) -> &'static [&'static str] {
+        self.description.roles()
+    }
+    fn lies(&self) -> &'static [&'static str] {
+        self.description.lies()
+    }
+    fn invariants(&self) -> Vec<Check> {
+        self.description.invariants()
+    }
+    fn names_operations(&self) -> bool {
+        let is_named =
+            |load| crate::common::panics::caught(|| recorder::is_named::<P>(&[load])).unwrap_or(false);
+        self.description.read_load(None).is_ok_and(is_named)
+    }
+    fn message_kinds(&self) -> &'static [&'static str] {
+        seedbed_sim::network::kinds::<P::Message>()
+    }
+    fn unreal(&self, scenario: &Scenario) -> Option<(&'static str, String)> {
+        // What cannot be read is told elsewhere.
+        let of = |workload: &Workload| self.description.read_load(workload.command.as_ref()).ok();
+        scenario.workload.iter().filter_map(of).find_map(|load| P::unreal(&load))
+    }
+    fn prepare(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<Box<dyn Ready>, Problems> {
+        let Some(past) = &scenario.past else { return Ok(Box::new(self.prepared(scenario, params, files)?)) };
+        if scenario.has_population()
+            || scenario.has_turnover()
+            || scenario.has_liars()
+            || scenario.counts_traffic()
+        {
+            let message = "recordings have no overlay, classes, newcomers, leavers, liars, uplinks, downlinks or counts of traffic";
+            return Err(Problem::new(past.recordings.span, message).help("remove these keys").into());
+        }
+        let driver =
+            self.driver.as_ref().ok_or_else(|| Problem::new(past.recordings.span, NO_REAL_ENGINE))?;
+        let prepare = |all: &Node| self.prepared(scenario, all, files);
+        Ok(Box::new(driver.prepare_past(past, scenario, params, &prepare)?))
+    }
+    fn accepts(&self, params: &Node, nodes: u32) -> Result<(), Problems> {
+        let no_files = |_: &str| Err("only a scenario can name a file of samples".to_owned());
+        let settings = with_files(self.description.read_params(params)?, &no_files)?;
+        P::config(&settings, nodes).map(drop).map_err(|message| Problem::new(params.span, message).into())
+    }
+    fn attachment(&self) -> Option<&dyn Any> {
+        self.driver.as_ref().map(|driver| driver.attachment())
+    }
+}
+
+/// The check `linearizable` cannot judge these commands.
+fn unnamed(scenario: &Scenario) -> Problem {
+    let names = scenario.check.iter().filter_map(|check| check.check.as_ref());
+    let span = names
+        .clone()
+        .find(|name| name.value == LINEARIZABLE.name)
+        .map_or(scenario.protocol.span, |name| name.span);
+    if scenario.workload.is_empty() {
+        return Problem::new(span, "there are no clients whose operations could be judged")
+            .help("add a `[workload]`");
+    }
+    let message =
+        format!("`{}` does not name the operations that these commands are", scenario.protocol.value);
+    Problem::new(span, message).help(match GuestName::parse(&scenario.protocol) {
+        Some(_) => "a command is an operation if its `type` is `read`, `write`, `cas` or `append`",
+        None => "the protocol names them in `Subject::operation`",
+    })
+}
+
+/// The commands of a workload, with the files that they name.
+fn load<P: Subject>(
+    description: &dyn Description<P>,
+    workload: &Workload,
+    settings: &P::Settings,
+    params: &Node,
+    files: &dyn Files,
+) -> Result<P::Load, Problems> {
+    let command = workload.command.as_ref();
+    let mut load = with_files(description.read_load(command)?, files)?;
+    let written = |key: &str| {
+        let key = command.and_then(|command| command.table()?.find(key));
+        key.or(command).unwrap_or(params).span
+    };
+    P::supply_shared(&mut load, files).map_err(|(key, message)| {
+        Problem::new(written(key), message).expected("a file, relative to the scenario's folder")
+    })?;
+    match P::mismatch(settings, &load) {
+        Some((key, problem)) => Err(Problem { span: written(key), ..problem }.into()),
+        None => Ok(load),
+    }
+}
+
+/// The CPUs of nodes that the protocol knows, where the scenario says nothing of them.
+fn cpus(cores_of: &dyn Fn(NodeId) -> Option<(u32, f64)>, scenario: &Scenario) -> Option<Vec<CpuModel>> {
+    let discipline = scenario.cpu.discipline;
+    let nodes = scenario.cluster.nodes;
+    let known = |node| {
+        cores_of(NodeId(node)).map(|(cores, speed)| CpuModel { cores, speed: speed_of(speed), discipline })
+    };
+    // Who knows of any knows of the last.
+    known(nodes.checked_sub(1)?).filter(|_| scenario.cpu.is_unsaid())?;
+    Some(
+        (0..nodes)
+            .map(|node| known(node).unwrap_or(CpuModel { discipline, ..CpuModel::default() }))
+            .collect(),
+    )
+}
+
+/// Gives each node a CPU of its own, if classes have cores or speeds.
+fn apply_cpus_of_classes(cpus: &mut Vec<CpuModel>, classes: &Classes, scenario: &Scenario) {
+    if scenario.class.iter().all(|class| class.cpu.cores.is_none() && class.cpu.speed.is_none()) {
+        return;
+    }
+    let of_node = |(node, usual): (u32, &CpuModel)| {
+        let Some(class) = classes.position(NodeId(node)) else { return *usual };
+        let own = &scenario.class[class].cpu;
+        CpuModel {
+            cores: own.cores.unwrap_or(usual.cores),
+            speed: own.speed.map_or(usual.speed, speed_of),
+            ..*usual
+        }
+    };
+    *cpus = (0..scenario.cluster.nodes).zip(cpus.iter().cycle()).map(of_node).collect();
+}
+
+/// The parameters of all nodes, with those of a class in their place.
+fn overlaid(shared: &Node, own: &Node) -> Node {
+    let (Some(shared), Some(entries)) = (shared.table(), own.table()) else { return own.clone() };
+    let mut all = shared.clone();
+    entries.entries().iter().for_each(|entry| all.insert(&entry.key, entry.span, entry.node.clone()));
+    Node { span: own.span, value: Value::Table(all) }
+}
+
+/// Settings as a scenario would write them, one per line.
+pub fn written<S: Setting>(settings: &S) -> String {
+    match settings.write() {
+        Some(Value::Table(table)) => {
+            let pairs = table.entries().iter().map(|entry| format!("{} = {}", entry.key, entry.node.value));
+            pairs.collect::<Vec<_>>().join("\n")
+        }
+        other => other.map_or_else(String::new, |value| value.to_string()),
+    }
+}

@@ -1,0 +1,500 @@
+//! Clients: they send commands to nodes, wait for answers, and measure how long that takes.
+//!
+//! A client is no node: its commands reach a node after a delay, and may get lost. Where clients speak a protocol of
+//! their own, a node is their machine, as in `distri`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::{
+    Answer, CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Purpose, Subject, Time, Turn,
+};
+use seedbed_sim::fault::{Impact, Scene, identities};
+
+use super::client_target::ClientTarget;
+use super::persistent::Persistent;
+use super::recorder::Recorder;
+use super::sessions::Sessions;
+use crate::batch::inputs::COMMANDS_BY_WORKLOAD;
+use crate::plan::prepare::{ArrivalPlan, ClientPlan};
+
+/// All clients of a run: a value, like the world. Those of one `[workload]` are a group.
+#[derive(Clone, Debug)]
+pub struct Clients {
+    groups: Vec<Group>,
+    /// Commands of all groups so far.
+    sent: u64,
+}
+
+/// The commands in the recorded past of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Earlier {
+    /// Whether they came from these same workloads.
+    pub is_simulated: bool,
+    count: u64,
+    /// By group: how many ids they have used.
+    used: BTreeMap<u64, u64>,
+}
+
+impl Earlier {
+    /// Counts a recorded command, so that no later one gets its id.
+    pub fn note(&mut self, id: CommandId) {
+        let used = self.used.entry(id.0 >> GROUP).or_default();
+        (*used, self.count) = ((*used).max(id.0 % (1 << GROUP) % ATTEMPT + 1), self.count + 1);
+    }
+}
+
+/// The clients of one workload.
+#[derive(Clone, Debug)]
+struct Group {
+    plan: ClientPlan,
+    /// The identity of its first command: those of other groups are far away.
+    base: u64,
+    /// Who sends a command when.
+    arrivals: BTreeSet<(Time, u64)>,
+    /// Commands that wait for an answer.
+    waiting: BTreeMap<u64, PendingCommand>,
+    /// When their clients give up.
+    deadlines: BTreeSet<(Time, u64)>,
+    /// How often each client that waits for its answers has asked; of the others, each asks once.
+    asked: Vec<u64>,
+    sent: u64,
+    /// The commands that clients with memory have sent. For them, `sent` counts operations.
+    attempts: u64,
+    /// Whether its commands have found nodes to go to.
+    impact: Impact,
+    measured: Measured,
+}
+
+/// What became of the commands that were sent since the warm-up.
+#[derive(Clone, Debug, Default)]
+struct Measured {
+    sent: u64,
+    answered: u64,
+    failed: u64,
+    /// Of the failed commands, those whose clients gave up.
+    timed_out: u64,
+    latencies: Vec<f64>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct PendingCommand {
+    client: u64,
+    since: Time,
+    /// False if it was sent in the warm-up, whenever it ends.
+    is_measured: bool,
+}
+
+/// In which draws of a command's address: arrivals, delays and losses are apart.
+const ARRIVAL: u64 = 0;
+const THERE: u64 = 1;
+const BACK: u64 = 2;
+const LOST_THERE: u64 = 3;
+const LOST_BACK: u64 = 4;
+/// Keeps the addresses at which targets are drawn apart from those of commands.
+const TARGET: u64 = 1 << 62;
+/// Keeps the commands of clients with memory apart from the numbers of their operations.
+const ATTEMPT: u64 = 1 << 46;
+/// Commands of different groups differ in the bits from here on.
+const GROUP: u32 = 48;
+/// The shortest time for which a client thinks: one that asks at once, and is answered at once, would stop the world's
+/// clock. After a failure it is longer: a client backs off from a node that fails.
+const PAUSE: Duration = Duration::from_micros(1);
+const PAUSE_FAILED: Duration = Duration::from_millis(1);
+/// Not a node: whose dice clients throw.
+const CLIENTS: NodeId = NodeId(u32::MAX);
+
+/// A way between a client and a node.
+#[derive(Clone, Copy)]
+pub(crate) enum Way {
+    There,
+    /// `nth` tells several replies to one command apart.
+    Back {
+        nth: u64,
+    },
+}
+
+/// What the [`Sessions`] ask of the group of an operation or command.
+impl Clients {
+    pub(super) const fn group_of(id: u64) -> usize {
+        (id >> GROUP) as usize
+    }
+
+    /// The name of a client in a history.
+    pub(crate) fn name(id: u64, turn: Turn) -> String {
+        match Self::group_of(id) {
+            0 => turn.client.to_string(),
+            group => format!("{}/{}", group + 1, turn.client),
+        }
+    }
+
+    /// The draws of a step of a client, which are apart from those that make commands.
+    pub(super) const fn dice_of_step(keys: &Keys, serial: u64) -> Dice<'_> {
+        Dice::new(keys, CLIENTS, Life(1), serial)
+    }
+
+    /// Whether the client of this operation is one of `[workload]` that retries, and waits for no quorum.
+    pub(crate) fn believes_one_reply(&self, id: u64) -> bool {
+        let persistence = self.groups[Self::group_of(id)].plan.persistence;
+        persistence.needs_memory() && persistence.quorum == 1
+    }
+
+    pub(super) fn has_lasting_clients(&self, id: u64) -> bool {
+        !self.groups[Self::group_of(id)].asked.is_empty()
+    }
+
+    /// The nodes that `to` selects in the step with this serial number.
+    pub(super) fn targets(&mut self, id: u64, serial: u64, scene: &dyn Scene, keys: &Keys) -> Vec<NodeId> {
+        self.groups[Self::group_of(id)].targets(ATTEMPT | serial, scene, keys)
+    }
+
+    pub(super) fn next_attempt(&mut self, id: u64) -> CommandId {
+        let group = &mut self.groups[Self::group_of(id)];
+        group.attempts += 1;
+        CommandId(group.base | ATTEMPT | group.attempts)
+    }
+
+    pub(super) fn is_lost(&self, keys: &Keys, id: CommandId, way: Way) -> bool {
+        let what = match way {
+            Way::There => LOST_THERE,
+            Way::Back { nth } => LOST_BACK + nth,
+        };
+        keys.roll(Purpose::Workload).at(id.0, what) < self.groups[Self::group_of(id.0)].plan.loss
+    }
+
+    pub(super) fn delay(&self, keys: &Keys, id: CommandId, way: Way) -> Duration {
+        self.groups[Self::group_of(id.0)].access(
+            keys,
+            id.0,
+            if matches!(way, Way::There) { THERE } else { BACK },
+        )
+    }
+
+    /// An operation has its result.
+    pub(super) fn conclude(&mut self, keys: &Keys, id: u64, answer: Answer, now: Time) {
+        self.groups[Self::group_of(id)].conclude(keys, id, answer, now);
+    }
+}
+
+impl Clients {
+    /// The clients of these workloads, before their first command.
+    pub fn new(plans: &[ClientPlan], keys: &Keys) -> Self {
+        let groups = plans.iter().zip(0..).map(|(plan, group)| Group::new(plan, group << GROUP, keys));
+        Self { groups: groups.collect(), sent: 0 }
+    }
+
+    /// Goes on at this time, after the commands of a recorded past. No id comes twice.
+    pub(crate) fn resume(&mut self, at: Time, earlier: &Earlier) {
+        for (group, number) in self.groups.iter_mut().zip(0..) {
+            match earlier.is_simulated {
+                true => group.sent = earlier.used.get(&number).copied().unwrap_or_default(),
+                false => group.base |= 1 << (GROUP - 1),
+            }
+            group.resume(at);
+        }
+        self.sent = earlier.count.max(self.groups.iter().map(|group| group.sent).sum());
+    }
+
+    /// When a client does something next.
+    pub fn next(&self) -> Time {
+        self.groups.iter().map(Group::next).min().unwrap_or(Time::MAX)
+    }
+
+    /// Does what is due by now. Each group has commands of its own kind.
+    pub(crate) fn act<P: Subject>(
+        &mut self,
+        loads: &[P::Load],
+        system: &mut dyn ClientTarget<P>,
+        sessions: &mut Sessions<P>,
+        recorder: &mut Option<Recorder<P>>,
+    ) {
+        for (group, load) in self.groups.iter_mut().zip(loads) {
+            group.act(load, &mut self.sent, system, sessions, recorder);
+        }
+        sessions.act(self, system, recorder);
+    }
+
+    /// A node answered. The answer still has to reach its client: returns when it does, if it does.
+    pub fn replied(&mut self, keys: &Keys, id: CommandId, answer: Answer, now: Time) -> Option<Time> {
+        self.groups.get_mut((id.0 >> GROUP) as usize)?.replied(keys, id, answer, now)
+    }
+
+    /// The node was down: the client's connection is refused. Returns when the client knows it.
+    pub fn refused(&mut self, keys: &Keys, id: CommandId, now: Time) -> Option<Time> {
+        let group = self.groups.get_mut((id.0 >> GROUP) as usize)?;
+        let at = now + group.access(keys, id.0, BACK);
+        group.fail(keys, id.0, at);
+        Some(at)
+    }
+
+    /// No client sends anything from this time on.
+    pub(crate) fn stop(&mut self, at: Duration) {
+        self.groups.iter_mut().for_each(|group| group.plan.stop = group.plan.stop.min(at));
+    }
+
+    /// How many values have been measured.
+    pub fn measured(&self) -> usize {
+        self.groups
+            .iter()
+            .map(|group| group.measured.latencies.len() + group.measured.timed_out as usize)
+            .sum()
+    }
+
+    /// For each workload, whether it has sent a command to a node.
+    pub(crate) fn impacts(&self) -> impl Iterator<Item = Impact> {
+        self.groups.iter().map(|group| group.impact)
+    }
+
+    /// Leaves out the commands that were sent so far, also those that still wait: the warm-up is over.
+    pub fn warm_up(&mut self) {
+        for group in &mut self.groups {
+            group.measured = Measured::default();
+            group.waiting.values_mut().for_each(|command| command.is_measured = false);
+        }
+    }
+
+    /// Puts what was measured among the findings, for a run that is over at `end`. `open` names the metric that counts
+    /// the commands that still wait.
+    pub fn finish(self, end: Time, open: &'static str, findings: &mut Findings) {
+        let sent: Vec<String> = self.groups.iter().map(|group| group.sent.to_string()).collect();
+        findings.words.insert(COMMANDS_BY_WORKLOAD.name, sent.join(";"));
+        let count = |of: &dyn Fn(&Group) -> u64| self.groups.iter().map(of).sum::<u64>() as f64;
+        findings.number("commands", count(&|group| group.measured.sent));
+        findings.number("answered", count(&|group| group.measured.answered));
+        findings.number("failed", count(&|group| group.measured.failed));
+        findings.number(open, count(&|group| group.open().count() as u64));
+        for waited in self.groups.iter().flat_map(|group| group.censored(end)) {
+            findings.unfinished("latency_ms", waited);
+        }
+        let latencies = self.groups.into_iter().flat_map(|group| group.measured.latencies);
+        findings.samples.insert("latency_ms", latencies.collect());
+    }
+}
+
+impl Group {
+    fn new(plan: &ClientPlan, base: u64, keys: &Keys) -> Self {
+        let mut group = Self {
+            plan: plan.clone(),
+            base,
+            arrivals: BTreeSet::new(),
+            waiting: BTreeMap::new(),
+            deadlines: BTreeSet::new(),
+            asked: Vec::new(),
+            sent: 0,
+            attempts: 0,
+            impact: Impact::NotDue,
+            measured: Measured::default(),
+        };
+        let start = Time::ZERO + plan.start;
+        match &plan.arrivals {
+            ArrivalPlan::Open(gap) => group.arrive(start + draw(keys, gap, base, ARRIVAL), 0),
+            ArrivalPlan::Trace(times) => group.arrive(start + times[0], 0),
+            ArrivalPlan::Closed(count, think) => {
+                group.asked = vec![0; *count as usize];
+                for client in 0..u64::from(*count) {
+                    group.arrive(start + draw(keys, think, !(base | client), ARRIVAL), client);
+                }
+            }
+        }
+        group
+    }
+
+    fn resume(&mut self, at: Time) {
+        let (start, each) = (Time::ZERO + self.plan.start, self.sent / self.asked.len().max(1) as u64);
+        self.asked.fill(each);
+        self.attempts = self.sent;
+        self.arrivals = match &self.plan.arrivals {
+            ArrivalPlan::Trace(times) => {
+                self.sent = self.sent.max(times.partition_point(|time| start + *time < at) as u64);
+                times.get(self.sent as usize).map(|time| (start + *time, self.sent)).into_iter().collect()
+            }
+            _ => self.arrivals.iter().map(|(first, client)| (*first + at.since(start), *client)).collect(),
+        };
+    }
+
+    /// The measured commands whose clients still wait.
+    fn open(&self) -> impl Iterator<Item = &PendingCommand> {
+        self.waiting.values().filter(|command| command.is_measured)
+    }
+
+    /// How long clients have waited for the replies that they never got, in milliseconds.
+    fn censored(&self, end: Time) -> impl Iterator<Item = f64> {
+        let timeout = self.plan.timeout;
+        let timed_out = std::iter::repeat_n(timeout, self.measured.timed_out as usize);
+        let open = self.open().map(move |command| end.since(command.since).min(timeout));
+        timed_out.chain(open).map(|waited| waited.as_millis_f64())
+    }
+
+    fn next(&self) -> Time {
+        let first = |all: &BTreeSet<(Time, u64)>| all.first().map_or(Time::MAX, |(at, _)| *at);
+        first(&self.arrivals).min(first(&self.deadlines))
+    }
+
+    fn act<P: Subject>(
+        &mut self,
+        load: &P::Load,
+        sent: &mut u64,
+        system: &mut dyn ClientTarget<P>,
+        sessions: &mut Sessions<P>,
+        recorder: &mut Option<Recorder<P>>,
+    ) {
+        let now = system.now();
+        while let Some(&(at, id)) = self.deadlines.first()
+            && at <= now
+        {
+            self.deadlines.pop_first();
+            if let Some(waiting) = self.waiting.remove(&id) {
+                if let Some(recorder) = recorder {
+                    recorder.gave_up(CommandId(id));
+                }
+                sessions.close(id, Answer::Failed, !self.asked.is_empty());
+                self.measured.failed += u64::from(waiting.is_measured);
+                self.measured.timed_out += u64::from(waiting.is_measured);
+                self.think(system.keys(), waiting.client, id, now, PAUSE_FAILED);
+            }
+        }
+        while let Some(&(at, client)) = self.arrivals.first()
+            && at <= now
+        {
+            self.arrivals.pop_first();
+            self.send(client, load, sent, system, sessions, recorder);
+        }
+    }
+
+    /// `number` counts the commands of all groups.
+    fn send<P: Subject>(
+        &mut self,
+        client: u64,
+        load: &P::Load,
+        number: &mut u64,
+        system: &mut dyn ClientTarget<P>,
+        sessions: &mut Sessions<P>,
+        recorder: &mut Option<Recorder<P>>,
+    ) {
+        let now = system.now();
+        if self.sent >= self.plan.count || now.since(Time::ZERO) >= self.plan.stop {
+            return;
+        }
+        let id = self.base | self.sent;
+        let keys = system.keys().of_clients();
+        let mut dice = Dice::new(&keys, CLIENTS, Life(0), id);
+        let turn = self.turn(client, *number);
+        // A protocol without commands has nothing for clients to do.
+        let Some(command) = P::command(load, turn, &mut dice) else { return };
+        (self.sent, *number) = (self.sent + 1, *number + 1);
+        self.measured.sent += 1;
+        if let Some(asked) = self.asked.get_mut(client as usize) {
+            *asked += 1;
+        }
+        self.next_arrival(&keys, now, id);
+        self.waiting.insert(id, PendingCommand { client, since: now, is_measured: true });
+        let persistence = self.plan.persistence;
+        let with_memory = sessions
+            .take_idle(Clients::group_of(id), client)
+            .or_else(|| P::client(load))
+            .or_else(|| persistence.needs_memory().then(|| Box::new(Persistent::new(persistence)) as _));
+        if let Some(with_memory) = with_memory {
+            self.deadlines.insert((now + self.plan.timeout, id));
+            return sessions.begin(id, with_memory, turn, command, now);
+        }
+        let Some(&target) = self.targets(id, &*system, &keys).first() else {
+            return self.fail(&keys, id, now);
+        };
+        if let Some(recorder) = recorder {
+            recorder.sent(Clients::name(id, turn), CommandId(id), now, &command);
+        }
+        self.deadlines.insert((now + self.plan.timeout, id));
+        if keys.roll(Purpose::Workload).at(id, LOST_THERE) >= self.plan.loss {
+            let delay = self.access(&keys, id, THERE);
+            system.command(now + delay, target, CommandId(id), command);
+        }
+    }
+
+    /// The nodes that `to` selects now, with the draws at this address.
+    fn targets(&mut self, address: u64, scene: &dyn Scene, keys: &Keys) -> Vec<NodeId> {
+        let targets = self.plan.to.resolve(scene, keys.roll(Purpose::Workload), TARGET | address << 8);
+        let targets = identities(targets, scene);
+        self.impact = self.impact.max(if targets.is_empty() { Impact::NoTarget } else { Impact::Struck });
+        targets
+    }
+
+    fn turn(&self, client: u64, number: u64) -> Turn {
+        match self.asked.get(client as usize) {
+            Some(&nth) => Turn { number, client, nth },
+            None => Turn { number, client: number, nth: 0 },
+        }
+    }
+
+    fn replied(&mut self, keys: &Keys, id: CommandId, answer: Answer, now: Time) -> Option<Time> {
+        if keys.roll(Purpose::Workload).at(id.0, LOST_BACK) < self.plan.loss {
+            return None;
+        }
+        let waiting = self.waiting.get(&id.0).copied()?;
+        let at = now + self.access(keys, id.0, BACK);
+        if at >= waiting.since + self.plan.timeout {
+            return None;
+        }
+        self.conclude(keys, id.0, answer, at);
+        Some(at)
+    }
+
+    /// The result of a command reaches its client at this time.
+    fn conclude(&mut self, keys: &Keys, id: u64, answer: Answer, at: Time) {
+        if answer == Answer::Failed {
+            return self.fail(keys, id, at);
+        }
+        if let Some(command) = self.settle(keys, id, at, PAUSE).filter(|command| command.is_measured) {
+            self.measured.answered += 1;
+            self.measured.latencies.push(at.since(command.since).as_millis_f64());
+        }
+    }
+
+    /// A command has failed, unless its client has given up before.
+    fn fail(&mut self, keys: &Keys, id: u64, at: Time) {
+        let settled = self.settle(keys, id, at, PAUSE_FAILED);
+        self.measured.failed += u64::from(settled.is_some_and(|command| command.is_measured));
+    }
+
+    /// Its client waits no longer for a command. Returns the command, if the client did wait.
+    fn settle(&mut self, keys: &Keys, id: u64, at: Time, least: Duration) -> Option<PendingCommand> {
+        let waiting = self.waiting.remove(&id)?;
+        self.deadlines.remove(&(waiting.since + self.plan.timeout, id));
+        self.think(keys, waiting.client, id, at, least);
+        Some(waiting)
+    }
+
+    /// A client that waited for its answer thinks, and asks again.
+    fn think(&mut self, keys: &Keys, client: u64, id: u64, at: Time, least: Duration) {
+        if let ArrivalPlan::Closed(_, think) = &self.plan.arrivals {
+            let pause = draw(keys, think, id, ARRIVAL).max(least);
+            self.arrive(at + pause, client);
+        }
+    }
+
+    fn next_arrival(&mut self, keys: &Keys, now: Time, id: u64) {
+        match &self.plan.arrivals {
+            ArrivalPlan::Open(gap) => {
+                let gap = draw(keys, gap, id + 1, ARRIVAL).as_nanos().max(1);
+                self.arrive(now + Duration::from_nanos(gap), 0);
+            }
+            ArrivalPlan::Trace(times) => {
+                let next = id - self.base + 1;
+                if let Some(&time) = times.get(next as usize) {
+                    self.arrive(Time::ZERO + self.plan.start + time, next);
+                }
+            }
+            ArrivalPlan::Closed(..) => {}
+        }
+    }
+
+    fn arrive(&mut self, at: Time, client: u64) {
+        self.arrivals.insert((at, client));
+    }
+
+    fn access(&self, keys: &Keys, id: u64, way: u64) -> Duration {
+        self.plan.access.as_ref().map_or(Duration::ZERO, |distribution| draw(keys, distribution, id, way))
+    }
+}
+
+fn draw(keys: &Keys, distribution: &seedbed_sim::distribution::Distribution, id: u64, what: u64) -> Duration {
+    Duration::from_nanos(distribution.draw(keys.roll(Purpose::Workload).at(id, what)))
+}

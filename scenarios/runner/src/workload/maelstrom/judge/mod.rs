@@ -1,0 +1,472 @@
+//! Keeps the operations of a run, and judges them: some as their replies come, and the history at the end.
+
+mod events;
+mod registers;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_contract::history::{Isolation, Object, Verdict, Violation};
+use seedbed_contract::{Check, Duration, Findings, Time};
+use serde_json::Value;
+
+use super::checks::{
+    AVAILABLE, ECHO, FINAL_READS, ISOLATION, LOGS_AGREE, MESSAGES_PER_OPERATION, NO_WRITE_CYCLES,
+    NOTHING_LOST, RIGHT_SUM, SERVED, STABLE_LATENCY, UNIQUE_IDS, WELL_FORMED, WRITTEN_VALUES, checks_with,
+    of_workload,
+};
+use super::history::{Moment, Operation, Outcome, shortened};
+use super::id::Purpose;
+use super::json::Body;
+use super::{MaelstromPlan, export};
+use crate::common::description::Nature;
+use crate::common::remarks::{unjudged, warn};
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::execution::details::note_anomaly;
+use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
+
+/// The most operations of a run, and the most bytes of their results.
+const OPERATIONS_MAX: usize = 1_000_000;
+const RESULTS_MAX: usize = 256 << 20;
+const SHORTEN: &str = "Shorten the run, or lower its rate";
+
+#[derive(Clone, Debug)]
+pub(super) struct Judge {
+    spec: MaelstromSpec,
+    /// In the order of their calls.
+    pub(super) operations: Vec<Operation>,
+    /// The bytes of their results.
+    results: usize,
+    /// For each id that a node has returned, the place of its operation.
+    ids: BTreeMap<String, usize>,
+    /// The messages between nodes, and to and from services.
+    pub(super) messages: u64,
+    /// The end of the warm-up.
+    pub(super) measured_from: Time,
+    /// Whether each kind of request must succeed at least once.
+    pub(super) needs_successes: bool,
+    /// Whether the run has come to its proper end. The history of any other run proves nothing.
+    pub(super) is_complete: bool,
+    /// Whether the final polls of each node have stopped before the end of some log.
+    pub(super) has_unread_logs: bool,
+    /// Whether the nodes are programs, which Maelstrom could run, too.
+    has_programs: bool,
+    /// Whether any reply has reached a client.
+    has_replies: bool,
+    /// As in the plan.
+    names_isolation_alone: bool,
+    /// The kinds of requests whose replies have had a field too many.
+    with_extra_fields: BTreeSet<String>,
+}
+
+/// What Maelstrom says of an anomaly.
+#[derive(Clone, Copy)]
+enum Maelstrom {
+    Refuses,
+    Accepts,
+}
+
+/// Notes that those of these checks which are not violated were not judged.
+fn leave_unjudged(checks: &[Check], reason: &str, findings: &mut Findings) {
+    for check in checks {
+        if !findings.violated.contains_key(check.name) {
+            unjudged::note(findings, check.name, reason);
+        }
+    }
+}
+
+/// The first anomaly of a history ends its judgement.
+fn cut_off(checks: &[Check], violated: Check, findings: &mut Findings) {
+    leave_unjudged(
+        checks,
+        &format!("the judgement has ended at the violation of `{}`", violated.name),
+        findings,
+    );
+}
+
+/// Notes a violation that these operations show.
+fn violate(check: Check, at: Time, why: &str, shown_by: &[&Operation], findings: &mut Findings) {
+    let operations: Vec<String> = shown_by.iter().map(ToString::to_string).collect();
+    findings.violation(check.name, at, || format!("{why}: {}", operations.join("; ")));
+    // Shrinking renames the clients, so it must compare the reason alone.
+    note_anomaly(check.name, &Violation { why: why.into(), at, ..Violation::default() });
+    findings
+        .evidence
+        .entry(check.name)
+        .or_insert_with(|| shown_by.iter().map(|it| it.id.command()).collect());
+}
+
+impl Judge {
+    pub(super) fn new(plan: &MaelstromPlan, nature: Nature) -> Self {
+        let spec = &plan.spec;
+        Self {
+            spec: spec.clone(),
+            operations: Vec::new(),
+            results: 0,
+            ids: BTreeMap::new(),
+            messages: 0,
+            measured_from: Time::ZERO,
+            needs_successes: spec.rate > 0.0,
+            is_complete: false,
+            has_unread_logs: false,
+            has_programs: nature != Nature::Values,
+            has_replies: false,
+            names_isolation_alone: plan.names_isolation_alone,
+            with_extra_fields: BTreeSet::new(),
+        }
+    }
+
+    fn workload(&self) -> Workload {
+        self.spec.workload.value
+    }
+
+    const fn is_full(&self) -> bool {
+        self.operations.len() >= OPERATIONS_MAX || self.results > RESULTS_MAX
+    }
+
+    /// Returns the place of the operation, unless the history is full.
+    pub(super) fn add(&mut self, operation: Operation) -> Option<usize> {
+        (!self.is_full()).then(|| {
+            self.operations.push(operation);
+            self.operations.len() - 1
+        })
+    }
+
+    /// What a reply means. Nobody knows that of a malformed one.
+    pub(super) fn outcome_of(
+        &mut self,
+        place: usize,
+        reply: &Body,
+        now: Time,
+        findings: &mut Findings,
+    ) -> Outcome {
+        self.has_replies = true;
+        let operation = &self.operations[place];
+        let outcome = operation.outcome_of(self.workload(), reply).unwrap_or_else(|why| {
+            let [request, reply] = [operation.request.to_string(), Value::from(reply.clone()).to_string()]
+                .map(|it| shortened(&it));
+            let node = operation.node;
+            findings.violation(WELL_FORMED.name, now, || {
+                format!("a reply is malformed, because {why}: {node} answers {request} with {reply}")
+            });
+            findings.evidence.entry(WELL_FORMED.name).or_insert_with(|| vec![operation.id.command()]);
+            Outcome::Unknown
+        });
+        if self.has_programs && matches!(outcome, Outcome::Ok(_)) {
+            self.warn_of_extra_fields(place, reply);
+        }
+        outcome
+    }
+
+    /// The fields `msg_id` and `in_reply_to` of a program do not come as far as here.
+    fn warn_of_extra_fields(&mut self, place: usize, reply: &Body) {
+        let operation = &self.operations[place];
+        let result = operation.result_field(self.workload());
+        let extra = reply.keys().filter(|name| *name != "type" && Some(name.as_str()) != result);
+        let names: Vec<String> = extra.map(|name| format!("`{name}`")).collect();
+        if !names.is_empty() && self.with_extra_fields.insert(operation.kind().into()) {
+            warn(format!(
+                "`{}_ok` has a field that its schema lacks: {}. Maelstrom refuses such a reply",
+                operation.kind(),
+                shortened(&names.join(", "))
+            ));
+        }
+    }
+
+    pub(super) fn end(&mut self, place: usize, at: Moment, outcome: Outcome, findings: &mut Findings) {
+        let operation = &mut self.operations[place];
+        (operation.end, operation.outcome) = (Some(at), outcome);
+        let operation = &self.operations[place];
+        let Outcome::Ok(result) = &operation.outcome else { return };
+        self.results += result.len();
+        match (self.workload(), operation.kind()) {
+            (Workload::Echo, "echo")
+                if serde_json::from_str::<Value>(result).ok().as_ref() != operation.request.get("echo") =>
+            {
+                violate(ECHO, at.time, "a reply differs from its request", &[operation], findings);
+            }
+            (Workload::UniqueIds, "generate") => {
+                if let Some(first) = self.ids.insert(result.clone(), place) {
+                    violate(
+                        UNIQUE_IDS,
+                        at.time,
+                        "an id is returned twice",
+                        &[&self.operations[first], operation],
+                        findings,
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The operations of clients, without the topologies.
+    fn requests(&self) -> impl Iterator<Item = &Operation> + Clone {
+        self.operations.iter().filter(|operation| operation.id.purpose != Purpose::Setup)
+    }
+
+    pub(super) fn finish(self, end: Time, open: &'static str, findings: &mut Findings) -> Option<RunFailure> {
+        self.measure(end, open, findings);
+        export::offer(|| events::lines(self.requests()));
+        let all_checks = checks_with(Some(&self.spec), Vec::new());
+        let why = if self.is_full() {
+            leave_unjudged(&all_checks, "the history is too long", findings);
+            format!(
+                "the run has more than {OPERATIONS_MAX} operations, or more than {} MiB of results. {SHORTEN}",
+                RESULTS_MAX >> 20
+            )
+        } else if self.is_complete {
+            if !self.has_replies {
+                leave_unjudged(&[WELL_FORMED], "no node has replied", findings);
+            }
+            self.check_availability(end, findings);
+            self.check_successes(end, findings);
+            let why = self.check_history(end, findings).err()?;
+            leave_unjudged(of_workload(self.workload()), &why, findings);
+            why
+        } else {
+            leave_unjudged(&all_checks, "the run has ended early", findings);
+            return None;
+        };
+        let message = format!("the workload has no verdict: {why}");
+        Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message })
+    }
+
+    fn measure(&self, end: Time, open: &'static str, findings: &mut Findings) {
+        let measured = self.requests().filter(|operation| operation.call.time >= self.measured_from);
+        let count = |is_counted: &dyn Fn(&Operation) -> bool| {
+            measured.clone().filter(|it| is_counted(it)).count() as f64
+        };
+        let is_served = |operation: &Operation| operation.is_served(self.workload());
+        findings.number("commands", count(&|_| true));
+        findings.number("answered", count(&is_served));
+        findings.number("failed", count(&|operation| operation.end.is_some() && !is_served(operation)));
+        findings.number(open, count(&|operation| operation.end.is_none()));
+        let operations = count(&|operation| !operation.is_follow_up);
+        if operations > 0.0 {
+            findings.number(MESSAGES_PER_OPERATION, self.messages as f64 / operations);
+        }
+        for operation in measured.clone() {
+            let waited = operation.end.map_or(end, |end| end.time).since(operation.call.time).as_millis_f64();
+            if is_served(operation) {
+                findings.sample("latency_ms", waited);
+            } else if operation.outcome == Outcome::Unanswered {
+                findings.unfinished("latency_ms", waited);
+            }
+        }
+    }
+
+    fn check_availability(&self, end: Time, findings: &mut Findings) {
+        let Some(demanded) = self.spec.availability else { return };
+        // A request that is open at the end has had too little time, unless it is one of `[[command]]`, which never times out.
+        let has_had_time = |it: &&Operation| it.end.is_some() || end.since(it.call.time) >= self.spec.timeout;
+        let due = self.requests().filter(|operation| !operation.is_excused).filter(has_had_time);
+        let mut failed = due.clone().filter(|operation| !operation.is_served(self.workload()));
+        let (all, failures) = (due.count(), failed.clone().count());
+        if all == 0 {
+            leave_unjudged(&[AVAILABLE], "no request has gone to a node that could answer it", findings);
+        }
+        if let Some(first) = failed.next().filter(|_| ((all - failures) as f64) < demanded * all as f64) {
+            let why = format!(
+                "too few requests have succeeded ({} of {all}). The first that has not",
+                all - failures
+            );
+            violate(AVAILABLE, first.end.map_or(end, |end| end.time), &why, &[first], findings);
+        }
+    }
+
+    fn check_successes(&self, end: Time, findings: &mut Findings) {
+        if self.needs_successes {
+            return self.demand_successes(end, findings);
+        }
+        let mut excused = Findings::default();
+        self.demand_successes(end, &mut excused);
+        if !excused.violated.is_empty() {
+            leave_unjudged(&[SERVED], "requests need not succeed in a hunt, or with `rate = 0`", findings);
+        }
+    }
+
+    fn demand_successes(&self, end: Time, findings: &mut Findings) {
+        if self.requests().all(Operation::is_final) {
+            return findings.violation(SERVED.name, end, || {
+                "no client has sent a request: raise the rate or the duration".into()
+            });
+        }
+        let mut ordinary = self.requests().filter(|operation| !operation.is_final());
+        if !ordinary.clone().any(|operation| operation.is_served(self.workload()))
+            && let Some(first) = ordinary.next()
+        {
+            return violate(SERVED, end, "no request has succeeded. The first", &[first], findings);
+        }
+        // For each kind, its first operation, as long as none has succeeded.
+        let mut unserved: BTreeMap<&str, Option<&Operation>> = BTreeMap::new();
+        for operation in
+            self.operations.iter().filter(|operation| !operation.is_excused && operation.end.is_some())
+        {
+            let first = unserved.entry(operation.kind()).or_insert(Some(operation));
+            *first = first.filter(|_| !operation.is_served(self.workload()));
+        }
+        for first in unserved.into_values().flatten() {
+            violate(
+                SERVED,
+                end,
+                &format!("no `{}` has succeeded. The first", first.kind()),
+                &[first],
+                findings,
+            );
+        }
+    }
+
+    /// # Errors
+    /// Why there is no verdict.
+    fn check_history(&self, end: Time, findings: &mut Findings) -> Result<(), String> {
+        let checks = of_workload(self.workload());
+        let mut final_reads = self.requests().filter(|operation| operation.is_final());
+        let failed_final_read =
+            if final_reads.clone().any(Operation::is_ok) { None } else { final_reads.next() };
+        if let Some(first) = failed_final_read {
+            violate(SERVED, end, "no final read has succeeded. The first", &[first], findings);
+        }
+        if !self.requests().any(Operation::is_ok) {
+            leave_unjudged(checks, "no request has succeeded", findings);
+            return Ok(());
+        }
+        let (object, check) = match self.workload() {
+            Workload::Echo | Workload::UniqueIds => return Ok(()),
+            Workload::LinKv => return registers::check(self, findings),
+            Workload::Broadcast | Workload::GSet => (Some(Object::Set), NOTHING_LOST),
+            Workload::GCounter | Workload::PnCounter => (Some(Object::Counter), RIGHT_SUM),
+            Workload::Kafka => (Some(Object::Log), LOGS_AGREE),
+            Workload::TxnListAppend => (None, ISOLATION),
+            Workload::TxnRwRegister => (Some(Object::Registers), ISOLATION),
+        };
+        let judged = match events::judge(self.requests(), object, self.spec.isolation) {
+            Ok(Some(judged)) => judged,
+            Ok(None) => {
+                leave_unjudged(checks, "no request has read or written anything", findings);
+                return Ok(());
+            }
+            Err(events::Malformed { operation, why }) => {
+                let at = operation.end.map_or(end, |end| end.time);
+                violate(
+                    WELL_FORMED,
+                    at,
+                    &format!("a reply is malformed, because {why}"),
+                    &[operation],
+                    findings,
+                );
+                cut_off(checks, WELL_FORMED, findings);
+                return Ok(());
+            }
+        };
+        for latency in judged.stable_latencies.into_iter().map(Duration::as_millis_f64) {
+            findings.sample(STABLE_LATENCY, latency);
+        }
+        for latency in judged.censored_latencies.into_iter().map(Duration::as_millis_f64) {
+            findings.unfinished(STABLE_LATENCY, latency);
+        }
+        match judged.verdict {
+            // Earlier reads may be stale, so they prove no loss.
+            _ if failed_final_read.is_some() => {
+                leave_unjudged(checks, "no final read has succeeded", findings)
+            }
+            Verdict::Linearizable => self.check_final_polls(end, findings)?,
+            // Sets and logs need no search, so they are undecided only if their operations tell too little.
+            Verdict::Undecided { why } if matches!(object, Some(Object::Set | Object::Log)) => {
+                self.check_final_polls(end, findings)?;
+                leave_unjudged(checks, &why, findings);
+            }
+            Verdict::Undecided { why } => return Err(format!("{why}. {SHORTEN}")),
+            Verdict::Violation(violation) => self.report_anomaly(object, check, violation, findings),
+        }
+        Ok(())
+    }
+
+    /// Gives the first anomaly of a history to its checks. `main` is the check for Maelstrom's own verdict.
+    fn report_anomaly(
+        &self,
+        object: Option<Object>,
+        main: Check,
+        mut violation: Violation,
+        findings: &mut Findings,
+    ) {
+        let checks = of_workload(self.workload());
+        let anomaly = violation.anomaly().unwrap_or_default().to_owned();
+        // The name of the check says as much as these.
+        if matches!(anomaly.as_str(), "lost" | "missing" | "wrong-sum") {
+            violation.why = violation.why[anomaly.len() + ": ".len()..].into();
+        }
+        let mut report = |check, maelstrom| self.report(check, &violation, maelstrom, findings);
+        match (object, anomaly.as_str()) {
+            // Lost elements are looked for first, so `nothing-lost` has held.
+            (Some(Object::Set), "unexpected" | "missing") => report(FINAL_READS, Maelstrom::Accepts),
+            (Some(Object::Log), "unseen") => {
+                report(main, Maelstrom::Refuses);
+                report(FINAL_READS, Maelstrom::Refuses);
+            }
+            // Cycles are looked for last, so they cut nothing off.
+            (Some(Object::Registers), "G0") if self.spec.isolation == Isolation::ReadUncommitted => {
+                report(NO_WRITE_CYCLES, Maelstrom::Accepts);
+            }
+            // On registers, such a cycle is also one of reads, which Maelstrom does find.
+            (Some(Object::Registers), "G0") => {
+                report(NO_WRITE_CYCLES, Maelstrom::Refuses);
+                report(main, Maelstrom::Refuses);
+            }
+            (Some(Object::Registers), "unexpected") => {
+                report(WRITTEN_VALUES, Maelstrom::Accepts);
+                if self.names_isolation_alone {
+                    report(main, Maelstrom::Accepts);
+                }
+                cut_off(checks, WRITTEN_VALUES, findings);
+            }
+            _ => {
+                report(main, Maelstrom::Refuses);
+                cut_off(checks, main, findings);
+            }
+        }
+    }
+
+    /// Nobody knows whether a log has lost its last messages, unless some poll has reached its end.
+    fn check_final_polls(&self, end: Time, findings: &mut Findings) -> Result<(), String> {
+        if !self.has_unread_logs {
+            return Ok(());
+        }
+        let polls = self.requests().filter(|operation| operation.is_final());
+        let Some(last) = polls.clone().last().filter(|_| polls.clone().all(|poll| poll.end.is_some())) else {
+            return Err("the final polls have not reached the end of each log. Raise `run.heal`".into());
+        };
+        violate(
+            SERVED,
+            end,
+            "the final polls have failed before the end of a log. The last",
+            &[last],
+            findings,
+        );
+        leave_unjudged(
+            of_workload(self.workload()),
+            "the final polls have failed before the end of a log",
+            findings,
+        );
+        Ok(())
+    }
+
+    /// Notes the violation of a history, with the commands of its operations.
+    fn report(&self, check: Check, violation: &Violation, maelstrom: Maelstrom, findings: &mut Findings) {
+        let is_shown = |operation: &&Operation| {
+            let (client, call) = (operation.client(), format!("{}s", operation.call.time));
+            violation.operations.iter().any(|shown| shown.client == client && shown.call == call)
+        };
+        let shown: Vec<&Operation> = self.requests().filter(is_shown).collect();
+        let at = shown
+            .iter()
+            .map(|operation| operation.end.unwrap_or(operation.call).time)
+            .max()
+            .unwrap_or_default();
+        findings.violation(check.name, at, || match maelstrom {
+            Maelstrom::Refuses => violation.line(),
+            Maelstrom::Accepts => format!("{}. Maelstrom accepts this", violation.line()),
+        });
+        note_anomaly(check.name, violation);
+        findings.evidence.insert(check.name, shown.iter().map(|operation| operation.id.command()).collect());
+    }
+}

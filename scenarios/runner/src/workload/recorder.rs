@@ -1,0 +1,186 @@
+//! The check `linearizable`: what clients asked and were told, judged when the run is over.
+
+use seedbed_contract::history::{History, Outcome, Verdict, Violation};
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ready::LINEARIZABLE;
+use seedbed_contract::{Check, CommandId, Dice, Findings, Keys, Life, NodeId, Subject, Time, Turn};
+
+use super::repeats::Repeats;
+use crate::common::remarks::unjudged;
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::execution::details::note_anomaly;
+use crate::plan::metrics::JUDGED_OPERATIONS;
+use crate::plan::prepare::Plan;
+use crate::scenario::{Rule, Scenario};
+
+/// The most operations of a run that are recorded, and the most memory for them.
+const OPERATIONS_MAX: usize = 1_000_000;
+const MEMORY_MAX: usize = 256 << 20;
+/// The commands that are looked at to see whether a protocol names its operations.
+const SAMPLE: u64 = 100;
+
+/// Records the operations of one run.
+#[derive(Clone)]
+pub struct Recorder<P: Subject> {
+    history: History,
+    /// The commands whose clients wait for an answer, with the numbers of their operations.
+    waiting: OrderedMap<CommandId, (u32, P::Command)>,
+    /// The commands of each operation, with its number.
+    commands: Vec<(u32, CommandId)>,
+    /// Whether there were more operations than are recorded.
+    is_full: bool,
+    /// The operations that have read or written something.
+    succeeded: u64,
+    /// Whether the scenario names the check. A history that is too large for a verdict then fails its run.
+    is_named: bool,
+    /// Kept if clients repeat commands, although the promise covers only commands that are sent once.
+    repeats: Option<Repeats<P>>,
+}
+
+impl Plan {
+    /// Whether the scenario asks for the check, and not for one of the protocol's own with the same name.
+    pub(crate) fn is_recorded(&self, checks: &[Check]) -> bool {
+        self.maelstrom.is_none()
+            && self.rules.iter().any(is_asked)
+            && checks.iter().all(|check| *check == LINEARIZABLE || check.name != LINEARIZABLE.name)
+    }
+}
+
+/// Whether a rule is the check `linearizable`.
+pub(crate) fn is_asked(rule: &Rule) -> bool {
+    matches!(rule, Rule::Promise(name) if name == LINEARIZABLE.name)
+}
+
+/// Whether the runs of a scenario can have a history.
+pub(crate) fn has_operations<P: Subject>(scenario: &Scenario, loads: &[P::Load]) -> bool {
+    let mut commands =
+        scenario.script.command.iter().filter_map(|spec| super::agenda::command::<P>(spec).ok());
+    scenario.past.is_some()
+        || commands.any(|command| P::operation(&command, None).is_some())
+        // If making a command panics, the runs will show that.
+        || crate::common::panics::caught(|| is_named::<P>(loads)).unwrap_or(true)
+}
+
+/// Whether the protocol names what these commands are.
+pub(crate) fn is_named<P: Subject>(loads: &[P::Load]) -> bool {
+    let keys = Keys::from_seed(0);
+    let command = |load, nth| {
+        let turn = Turn { number: nth, client: 0, nth };
+        P::command(load, turn, &mut Dice::new(&keys, NodeId(u32::MAX), Life(0), nth))
+    };
+    loads.iter().any(|load| {
+        let mut commands = (0..SAMPLE).map_while(|nth| command(load, nth));
+        commands.any(|command| P::operation(&command, None).is_some())
+    })
+}
+
+/// The commands of the operations that contradict each other.
+fn commands_of(violation: &Violation, history: &History, commands: &[(u32, CommandId)]) -> Vec<CommandId> {
+    let numbers: Vec<usize> =
+        violation.operations.iter().filter_map(|shown| history.number_of(shown)).collect();
+    commands.iter().filter(|(number, _)| numbers.contains(&(*number as usize))).map(|(_, id)| *id).collect()
+}
+
+impl<P: Subject> Recorder<P> {
+    pub(crate) fn new(plan: &Plan, checks: &[Check]) -> Self {
+        let is_named = plan.rules[..plan.named_rules()].iter().any(is_asked);
+        let has_repeats = plan.clients.iter().any(|clients| clients.persistence.needs_memory());
+        Self {
+            history: History::default(),
+            waiting: OrderedMap::new(),
+            commands: Vec::new(),
+            is_full: false,
+            succeeded: 0,
+            is_named,
+            repeats: (has_repeats && !is_named && !checks.contains(&LINEARIZABLE)).then(Repeats::new),
+        }
+    }
+
+    /// A client sends a command.
+    pub(crate) fn sent(&mut self, client: String, id: CommandId, at: Time, command: &P::Command) {
+        let Some(operation) = P::operation(command, None) else { return };
+        self.is_full |= self.history.len() >= OPERATIONS_MAX || self.history.memory() > MEMORY_MAX;
+        if !self.is_full {
+            let number = self.history.call(client, at, &operation);
+            self.waiting.insert(id, (number, command.clone()));
+            self.commands.push((number, id));
+            if let Some(repeats) = &mut self.repeats {
+                repeats.called(number, at, command, &operation);
+            }
+        }
+    }
+
+    /// A client with memory sends a command for the operation that it has begun under another number.
+    pub(super) fn attempted(&mut self, operation: CommandId, id: CommandId) {
+        let Some((number, _)) = self.waiting.get(&operation) else { return };
+        self.commands.push((*number, id));
+        if let Some(repeats) = &mut self.repeats {
+            repeats.attempted(*number, id);
+        }
+    }
+
+    /// Such a command has got a reply, or else has found no node.
+    pub(crate) fn attempt_ended(&mut self, id: CommandId, reply: Option<&P::Reply>) {
+        if let Some(repeats) = &mut self.repeats {
+            repeats.ended(id, reply);
+        }
+    }
+
+    /// The answer reaches the client.
+    pub(crate) fn answered(&mut self, id: CommandId, at: Time, reply: &P::Reply) {
+        if let Some((number, command)) = self.waiting.remove(&id)
+            && let Some(operation) = P::operation(&command, Some(reply))
+        {
+            self.succeeded +=
+                u64::from(matches!(operation.outcome, Outcome::Value { .. } | Outcome::Done { .. }));
+            self.history.answer(number, at, &operation);
+        }
+    }
+
+    /// The client learns that no node has got the command.
+    pub(crate) fn refused(&mut self, id: CommandId, at: Time) {
+        if let Some((number, command)) = self.waiting.remove(&id)
+            && let Some(operation) = P::operation(&command, None)
+        {
+            self.history.answer(number, at, &operation.with(Outcome::Failed));
+        }
+    }
+
+    /// The client waits no longer. It will never know what has happened.
+    pub(crate) fn gave_up(&mut self, id: CommandId) {
+        self.waiting.remove(&id);
+    }
+
+    /// Judges what was recorded. A failure says why there is no verdict.
+    pub(crate) fn finish(mut self, findings: &mut Findings) -> Option<RunFailure> {
+        let name = LINEARIZABLE.name;
+        findings.numbers.entry(JUDGED_OPERATIONS.name).or_insert(self.succeeded as f64);
+        let mut verdict = self.history.judge();
+        // Writes without an answer make the search slow, so they are added only if the history needs them.
+        if matches!(verdict, Verdict::Violation(_))
+            && self.repeats.is_some_and(|repeats| repeats.add_to(&mut self.history))
+        {
+            verdict = self.history.judge();
+        }
+        let why = match verdict {
+            Verdict::Violation(violation) => {
+                findings.violation(name, violation.at, || violation.line());
+                note_anomaly(name, &violation);
+                findings.evidence.insert(name, commands_of(&violation, &self.history, &self.commands));
+                return None;
+            }
+            _ if self.succeeded == 0 => {
+                unjudged::note(findings, name, "the history has no successful operation");
+                return None;
+            }
+            Verdict::Linearizable if !self.is_full => return None,
+            Verdict::Linearizable => format!("the run has more than {} operations", self.history.len()),
+            Verdict::Undecided { why } => why,
+        };
+        unjudged::note(findings, name, why.as_str());
+        let message = format!(
+            "the check `{name}` has no verdict: {why}. Shorten the run, or use fewer clients for each key"
+        );
+        self.is_named.then_some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message })
+    }
+}

@@ -13,7 +13,7 @@ step_lint() {
 step layers "which crates depend on which, and that builds can share them"
 step_layers() {
     local crate
-    for crate in sort contract sim reports runner framework library isolate tokio tracer maelstrom runtime real; do
+    for crate in sort settings history contract sim reports runner framework library isolate tokio tracer maelstrom runtime real; do
         forbid '^seedbed(-core|-system|-scenarios|-transport| )' "seedbed-$crate depends on a protocol" \
             -p "seedbed-$crate" --edges no-dev --target all
     done

@@ -24,13 +24,10 @@ mod client;
 mod context;
 mod declared;
 mod dice;
-pub mod distribution;
 mod effect;
 mod faults;
 pub mod frame;
 mod gantt;
-pub mod history;
-pub mod import;
 mod input;
 mod json;
 mod machine;
@@ -44,13 +41,10 @@ pub mod ready;
 pub mod refusal;
 pub mod rendezvous;
 pub mod reserved;
-pub mod settings;
 mod speed;
 mod stopwatch;
 mod subject;
-pub mod table;
 pub mod testing;
-mod time;
 pub mod users;
 
 pub use blob::{Blob, BlobId, BlobInput, BlobState, Tag};
@@ -75,7 +69,21 @@ pub use protocol::{Data, LAZY_DELAY, Lane, Never, Protocol, Wire};
 pub use speed::Speed;
 pub use stopwatch::Stopwatch;
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};
-pub use time::{Duration, Time};
+
+#[doc(inline)]
+pub use seedbed_history as history;
+// `settings` is both a module and a macro.
+#[doc(inline)]
+pub use seedbed_settings::{
+    Duration, Time, choice, distribution, import, settings, table, variants, written,
+};
+
+// The helpers of those macros keep their released paths.
+#[doc(hidden)]
+pub use seedbed_settings::{
+    __about, __default, __describe, __line, __name, __optional, __put, __setting, __shape, __take,
+    __wrong_field,
+};
 
 /// The older name of [`MetricKind`].
 #[deprecated = "use `MetricKind`"]

@@ -1,5 +1,7 @@
 //! Times and durations in whole nanoseconds. They are integers, so that every machine orders events in the
 //! same way.
+//!
+//! The arithmetic is marked `#[inline]`, so the kernel inlines it even if a profile does not optimise this crate.
 
 use std::fmt;
 use std::ops::{Add, AddAssign, Mul, Sub};
@@ -27,6 +29,7 @@ impl Time {
     pub const MAX: Self = Self(u64::MAX);
 
     /// The duration from `earlier` until this moment. Zero if `earlier` is in fact later.
+    #[inline]
     #[must_use]
     pub const fn since(self, earlier: Self) -> Duration {
         Duration(self.0.saturating_sub(earlier.0))
@@ -40,52 +43,62 @@ impl Duration {
     pub const MAX: Self = Self(u64::MAX);
 
     /// Makes a duration from nanoseconds.
+    #[inline]
     #[must_use]
     pub const fn from_nanos(nanos: u64) -> Self {
         Self(nanos)
     }
     /// Makes a duration from microseconds.
+    #[inline]
     #[must_use]
     pub const fn from_micros(micros: u64) -> Self {
         Self(micros.saturating_mul(1_000))
     }
     /// Makes a duration from milliseconds.
+    #[inline]
     #[must_use]
     pub const fn from_millis(millis: u64) -> Self {
         Self(millis.saturating_mul(1_000_000))
     }
     /// Makes a duration from seconds.
+    #[inline]
     #[must_use]
     pub const fn from_secs(secs: u64) -> Self {
         Self(secs.saturating_mul(1_000_000_000))
     }
     /// The duration in nanoseconds.
+    #[inline]
     #[must_use]
     pub const fn as_nanos(self) -> u64 {
         self.0
     }
     /// The duration in whole milliseconds, rounded down.
+    #[inline]
     #[must_use]
     pub const fn as_millis(self) -> u64 {
         self.0 / 1_000_000
     }
     /// The duration in seconds. Use it only for metrics and charts, because floats differ between machines.
+    #[inline]
     #[must_use]
     pub fn as_secs_f64(self) -> f64 {
         self.0 as f64 / 1e9
     }
     /// The duration in milliseconds. Use it only for metrics and charts, because floats differ between
     /// machines.
+    #[inline]
     #[must_use]
     pub fn as_millis_f64(self) -> f64 {
         self.0 as f64 / 1e6
     }
     /// Returns true if the duration is zero.
+    #[inline]
     #[must_use]
     pub const fn is_zero(self) -> bool {
         self.0 == 0
     }
     /// The difference of two durations. Zero if `other` is longer.
+    #[inline]
     #[must_use]
     pub const fn saturating_sub(self, other: Self) -> Self {
         Self(self.0.saturating_sub(other.0))
@@ -94,40 +107,47 @@ impl Duration {
 
 impl Add<Duration> for Time {
     type Output = Self;
+    #[inline]
     fn add(self, after: Duration) -> Self {
         Self(self.0.saturating_add(after.0))
     }
 }
 impl AddAssign<Duration> for Time {
+    #[inline]
     fn add_assign(&mut self, after: Duration) {
         *self = *self + after;
     }
 }
 impl Add for Duration {
     type Output = Self;
+    #[inline]
     fn add(self, other: Self) -> Self {
         Self(self.0.saturating_add(other.0))
     }
 }
 impl AddAssign for Duration {
+    #[inline]
     fn add_assign(&mut self, other: Self) {
         *self = *self + other;
     }
 }
 impl Sub for Duration {
     type Output = Self;
+    #[inline]
     fn sub(self, other: Self) -> Self {
         self.saturating_sub(other)
     }
 }
 impl Mul<u64> for Duration {
     type Output = Self;
+    #[inline]
     fn mul(self, times: u64) -> Self {
         Self(self.0.saturating_mul(times))
     }
 }
 
 impl From<Duration> for std::time::Duration {
+    #[inline]
     fn from(duration: Duration) -> Self {
         Self::from_nanos(duration.as_nanos())
     }
@@ -135,6 +155,7 @@ impl From<Duration> for std::time::Duration {
 
 impl From<std::time::Duration> for Duration {
     /// A duration that is too long becomes [`Duration::MAX`].
+    #[inline]
     fn from(duration: std::time::Duration) -> Self {
         Self::from_nanos(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX))
     }

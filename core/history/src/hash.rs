@@ -1,12 +1,6 @@
 //! Fixed hashes: the same history takes the same way through the search everywhere.
 
-/// Spreads a number over 64 bits (the finaliser of SplitMix64).
-pub(super) const fn mix(number: u64) -> u64 {
-    let number = number.wrapping_add(0x9E37_79B9_7F4A_7C15);
-    let number = (number ^ (number >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    let number = (number ^ (number >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    number ^ (number >> 31)
-}
+pub(super) use seedbed_settings::splitmix::scatter as mix;
 
 /// Spreads a number over 128 bits. Sets of numbers are told apart by the exclusive-or of their members.
 pub(super) const fn wide(number: u64) -> u128 {

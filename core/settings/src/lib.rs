@@ -14,6 +14,8 @@ pub mod distribution;
 pub mod import;
 mod reserved;
 pub mod settings;
+#[doc(hidden)]
+pub mod splitmix;
 pub mod table;
 mod time;
 

@@ -11,6 +11,7 @@ use clap::Args;
 pub use seedbed_client::http::Method;
 use seedbed_client::http::blocking::{Body, Connections, Patience};
 use seedbed_client::http::{Request, Response, Trust, Uri};
+use seedbed_client::retry::{Delivery, Failure};
 use seedbed_client::{Bytes, Error};
 use serde_json::Value;
 
@@ -174,14 +175,27 @@ impl fmt::Display for ClientError {
 impl std::error::Error for ClientError {}
 
 impl ClientError {
-    const fn new(status: Option<u16>, message: String) -> Self {
-        // A node answers 504 if it does not know the outcome.
-        Self { status, message, may_take_effect: matches!(status, Some(504)) }
+    const fn new(failure: Failure, message: String) -> Self {
+        Self { status: failure.status, message, may_take_effect: failure.may_take_effect }
+    }
+
+    const fn failure(&self) -> Failure {
+        Failure::new(self.status, self.may_take_effect)
     }
 
     /// Something that took too long.
     pub const fn timed_out(message: String) -> Self {
-        Self::new(Some(504), message)
+        Self::new(Failure::new(Some(504), true), message)
+    }
+
+    /// Whether an idempotent request goes to the next node: see [`seedbed_client::retry`].
+    pub fn fails_over_if_idempotent(&self) -> bool {
+        self.failure().fails_over(Delivery::Idempotent)
+    }
+
+    /// Whether an idempotent request may succeed after a pause, even at the same node.
+    pub fn is_transient(&self) -> bool {
+        self.failure().is_transient()
     }
 
     /// The same, as the last of several attempts of which an earlier one has an unknown outcome.
@@ -252,7 +266,10 @@ impl Client {
         let version = answer.headers().get("etag").and_then(|tag| tag.to_str().ok());
         let version = version.map(|tag| tag.trim_matches('"').to_owned());
         let bytes = self.read(&mut answer, ANSWER_MAX)?;
-        Ok(Answer { version, text: String::from_utf8(bytes).map_err(|_| self.stranger())? })
+        Ok(Answer {
+            version,
+            text: String::from_utf8(bytes).map_err(|_| self.stranger(Failure::UNANSWERED))?,
+        })
     }
 
     /// Reads what is there, whatever bytes it is.
@@ -299,7 +316,10 @@ impl Client {
 
     /// A request that cannot be made.
     fn refused(&self, error: impl fmt::Display) -> ClientError {
-        ClientError::new(Some(400), format!("{}: the request is invalid: {error}", self.base))
+        ClientError::new(
+            Failure::new(Some(400), false),
+            format!("{}: the request is invalid: {error}", self.base),
+        )
     }
 
     /// Reads what is there.
@@ -326,7 +346,8 @@ impl Client {
     }
 
     fn value(&self, mut answer: Response<Body>) -> Result<Value, ClientError> {
-        serde_json::from_slice(&self.read(&mut answer, ANSWER_MAX)?).map_err(|_| self.stranger())
+        serde_json::from_slice(&self.read(&mut answer, ANSWER_MAX)?)
+            .map_err(|_| self.stranger(Failure::UNANSWERED))
     }
 
     /// An answer of the kind that was hoped for.
@@ -336,26 +357,24 @@ impl Client {
             return Ok(answer);
         }
         let text = self.read(&mut answer, ANSWER_MAX).unwrap_or_default();
-        let Some(detail) = serde_json::from_slice::<Value>(&text)
-            .ok()
-            .and_then(|problem| Some(problem.get("detail")?.as_str()?.to_owned()))
-        else {
-            // A proxy before the node answers so if the node stops or is late.
-            return Err(ClientError { may_take_effect: status.is_server_error(), ..self.stranger() });
-        };
+        let problem: Value = serde_json::from_slice(&text).unwrap_or_default();
+        let detail = problem["detail"].as_str();
+        let failure = Failure::of_response(status.as_u16(), detail);
+        let Some(detail) = detail else { return Err(self.stranger(failure)) };
         let help = match status.as_u16() {
             401 if detail.starts_with("expected") => "; name the file with this token with --token-file",
             _ => "",
         };
         let message = format!("{} answers: {detail}{help}", self.base);
-        Err(ClientError::new(Some(status.as_u16()), message))
+        Err(ClientError::new(failure, message))
     }
 
     /// What a stream says at its end, as problem details, when it could not go on.
     pub fn ended(&self, problem: &Value) -> ClientError {
         let status = problem["status"].as_u64().and_then(|status| status.try_into().ok());
         let detail = problem["detail"].as_str().unwrap_or_default();
-        ClientError::new(status, format!("{} ended the stream: {detail}", self.base))
+        let failure = status.map_or(Failure::UNANSWERED, |status| Failure::of_response(status, Some(detail)));
+        ClientError::new(failure, format!("{} ended the stream: {detail}", self.base))
     }
 
     /// The error for an answer that has broken off while it was read.
@@ -381,12 +400,13 @@ impl Client {
         let help =
             tls_help.unwrap_or("check that the node runs, and that its file has this address in [api]");
         let message = format!("{} cannot be reached ({cause}): {help}", self.base);
-        ClientError { status: None, message, may_take_effect: !matches!(error, Error::Unreachable(_)) }
+        let is_unsent = matches!(error, Error::Unreachable(_));
+        ClientError::new(if is_unsent { Failure::UNSENT } else { Failure::UNANSWERED }, message)
     }
 
-    fn stranger(&self) -> ClientError {
+    fn stranger(&self, failure: Failure) -> ClientError {
         let message = format!("{} answers, but is not the HTTP API of a node: check the port", self.base);
-        ClientError::new(None, message)
+        ClientError::new(failure, message)
     }
 }
 

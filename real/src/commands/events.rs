@@ -72,7 +72,7 @@ impl Events {
                     }
                 }
                 // It was there, and may come back.
-                Err(refused) if is_known && refused.status.is_none_or(|status| status >= 500) => {}
+                Err(refused) if is_known && refused.is_transient() => {}
                 Err(refused) => return Err(refused.into()),
             }
             thread::sleep(PAUSE);

@@ -46,16 +46,16 @@ impl Nodes {
         self.turn = (self.turn + 1) % self.clients.len();
     }
 
-    /// Asks one node after another, until one has an answer. A refusal is an answer, unless another node may know better.
+    /// Asks one node after another, as long as the [rule for retries](seedbed_client::retry) allows it.
     /// This also repeats a request whose outcome is unknown, so a second effect must be impossible or harmless.
     pub fn ask<T>(&mut self, ask: impl Fn(&Client) -> Result<T, ClientError>) -> Result<T, ClientError> {
         let tries = if self.may_repeat() { TRIES * self.clients.len() } else { 1 };
         self.has_repeated = false;
         for _ in 1..tries {
             match ask(&self.clients[self.turn]) {
-                Err(ClientError { status: None | Some(421 | 503 | 504), may_take_effect, .. }) => {
+                Err(error) if error.fails_over_if_idempotent() => {
                     self.turn();
-                    self.has_repeated |= may_take_effect;
+                    self.has_repeated |= error.may_take_effect;
                 }
                 answer => return answer,
             }
@@ -111,7 +111,8 @@ impl Nodes {
         self.clients[self.turn].base()
     }
 
-    /// The version of the store as it is now. A user can learn it only by asking for keys that a grant covers.
+    /// The current version of the service `kv`. Only released programs use this: the commands of `kv` have their own function.
+    #[doc(hidden)]
     pub fn version(&mut self, prefix: &str) -> Result<u64, ClientError> {
         let page = self.get(&format!("/api/v1/kv?limit=1&prefix={}", escaped(prefix)))?;
         Ok(page["version"].as_u64().unwrap_or_default())

@@ -7,19 +7,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::header::HeaderValue;
-use hyper::{Method, Request};
+use hyper::{Method, Request, Response};
 use serde_json::Value;
 use tokio::time::timeout;
 
 use crate::Error;
 use crate::http::{Connections, Trust};
+use crate::retry::{Delivery, Failure, OUTCOME_UNKNOWN};
 
 /// How long a node may be silent once it has the request.
 const SILENCE: Duration = Duration::from_secs(60);
 /// The same while a function runs.
 const CALL: Duration = Duration::from_secs(600);
-/// Nodes of earlier versions say this with the status 503, although they may have carried out the request.
-const STOPPED: &str = "stopped before it replied";
 const ANSWER_MAX: usize = 1 << 30;
 
 /// The nodes of a cloud. Clones share their connections.
@@ -64,8 +63,10 @@ impl Client {
         path: &str,
         body: Option<(&str, Bytes)>,
     ) -> Result<Bytes, Error> {
-        let patience = if method == Method::POST && path.starts_with("services/") { CALL } else { SILENCE };
-        let (first, mut tried) = (self.turn.load(Relaxed), 0);
+        let limit = if method == Method::POST && path.starts_with("services/") { CALL } else { SILENCE };
+        let delivery = if method.is_safe() { Delivery::Idempotent } else { Delivery::AtMostOnce };
+        let first = self.turn.load(Relaxed);
+        let mut tried = 0;
         loop {
             let node = &self.nodes[(first + tried) % self.nodes.len()];
             let request = Request::builder()
@@ -76,37 +77,55 @@ impl Client {
                 Some((kind, bytes)) => request.header("content-type", kind).body(bytes),
                 None => request.body(Bytes::new()),
             };
-            let answer = self.exchange(request.map_err(invalid)?, patience).await;
-            let may_repeat = match &answer {
-                Err(Error::Unreachable(_)) => true,
-                Err(Error::Refused { status: 503, detail }) if !detail.contains(STOPPED) => true,
-                Err(Error::NoAnswer(_) | Error::Refused { status: 503 | 504, .. }) => method == Method::GET,
-                _ => return answer,
+            let FailedAttempt { failure, error } = match self.exchange(request.map_err(invalid)?, limit).await
+            {
+                Ok(response) if response.status().is_success() => return Ok(response.into_body()),
+                Ok(response) => FailedAttempt::of_response(&response, delivery),
+                Err(error @ Error::Unreachable(_)) => FailedAttempt { failure: Failure::UNSENT, error },
+                Err(error) => FailedAttempt { failure: Failure::UNANSWERED, error },
             };
             tried += 1;
-            self.turn.store((first + tried) % self.nodes.len(), Relaxed);
-            if !may_repeat || tried == self.nodes.len() {
-                return answer;
+            if failure.is_specific_to_node() {
+                // Later requests avoid this node, even if this request must not be repeated.
+                self.turn.store((first + tried) % self.nodes.len(), Relaxed);
+            }
+            if !failure.fails_over(delivery) || tried == self.nodes.len() {
+                return Err(error);
             }
         }
     }
 
-    async fn exchange(&self, request: Request<Bytes>, patience: Duration) -> Result<Bytes, Error> {
-        let response = self.http.send(request, patience).await?;
-        let status = response.status();
-        let (mut parts, mut body) = (Limited::new(response.into_body(), ANSWER_MAX), Vec::new());
+    async fn exchange(&self, request: Request<Bytes>, limit: Duration) -> Result<Response<Bytes>, Error> {
+        let (head, incoming) = self.http.send(request, limit).await?.into_parts();
+        let mut parts = Limited::new(incoming, ANSWER_MAX);
+        let mut body = Vec::new();
         while let Some(part) = timeout(SILENCE, parts.frame()).await.map_err(no_answer)? {
             if let Some(bytes) = part.map_err(no_answer)?.data_ref() {
                 body.extend_from_slice(bytes);
             }
         }
-        if status.is_success() {
-            return Ok(body.into());
+        Ok(Response::from_parts(head, body.into()))
+    }
+}
+
+struct FailedAttempt {
+    failure: Failure,
+    /// What the caller gets if this attempt is the last one.
+    error: Error,
+}
+
+impl FailedAttempt {
+    fn of_response(response: &Response<Bytes>, delivery: Delivery) -> Self {
+        let status = response.status().as_u16();
+        let problem: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+        let detail = problem["detail"].as_str();
+        let failure = Failure::of_response(status, detail);
+        let error =
+            Error::Refused { status, detail: detail.unwrap_or("this is not the API of a node").into() };
+        // Callers recognise an unknown outcome only by `NoAnswer` or 504. After a 503, they would repeat the write.
+        if delivery == Delivery::AtMostOnce && failure.may_take_effect && status != OUTCOME_UNKNOWN {
+            return Self { failure, error: no_answer(error) };
         }
-        let problem: Value = serde_json::from_slice(&body).unwrap_or_default();
-        Err(Error::Refused {
-            status: status.as_u16(),
-            detail: problem["detail"].as_str().unwrap_or("this is not the API of a node").into(),
-        })
+        Self { failure, error }
     }
 }

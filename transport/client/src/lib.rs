@@ -4,6 +4,7 @@ pub mod blocking;
 mod connection;
 pub mod http;
 mod operations;
+pub mod retry;
 
 pub use bytes::Bytes;
 pub use connection::Client;

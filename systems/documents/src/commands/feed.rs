@@ -79,7 +79,7 @@ impl Feed {
                     }
                 }
                 // It was there, and may come back.
-                Err(refused) if is_known && refused.status.is_none_or(|status| status >= 500) => {}
+                Err(refused) if is_known && refused.is_transient() => {}
                 Err(refused) => return Err(advised(refused).into()),
             }
             thread::sleep(PAUSE);

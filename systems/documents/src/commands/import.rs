@@ -227,9 +227,9 @@ fn exported_schema(text: &[u8]) -> Option<Value> {
     line.get_mut("_schema").filter(|_| is_alone).map(Value::take)
 }
 
-/// Whether it may go well another time.
+/// Whether a later attempt may succeed. A full disk (507) needs the operator.
 fn may_pass(refused: &ClientError) -> bool {
-    refused.status.is_none_or(|status| status >= 500 && status != 507)
+    refused.is_transient() && refused.status != Some(507)
 }
 
 /// Reads a line, of one that is too long no more than its beginning; how many bytes it has, 0 at the end.

@@ -92,7 +92,8 @@ impl View {
             };
             turn += 1;
             attempts = if done > before { 0 } else { attempts + 1 };
-            if !may_pass(&error) || attempts >= ATTEMPTS {
+            let may_retry = may_pass(&error) || (clients.len() > 1 && fails_over(&error));
+            if !may_retry || attempts >= ATTEMPTS {
                 return Err(error);
             }
             std::thread::sleep(Duration::from_secs(1));
@@ -108,7 +109,12 @@ fn check_new(path: &Path) -> Result<()> {
 
 /// Whether another attempt may succeed.
 fn may_pass(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref::<ClientError>().map(|error| error.status), Some(None | Some(500..)))
+    error.downcast_ref().is_some_and(ClientError::is_transient)
+}
+
+/// Whether another node may succeed. The id of the view makes its requests idempotent.
+fn fails_over(error: &anyhow::Error) -> bool {
+    error.downcast_ref().is_some_and(ClientError::fails_over_if_idempotent)
 }
 
 /// Writes the bytes after those that are done.

@@ -152,7 +152,7 @@ impl Lock {
     /// Waits until the key of the lock has changed, or for so many milliseconds.
     fn await_release(&self, nodes: &mut Nodes, key: &str, left: Option<u64>) -> anyhow::Result<()> {
         let (sender, changed) = std::sync::mpsc::channel();
-        let version = nodes.version(key)?;
+        let version = super::store_version(nodes, key)?;
         if nodes
             .ask(|client| client.download(&super::path(key)))
             .is_err_and(|error| error.status == Some(404))

@@ -186,6 +186,14 @@ impl Delete {
     }
 }
 
+/// The current version of the store. A user can learn it only by asking for keys that a grant covers.
+fn store_version(nodes: &mut Nodes, prefix: &str) -> anyhow::Result<u64> {
+    let page = nodes.get(&format!("/api/v1/kv?limit=1&prefix={}", escaped(prefix)))?;
+    page["version"]
+        .as_u64()
+        .with_context(|| format!("{} answers without the version of the store", nodes.base()))
+}
+
 /// A key or a change as a line: a value that is no text is in Base64.
 fn line(item: &Value, json: bool) -> String {
     if json {
@@ -226,14 +234,14 @@ impl Watch {
         let mut nodes = Nodes::new(&self.endpoints)?;
         let mut after = match self.after {
             Some(after) => after,
-            None => nodes.version(&self.prefix)?,
+            None => store_version(&mut nodes, &self.prefix)?,
         };
         // An address that never answers is a mistake, and no outage.
         let (mut has_begun, mut is_cut_off) = (false, false);
         loop {
             let path = format!("/api/v1/kv-changes?prefix={}&after={after}", escaped(&self.prefix));
             let mut stream = match nodes.ask(|client| client.stream(&path)) {
-                Err(error) if has_begun && matches!(error.status, None | Some(500..)) => {
+                Err(error) if has_begun && error.is_transient() => {
                     if !std::mem::replace(&mut is_cut_off, true) {
                         eprintln!("waiting for the cluster, to go on after version {after}: {error}");
                     }

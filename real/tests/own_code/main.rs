@@ -6,16 +6,20 @@ extern crate seedbed_real as seedbed;
 mod broadcasts;
 mod clients;
 mod disks;
+mod failures;
 mod fixture;
+mod gantt;
 #[path = "../../../framework/template/library/glue.rs"]
 mod glue;
 mod hunts;
 mod liars;
 mod libraries;
+mod linearizable;
 mod overlays;
 mod populations;
 #[path = "../../../framework/template/library/replica.rs"]
 mod replica;
+mod rules;
 #[path = "../../../tests/support/slow_motion.rs"]
 mod slow_motion;
 mod voting;

@@ -5,14 +5,10 @@ mod churn;
 mod distri;
 mod districloud;
 mod every_check;
-mod failures;
-mod gantt;
 mod hostile;
-mod linearizable;
 mod phases;
 mod probes;
 mod reports;
-mod rules;
 #[cfg(feature = "real")]
 #[path = "../../../tests/support/slow_motion.rs"]
 mod slow_motion;

@@ -13,6 +13,8 @@ mod query;
 mod reading;
 mod routes;
 mod target;
+#[cfg(test)]
+mod tests;
 mod writing;
 
 use seedbed_core_documents::replica::Replica;

@@ -8,6 +8,8 @@ mod errors;
 mod handlers;
 mod routes;
 mod submission;
+#[cfg(test)]
+mod tests;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use seedbed_core::contract::{Life, NodeId};
-use seedbed_transport::http::events::{EventDetails, EventLog, Kind};
-use seedbed_transport::http::{
+use seedbed_contract::{Life, NodeId};
+use seedbed_runtime::http::events::{EventDetails, EventLog, Kind};
+use seedbed_runtime::http::{
     BoxFuture, Cut, Faults, Figure, HttpServer, Keys, LaneStatus, LinkStatus, MemberList, Node, NodeError,
     RevokeRequest, RevokeResponse, RotateRequest, RotateResponse, Settings, Status, Token,
 };

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use seedbed_core::contract::{Duration, Members, NodeId, Subject};
-use seedbed_core::election::raft::{Parameters, Raft};
-use seedbed_transport::Limits;
-use seedbed_transport::host::{self, Handle, Setup};
-use seedbed_transport::http::events::{Event, EventLog, Kind, Observer};
-use seedbed_transport::http::{About, HostedNode, HttpServer, Lanes, Settings, Token, typed_api};
-use seedbed_transport::link::Config;
-use seedbed_transport::link::fault_injection::{Cuts, FaultyLink};
-use seedbed_transport::link::memory::Net;
-use seedbed_transport::store::memory::Memory;
+use seedbed_contract::{Duration, Members, NodeId, Subject};
+use seedbed_core_elections::raft::{Parameters, Raft};
+use seedbed_runtime::Limits;
+use seedbed_runtime::host::{self, Handle, Setup};
+use seedbed_runtime::http::events::{Event, EventLog, Kind, Observer};
+use seedbed_runtime::http::{About, HostedNode, HttpServer, Lanes, Settings, Token, typed_api};
+use seedbed_runtime::link::Config;
+use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
+use seedbed_runtime::link::memory::Net;
+use seedbed_runtime::store::memory::Memory;
 use serde_json::Value;
 
 use crate::fixture::{self, TOKEN, within};

@@ -6,12 +6,12 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use seedbed_core::contract::{
+use seedbed::contract::{
     Check, Context, Duration, Findings, Input, InputOf, Metric, Never, NodeId, Observation, Probe, Protocol,
     Subject, Time, View, Wire, unknown_condition,
 };
-use seedbed_core::{choice, settings};
-use seedbed_scenarios::run::{Experiment, Options, Registry, Request, RunGuarantee, Seeds, run_all};
+use seedbed::scenarios::run::{Experiment, Options, Registry, Request, RunGuarantee, Seeds, run_all};
+use seedbed::{choice, settings};
 use serde::{Deserialize, Serialize};
 
 settings! {
@@ -157,7 +157,7 @@ fn scenario(name: &str, text: &str) -> PathBuf {
 fn load(path: &Path, sets: &[(&str, &str)], seeds: std::ops::Range<u64>) -> Experiment {
     let sets = sets.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
     let request = Request { sets, seeds: Some(Seeds(seeds)), ..Request::default() };
-    let registry = Registry::ours().with::<Bomb>("bomb");
+    let registry = seedbed::Registration::<Bomb>::default().add_to(Registry::default(), "bomb");
     Experiment::load(path, &registry, request).unwrap_or_else(|report| panic!("{report}"))
 }
 
@@ -260,10 +260,9 @@ fn a_known_flaw_names_a_run_that_shows_it_and_where_it_is() {
     assert!(command.ends_with("flaw.toml --seed 3 --set slip=right --log -"), "{command}");
 }
 
-#[cfg(feature = "real")]
 #[test]
 fn a_real_run_is_as_strict_with_names() {
-    use seedbed_scenarios::{real::Scratch, run::run_all_real};
+    use seedbed::scenarios::run::{Scratch, run_all_real};
 
     let scratch = Scratch::new().expect("a folder for stores");
     for (slip, told) in SLIPS {

@@ -1,6 +1,6 @@
 //! Who may come in.
 
-use seedbed_transport::http::{HttpServer, HttpServerError, Settings, Token};
+use seedbed_runtime::http::{HttpServer, HttpServerError, Settings, Token};
 
 use crate::fixture::{Fixture, Puppet, TOKEN};
 

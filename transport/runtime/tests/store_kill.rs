@@ -6,9 +6,9 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use seedbed_core::contract::Tag;
-use seedbed_transport::store::log::{Log, Options};
-use seedbed_transport::store::{OpenedStore, Store};
+use seedbed_contract::Tag;
+use seedbed_runtime::store::log::{Log, Options};
+use seedbed_runtime::store::{OpenedStore, Store};
 
 const DIR: &str = "SEEDBED_TEST_STORE";
 /// Records of which tag zero has at most this many; the rest are in a checkpoint's sum.

@@ -6,11 +6,11 @@ use std::io::Write as _;
 use std::path::PathBuf;
 
 use proptest::prelude::*;
-use seedbed_core::contract::{Effect, EffectOf, Input, Life, Members, NodeId, Protocol, Tag, Time};
-use seedbed_core::election::Notice;
-use seedbed_core::election::raft::{Config, Parameters, Raft, Record};
-use seedbed_transport::host::{Moment, Watch};
-use seedbed_transport::http::events::{Event, EventDetails, EventLog, Gap, Kind, Observer, WHAT_MAX};
+use seedbed_contract::{Effect, EffectOf, Input, Life, Members, NodeId, Protocol, Tag, Time};
+use seedbed_core_elections::Notice;
+use seedbed_core_elections::raft::{Config, Parameters, Raft, Record};
+use seedbed_runtime::host::{Moment, Watch};
+use seedbed_runtime::http::events::{Event, EventDetails, EventLog, Gap, Kind, Observer, WHAT_MAX};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
@@ -276,7 +276,7 @@ impl Stage {
         }
     }
 
-    fn step(&mut self, input: &seedbed_core::contract::InputOf<Raft>, effects: Vec<EffectOf<Raft>>) {
+    fn step(&mut self, input: &seedbed_contract::InputOf<Raft>, effects: Vec<EffectOf<Raft>>) {
         let moment = self.moment();
         Watch::<Raft>::input(&mut self.observer, moment, input);
         self.observer.stepped(moment, &self.node, &VecDeque::from(effects));

@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use seedbed_core::contract::{
+use seedbed::contract::{
     Check, Context, Dice, Duration, Input, InputOf, Never, NodeId, Observation, Probe, Protocol, Subject,
     Turn, View,
 };
-use seedbed_core::settings;
-use seedbed_scenarios::run::{Experiment, Options, Registry, Request, RunOutcome};
+use seedbed::scenarios::run::{Experiment, Options, Registry, Request, RunOutcome};
+use seedbed::settings;
 use serde::Serialize;
 
 settings! {
@@ -80,12 +80,7 @@ impl Probe<Lamp> for Eye {
     fn new(_: &Parameters, _: u32) -> Self {
         Self
     }
-    fn observe(
-        &mut self,
-        _: Observation<'_, Lamp>,
-        _: &dyn View<Lamp>,
-        _: &mut seedbed_core::contract::Findings,
-    ) {
+    fn observe(&mut self, _: Observation<'_, Lamp>, _: &dyn View<Lamp>, _: &mut seedbed::contract::Findings) {
     }
     fn holds(&self, _: &str, view: &dyn View<Lamp>) -> bool {
         view.state(NodeId(0)).is_some_and(|lamp| lamp.is_lit)
@@ -96,7 +91,7 @@ impl Probe<Lamp> for Eye {
 fn outcome(name: &str, text: &str) -> RunOutcome {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}.toml"));
     std::fs::write(&path, text).expect("a file of the test");
-    let registry = Registry::ours().with::<Lamp>("lamp");
+    let registry = Registry::default().with::<Lamp>("lamp");
     let experiment = Experiment::load(&path, &registry, Request::default());
     let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
     experiment.points[0].ready.run(0, Options::default())

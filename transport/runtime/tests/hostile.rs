@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seedbed_core::contract::frame::{self, HEADER_SIZE, Header, KIND_LINK_MIN, KIND_MESSAGE};
-use seedbed_core::contract::{Lane, Life, NodeId};
-use seedbed_core::settings::Bytes;
-use seedbed_transport::Limits;
-use seedbed_transport::identity::{Member, Roster, SecretKey};
-use seedbed_transport::link::tcp::Tcp;
-use seedbed_transport::link::tls::Tls;
-use seedbed_transport::link::{Config, Count, Incoming, Link, SendError, StreamLink};
+use seedbed_contract::frame::{self, HEADER_SIZE, Header, KIND_LINK_MIN, KIND_MESSAGE};
+use seedbed_contract::settings::Bytes;
+use seedbed_contract::{Lane, Life, NodeId};
+use seedbed_runtime::Limits;
+use seedbed_runtime::identity::{Member, Roster, SecretKey};
+use seedbed_runtime::link::tcp::Tcp;
+use seedbed_runtime::link::tls::Tls;
+use seedbed_runtime::link::{Config, Count, Incoming, Link, SendError, StreamLink};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 

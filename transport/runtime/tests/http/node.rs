@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use seedbed_core::contract::{NodeId, Subject};
-use seedbed_transport::Limits;
-use seedbed_transport::host::{self, Handle, Setup};
-use seedbed_transport::http::events::{EventLog, Observer};
-use seedbed_transport::http::{About, HostedNode, HttpServer, Lanes, Resources, Settings, Token, typed_api};
-use seedbed_transport::link::Config;
-use seedbed_transport::link::memory::Net;
-use seedbed_transport::store::memory::Memory;
+use seedbed_contract::{NodeId, Subject};
+use seedbed_runtime::Limits;
+use seedbed_runtime::host::{self, Handle, Setup};
+use seedbed_runtime::http::events::{EventLog, Observer};
+use seedbed_runtime::http::{About, HostedNode, HttpServer, Lanes, Resources, Settings, Token, typed_api};
+use seedbed_runtime::link::Config;
+use seedbed_runtime::link::memory::Net;
+use seedbed_runtime::store::memory::Memory;
 
-use crate::fixture::TOKEN;
+use super::fixture::TOKEN;
 
 pub(crate) async fn alone<P: Subject>(
     config: P::Config,

@@ -1,16 +1,22 @@
 //! Replicated documents as clients of a replica see them.
 
-use seedbed_core::contract::Subject;
-use seedbed_core::sync::replica::{Parameters, Replica};
-use seedbed_transport::documents::resources;
-use seedbed_transport::host::Handle;
-use seedbed_transport::http::HttpServer;
+#[expect(dead_code, reason = "other tests of HTTP use the rest")]
+#[path = "../../../../transport/runtime/tests/http/fixture.rs"]
+mod fixture;
+#[expect(dead_code, reason = "other tests of HTTP use the rest")]
+#[path = "../../../../transport/runtime/tests/http/node.rs"]
+mod node;
+
+use seedbed_contract::Subject;
+use seedbed_core_documents::replica::{Parameters, Replica};
+use seedbed_runtime::host::Handle;
+use seedbed_runtime::http::HttpServer;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
-use crate::fixture::{self, Answer};
-use crate::node;
+use self::fixture::Answer;
+use super::resources;
 
 const PEOPLE: &str = "/api/v1/collections/people";
 const DOCUMENTS: &str = "/api/v1/collections/people/documents";

@@ -2,11 +2,10 @@
 
 mod access;
 mod api;
-mod documents;
 mod events;
 mod fixture;
 mod hosted_node;
 mod limits;
+#[expect(dead_code, reason = "the tests of the systems use the rest")]
 mod node;
 mod resources;
-mod tasks;

@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use seedbed_core::contract::{
+use seedbed::contract::{
     Answer, Context, Dice, Duration, Input, InputOf, Never, NodeId, Protocol, Subject, Turn,
 };
-use seedbed_core::history::{Action, Operation, Outcome};
-use seedbed_core::settings;
-use seedbed_scenarios::run::{Engine, Experiment, Options, Registry, Request, RunOutcome};
+use seedbed::history::{Action, Operation, Outcome};
+use seedbed::scenarios::run::{Engine, Experiment, Options, Registry, Request, RunOutcome};
+use seedbed::settings;
 use serde::{Deserialize, Serialize};
 
 settings! {
@@ -107,7 +107,8 @@ const CLIENTS: &str = "[workload]\nkind = \"closed\"\nclients = 4\nthink = \"5ms
 fn load(name: &str, text: &str, engine: Engine) -> Result<Experiment, String> {
     let path: PathBuf = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("linearizable-{name}.toml"));
     std::fs::write(&path, text).expect("a file of the test");
-    let registry = Registry::ours().with::<Register>("register");
+    let registry = Registry::default().with::<seedbed_core_elections::raft::Raft>("raft");
+    let registry = seedbed::Registration::<Register>::default().add_to(registry, "register");
     let request = Request { engine, ..Request::default() };
     Experiment::load(&path, &registry, request).map_err(|report| report.to_string())
 }
@@ -151,7 +152,6 @@ fn recording_changes_nothing_in_a_run() {
     assert_eq!(digest("recorded", CLIENTS), digest("plain", without));
 }
 
-#[cfg(feature = "real")]
 #[test]
 fn the_real_engine_judges_what_clients_see() {
     let scenario = |copy: &str| {
@@ -161,7 +161,7 @@ fn the_real_engine_judges_what_clients_see() {
     };
     let run = |text: &str| {
         let experiment = load("real", text, Engine::Real).unwrap_or_else(|report| panic!("{report}"));
-        let scratch = seedbed_scenarios::real::Scratch::new().expect("a folder for stores");
+        let scratch = seedbed::scenarios::run::Scratch::new().expect("a folder for stores");
         violations(&experiment.points[0].ready.run_real(0, &scratch)).len()
     };
     assert_eq!(run(&scenario("0s")), 0);
@@ -182,7 +182,7 @@ fn who_names_no_operations_cannot_be_judged() {
     for (name, text, message) in [
         (
             "silent",
-            format!("protocol = \"distri\"\n[workload]\nkind = \"constant\"\nevery = \"1s\"\n{check}"),
+            format!("protocol = \"raft\"\n[workload]\nkind = \"constant\"\nevery = \"1s\"\n{check}"),
             "does not name",
         ),
         ("alone", format!("protocol = \"register\"\n{check}"), "there are no clients"),

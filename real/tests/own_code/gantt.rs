@@ -4,13 +4,13 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use seedbed_core::contract::{
+use seedbed::contract::{
     Bar, Context, Duration, Ending, Findings, Input, InputOf, Lanes, Never, NodeId, Observation, Probe,
     Protocol, Subject, Time, View, Wire,
 };
-use seedbed_core::settings;
-use seedbed_reports as reports;
-use seedbed_scenarios::run::{Experiment, Options, Registry, Request, run_all};
+use seedbed::reports;
+use seedbed::scenarios::run::{Experiment, Options, Registry, Request, run_all};
+use seedbed::settings;
 use serde::{Deserialize, Serialize};
 
 settings! {
@@ -129,7 +129,7 @@ const CHART: &str = "[[chart]]\nname = \"who\"\nkind = \"gantt\"\nonly = { takes
 fn load(name: &str, text: &str) -> Result<Experiment, String> {
     let path: PathBuf = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("gantt-{name}.toml"));
     std::fs::write(&path, text).expect("a file of the test");
-    let registry = Registry::ours().with::<Mill>("mill");
+    let registry = Registry::default().with::<Mill>("mill");
     Experiment::load(&path, &registry, Request::default()).map_err(|report| report.to_string())
 }
 

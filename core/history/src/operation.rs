@@ -39,7 +39,7 @@ pub enum Action {
         /// The new value.
         value: Value,
     },
-    /// Remove the key. Versions go on.
+    /// Remove the key. Its version numbers continue.
     Delete,
     /// Remove the key if it has this version.
     DeleteIf {

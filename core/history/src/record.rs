@@ -102,7 +102,7 @@ pub(super) enum Fate {
 }
 
 impl Fate {
-    /// What stands behind a transaction or an operation on an object that is shown.
+    /// What follows a transaction or an operation on an object that is shown.
     pub(super) const fn ending(self) -> &'static str {
         match self {
             Self::Open => " \u{2192} unknown",
@@ -278,7 +278,7 @@ impl History {
     }
 }
 
-/// The digits behind the point that a time keeps.
+/// The digits after the point that a time keeps.
 pub(super) const DECIMALS: usize = 18;
 /// The time 1, with these digits.
 pub(super) const ONE: i128 = 10_i128.pow(DECIMALS as u32);

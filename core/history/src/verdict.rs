@@ -4,7 +4,7 @@ use std::fmt;
 
 use seedbed_settings::{Duration, Time};
 
-/// Whether a history is linearizable. For transactions and other [objects](super::Object), whether it keeps their promise.
+/// Whether a history is linearizable. For transactions and other [objects](super::Object), whether it satisfies their safety property.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Verdict {
     /// There is an order of the operations that explains all answers, and agrees with real time.
@@ -18,7 +18,7 @@ pub enum Verdict {
     },
 }
 
-/// A verdict, and what a check has found out beside it.
+/// A verdict, and what else the check has found.
 #[derive(Clone, Debug)]
 pub(super) struct Assessment {
     pub(super) verdict: Verdict,

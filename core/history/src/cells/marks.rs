@@ -194,7 +194,7 @@ impl History {
     }
 }
 
-/// Checks that versions rise from each span to those behind it. The operations come in the order of their spans.
+/// Checks that versions rise from each span to those after it. The operations come in the order of their spans.
 fn rise(
     rows: &[(u32, &Row)],
     span: impl Fn(&Row) -> Option<[u64; 2]>,

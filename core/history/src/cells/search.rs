@@ -273,7 +273,7 @@ impl<'a> Search<'a> {
             let (index, is_end) = self.key.events[at as usize - 1];
             let item = &self.key.items[index as usize];
             if is_end {
-                // What may not have happened is left out when nothing else can go on.
+                // What may not have happened is left out when nothing else can continue.
                 if item.is_loose {
                     let kind = (item.need, item.effect, true, index);
                     let what = Taken::Known(index);
@@ -353,7 +353,7 @@ impl<'a> Search<'a> {
                 self.count(item, -1);
                 self.now.set ^= hash::wide(index.into());
                 self.now.turn += u32::from(item.turn != ANY_TURN && !item.is_loose);
-                // The answer first: the call before it still knows where the ring goes on.
+                // The answer first: the call before it still knows where the ring continues.
                 self.remove(item.end);
                 self.remove(item.call);
             }

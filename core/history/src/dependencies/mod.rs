@@ -46,7 +46,7 @@ pub(super) enum Dependency {
 struct Edge {
     from: u32,
     to: u32,
-    /// `None` behind a junction, which passes on the reason of the edge before it.
+    /// `None` after a junction, which passes on the reason of the edge before it.
     why: Option<Dependency>,
 }
 

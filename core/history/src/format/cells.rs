@@ -187,7 +187,7 @@ impl Cells {
         let row = &self.history.rows[call.row as usize];
         if count("if", event.condition)?.is_some_and(|told| row.kind != Kind::WriteIf || row.expected != told)
         {
-            return Err("this answer has another `if` than its call".into());
+            return Err("this answer has a different `if` from its call".into());
         }
         if call.version.or(version) != version || call.position.or(position) != position {
             return Err("`version` and `position` belong in the answer, and the call has others".into());
@@ -228,7 +228,7 @@ impl Cells {
                 };
                 if !is_same && !is_acknowledgement(told) {
                     return Err(format!(
-                        "this answer has another value than its call: {}. Nobody can tell which was written",
+                        "this answer has a different value from its call: {}. Nobody can tell which was written",
                         told.written()
                     ));
                 }
@@ -243,7 +243,7 @@ impl Cells {
 
 /// What is said of an answer that belongs to another call.
 pub(super) const DISAGREES: &str =
-    "this answer does not fit the last call of its client: it has another `f` or key";
+    "this answer does not fit the last call of its client: it has a different `f` or key";
 
 /// Whether a value only says that the operation has succeeded.
 fn is_acknowledgement(value: Item<'_>) -> bool {

@@ -68,7 +68,7 @@ fn check_keys(history: &History, aside: &mut Aside) -> Result<(), Misfit> {
             "this operation needs a `version`, because its key is written with `if`. `--ignore if` judges the \
              values alone"
         } else if key.has_appends && !has_only_texts {
-            "texts are appended to this key, and this value is no text"
+            "texts are appended to this key, and this value is not a text"
         } else {
             continue;
         };
@@ -87,7 +87,7 @@ fn check_keys(history: &History, aside: &mut Aside) -> Result<(), Misfit> {
 }
 
 /// If clients write single values and read only collections, or the reverse, the history is one of a set, of a queue or of
-/// something else that is no register.
+/// something else that is not a register.
 fn check_kinds(history: &History) -> Result<(), Misfit> {
     let is_collection = |row: &Row| history.texts.is_collection(row.value);
     let mut written = history.rows.iter().filter(|row| row.kind != Kind::Read && row.value != Id::ABSENT);

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-/// One value, and all values in it behind it.
+/// One value, followed by all values in it.
 #[derive(Clone, Copy, Debug)]
 struct Node {
     kind: Kind,
@@ -79,7 +79,7 @@ impl Form {
             b'[' | b'(' => self.nested(bytes, start, Kind::List, depth),
             b'"' => self.text(bytes, start),
             b'#' => self.tagged(bytes, start, depth),
-            b'}' | b']' | b')' => Err(Fault::Wrong(start, "a bracket closes that did not open")),
+            b'}' | b']' | b')' => Err(Fault::Wrong(start, "this closing bracket has no opening bracket")),
             _ => self.atom(bytes, start),
         }
     }
@@ -108,7 +108,7 @@ impl Form {
             }
         }
         if !matches!([bytes[start], bytes[at]], [b'{', b'}'] | [b'[', b']'] | [b'(', b')']) {
-            return Err(Fault::Wrong(at, "a bracket closes that did not open"));
+            return Err(Fault::Wrong(at, "this closing bracket has no opening bracket"));
         }
         if kind == Kind::Map && !is_key {
             return Err(Fault::Wrong(at, "a key has no value"));
@@ -117,7 +117,7 @@ impl Form {
         Ok(at + 1)
     }
 
-    /// Passes the colon behind a key, in JSON.
+    /// Passes the colon after a key, in JSON.
     fn colon(&mut self, bytes: &[u8], at: usize, key: Kind) -> Result<usize, Fault> {
         if !*self.is_json.get_or_insert(matches!(key, Kind::Text | Kind::Escaped)) {
             return Ok(at);
@@ -126,7 +126,7 @@ impl Form {
         match bytes.get(at) {
             None => Err(Fault::Short),
             Some(b':') => Ok(at + 1),
-            Some(_) => Err(Fault::Wrong(at, "expected a colon behind the key")),
+            Some(_) => Err(Fault::Wrong(at, "expected a colon after the key")),
         }
     }
 
@@ -144,7 +144,7 @@ impl Form {
         Ok(at + 1)
     }
 
-    /// `#{...}` is a set, `#_` leaves out what follows, and any other tag says what the value behind it is.
+    /// `#{...}` is a set, `#_` leaves out what follows, and any other tag says what the value after it is.
     fn tagged(&mut self, bytes: &[u8], start: usize, depth: usize) -> Result<usize, Fault> {
         match bytes.get(start + 1) {
             None => Err(Fault::Short),
@@ -177,7 +177,7 @@ impl Form {
             [b'0'..=b'9', ..] | [b'-' | b'+', b'0'..=b'9', ..] => Kind::Number,
             b"nil" | b"null" => Kind::Nil,
             b"true" | b"false" | b"NaN" | b"Infinity" | b"-Infinity" => Kind::Word,
-            _ if self.is_json() => return Err(Fault::Wrong(start, "this word is no value of JSON")),
+            _ if self.is_json() => return Err(Fault::Wrong(start, "this word is not a JSON value")),
             _ => Kind::Word,
         };
         self.nodes.push(Node { kind, start: start as u32, end: end as u32, size: 1, tag: NO_TAG });

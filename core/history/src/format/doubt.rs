@@ -54,7 +54,7 @@ impl Doubt {
         };
         let field = order.field;
         let message = format!(
-            "`{field}` falls here, and the verdict depends on the order of the events. Sort them by `{field}`, or \
+            "`{field}` decreases here, and the verdict depends on the order of the events. Sort them by `{field}`, or \
              pass `--ignore {field}` if the order of the file is right"
         );
         Some(Self { other, problem: Problem::at(order.line, message) })

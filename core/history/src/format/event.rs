@@ -108,7 +108,7 @@ impl<'a> Event<'a> {
                 _ => None,
             };
             match field {
-                Some(Some(_)) => return Err(format!("the field `{}` stands here twice", key.written())),
+                Some(Some(_)) => return Err(format!("the field `{}` occurs twice", key.written())),
                 Some(field) if matches!(key.name(), b"key" | b"value" | b"return") => *field = Some(value),
                 Some(field) => *field = value.some(),
                 None => event.others.push((key, value)),

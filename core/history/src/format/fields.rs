@@ -215,7 +215,7 @@ impl Fields {
 fn refusal(name: Item<'_>, meaning: &str) -> String {
     let name = String::from_utf8_lossy(name.name());
     format!(
-        "the field `{name}` is unknown, and may tell {meaning}. If it does not matter, pass `--ignore {name}`"
+        "the field `{name}` is unknown, and may hold {meaning}. If it does not matter, pass `--ignore {name}`"
     )
 }
 

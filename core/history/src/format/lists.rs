@@ -14,7 +14,7 @@ use crate::{Transactions, hash};
 pub(super) struct Call {
     pub(super) row: u32,
     verb: Verb,
-    /// The key of an operation that is no transaction.
+    /// The key of an operation that is not a transaction.
     key: Id,
     has_reads: bool,
     /// A hash of the steps, without what they read.
@@ -60,7 +60,7 @@ pub(super) fn answer(
                 }
                 lists.retell(call.row);
                 if tell(lists, call.row, &steps, call.key, true)? != call.steps {
-                    return Err("this answer has other steps than the last call of its client".into());
+                    return Err("this answer has different steps from the last call of its client".into());
                 }
             }
             lists.end(call.row, at, Fate::Done);
@@ -72,9 +72,7 @@ pub(super) fn answer(
 fn refuse_marks(event: &Event<'_>) -> Result<(), String> {
     let marks = [("if", event.condition), ("version", event.version), ("position", event.position)];
     match marks.iter().find(|(_, value)| value.is_some()) {
-        Some((name, _)) => {
-            Err(format!("`{name}` cannot be judged on lists: `--ignore {name}` leaves it aside"))
-        }
+        Some((name, _)) => Err(format!("`{name}` cannot be judged on lists: `--ignore {name}` skips it")),
         None => Ok(()),
     }
 }

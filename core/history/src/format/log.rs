@@ -23,7 +23,7 @@ pub(super) struct Log {
     ended_by: Option<&'static str>,
     /// The lines that are neither blank nor events.
     pub(super) other_lines: u64,
-    /// The events that the analysis of a test quotes behind the history.
+    /// The events that the analysis of a test quotes after the history.
     pub(super) quoted_events: u64,
 }
 
@@ -60,11 +60,11 @@ impl Log {
         let usual = *self.prefix.get_or_insert(event.prefix);
         if event.prefix == Prefix::Nothing && usual != Prefix::Nothing && self.is_interrupted {
             self.quoted_events += 1;
-            self.ended_by = Some("events without a logger stand before this one");
+            self.ended_by = Some("events without a logger come before this one");
             return Ok(None);
         }
         if event.prefix != usual {
-            return Err("this event has another text before it than the first one: it may be a copy".into());
+            return Err("this event has a different prefix from the first one: it may be a copy".into());
         }
         if let Some(why) = self.ended_by {
             return Err(format!("{why}: cut the log down to one history"));

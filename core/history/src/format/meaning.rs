@@ -59,7 +59,7 @@ fn canonical(item: Item<'_>) -> Result<String, String> {
         Kind::Nil => "nil".into(),
         Kind::Word => utf8(item.bytes())?.into(),
         Kind::Number => {
-            number(utf8(item.bytes())?).ok_or_else(|| format!("{} is no number", item.written()))?
+            number(utf8(item.bytes())?).ok_or_else(|| format!("{} is not a number", item.written()))?
         }
         Kind::Text | Kind::Escaped if tag == Some("#uuid") => format!("{:?}", text(item)?.to_lowercase()),
         Kind::Text | Kind::Escaped => format!("{:?}", text(item)?),
@@ -188,7 +188,8 @@ fn text(item: Item<'_>) -> Result<Cow<'_, str>, String> {
     if item.kind() == Kind::Text {
         return Ok(Cow::Borrowed(written));
     }
-    let plain = unescape(written).ok_or_else(|| format!("\"{}\" has a wrong escape", item.written()))?;
+    let plain =
+        unescape(written).ok_or_else(|| format!("\"{}\" has an invalid escape sequence", item.written()))?;
     Ok(Cow::Owned(plain))
 }
 

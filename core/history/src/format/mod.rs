@@ -1,6 +1,6 @@
 //! Histories as Jepsen, Porcupine and others write them.
 //!
-//! A history is a row of events or of whole operations: EDN or JSON, one behind the other or in a list, or the lines of a
+//! A history is a row of events or of whole operations: EDN or JSON, one after the other or in a list, or the lines of a
 //! log. The caller reads the file, and passes on its bytes piece by piece. The reader never guesses: it refuses what it
 //! does not understand, and its [`Reading`] names all that it has left aside.
 //!
@@ -130,7 +130,7 @@ pub struct Reader {
 struct Events {
     hints: Hints,
     survey: Survey,
-    /// The maps that are held back, one behind the other; and the line of each.
+    /// The maps that are held back, one after the other; and the line of each.
     held: Vec<u8>,
     held_lines: Vec<u64>,
     /// It exists as soon as the shape is known.
@@ -160,7 +160,7 @@ impl Reader {
     }
 
     /// Reads the events that stand whole in these bytes, and returns how many bytes they take. The rest is to come again
-    /// with more behind it, unless these are the last.
+    /// with more after it, unless these are the last.
     ///
     /// # Errors
     /// If an event cannot be read.

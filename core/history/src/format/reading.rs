@@ -68,7 +68,7 @@ impl Reading {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Aside(BTreeMap<Phrase, u64>);
 
-/// A noun, and the words behind it.
+/// A noun, and the words after it.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 struct Phrase {
     noun: &'static str,
@@ -76,7 +76,7 @@ struct Phrase {
 }
 
 impl Aside {
-    /// The most phrases. Only the names of processes that are no clients can make so many.
+    /// The most phrases. Only the names of processes that are not clients can make so many.
     const PHRASES_MAX: usize = 30;
 
     /// Counts so many more of something: `add(2, "event", "of :nemesis")`.

@@ -180,7 +180,7 @@ impl Scanner {
         let syntax = match &self.layout {
             Some(Layout::Lines(log)) => {
                 aside.add(log.other_lines, "line", "without an event");
-                aside.add(log.quoted_events, "event", "quoted behind the history");
+                aside.add(log.quoted_events, "event", "quoted after the history");
                 "a log"
             }
             _ if self.form.is_json() => "JSON",

@@ -26,7 +26,7 @@ pub(super) enum Keys {
 }
 
 impl Keys {
-    /// The key and the value of an event that is no transaction. There is no key if the event names none.
+    /// The key and the value of an event that is not a transaction. There is no key if the event names none.
     pub(super) fn step<'a>(self, event: &Event<'a>, verb: Verb) -> Result<Step<'a>, String> {
         let key = event.key.and_then(Item::some);
         match (self, key, event.value.and_then(|value| value.pair())) {

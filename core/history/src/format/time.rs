@@ -84,7 +84,7 @@ impl Times {
             return if is_event { Ok(false) } else { Err("this operation has no `call`".into()) };
         };
         if self.spans.len() < before {
-            return Err("this operation has its own times, and events before it have not".into());
+            return Err("this operation has its own times, and events before it do not".into());
         }
         let (call, end) = (decimal(call)?, end.map(decimal).transpose()?);
         match (stage, end) {

@@ -242,7 +242,7 @@ impl Transactions {
                     let [key, value] =
                         [self.lists[list].key, self.lists[list].longest[place]].map(|it| self.texts.show(it));
                     let why = format!(
-                        "G1b: list {key} was read up to {value}, whose transaction went on to append more"
+                        "G1b: list {key} was read up to {value}, whose transaction later appended more"
                     );
                     return Err(self.wrong(why, &[writer, number]));
                 }

@@ -54,7 +54,7 @@ impl Transactions {
                 )),
                 (Dependency::Write, What::Append(value)) => {
                     let (value, before) = (self.texts.show(value), last_of_earlier(place)?);
-                    Some(format!("{later} appended {value} to {key} behind {before} of {earlier}"))
+                    Some(format!("{later} appended {value} to {key} after {before} of {earlier}"))
                 }
                 (Dependency::Anti, What::Append(value)) => {
                     let misses = |read: &Step| read.list == step.list && read.what == What::Read(place);

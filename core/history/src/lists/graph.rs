@@ -61,7 +61,7 @@ impl Transactions {
     }
 }
 
-/// The end of a list. Behind it come the appends that nobody has read.
+/// The end of a list. After it come the appends that nobody has read.
 struct Tail {
     list: u32,
     junction: u32,

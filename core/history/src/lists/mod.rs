@@ -148,7 +148,7 @@ impl Transactions {
         self.rows.len()
     }
 
-    /// Whether there is no transaction.
+    /// Whether there is not a transaction.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()

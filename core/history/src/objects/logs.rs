@@ -145,7 +145,7 @@ fn steps_of(row: &Row) -> &[LogStep] {
     if let Act::Log(steps) = &row.act { steps } else { &[] }
 }
 
-/// All polls that have succeeded. One that names no offset goes on behind the last poll of its client.
+/// All polls that have succeeded. One that names no offset continues after the last poll of its client.
 fn polls(all: &Operations) -> Vec<Poll<'_>> {
     let mut positions: BTreeMap<Id, BTreeMap<Id, (i64, &Row)>> = BTreeMap::new();
     let (mut polls, mut subscribers) = (Vec::new(), BTreeSet::new());

@@ -142,7 +142,7 @@ impl Operations {
         all
     }
 
-    /// Names the key of a set or a counter, if there is one, behind a word such as "read".
+    /// Names the key of a set or a counter, if there is one, after a word such as "read".
     fn of_key(&self, key: Id) -> String {
         if key == Id::ABSENT { String::new() } else { format!(" of key {}", self.texts.show(key)) }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-/// The texts and numbers of a JSON object by their paths, such as `request.uri`. `None` if the text is no object.
+/// The texts and numbers of a JSON object by their paths, such as `request.uri`. `None` if the text is not an object.
 #[must_use]
 pub fn json_fields(text: &str) -> Option<BTreeMap<String, String>> {
     let mut fields = BTreeMap::new();

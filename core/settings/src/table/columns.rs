@@ -97,7 +97,7 @@ impl Table<'_> {
                 .clone()
                 .any(|column| self.cell(*row, column) != Cell::Missing && !is_unit(self.text(*row, column)))
         };
-        // Titles stand above all columns. A sentence above many is no title of the first.
+        // Titles stand above all columns. A sentence above many is not a title of the first.
         let longest = (0..first).map(|row| self.len(row)).max().filter(|longest| longest + 1 >= self.width());
         let header = (0..first).rev().find(|row| Some(self.len(*row)) == longest && says_more(row));
         // Rows without numbers may follow, and rows of units.
@@ -240,7 +240,7 @@ impl Table<'_> {
             let row = (body.first..self.rows()).find(is_text).unwrap_or(body.first);
             return Err(self.no_number(row, facts.column, super::time::EXPECTED));
         }
-        // Times go up, so a column beside them that goes up and down is none.
+        // Times go up, so a column beside them that goes up and down does not hold times.
         let is_time = |facts: &&&Facts| !wanted.is_moment || facts.climbs;
         let numbers = narrowed(numbers, is_time);
         let is_row = |facts: &Facts| {

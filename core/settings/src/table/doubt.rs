@@ -3,7 +3,7 @@
 use super::unit::has_any;
 use super::{Body, Cell, Columns, Table, TableError, Unit, Wanted, excerpt, words};
 
-/// Words of titles for what is no time, in lower case.
+/// Words of titles for what is not a time, in lower case.
 const OTHERS: [&str; 40] = [
     "km",
     "kilometer",
@@ -93,7 +93,7 @@ const SUMMARIES: [&str; 21] = [
     "75%",
 ];
 
-/// Whether a title names a distance, an amount of data, or something else that is no time.
+/// Whether a title names a distance, an amount of data, or something else that is not a time.
 pub fn is_no_time(title: &str) -> bool {
     has_any(&words(title), &OTHERS) && Unit::of_title(title).is_none_or(|unit| unit >= Unit::S)
 }
@@ -117,7 +117,7 @@ impl Table<'_> {
         let above = body.first.saturating_sub(1);
         if is_no_time(title) && !has_any(&words(title), wanted.words) {
             let problem = format!(
-                "{:?} is no title of times: if {} stands here, say `column = {key}`",
+                "{:?} is not a title of times: if this column holds {}, say `column = {key}`",
                 excerpt(title),
                 wanted.what
             );
@@ -192,7 +192,7 @@ impl Table<'_> {
         Some((column, unit.filter(|unit| cells.all(|cell| Unit::named(cell) == Some(*unit)))))
     }
 
-    /// Refuses numbers whose units stand in a column, and are no times or not the same.
+    /// Refuses numbers whose units stand in a column, and are not times or not the same.
     fn check_units(&self, body: &Body, column: usize) -> Result<(), TableError> {
         let Some(units) = body.unit_column.filter(|_| body.unit(column).is_none()) else { return Ok(()) };
         let known = |row: usize| Unit::named(self.text(row, units));
@@ -203,7 +203,7 @@ impl Table<'_> {
             _ if !is_ours => Ok(()),
             None => Err(self.no_number(body.first, units, "a unit of time such as `ms`")),
             Some(_) => {
-                let problem = "the rows have different units: write each behind its number, as in `12 ms`";
+                let problem = "the rows have different units: write each after its number, as in `12 ms`";
                 Err(self.wrong(row.unwrap_or(body.first), units, problem))
             }
         }

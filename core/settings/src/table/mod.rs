@@ -89,13 +89,13 @@ pub struct TableError {
     pub problem: String,
 }
 
-/// The cells of a table, row by row. Cells behind the end of a row are empty.
+/// The cells of a table, row by row. Cells after the end of a row are empty.
 #[derive(Debug)]
 pub struct Table<'a> {
     text: &'a str,
     separator: Separator,
     decimal: Option<Decimal>,
-    /// All cells behind each other.
+    /// All cells, one after the other.
     cells: String,
     /// Where each cell ends in them.
     ends: Vec<u32>,
@@ -111,7 +111,7 @@ struct Row {
 }
 
 impl<'a> Table<'a> {
-    /// Splits a text into cells. `keys` says how, where the text leaves it open. If `has_columns`, `80,9` is no single
+    /// Splits a text into cells. `keys` says how, where the text leaves it open. If `has_columns`, `80,9` is not a single
     /// number.
     pub fn read(text: &'a str, keys: &Columns, has_columns: bool) -> Result<Self, TableError> {
         if u32::try_from(text.len()).is_err() {
@@ -272,7 +272,7 @@ impl<'a> Table<'a> {
         end - *first as usize
     }
 
-    /// What a cell says; nothing behind the end of a row.
+    /// What a cell says; nothing after the end of a row.
     pub fn text(&self, row: usize, column: usize) -> &str {
         if column < self.len(row) { self.nth(self.rows[row].first as usize + column) } else { "" }
     }
@@ -318,7 +318,7 @@ impl<'a> Table<'a> {
         TableError { line, column: text[..column].chars().count() as u32 + 1, problem: problem.into() }
     }
 
-    /// The problem that a cell is no number. It says what else it should be.
+    /// The problem that a cell is not a number. It says what else it should be.
     pub fn no_number(&self, row: usize, column: usize, expected: &str) -> TableError {
         let found = excerpt(self.text(row, column));
         let problem = match self.cell(row, column) {
@@ -348,7 +348,7 @@ fn place<'a>(text: &'a str, position: Option<&csv::Position>) -> (u32, &'a str) 
     (line, rest)
 }
 
-/// Where the cell behind so many separators begins in a line, in bytes.
+/// Where the cell after so many separators begins in a line, in bytes.
 fn after(line: &str, separator: char, cells: usize) -> usize {
     let mut is_quoted = false;
     let mut ends = line.char_indices().filter(|(_, letter)| {

@@ -19,7 +19,7 @@ choice! {
 pub enum Cell {
     /// Nothing, a dash, or what programs write for a missing value.
     Missing,
-    /// A number, with a unit of time if one stands behind it.
+    /// A number, with a unit of time if one follows it.
     Number(f64, Option<Unit>),
     /// A number that may mean two things, such as `1,250`.
     Ambiguous,
@@ -52,7 +52,7 @@ pub fn cell(text: &str, decimal: Option<Decimal>) -> Cell {
     value(number, sign).map_or(Cell::Text, |value| Cell::Number(value, unit))
 }
 
-/// A number, and the unit of time behind it.
+/// A number, and the unit of time after it.
 fn split(text: &str) -> Option<(&str, Option<Unit>)> {
     let end = text.rfind(|letter: char| letter.is_ascii_digit())? + 1;
     let (number, rest) = text.split_at(end);
@@ -67,7 +67,7 @@ fn split(text: &str) -> Option<(&str, Option<Unit>)> {
 enum Says {
     Comma,
     Point,
-    /// One group of three digits behind the only sign.
+    /// One group of three digits after the only sign.
     Either,
     Nothing,
 }

@@ -109,7 +109,7 @@ fn count(line: &str, sign: u8) -> usize {
 ///
 /// `80,9` can also be two cells. It is one number if something speaks for that: a single title, another number without a
 /// comma, or what only fractions have. It is two if something speaks for them: a title with a comma, a first number that
-/// counts the lines, a point in time, or second numbers that are no fractions. Otherwise the first such line is an error.
+/// counts the lines, a point in time, or second numbers that are not fractions. Otherwise the first such line is an error.
 fn is_one_column<'t>(lines: &[&'t str], keys: &Columns) -> Result<bool, &'t str> {
     let is_data =
         |line: &&str| line.trim().starts_with(|first: char| first.is_ascii_digit() || "+-.,".contains(first));
@@ -152,7 +152,7 @@ fn are_dates<'t>(titles: &[&str], data: &[&'t str], keys: &Columns) -> Result<bo
     }
 }
 
-/// Whether the numbers before and behind the commas of so many lines are surely cells of their own.
+/// Whether the numbers before and after the commas of so many lines are surely cells of their own.
 fn are_cells(pairs: &[(&str, &str)], lines: usize) -> bool {
     let first = value(pairs[0].0);
     let counts = pairs.len() == lines
@@ -181,7 +181,7 @@ fn value(whole: &str) -> f64 {
     whole.parse().unwrap_or(0.0)
 }
 
-/// If the line can be one number: what stands before and behind its comma, if there is one.
+/// If the line can be one number: what stands before and after its comma, if there is one.
 fn single(line: &str) -> Option<Option<(&str, &str)>> {
     let line = line.trim();
     let end = line.rfind(|letter: char| letter.is_ascii_digit())? + 1;

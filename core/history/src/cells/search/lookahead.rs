@@ -1,4 +1,4 @@
-//! Sees early that an order cannot go on, or that one operation can be next without a loss.
+//! Sees early that an order cannot continue, or that one operation can be next without a loss.
 
 use super::{Search, Value};
 use crate::cells::key::{ANY_TURN, Effect, Item};

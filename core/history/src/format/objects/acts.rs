@@ -209,7 +209,7 @@ fn log_key(texts: &mut Texts, key: Item<'_>) -> Result<Id, String> {
 fn offset(item: Item<'_>) -> Result<i64, String> {
     whole(item)
         .filter(|_| item.kind() == Kind::Number)
-        .ok_or_else(|| format!("{} is no offset", item.written()))
+        .ok_or_else(|| format!("{} is not an offset", item.written()))
 }
 
 fn message(texts: &mut Texts, pair: Item<'_>) -> Result<Message, String> {

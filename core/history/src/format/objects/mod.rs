@@ -161,7 +161,10 @@ impl Events {
             return Ok(());
         }
         if event.condition.or(event.version).or(event.position).is_some() {
-            return Err("`if`, `version` and `position` can be judged only on registers: `--ignore` leaves them aside".into());
+            return Err(
+                "`if`, `version` and `position` can be judged only on registers: `--ignore` skips them"
+                    .into(),
+            );
         }
         let stage = event.stage()?;
         self.fields.leave_aside(event, stage, self.keys.unwrap_or(Keys::One), line)?;

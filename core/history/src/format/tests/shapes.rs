@@ -37,7 +37,7 @@ fn events(short: &str) -> String {
     short.split(';').map(event).collect()
 }
 
-/// Operations of one client, one after the other, as events: `write 1; read nil > 1`. What stands behind `>` is the value
+/// Operations of one client, one after the other, as events: `write 1; read nil > 1`. What follows `>` is the value
 /// of the answer.
 fn calls(short: &str) -> String {
     let operation = |short: &str| {
@@ -76,7 +76,7 @@ fn fields_that_may_matter_are_refused() {
     expect(&stale.replace("call", "start"), "line 1: an event needs a `type`");
     expect(&whole(r#"write 1; write 2, "error": "timeout"; read 1"#), "line 2: the field `error`");
     expect(&whole(r#"write 1; write 2, "code": 503; read 1"#), "line 2: the field `code`");
-    expect(&whole(r#"write 1, "value": 2"#), "line 1: the field `value` stands here twice");
+    expect(&whole(r#"write 1, "value": 2"#), "line 1: the field `value` occurs twice");
     expect(&calls("write 1; cas [5 6] > [5 6] :swapped false"), "line 4: the field `swapped`");
     expect(&calls("write 1 :cell 1; write 2 :cell 2; read nil :cell 1 > 1"), "line 3: the field `cell`");
     expect(&calls("write 1 :id :x; read nil :id :y"), "line 3: the field `id`");
@@ -136,10 +136,10 @@ fn the_answer_to_a_write_agrees_with_its_call() {
     expect(&calls("write nil > 7; read nil > 7"), "good");
     expect(&calls("write nil > 7; write nil > 8; read nil > 7"), "bad");
     expect(&calls("write 7 > nil; write 8 > \"OK\"; cas [8 9] > true; read nil > 9"), "good");
-    expect(&calls("write 1 > 7; read nil > 7"), "line 2: this answer has another value");
-    expect(&calls("write 1; cas [5 6] > false"), "line 4: this answer has another value");
+    expect(&calls("write 1 > 7; read nil > 7"), "line 2: this answer has a different value");
+    expect(&calls("write 1; cas [5 6] > false"), "line 4: this answer has a different value");
     expect(&(calls("write nil > 7") + &events("1 invoke write nil")), "line 3: this write has no `value`");
-    expect(&calls("txn [[:append 1 1]] > [[:append 1 2]]"), "line 2: this answer has other steps");
+    expect(&calls("txn [[:append 1 1]] > [[:append 1 2]]"), "line 2: this answer has different steps");
 }
 
 #[test]
@@ -253,8 +253,8 @@ fn times_that_contradict_the_file_are_refused_if_they_matter() {
              1 invoke read nil :time 3; 1 ok read {read} :time 4"
         ))
     };
-    expect(&by_client(1), "line 5: `time` falls here");
-    expect(&by_client(2).replace(":time", ":index"), "line 5: `index` falls here");
+    expect(&by_client(1), "line 5: `time` decreases here");
+    expect(&by_client(2).replace(":time", ":index"), "line 5: `index` decreases here");
     expect(&by_client(3), "bad");
     assert_eq!(told_with(&by_client(2), Hints { ignored: vec!["time".into()], ..Hints::default() }), "good");
     expect(
@@ -296,7 +296,7 @@ fn logs_are_read_whatever_stands_before_their_events() {
     }
     expect(&format!("{today}INFO jepsen.core: {{:type :ok :f :read}}\n3\t:ok\t:read\t9\n"), "bad");
     for (rest, problem) in [
-        ("3\t:invoke\t:read\tnil\n", "line 8: this event has another text before it"),
+        ("3\t:invoke\t:read\tnil\n", "line 8: this event has a different prefix"),
         ("jepsen.print: 3\t:done\t:read\t1\n", "line 8: the type `done` is unknown"),
         ("jepsen.print: 3\t:invoke\t:write\t[1\n", "line 8: the value of this event cannot be read"),
         ("jepsen.print: 3\t:invoke\t:write\ta b\n", "line 8: the value of this event is not one value"),

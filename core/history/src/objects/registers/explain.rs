@@ -7,7 +7,7 @@ use crate::objects::Row;
 use crate::verdict::Violation;
 
 impl Registers<'_> {
-    /// Shows the transactions of a cycle, and behind them those whose reads give the order of its versions. No lower level of
+    /// Shows the transactions of a cycle, and after them those whose reads give the order of its versions. No lower level of
     /// isolation may be violated.
     pub(super) fn violation(&self, cycle: &Cycle) -> Violation {
         let mut shown = cycle.transactions();

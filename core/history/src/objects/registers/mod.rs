@@ -20,7 +20,7 @@ use crate::record::Fate;
 use crate::value::Id;
 use crate::verdict::Verdict;
 
-/// The rule of snapshots compares all pairs of a transaction's reads, so it leaves out those behind so many.
+/// The rule of snapshots compares all pairs of a transaction's reads, so it leaves out those after so many.
 const COMPARED_READS_MAX: usize = 32;
 
 /// The value of a key. [`Id::ABSENT`] is the initial one.
@@ -128,9 +128,10 @@ impl<'a> Registers<'a> {
             match last_steps.get(&key).filter(|last| !is_write && (last.is_write || reads_repeat)) {
                 Some(last) if last.value == value => continue,
                 Some(_) => {
-                    return Err(
-                        self.wrong(format!("internal: {}, against an earlier step", told()), &[reader])
-                    );
+                    return Err(self.wrong(
+                        format!("internal: {}, which contradicts an earlier step", told()),
+                        &[reader],
+                    ));
                 }
                 None => last_steps.insert(key, *step),
             };

@@ -1,5 +1,5 @@
 //! A second look at the column that was chosen. One word of a title proves little: `request_time` is a duration, and
-//! `response_code` is no time at all. So the values, and the other columns, must agree.
+//! `response_code` is not a time at all. So the values, and the other columns, must agree.
 
 use super::super::unit::has_any;
 use super::super::{Table, TableError, Unit, Wanted, is_no_time, words};

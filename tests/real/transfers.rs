@@ -146,3 +146,30 @@ fn a_write_with_an_unknown_outcome_has_at_most_one_effect() {
     assert_eq!(client(&busy).put_file("a", "mine").unwrap().size, 4);
     assert_eq!(client(&hanging_up).put_file("b", vec![0; 16 << 20]).unwrap().size, 16 << 20);
 }
+
+/// A client whose first node always gives this response, and whose second node accepts everything.
+fn client_after(response: &str) -> blocking::Client {
+    let responses = [response, "HTTP/1.1 204 X\r\nconnection: close\r\n\r\n"].map(str::to_owned);
+    let nodes = responses.map(|response| {
+        server(move |mut stream| {
+            read_request(&stream);
+            stream.write_all(response.as_bytes()).unwrap();
+        })
+    });
+    blocking::Client::new(&nodes, "token").unwrap()
+}
+
+#[test]
+fn after_the_503_of_a_proxy_the_client_repeats_only_reads() {
+    let response = "HTTP/1.1 503 X\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+    client_after(response).get_file("a").expect("the second node answers");
+    let client = client_after(response);
+    let unknown = client.delete_file("a");
+    assert!(matches!(unknown, Err(Error::NoAnswer(_))), "{unknown:?}");
+    client.delete_file("a").expect("the next request begins at the second node");
+}
+
+#[test]
+fn a_misdirected_write_goes_to_the_next_node() {
+    client_after(&refusal(421)).delete_file("a").expect("the second node answers");
+}

@@ -3,6 +3,7 @@
 mod access;
 mod api;
 mod events;
+#[expect(dead_code, reason = "the tests of the systems use the rest")]
 mod fixture;
 mod hosted_node;
 mod limits;

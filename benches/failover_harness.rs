@@ -288,7 +288,7 @@ impl Cluster {
 
     fn look(&self, end: Instant, what: &str) -> Fallible<()> {
         if Instant::now() >= end {
-            return Err(format!("waited in vain for {what}").into());
+            return Err(format!("timed out waiting for {what}").into());
         }
         self.pause(LOOK)
     }

@@ -1,4 +1,4 @@
-//! Durable replies per second through a host, beside what the disk does, and what it costs to record a node:
+//! Durable replies per second through a host, compared with what the disk does, and what it costs to record a node:
 //! `host_harness [DIR] [seconds]`.
 //!
 //! The variants take turns, a few rounds of each, so that what else the machine does strikes all of them; the tables have

@@ -1,4 +1,4 @@
-//! Durable records per second of the store beside what the disk does: `store_harness [DIR] [seconds]`.
+//! Durable records per second of the store compared with what the disk does: `store_harness [DIR] [seconds]`.
 //!
 //! The variants take turns, many short rounds of each, so that what else the machine does strikes all of them. What counts
 //! is the ratio to an ordinary file that grows, measured in the same round; the table has medians over the rounds.

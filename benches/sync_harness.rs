@@ -1,4 +1,4 @@
-//! What it costs to find the differences of two replicas, beside the crate `negentropy`: `sync_harness [LARGEST]`.
+//! What it costs to find the differences of two replicas, compared with the crate `negentropy`: `sync_harness [LARGEST]`.
 //!
 //! Bytes and round trips over the number of documents (up to LARGEST, one million by default), of differences, and where these
 //! are. Documents are excluded, frames included. Before that, the local cost of the index at the largest size.

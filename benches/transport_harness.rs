@@ -1,7 +1,7 @@
-//! The real transport beside a floor: raw tokio TCP with framing by hand. One run, on loopback, one thread a side.
+//! The real transport compared with a floor: raw tokio TCP with framing by hand. One run, on loopback, one thread a side.
 //!
 //! `transport_harness [messages] [blobs] [pings]` prints a table in Markdown. CPU time is that of both ends, system calls
-//! included. The floor sends messages of 64 bytes on the wire, a copy of 60 bytes behind a length. The links frame typed
+//! included. The floor sends messages of 64 bytes on the wire, a copy of 60 bytes after a length. The links frame typed
 //! messages of 64 bytes, and of 30 as raft's heartbeats, and decode them at the other end; and carry frames of 64
 //! bytes that are made beforehand and not looked into. Ratios are to the floor's 64 bytes. A blob of 1 MiB rides beside a message on the bulk lane; the
 //! floor writes it from where it is, and reads it to where it stays. Blobs are not hashed.

@@ -112,7 +112,7 @@ class Processes:
 
     def __init__(self) -> None:
         self.running: list[Process] = []
-        # Else those would go on that were started.
+        # Otherwise, those already started would keep running.
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 
     def start(self, *command: object, log: pathlib.Path, cwd: pathlib.Path | None = None,

@@ -229,7 +229,7 @@ fn command(words: &[&str]) -> String {
     text
 }
 
-/// How long the answer is of which these are the first bytes, if that can be told; refused if it is no success.
+/// How long the answer is of which these are the first bytes, if that can be told; refused if it is not a success.
 fn http(answer: &[u8]) -> Result<Option<usize>, ()> {
     let Some(head) = answer.windows(4).position(|end| end == b"\r\n\r\n") else { return Ok(None) };
     if !answer.starts_with(b"HTTP/1.1 20") {

@@ -30,6 +30,6 @@ def number(value: float) -> str:
 
 
 def table(rows: Iterable[Row]) -> None:
-    print("| what | beside | unit | theirs | Seedbed | ratio | goal | met |\n|---|---|---|---:|---:|---:|---:|---|")
+    print("| what | compared with | unit | theirs | Seedbed | ratio | goal | met |\n|---|---|---|---:|---:|---:|---:|---|")
     for row in rows:
         print("| " + " | ".join(row.cells()) + " |")

@@ -128,7 +128,7 @@ impl Protocol for LoadedRaft {
 }
 
 impl LoadedRaft {
-    /// What is no part of the election.
+    /// What is not part of the election.
     fn take(&mut self, from: NodeId, message: &Message, cx: &mut Context<'_, Self>) {
         match message {
             Message::Small(..) => {

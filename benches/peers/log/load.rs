@@ -192,7 +192,7 @@ impl Connection {
     }
 }
 
-/// Whether these are all bytes of an answer. An error if it is no success.
+/// Whether these are all bytes of an answer. An error if it is not a success.
 fn is_whole(answer: &[u8]) -> io::Result<bool> {
     let Some(head) = answer.windows(4).position(|end| end == b"\r\n\r\n") else { return Ok(false) };
     let text = String::from_utf8_lossy(&answer[..head]).to_ascii_lowercase();

@@ -6,7 +6,7 @@ import seedbed
 
 
 class Phold(seedbed.Node):
-    """Each message goes on to a random node."""
+    """Each message is forwarded to a random node."""
 
     def on_start(self, cx: seedbed.Context, log: list[None]) -> None:
         self.seen, self.nodes = 0, cx.nodes

@@ -239,7 +239,7 @@ fn some(bytes: usize) -> io::Result<usize> {
     if bytes == 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(bytes) }
 }
 
-/// How long the answer is of which these are the first bytes, if that can be told; an error if it is no success.
+/// How long the answer is of which these are the first bytes, if that can be told; an error if it is not a success.
 fn http(answer: &[u8]) -> io::Result<Option<usize>> {
     let Some(head) = answer.windows(4).position(|end| end == b"\r\n\r\n") else { return Ok(None) };
     let refused = || io::Error::other(format!("no success: {}", String::from_utf8_lossy(answer)));

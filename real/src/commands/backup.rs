@@ -32,7 +32,7 @@ pub(super) struct Backup {
 ///
 /// If the original cluster runs on this machine, the nodes of the copy get new keys and addresses. A restored voter
 /// takes part only after the other voters have told it what it lacks. After the restore of all voters, versions and the
-/// numbers of locks go on above the time in microseconds since 1970, so that none is handed out twice.
+/// numbers of locks continue above the time in microseconds since 1970, so that none is handed out twice.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed restore documents.tar .seedbed/documents
@@ -42,10 +42,10 @@ pub(super) struct Restore {
     file: PathBuf,
     /// The folder to create.
     dir: PathBuf,
-    /// Give the nodes new keys and addresses, so that the copy can run beside the original cluster.
+    /// Give the nodes new keys and addresses, so that the copy can run alongside the original cluster.
     #[arg(long)]
     new_keys: bool,
-    /// Let versions go on above this number, too. Use it if the clock is behind that of an earlier restore.
+    /// Let versions continue above this number, too. Use it if the clock is behind that of an earlier restore.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=contract::Restore::FLOOR_MAX))]
     version_floor: Option<u64>,
 }

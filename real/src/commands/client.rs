@@ -369,7 +369,7 @@ impl Client {
         Err(ClientError::new(failure, message))
     }
 
-    /// What a stream says at its end, as problem details, when it could not go on.
+    /// What a stream says at its end, as problem details, when it could not continue.
     pub fn ended(&self, problem: &Value) -> ClientError {
         let status = problem["status"].as_u64().and_then(|status| status.try_into().ok());
         let detail = problem["detail"].as_str().unwrap_or_default();

@@ -118,7 +118,7 @@ fn told(event: &Value) -> String {
     plain(line.trim_end())
 }
 
-/// The kind of an event, behind its service if it has one.
+/// The kind of an event, after its service if it has one.
 pub(super) fn kind(event: &Value) -> String {
     ["service", "kind"].iter().filter_map(|key| event[key].as_str()).collect::<Vec<_>>().join(" ")
 }

@@ -39,7 +39,7 @@ pub(super) struct Join {
     code: Code,
 }
 
-/// A longer line is no token.
+/// A longer line is not a token.
 const TOKEN_MAX: u64 = 4096;
 
 impl Join {

@@ -58,12 +58,12 @@ Exit codes:
     Rotate {
         #[command(flatten)]
         endpoint: Endpoint,
-        /// How long the old key stays valid beside the new one. Choose a time in which every member can be
+        /// How long the old key stays valid alongside the new one. Choose a time in which every member can be
         /// reached.
         #[arg(long, value_name = "TIME", default_value = "1h", value_parser = humantime::parse_duration)]
         overlap: Duration,
     },
-    /// Revoke one key, or all keys of a member, for good.
+    /// Revoke one key, or all keys of a member, permanently.
     ///
     /// Send this to any other voting member: it informs all members. They close live connections with the
     /// revoked keys, and never accept these keys again, even after a restart. A voter without a key still

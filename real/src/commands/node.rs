@@ -12,7 +12,7 @@ use crate::deploy::{NodePlan, ServeError};
 
 /// Run one node of a cluster in the foreground, as a service or in a container.
 ///
-/// The node logs to standard error. SIGINT or SIGTERM shuts it down in good order, a second signal at once.
+/// The node logs to standard error. SIGINT or SIGTERM shuts it down gracefully, a second signal at once.
 #[derive(Args, Debug)]
 #[command(
     name = "node",
@@ -33,8 +33,8 @@ pub(super) struct RunNode {
     /// `record` of the file.
     #[arg(long, value_name = "DIR")]
     record: Option<PathBuf>,
-    /// After a lost or restored disk, go on without the members that do not answer. Writes that only they hold are lost,
-    /// so use it only if they are gone for good. A replicated log still needs a majority of its voters.
+    /// After a lost or restored disk, continue without the members that do not answer. Writes that only they hold are lost,
+    /// so use it only if they are gone permanently. A replicated log still needs a majority of its voters.
     #[arg(long)]
     alone: bool,
     #[command(flatten)]

@@ -13,7 +13,7 @@ pub struct Message {
     pub data: String,
     /// The name of its kind.
     pub event: String,
-    /// Where to go on after it, if it says so.
+    /// Where to continue after it, if it says so.
     pub id: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Clients with memory, and the ready checks of an ordinary protocol.
+//! Stateful clients, and the built-in checks of an ordinary protocol.
 
 use std::sync::Arc;
 

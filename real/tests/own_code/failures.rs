@@ -1,6 +1,6 @@
 //! Runs that come to no proper end: a protocol that panics, one that never stops talking, and one whose probe
 //! uses names that it does not declare. Each is a violation with the seed and the command that shows it
-//! again; the other runs go on.
+//! again; the other runs continue.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -192,7 +192,7 @@ fn a_storm_is_ended() {
     let experiment = load(&path, &[("run.events_max", "200000")], 0..1);
     let results = run_all(&experiment, &|_| {});
     let told: Vec<_> = results.tables.violations.iter().map(|violation| &violation.message).collect();
-    // One answer for each message goes on for an hour; two double with every millisecond.
+    // One answer for each message continues for an hour; two double with every millisecond.
     assert_eq!(told, ["the run was ended after 200000 events: raise `run.events_max` if it needs more"; 2]);
     assert_eq!(results.tables.checks.last().expect("a check").name, "bounded-run");
     assert!(

@@ -49,7 +49,7 @@ seedbed::settings! {
     }
 }
 
-/// Is done when its timer runs out.
+/// Is done when its timer fires.
 #[derive(Clone, serde::Serialize)]
 struct Waiter {
     wait: Duration,

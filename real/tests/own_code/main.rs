@@ -1,4 +1,4 @@
-//! What the authors of protocols and of glue meet: libraries, ready checks, clients with memory, and what a hunt reports.
+//! What the authors of protocols and of glue meet: libraries, built-in checks, stateful clients, and what a hunt reports.
 
 // The glue of the template calls Seedbed by this name.
 extern crate seedbed_real as seedbed;

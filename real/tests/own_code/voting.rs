@@ -1,4 +1,4 @@
-//! A small protocol for the tests of liars and populations: one round of votes on the first command, and greetings.
+//! A small protocol for the tests of Byzantine nodes and populations: one round of votes on the first command, and greetings.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

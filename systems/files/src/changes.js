@@ -76,7 +76,7 @@ async function wholeFolder(folder, command) {
   return files;
 }
 
-// Changes one file after another, and tells the outcome. It goes on after a file is refused, but not if the store fails.
+// Changes one file after another, and tells the outcome. It continues after a file is refused, but not if the store fails.
 // `change` returns false for a file that it leaves out. `remark` returns what the outcome says about those.
 async function changeEach(files, [doing, done], change, remark = () => "") {
   const token = sessionStorage.token;

@@ -57,7 +57,7 @@ async function copyShareLink() {
 async function endShare({ id, file }) {
   const isEnded = await askUser({
     title: `Remove the share of “${file}”?`, verb: "Remove", isDangerous: true,
-    content: [element("p", {}, "Its link stops working for good. The file stays.")],
+    content: [element("p", {}, "Its link stops working permanently. The file stays.")],
     submit: () => answerTo(`shares/${id}`, {}, { method: "DELETE" }),
   });
   if (isEnded) tellOutcome(`Removed the share of “${file}”.`, "good");
@@ -91,7 +91,7 @@ function askShare({ share, id }, method) {
 function forgetShare(share) {
   URL.revokeObjectURL(viewing.url);
   URL.revokeObjectURL(viewing.preview?.pictureUrl);
-  // After a reload, an interrupted view goes on.
+  // After a reload, an interrupted view continues.
   viewing = { share, id: sessionStorage[`view ${share}`] ?? crypto.getRandomValues(new Uint32Array(4)).join("-") };
 }
 
@@ -114,7 +114,7 @@ async function shareView(share) {
   const left = Number(own.headers.get("x-views-left"));
   const isBegun = `view ${share}` in sessionStorage;
   const action = own.url ? element("a", { class: "button primary", href: own.url, download: name }, "Save")
-    : actionButton(isBegun ? "Go on with the view" : "Use one view", "useView", null, { class: "primary", disabled: !left && !isBegun });
+    : actionButton(isBegun ? "Continue the view" : "Use one view", "useView", null, { class: "primary", disabled: !left && !isBegun });
   return [
     shareFinding(own, left, isBegun),
     heading(name),

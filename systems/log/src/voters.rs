@@ -91,7 +91,7 @@ pub enum Change {
     Add(u32),
     /// It gets the log without a vote.
     AddLearner(u32),
-    /// It is no member any more.
+    /// It is no longer a member.
     Remove(u32),
     /// It leads.
     Lead(u32),

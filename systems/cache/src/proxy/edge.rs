@@ -168,14 +168,14 @@ impl Edge {
             Plan::Wait(flight) => Next::Wait(flight),
             Plan::Lead { name, miss } => Next::Join(self.lead(state, name, miss)),
             Plan::Refresh { stale, name, miss } => {
-                // The task goes on without its handle.
+                // The task continues without its handle.
                 drop(self.lead(state, name, miss));
                 Next::Ready(stale)
             }
         }
     }
 
-    /// Fills a miss in a task of its own, which goes on if the client leaves.
+    /// Fills a miss in a task of its own, which continues if the client leaves.
     fn lead(
         self: &Arc<Self>,
         state: &mut State,

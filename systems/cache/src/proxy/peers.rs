@@ -70,7 +70,7 @@ fn encoded(value: &impl Serialize) -> Blob {
 }
 
 impl Edge {
-    /// Takes the news of the protocol until that ends. Then the lease runs out, and all requests pass.
+    /// Takes the news of the protocol until that ends. Then the lease expires, and all requests pass.
     pub(super) async fn follow(self: Arc<Self>) {
         loop {
             let began = now();

@@ -42,7 +42,7 @@ pub(super) struct Directives(Vec<Directive>);
 struct Directive {
     /// In lower case.
     name: String,
-    /// The value, if the directive has one. A value that is no number counts as 0.
+    /// The value, if the directive has one. A value that is not a number counts as 0.
     seconds: Option<u64>,
 }
 
@@ -152,7 +152,7 @@ impl Policy {
         parameters: &Parameters,
     ) -> Option<Self> {
         let mut directives = Directives::of_response(headers);
-        // These depend on fields of the request that are no part of the key.
+        // These depend on fields of the request that are not part of the key.
         let is_partial = matches!(status.as_u16(), ..200 | 206 | 304 | 412 | 416 | 428 | 429 | 431);
         let is_unknown = directives.any(&["must-understand"]) && status.canonical_reason().is_none();
         let is_endless = list(headers, "content-type")

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use super::policy::Directives;
 use super::stored::{Stored, Variants};
 
-/// Misses that go on if their clients leave.
+/// Misses that continue if their clients leave.
 const FLIGHTS_MAX: usize = 4096;
 /// The counters of invalidations. URLs with the same hash share one.
 const HASHES: usize = 16_384;
@@ -212,7 +212,7 @@ pub(super) struct Lookup<'a> {
     asked: &'a HeaderMap,
     directives: Directives,
     asker: Asker,
-    /// False once the request has waited in vain for the misses of others.
+    /// False once the request has timed out waiting for the misses of others.
     may_wait: bool,
 }
 

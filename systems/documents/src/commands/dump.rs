@@ -39,7 +39,7 @@ pub(super) fn open(file: impl Read + Send + 'static) -> io::Result<Lines> {
     let convert = thread::spawn(move || {
         let mut writer = BufWriter::new(writer);
         let mut texts = serde_json::Deserializer::from_reader(file);
-        // Some dumps are several texts behind each other.
+        // Some dumps are several texts one after another.
         while texts.end().is_err() {
             (Container { out: &mut writer }).deserialize(&mut texts)?;
         }
@@ -71,7 +71,7 @@ fn is_dump(start: &[u8]) -> bool {
     }
 }
 
-/// Whether an object with these keys is no document, but tells of the database in a dump of PouchDB.
+/// Whether an object with these keys is not a document, but tells of the database in a dump of PouchDB.
 fn is_header(keys: &[&str]) -> bool {
     *keys == ["seq"] || ["db_type", "db_info"].iter().all(|key| keys.contains(key))
 }
@@ -117,7 +117,7 @@ impl<'de> Visitor<'de> for Container<'_> {
                 map.next_value_seed(Container { out: self.out })?;
                 is_list = true;
             } else if is_list && is_other(&key) {
-                let why = format!("`{key}` stands beside a list of documents: write one document per line");
+                let why = format!("`{key}` is next to a list of documents: write one document per line");
                 return Err(serde::de::Error::custom(why));
             } else {
                 fields.insert(key, map.next_value()?);

@@ -74,7 +74,7 @@ impl Feed {
                         Err(error) if !self.follow => {
                             bail!("the feed from {} broke off ({error}): try again", client.base())
                         }
-                        // If it is gone for good, the next answer says so.
+                        // If it is gone permanently, the next answer says so.
                         _ => {}
                     }
                 }

@@ -38,7 +38,7 @@ pub(super) struct Import {
     endpoint: Endpoint,
     /// Name of the collection.
     collection: String,
-    /// A file with JSON objects behind each other, a JSON array, or the output of `_all_docs?include_docs=true` of CouchDB,
+    /// A file with JSON objects one after another, a JSON array, or the output of `_all_docs?include_docs=true` of CouchDB,
     /// also packed by gzip, xz or zstd; `-` for standard input.
     file: PathBuf,
     /// Create the collection if it does not exist.

@@ -8,7 +8,7 @@ use seedbed_runtime::http::{ApiState, Problem};
 use super::copies::Copies;
 use super::errors;
 
-/// What a write may go on from.
+/// What a write may continue from.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Precondition {
     /// Whatever is there.

@@ -20,7 +20,7 @@ const BATCH_MAX: u32 = 64;
 /// How long a client may wait before it comes back.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Whoever reads the changes of a collection. It has no place in memory: it goes on from its token.
+/// Whoever reads the changes of a collection. It has no place in memory: it continues from its token.
 struct Reader {
     api: ApiState<Replica>,
     collection: Name,
@@ -88,7 +88,7 @@ impl Reader {
         }
     }
 
-    /// Takes what has come; how much. The last one has the token behind all of them as its id: who comes back before it is
+    /// Takes what has come; how much. The last one has the token after all of them as its id: who comes back before it is
     /// told them again.
     async fn fill(&mut self) -> Result<usize, Problem> {
         self.durable.mark_unchanged();

@@ -102,7 +102,7 @@ pub(super) async fn documents(
     }
 }
 
-/// A document with its version and the values that fields keep beside the one in it, as JSON: put together
+/// A document with its version and the values that fields keep besides the one in it, as JSON: put together
 /// from texts that are JSON already.
 pub(super) fn push(text: &mut String, found: &DocumentView) {
     let body = found.document.as_ref().map_or("null", |document| document.as_str());

@@ -38,7 +38,7 @@ const WRITE_DOCUMENT: &[Parameter] = &[NAME, ID, IF_MATCH, IF_NONE_MATCH, COPIES
 const COPIES: Parameter = Parameter {
     name: "copies",
     place: Place::Query,
-    about: "Answer when so many replicas have the write on disk. After five seconds, the answer is 504 and tells how many have \
+    about: "Answer when this many replicas have the write on disk. After five seconds, the answer is 504 and tells how many have \
             it. The write stays in any case.",
     schema: || json!({ "type": "integer", "minimum": 1, "default": 1 }),
 };

@@ -1,4 +1,4 @@
-//! A small Seedbed: the simulator with the elections and SWIM. It builds in a fraction of the time that the whole takes.
+//! A small Seedbed: the simulator with the elections and SWIM. It builds in a fraction of the time that the full build takes.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use seedbed_core_elections::{bully, raft, ring, swim};
 use seedbed_framework::scenarios::library::{Builtin, Library};
 
-/// The scenarios of the library that need no other protocol, in the order of their names.
+/// The built-in scenarios that need no other protocol, in the order of their names.
 const SCENARIOS: [&str; 6] = [
     "election-partitions",
     "election-raft-figure-16",
@@ -16,7 +16,7 @@ const SCENARIOS: [&str; 6] = [
     "template",
 ];
 
-const THE_WHOLE: &str = "this small program only simulates elections and SWIM. To build and run the whole of Seedbed, give \
+const FULL_BUILD: &str = "`seedbed-elections` only simulates elections and SWIM. For the full build of Seedbed, give \
                          the same arguments to `cargo run --release --`";
 
 fn main() -> ExitCode {
@@ -38,5 +38,5 @@ fn library() -> Library {
         Some(Builtin { name, text: text.leak() })
     };
     let scenarios: Vec<Builtin> = SCENARIOS.into_iter().filter_map(read).collect();
-    Library { scenarios: scenarios.leak(), clusters: &[], larger_program: THE_WHOLE }
+    Library { scenarios: scenarios.leak(), clusters: &[], larger_program: FULL_BUILD }
 }

@@ -19,7 +19,7 @@ const ATTEMPTS: usize = 6;
 /// The most bytes of one read.
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// Use one view of a share, and save the file. An interrupted transfer goes on as the same view.
+/// Use one view of a share, and save the file. An interrupted transfer continues as the same view.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed view 'http://127.0.0.1:7500/#share=seedbed-share-secret-...' beach.png

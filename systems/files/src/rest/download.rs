@@ -40,7 +40,7 @@ struct Link {
 }
 
 pub(super) async fn open(api: &Api, name: &str) -> Result<Opened, Problem> {
-    // A file from S3 may have a name that is no path, so the name counts as wrong only if no file has it.
+    // A file from S3 may have a name that is not a path, so the name counts as wrong only if no file has it.
     let wrong_name = || check_name(name).map_err(super::problem);
     if name.len() > BUCKET_MAX + 1 + NAME_MAX {
         wrong_name()?;

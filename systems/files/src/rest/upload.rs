@@ -123,7 +123,7 @@ pub(super) async fn begin(
     Ok(rest::json(&json!({ "upload": id, "offset": offset_of(&upload) })))
 }
 
-/// Where an upload goes on. Its last part is sent in any case.
+/// Where an upload continues. Its last part is sent in any case.
 fn offset_of(upload: &Upload) -> u64 {
     u64::from(upload.next).min(upload.metadata.size.saturating_sub(1) / CHUNK as u64) * CHUNK as u64
 }
@@ -231,7 +231,7 @@ impl NewFile {
         if offset > offset_of(&upload) || !offset.is_multiple_of(CHUNK as u64) {
             return Err(Problem::new(
                 StatusCode::CONFLICT,
-                format!("the upload goes on at offset {}", offset_of(&upload)),
+                format!("the upload continues at offset {}", offset_of(&upload)),
             ));
         }
         let Metadata { size, media_type, envelope, .. } = upload.metadata;

@@ -1,4 +1,4 @@
-//! What S3 keeps of an object beside its content. All of it but the media type is in the encrypted envelope of its file.
+//! What S3 keeps of an object besides its content. All of it but the media type is in the encrypted envelope of its file.
 
 use std::sync::Arc;
 
@@ -140,7 +140,7 @@ impl Description {
     }
 }
 
-/// The number behind the dash in the tag of a file without an MD5.
+/// The number after the dash in the tag of a file without an MD5.
 const NO_MD5: u16 = 1;
 
 impl Attributes {

@@ -1,4 +1,4 @@
-//! The checksums of S3, beside the MD5 that is in each entity tag.
+//! The checksums of S3, besides the MD5 that is in each entity tag.
 
 use crc_fast::CrcAlgorithm;
 use data_encoding::BASE64;
@@ -146,7 +146,7 @@ impl Checksum {
             .filter_map(|algorithm| Some((algorithm, head.header(algorithm.header())?)));
         match (found.next(), found.next()) {
             (first, None) => Ok(first),
-            _ => Err(Error::new(Code::InvalidRequest, "a request has one checksum beside `Content-MD5`")),
+            _ => Err(Error::new(Code::InvalidRequest, "a request has one checksum besides `Content-MD5`")),
         }
     }
 

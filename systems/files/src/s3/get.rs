@@ -60,7 +60,7 @@ pub(super) async fn object(call: &Arc<Call>) -> Result<Response> {
     let (size, attributes) = (file.metadata.size, &description.attributes);
     for (parameter, header) in OVERRIDES {
         if let Some(value) = head.query(parameter) {
-            let invalid = |_| Error::invalid(format!("`{parameter}` is no valid header"));
+            let invalid = |_| Error::invalid(format!("`{parameter}` is not a valid header"));
             headers.insert(header, HeaderValue::from_bytes(value.as_bytes()).map_err(invalid)?);
         }
     }

@@ -87,7 +87,7 @@ pub(super) async fn objects(call: &Call, form: ListForm) -> Result<Response> {
     filter.describe(&mut xml);
     match form {
         ListForm::First => {
-            // Without a delimiter, the client goes on after the last key.
+            // Without a delimiter, the client continues after the last key.
             let next = next.filter(|_| !filter.delimiter.is_empty());
             xml.text("Marker", marker("marker")).optional("NextMarker", next.map(|key| filter.shown(key)));
         }

@@ -3,7 +3,7 @@
 //! Source: Amazon's "Amazon Simple Storage Service API Reference", version 2006-03-01.
 //!
 //! A request passes three gates before it touches the store: its signature (`auth`), the list of what is supported (`route`), and
-//! the grants of its user. Nobody reads its body before that, so a client with `Expect: 100-continue` sends none in vain. An
+//! the grants of its user. Nobody reads its body before that, so a client with `Expect: 100-continue` sends none needlessly. An
 //! object appears only after the last checksum and signature of its body were right (`body`, `store`).
 
 mod attributes;

@@ -62,7 +62,7 @@ impl Head {
             }
             let wrong = || {
                 Error::invalid(format!(
-                    "the parameter `{}` is no valid header, or differs from the header",
+                    "the parameter `{}` is not a valid header, or differs from the header",
                     excerpt(&name)
                 ))
             };

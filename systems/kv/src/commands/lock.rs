@@ -30,7 +30,7 @@ all before it. Whatever the lock protects must refuse requests with a lower numb
 seen: a paused process may believe that it still holds the lock.
 
 In a terminal, only the command itself is ended with the lock, not the processes that it has started. If this
-process is killed with SIGKILL, the command goes on.
+process is killed with SIGKILL, the command continues.
 
 Exit codes:
   that of the command; 1 if the lock was lost or not free in time; 2 if the command could not be started"

@@ -65,7 +65,7 @@ struct Put {
     endpoints: Endpoints,
     /// The key.
     key: String,
-    /// The value. Put `--` before one that begins with `-` and is no number. Default: standard input.
+    /// The value. Put `--` before one that begins with `-` and is not a number. Default: standard input.
     #[arg(conflicts_with = "file")]
     value: Option<String>,
     /// Read the value from this file.
@@ -194,7 +194,7 @@ fn store_version(nodes: &mut Nodes, prefix: &str) -> anyhow::Result<u64> {
         .with_context(|| format!("{} answers without the version of the store", nodes.base()))
 }
 
-/// A key or a change as a line: a value that is no text is in Base64.
+/// A key or a change as a line: a value that is not text is in Base64.
 fn line(item: &Value, json: bool) -> String {
     if json {
         return format!("{item}\n");
@@ -243,7 +243,7 @@ impl Watch {
             let mut stream = match nodes.ask(|client| client.stream(&path)) {
                 Err(error) if has_begun && error.is_transient() => {
                     if !std::mem::replace(&mut is_cut_off, true) {
-                        eprintln!("waiting for the cluster, to go on after version {after}: {error}");
+                        eprintln!("waiting for the cluster, to continue after version {after}: {error}");
                     }
                     std::thread::sleep(RECONNECT);
                     continue;
@@ -251,7 +251,7 @@ impl Watch {
                 stream => stream?,
             };
             (has_begun, is_cut_off) = (true, false);
-            // The stream may break. Another node goes on after the last version.
+            // The stream may break. Another node continues after the last version.
             while let Ok(Some(Message { data, event, id })) = sse::next(&mut stream) {
                 let Ok(change) = serde_json::from_str::<Value>(&data) else { continue };
                 if event == "end" {

@@ -16,7 +16,7 @@ use super::handlers::{self, Answered};
 /// Changes that are taken at once: all that a stream holds.
 const BATCH_MAX: u32 = 64;
 
-/// Whoever reads changes. It has no place in the store: it goes on from a version.
+/// Whoever reads changes. It has no place in the store: it continues from a version.
 struct Reader {
     api: ApiState<Kv>,
     prefix: Arc<str>,

@@ -222,7 +222,7 @@ pub(super) fn schemas() -> Schemas {
         [("key", text()), ("version", version()), ("created", natural()), ("lease", nullable("integer"))],
         [
             ("value", described(text(), "The value, if it is text.")),
-            ("base64", described(text(), "The value in Base64, if it is no text.")),
+            ("base64", described(text(), "The value in Base64, if it is not text.")),
         ],
     );
     let keys = [("items", list(item)), ("next", nullable("string")), ("version", natural())];

@@ -37,7 +37,7 @@ pub enum ComputeError {
     /// The module says that something is where it has no memory.
     #[error("the module returned an address outside its memory")]
     OutOfBounds,
-    /// The module did what it must not do, or said itself that it cannot go on.
+    /// The module did what it must not do, or said itself that it cannot continue.
     #[error("the module trapped: {0}")]
     Trapped(String),
 }

@@ -24,7 +24,7 @@ fn range(argument: &[u8]) -> Result<(u64, u64), ComputeError> {
     for word in text.split_ascii_whitespace() {
         let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
         let (Some(place), true) = (numbers.get_mut(words), is_number) else { return wrong };
-        // Digits that are no `u64` are a number that is too great.
+        // Digits that do not fit a `u64` are a number that is too great.
         *place = word.parse().unwrap_or(u64::MAX);
         words += 1;
     }

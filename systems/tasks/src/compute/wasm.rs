@@ -1,7 +1,7 @@
 //! WebAssembly modules, run by an interpreter within bounds of fuel, memory and time.
 //!
-//! Fuel is given in slices, and between two of them the clock is looked at. A call that has no fuel left goes
-//! on from there with the next slice, so what it computes and how much it burns do not depend on how it was
+//! Fuel is given in slices, and between two of them the clock is looked at. A call that has no fuel left continues
+//! from there with the next slice, so what it computes and how much it burns do not depend on how it was
 //! cut.
 
 use std::panic::catch_unwind;
@@ -133,7 +133,7 @@ impl Run {
         Self { store, fuel: limits.fuel, deadline }
     }
 
-    /// Makes the instance, and runs its start function, which cannot go on if its slice of fuel is not
+    /// Makes the instance, and runs its start function, which cannot continue if its slice of fuel is not
     /// enough.
     fn instantiate(&mut self, module: &Module) -> Result<Instance, ComputeError> {
         let slice = self.fill(0)?;
@@ -166,7 +166,7 @@ impl Run {
         }
     }
 
-    /// Puts a slice of fuel into the store, and no less than is needed to go on.
+    /// Puts a slice of fuel into the store, and no less than is needed to continue.
     fn fill(&mut self, needed: u64) -> Result<u64, ComputeError> {
         self.deadline.check()?;
         if self.fuel < needed {
@@ -201,8 +201,8 @@ struct Bounds {
     memory: usize,
     /// Whether it did not get the memory that it asked for last.
     is_short: bool,
-    /// Whether its tables keep their size from now on. A call that runs out of fuel in `table.grow` cannot go
-    /// on: the interpreter (2.0.0) does not note where it was.
+    /// Whether its tables keep their size from now on. A call that runs out of fuel in `table.grow` cannot
+    /// continue: the interpreter (2.0.0) does not note where it was.
     is_fixed: bool,
 }
 
@@ -214,7 +214,7 @@ impl ResourceLimiter for Bounds {
 
     fn memory_grow_failed(&mut self, error: &MemoryError) -> Result<(), LimiterError> {
         if matches!(error, MemoryError::OutOfSystemMemory) {
-            // The module must not see it: elsewhere it would go on.
+            // The module must not see it: elsewhere it would continue.
             self.is_short = true;
             return Err(LimiterError::ResourceLimiterDeniedAllocation);
         }

@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use seedbed_core_tasks::cluster::{Refusal, Reply};
 use seedbed_runtime::http::Problem;
 
-/// An answer that is no answer to this command: a refusal, or the hub answered another command.
+/// A reply that does not answer this command: a refusal, or the hub answered another command.
 pub(super) fn unexpected(reply: Reply) -> Problem {
     match reply {
         Reply::Refused(refusal) => Problem::new(status(&refusal), refusal.to_string()),

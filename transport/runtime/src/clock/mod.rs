@@ -119,7 +119,7 @@ impl Clock {
 /// Nobody suspends a machine for less.
 const SUSPENDED_MIN: u64 = 100_000_000;
 
-/// The clock that goes on while the machine is suspended.
+/// The clock that continues while the machine is suspended.
 #[cfg(target_os = "linux")]
 const SINCE_BOOT: ClockId = ClockId::Boottime;
 /// On macOS, the monotonic clock does.

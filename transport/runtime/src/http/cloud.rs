@@ -52,7 +52,7 @@ impl Node for Cloud {
             ..self.any().status()
         };
         (all.disk.recovered, all.disk.written, all.disk.checkpoints) = (0, 0, 0);
-        // A member without a key has left for good.
+        // A member without a key has left permanently.
         let members = self.keys.members().members;
         all.links.retain(|link| members.get(&link.peer).is_none_or(|member| !member.keys.is_empty()));
         for (name, service) in &self.services {

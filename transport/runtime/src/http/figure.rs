@@ -24,7 +24,7 @@ pub enum FigureKind {
     Counter,
     /// It rises and falls.
     Gauge,
-    /// A part of a histogram, with what stands behind the name: `_bucket`, `_sum` or `_count`.
+    /// A part of a histogram, with what comes after the name: `_bucket`, `_sum` or `_count`.
     Histogram(&'static str),
 }
 

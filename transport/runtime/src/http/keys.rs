@@ -20,7 +20,7 @@ pub trait Keys: Debug + Send + Sync + 'static {
         None
     }
 
-    /// Takes keys out of the cluster, for good.
+    /// Takes keys out of the cluster, permanently.
     fn revoke(&self, revoke: RevokeRequest) -> BoxFuture<'_, Result<RevokeResponse, NodeError>>;
 
     /// Gives the node a new key.
@@ -90,7 +90,7 @@ pub struct RevokeResponse {
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct RotateRequest {
-    /// How long the old key is good beside the new one, in seconds.
+    /// How long the old key stays valid alongside the new one, in seconds.
     pub overlap_s: u64,
 }
 
@@ -108,6 +108,6 @@ pub struct RotateResponse {
     pub new: PublicKey,
     /// When the old one ends, in seconds since 1970.
     pub until: u64,
-    /// Members that have not been told yet: until they are, or the old key ends, the node goes on with it.
+    /// Members that have not been told yet: until they are, or the old key ends, the node continues with it.
     pub behind: Vec<NodeId>,
 }

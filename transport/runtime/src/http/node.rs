@@ -69,7 +69,7 @@ pub trait Node: Debug + Send + Sync + 'static {
         None
     }
 
-    /// What can be asked of it beside what can be asked of all nodes.
+    /// What can be asked of it besides what can be asked of all nodes.
     fn routes(&self, app: &AppState) -> Routes {
         let _ = app;
         Routes::default()

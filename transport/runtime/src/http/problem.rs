@@ -39,7 +39,7 @@ impl Problem {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "the reply of the node does not match the command")
     }
 
-    /// The same problem in a request that may have changed something by an earlier step. The status 503 promises that
+    /// The same problem in a request that may have changed something by an earlier step. The status 503 guarantees that
     /// nothing was changed, so it becomes 504.
     #[must_use]
     pub fn after_write(self) -> Self {

@@ -25,7 +25,7 @@ use crate::host::Handle;
 pub struct Resources<P: Subject> {
     /// The operations. Paths that every node has are taken.
     pub routes: &'static [Route<ApiState<P>>],
-    /// Schemas by name, beside those of every node.
+    /// Schemas by name, besides those of every node.
     pub schemas: fn() -> Schemas,
 }
 

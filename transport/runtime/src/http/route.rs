@@ -36,7 +36,7 @@ pub struct Operation {
     pub is_optional: bool,
     /// The longest body, in bytes; none stands for [`HttpLimits::body_max`](super::HttpLimits::body_max).
     pub body_max: Option<usize>,
-    /// What it answers, beside refusals that all operations have in common.
+    /// What it answers, besides refusals that all operations have in common.
     pub answers: &'static [Answer],
 }
 

@@ -130,7 +130,7 @@ const ROUTES: &[Route<Arc<App>>] = &[
         operation: Operation::write(
             "post",
             "/api/v1/keys/revoke",
-            "Revokes a key, or all keys of a member, for good. The node informs all members, which close live \
+            "Revokes a key, or all keys of a member, permanently. The node informs all members, which close live \
              connections with these keys.",
             &[
                 (200, "The revoked keys, and the members that do not know of it yet.", Body::Json("Revoked")),

@@ -25,7 +25,7 @@ impl<S> WriteTimeout<S> {
         Self { stream, limit, patience: None }
     }
 
-    /// The outcome of a write; that it waits is all right until patience ends.
+    /// The outcome of a write; that it waits is all right until the timeout.
     fn judge<T>(&mut self, cx: &mut Context<'_>, written: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if written.is_ready() {
             self.patience = None;

@@ -50,7 +50,7 @@ impl FromStr for PublicKey {
     }
 }
 
-/// This text is no key.
+/// This text is not a key.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("expected a public key of 52 letters and digits, as printed by `seedbed key new`")]
 pub struct KeyParseError;

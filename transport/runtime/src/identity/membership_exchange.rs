@@ -1,9 +1,9 @@
-//! Short connections about membership, beside the lasting ones of peers: a machine asks to join, or two
+//! Short connections about membership, besides the lasting ones of peers: a machine asks to join, or two
 //! members exchange what they know of all members.
 //!
 //! What a node learns, it tells every other member, until each has heard it: so all come to know the same,
 //! those too that were away. Statements are signed, and count whoever passes them on. That keys are revoked
-//! is no statement, because it must hold when the key of whoever said it is long gone: it is believed if a
+//! is not a statement, because it must hold when the key of whoever said it is long gone: it is believed if a
 //! member that votes says so here, or any member of a cloud.
 
 use std::collections::BTreeSet;
@@ -53,13 +53,13 @@ pub enum ExchangeOutcome {
     Heard(usize),
 }
 
-/// What one member tells another: all that it knows of members, beside its configuration.
+/// What one member tells another: all that it knows of members, besides its configuration.
 #[derive(Debug, Deserialize, Serialize)]
 struct MembershipUpdate {
     /// Revocations are heeded after them: what a key said before counts.
     statements: Vec<SignedStatement>,
     revoked: Vec<PublicKey>,
-    /// Earlier versions do not tell it. Later ones may add fields behind it, but no kinds of statements, which this one could
+    /// Earlier versions do not tell it. Later ones may add fields after it, but no kinds of statements, which this one could
     /// not read.
     #[serde(deserialize_with = "or_default")]
     configuration: Configuration,

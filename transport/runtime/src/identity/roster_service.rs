@@ -300,7 +300,7 @@ impl RosterService {
         }
     }
 
-    /// What is kept already is no news. That it is in force does not suffice.
+    /// What is kept already is not news. That it is in force does not suffice.
     pub(super) fn forget_known(&self, said: &mut Vec<SignedStatement>, revoked: &mut Vec<PublicKey>) {
         let ledger = self.ledger();
         let known: BTreeSet<&SignedStatement> = ledger.kept.statements.iter().collect();

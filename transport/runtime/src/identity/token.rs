@@ -193,7 +193,7 @@ impl fmt::Debug for Token {
     }
 }
 
-/// This text is no token.
+/// This text is not a token.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("this is not a complete join token: copy the whole line that `seedbed token new` printed")]
 pub struct TokenParseError;

@@ -85,7 +85,7 @@ struct Handshake<S> {
     session: Session<S>,
     peer: Arc<Peer>,
     hello: Hello,
-    /// What came behind the hello.
+    /// What came after the hello.
     spare: BytesMut,
 }
 

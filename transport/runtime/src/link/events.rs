@@ -149,7 +149,7 @@ pub enum DisconnectReason {
 }
 
 impl DisconnectReason {
-    /// What it counts as, beside [`Count::Disconnected`].
+    /// What it counts as, besides [`Count::Disconnected`].
     pub(super) fn count(&self) -> Option<Count> {
         match self {
             Self::BadLength(_) => Some(Count::BadLengths),

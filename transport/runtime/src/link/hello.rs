@@ -25,11 +25,11 @@ pub(super) struct Hello {
     pub(super) lane: Lane,
     /// Bulk frames that it takes before it has to give credits.
     pub(super) credits: u32,
-    /// The oldest version of the protocol with which it works. Stands behind the rest: earlier versions did not say it, and
+    /// The oldest version of the protocol with which it works. It comes after the rest: earlier versions did not say it, and
     /// worked with their own version alone.
     #[serde(skip)]
     pub(super) oldest: u16,
-    /// The services of a cloud. They stand behind that.
+    /// The services of a cloud. They come after that.
     #[serde(skip)]
     pub(super) services: Vec<ServiceVersions>,
 }
@@ -69,7 +69,7 @@ pub enum HelloError {
     /// It means another lane.
     #[error("the two ends name different lanes")]
     Lane,
-    /// That is no hello.
+    /// That is not a hello.
     #[error("the first frame is not a valid hello")]
     Nonsense,
 }
@@ -151,7 +151,7 @@ fn differs(me: &Hello, other: &Hello) -> Option<HelloError> {
     } else if other.version < me.oldest || me.version < other.oldest {
         Some(HelloError::Version(me.version))
     } else {
-        // A service that only one of them runs is no obstacle: so it can be added node by node.
+        // A service that only one of them runs is not an obstacle: so it can be added node by node.
         let clashes = |mine: &&ServiceVersions| {
             let theirs = other.services.iter().find(|theirs| theirs.protocol == mine.protocol);
             theirs.is_some_and(|theirs| theirs.newest < mine.oldest || mine.newest < theirs.oldest)

@@ -1,7 +1,7 @@
 //! What waits to leave for one lane of one peer: runs of bytes, each swapped whole by who writes it to the network.
 //!
 //! A channel of messages costs four times as much per message, and one write per message fifty times. What is long is
-//! never copied behind something else.
+//! never copied after something else.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -56,7 +56,7 @@ impl Outbox {
         self.waiting.swap(0, Relaxed)
     }
 
-    /// Moves `local` behind what waits. False if there is no connection; `local` is empty in any case.
+    /// Moves `local` after what waits. False if there is no connection; `local` is empty in any case.
     pub(super) fn push(&self, local: &mut Vec<u8>) -> bool {
         let mut queue = self.lock();
         let is_open = self.is_open.load(Relaxed);

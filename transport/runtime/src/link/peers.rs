@@ -26,7 +26,7 @@ struct PeerTable {
     summary: Mutex<Arc<[u8]>>,
     /// How often that has changed.
     summary_number: AtomicU64,
-    /// The oldest version of the protocol that peers may speak, beside that of the configuration.
+    /// The oldest version of the protocol that peers may speak, besides that of the configuration.
     oldest: AtomicU16,
     /// The services of this node, if it is one of a cloud.
     services: Mutex<Vec<ServiceVersions>>,

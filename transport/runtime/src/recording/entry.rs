@@ -106,7 +106,7 @@ pub(super) fn parse(name: &str) -> Option<(NodeId, LifeNumber)> {
 
 /// The fingerprint of a step's effects.
 ///
-/// They are encoded behind what is in `scratch`, and taken away again: inputs are encoded there, too, so one
+/// They are encoded after what is in `scratch`, and taken away again: inputs are encoded there, too, so one
 /// encoder is compiled for both. Effects that cannot be encoded have one fingerprint, every time the same.
 pub(super) fn digest<P: Protocol>(effects: &VecDeque<EffectOf<P>>, scratch: &mut Vec<u8>) -> u64 {
     let start = scratch.len();

@@ -31,7 +31,7 @@ pub enum RecordingError {
         /// Those that there are recordings of.
         nodes: Vec<NodeId>,
     },
-    /// A file is no recording, or none that this program can replay.
+    /// A file is not a recording, or none that this program can replay.
     #[error("{}: {what}", path.display())]
     Unusable {
         /// Which one.
@@ -108,7 +108,7 @@ pub(super) struct Reader {
     buffer: Vec<u8>,
 }
 
-/// Behind what cannot be read, an entry is looked for in so many bytes,
+/// After what cannot be read, an entry is looked for in so many bytes,
 const RESUME_MAX: u64 = 4 << 20;
 /// and none that is longer than this.
 const RESUME_LENGTH_MAX: usize = 64 << 10;
@@ -175,7 +175,7 @@ impl Reader {
         entry.map_or(Next::Torn, Next::Entry)
     }
 
-    /// After what could not be read: goes on at the next whole entry, if there is one in what follows next.
+    /// After what could not be read: continues at the next whole entry, if there is one in what follows next.
     pub(super) fn resume<I: DeserializeOwned>(&mut self) {
         let (mut rest, from) = (Vec::new(), self.start + 1);
         self.left = 0;

@@ -151,7 +151,7 @@ impl Meter {
         0
     }
 
-    /// Why the recording ended too soon, if it did. The node goes on.
+    /// Why the recording ended too soon, if it did. The node continues.
     #[must_use]
     pub fn error(&self) -> Option<Arc<io::Error>> {
         self.0.1.get().cloned()

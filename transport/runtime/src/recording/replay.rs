@@ -18,7 +18,7 @@ use super::reader::{Next, Reader, RecordingError, lives};
 pub struct ReplayReport {
     /// Which life.
     pub life: LifeNumber,
-    /// Steps recorded with their effects, those included that can be read behind a damaged place.
+    /// Steps recorded with their effects, those included that can be read after a damaged place.
     pub steps: u64,
     /// How many of them did the same again, up to the first difference.
     pub same: u64,
@@ -79,7 +79,7 @@ impl ReplayReport {
             )
     }
 
-    /// Whether more is recorded behind an entry that cannot be read: no writer that was killed leaves that.
+    /// Whether more is recorded after an entry that cannot be read: no writer that was killed leaves that.
     #[must_use]
     pub fn is_damaged(&self) -> bool {
         self.is_torn && self.same < self.steps

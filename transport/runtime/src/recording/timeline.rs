@@ -137,7 +137,7 @@ impl Survey {
                 _ => {}
             }
         }
-        // A writer that was killed may leave half an entry, but nothing behind it.
+        // A writer that was killed may leave half an entry, but nothing after it.
         cursor.reader.resume::<InputOf<P>>();
         if matches!(cursor.reader.next::<InputOf<P>>(), Next::Entry(_)) {
             return Err(cursor.reader.unusable(format!("it is damaged after step {}", cursor.steps)));

@@ -39,7 +39,7 @@ const EXAMPLES: &str = "Examples, with the nodes that `seedbed up cloud --detach
   seedbed files sync photos backup/photos
   seedbed files health
 
-To resume an interrupted transfer, repeat the command. The transfer of a folder goes on past a file that fails, and
+To resume an interrupted transfer, repeat the command. The transfer of a folder continues past a file that fails, and
 names it.
 
 Exit codes:

@@ -1,6 +1,6 @@
 //! The course of an upload or a download: its progress bar, its failures and its summary.
 //!
-//! The transfer of a folder goes on past a file that fails, as `cp -r` and `rsync` do. It ends early only if the store
+//! The transfer of a folder continues past a file that fails, as `cp -r` and `rsync` do. It ends early only if the store
 //! itself stops answering, because then every further file would fail, too.
 
 use std::cell::Cell;

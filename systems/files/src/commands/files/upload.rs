@@ -136,7 +136,7 @@ impl Found {
     fn add_entry(&mut self, entry: &DirEntry, parent: &str) -> Result<()> {
         let (metadata, path) = (entry.metadata()?, entry.path());
         if !metadata.is_file() && !metadata.is_dir() {
-            eprintln!("skipped {}: it is no regular file", shown(&path));
+            eprintln!("skipped {}: it is not a regular file", shown(&path));
             return Ok(());
         }
         let name = folder(parent) + entry.file_name().to_str().context("its name is not UTF-8: rename it")?;

@@ -15,7 +15,7 @@ use crate::s3::request::Head;
 
 pub(super) const PARAMETERS: [&str; 3] = ["AWSAccessKeyId", "Expires", "Signature"];
 
-/// The parameters that the signature covers, beside those that begin with `response-`. Clients sign no others.
+/// The parameters that the signature covers, besides those that begin with `response-`. Clients sign no others.
 const SUBRESOURCES: [&str; 23] = [
     "accelerate",
     "acl",

@@ -149,7 +149,7 @@ fn tables_are_small_and_keep_their_size() {
     for size in ["65537", "4294967295"] {
         assert!(run(&table(size, ""), b"").is_err(), "{size} elements");
     }
-    // Whatever its fuel: a table that grew out of fuel could not go on.
+    // Whatever its fuel: a table that grew out of fuel could not continue.
     let grow = table(
         "1",
         "(loop $next

@@ -55,7 +55,7 @@ pub(super) const FIBONACCI: &str = r#"(module
     (i64.store (i32.const 0) (call $fib (i64.load8_u (local.get 0))))
     (i64.const 8)))"#;
 
-/// What floats come to where they are no numbers: 0/0, a NaN with bits of its own plus 1, the root of -1, and the least
+/// What floats come to where they are not numbers: 0/0, a NaN with bits of its own plus 1, the root of -1, and the least
 /// of a NaN and 1; then 1/3. Eight bytes each.
 const FLOATS: &str = r#"(module
   (memory (export "memory") 1)

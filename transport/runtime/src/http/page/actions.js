@@ -66,7 +66,7 @@ function askUser({ title, content = [], verb, isDangerous = false, submit = () =
       listening.abort();
       resolve(result);
     };
-    // The event of an earlier dialog may arrive late. And what has been submitted goes on, even if the dialog closes.
+    // The event of an earlier dialog may arrive late. And what has been submitted continues, even if the dialog closes.
     at("dialog").addEventListener("close", () => form.isConnected || agree.disabled || finish(null), { signal: listening.signal });
     form.addEventListener("submit", async () => {
       agree.disabled = true;

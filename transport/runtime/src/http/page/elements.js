@@ -72,7 +72,7 @@ function figures(values) {
   return element("dl", {}, ...Object.entries(values).filter(([, value]) => isPresent(value)).map(pair));
 }
 
-// A short text, or its beginning, which opens to the whole.
+// A short text, or its beginning, which expands to the full text.
 function folded(whole, characters = FOLDED_CHARACTERS) {
   const short = whole.replace(/\n */g, " ");
   if (short.length <= characters) return element("code", {}, short);

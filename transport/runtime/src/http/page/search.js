@@ -13,7 +13,7 @@ const SCAN_REST_MS = 2000;
 
 let latestScan;
 
-// Scans a source, or goes on with the latest scan if that has the same `key`. A source has these fields:
+// Scans a source, or continues with the latest scan if that has the same `key`. A source has these fields:
 //   read(from)       Returns `items` and `next` of a page. `from` is the `next` of the page before.
 //   identify(item)   Returns what tells an item from all others.
 // These fields are optional:

@@ -2,7 +2,7 @@
 
 const SERVICE_VIEWS = [];
 
-// A view has these fields. `place` stands for the values behind the # of the page's address.
+// A view has these fields. `place` stands for the values after the # of the page's address.
 //   protocol, title     The view is shown under this title if a service of the cloud has this protocol.
 //   rank                Views are listed in the order of their ranks.
 //   draw(place, name)   Returns the content for the service of this name: a list of elements. It may include findings.

@@ -65,7 +65,7 @@ pub fn flag(name: &str, value: &str) -> Result<bool, Problem> {
 /// A number that counts or names something; `what` begins the message of an error.
 ///
 /// # Errors
-/// If it is no number from 0 on.
+/// If it is not a number from 0 on.
 pub fn natural(what: &str, value: &str) -> Result<u64, Problem> {
     let wrong =
         || Problem::bad_request(format!("{what} `{}`: expected an integer of at least 0", excerpt(value)));
@@ -75,7 +75,7 @@ pub fn natural(what: &str, value: &str) -> Result<u64, Problem> {
 /// The value of `limit`: how many items an answer has at most.
 ///
 /// # Errors
-/// If it is no number from 1 on.
+/// If it is not a number from 1 on.
 pub fn limit(value: &str) -> Result<u32, Problem> {
     let limit = value.parse().ok().filter(|limit| *limit > 0);
     limit.ok_or_else(|| {

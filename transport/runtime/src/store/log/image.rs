@@ -38,7 +38,7 @@ impl Image {
                     .encode(header.salt(), &mut bytes);
                 manifest.synced += 1;
             }
-            // Whoever opens the store writes a mark behind its last entry.
+            // Whoever opens the store writes a mark after its last entry.
             header.length = (bytes.len() as u64 + entry::size(0)).next_multiple_of(START);
             bytes.resize(header.length as usize, 0);
             let encoded = header.encode();

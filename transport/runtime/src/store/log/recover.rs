@@ -25,7 +25,7 @@ pub(super) struct RecoveredLog {
     pub(super) next: u64,
     /// Bytes of all entries.
     pub(super) used: u64,
-    /// The segment to go on with, unless there is none.
+    /// The segment to append to, unless there is none.
     pub(super) last: Option<Last>,
 }
 
@@ -106,7 +106,7 @@ fn unsynced(bytes: &[u8], end: usize, salt: u64, synced: u64) -> (u64, Vec<u8>) 
     while let Some(entry) = bytes.get(at..).and_then(|bytes| Entry::decode(bytes, salt)) {
         durable = durable.max(entry.synced);
         if at >= end {
-            // A mark behind the last entry.
+            // A mark after the last entry.
             break;
         }
         entries.push((entry.sequence, at));

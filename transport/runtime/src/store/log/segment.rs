@@ -173,7 +173,7 @@ pub(super) fn check_header(
     Ok(header)
 }
 
-/// A new file, all zeros behind the header, and on disk.
+/// A new file, all zeros after the header, and on disk.
 fn fill(path: &Path, header: &Header) -> Result<File, StoreError> {
     let zeros = vec![0; 1 << 16];
     let write = || {

@@ -11,7 +11,7 @@ use super::segment::{Header, LENGTH_MAX, START, Segment};
 use super::{Options, WRITE_MAX};
 use crate::store::StoreError;
 
-/// Writes entries, one behind the other.
+/// Writes entries, one after the other.
 #[derive(Debug)]
 pub(super) struct Writer {
     folder: PathBuf,
@@ -50,7 +50,7 @@ impl Writer {
         Ok(Self::new(folder, id, segment, START, next, length))
     }
 
-    /// Goes on where a log ends, once that is durable and nothing behind it can come back.
+    /// Continues where a log ends, once that is durable and nothing after it can come back.
     pub(super) fn resume(
         folder: &Path,
         last: &Last,
@@ -97,7 +97,7 @@ impl Writer {
         self.synced
     }
 
-    /// Whether an entry with a payload of this length fits into the segment, and a mark behind it.
+    /// Whether an entry with a payload of this length fits into the segment, and a mark after it.
     pub(super) fn fits(&self, payload: usize) -> bool {
         let needed = self.waiting.len() as u64 + entry::size(payload) + entry::size(0);
         self.end + needed <= self.segment.length
@@ -152,7 +152,7 @@ impl Writer {
         std::mem::take(&mut self.is_short)
     }
 
-    /// Leaves word behind the last entry that it is durable, so that damage to it is not taken for a torn end. The mark
+    /// Leaves word after the last entry that it is durable, so that damage to it is not taken for a torn end. The mark
     /// reaches the disk when it may: at the latest, what is written over it says the same.
     pub(super) fn mark(&mut self) -> Result<(), StoreError> {
         let mark = Entry { sequence: 0, synced: self.synced, tag: Tag(0), kind: Kind::Mark, payload: &[] };
@@ -189,7 +189,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes zeros over the entries that were given up, so that no crash leaves some of them behind new ones.
+    /// Writes zeros over the entries that were given up, so that no crash leaves some of them after new ones.
     fn wipe(&mut self) -> Result<(), StoreError> {
         let end = self.given_up.min(self.segment.length);
         if let Some(length) = end.checked_sub(self.end).filter(|length| *length > 0) {

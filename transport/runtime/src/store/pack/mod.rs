@@ -174,7 +174,7 @@ impl Pack {
 
     /// The node starts without the blobs of this segment, and repair replaces them. The bytes stay, because the error may pass.
     fn set_aside(&mut self, path: PathBuf, error: &io::Error) {
-        // Wrong permissions are no damage: the segment is back at the next start after they are right.
+        // Wrong permissions are not damage: the segment is back at the next start after they are right.
         let is_damaged = error.kind() != io::ErrorKind::PermissionDenied;
         // A file whose inode is damaged cannot be renamed either.
         if !is_damaged || files::rename(&path, &path.with_extension(UNREADABLE)).is_err() {

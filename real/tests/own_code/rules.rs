@@ -14,7 +14,7 @@ use serde::Serialize;
 settings! {
     /// When a lamp changes.
     pub struct Parameters {
-        /// It continues or off so often.
+        /// It switches on or off so often.
         pub every: Duration = Duration::from_secs(1);
     }
 }

@@ -103,7 +103,7 @@ pub(super) fn hide(input: Input<'_>) -> Result<Vec<u8>, String> {
         .filter(|keys| (1..=RECEIVERS_MAX).contains(&keys.len()))
         .ok_or_else(wrong_keys)?;
     if let Some(wrong) = keys.iter().position(|key| !seedbed_system_users::encryption::is_public_key(key)) {
-        return Err(format!("{}, and that of receiver {} is not valid", wrong_keys(), wrong + 1));
+        return Err(format!("{}, and that of receiver {} is none", wrong_keys(), wrong + 1));
     }
     let length = input.parameter("cover").next().map_or(Some(0), |length| length.parse().ok());
     let (cover, content) = length

@@ -11,6 +11,7 @@ use clap::Parser;
 use seedbed::reports::stats::{Interval, Pool};
 use seedbed::scenarios::format::Document;
 use seedbed::scenarios::run::{Experiment, Precision, Registry, Request, Source, run_all};
+use seedbed_core::contract::splitmix;
 
 #[derive(Parser)]
 struct Arguments {
@@ -143,11 +144,8 @@ struct Draws(u64);
 
 impl Draws {
     fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut x = self.0;
-        x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        x ^ (x >> 31)
+        self.0 = self.0.wrapping_add(splitmix::GAMMA);
+        splitmix::mix(self.0)
     }
 
     fn unit(&mut self) -> f64 {

@@ -10,6 +10,7 @@ use std::io::{self, BufWriter, Write};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use seedbed_core::contract::splitmix;
 use seedbed_core::history::{Reader, Verdict};
 
 #[derive(Clone, Copy, Parser)]
@@ -194,8 +195,6 @@ impl Operation {
 
 /// The next number of SplitMix64.
 fn draw(state: &mut u64) -> u64 {
-    *state = state.wrapping_add(0x9E37_79B9_7F4A_7C15);
-    let number = (*state ^ (*state >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    let number = (number ^ (number >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    number ^ (number >> 31)
+    *state = state.wrapping_add(splitmix::GAMMA);
+    splitmix::mix(*state)
 }

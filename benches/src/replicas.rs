@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_core::contract::NodeId;
+use seedbed_core::contract::{NodeId, splitmix};
 use seedbed_core::sync::reconcile::{
     CollectionKey, Counters, Entry, EntrySet, Method, Options, Order, Session, SessionError, SessionOutcome,
     SessionStep,
@@ -39,11 +39,8 @@ pub struct Replicas {
 
 /// The finaliser of SplitMix64: as good as a draw.
 #[must_use]
-pub fn scatter(mut x: u64) -> u64 {
-    x = x.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-    x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    x ^ (x >> 31)
+pub fn scatter(x: u64) -> u64 {
+    splitmix::mix(x.wrapping_add(1).wrapping_mul(splitmix::GAMMA))
 }
 
 /// The nth document, made at a time, last written by a node at another.

@@ -4,8 +4,8 @@
 //! | :-- | :-- |
 //! | define the state machine | [`Protocol`], with [`Input`] and [`Context`] |
 //! | declare parameters, commands, metrics and checks | [`Subject`] |
-//! | measure and check runs | [`Probe`], which writes [`Findings`]; or the [`ready`] checks |
-//! | give clients memory | [`Client`] |
+//! | measure and check runs | [`Probe`], which writes [`Findings`]; or the [built-in checks](ready) |
+//! | write a stateful client | [`Client`] |
 //!
 //! A protocol is a plain value that reads nothing but its inputs. So the simulator, a real node and
 //! `seedbed replay` drive the same code: each gives the protocol an [`Input`], and carries out the
@@ -66,6 +66,8 @@ pub use occasion::{Occasion, Restore};
 pub use overlay::{Overlay, no_overlay};
 pub use population::Population;
 pub use protocol::{Data, LAZY_DELAY, Lane, Never, Protocol, Wire};
+#[doc(hidden)]
+pub use seedbed_settings::splitmix;
 pub use speed::Speed;
 pub use stopwatch::Stopwatch;
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};

@@ -1,7 +1,7 @@
 //! Draws against theory: each distribution's table against the distribution function in its textbook form, over the whole range
 //! (Kolmogorov-Smirnov, a million draws of a pinned seed) and at its ends, where averages see nothing.
 
-use seedbed_contract::Duration;
+use seedbed_contract::{Duration, splitmix};
 use seedbed_sim::distribution::Distribution;
 
 const DRAWS: usize = 1_000_000;
@@ -186,10 +186,7 @@ fn sorted_draws(distribution: &Distribution, seed: u64) -> Vec<u64> {
 
 /// SplitMix64 of a counter (Steele, Lea, Flood, OOPSLA 2014).
 fn uniform(seed: u64, count: u64) -> u64 {
-    let z = (seed << 40).wrapping_add(count).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-    let z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    let z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    z ^ (z >> 31)
+    splitmix::mix((seed << 40).wrapping_add(count).wrapping_mul(splitmix::GAMMA))
 }
 
 fn phi(z: f64) -> f64 {

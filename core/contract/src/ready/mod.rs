@@ -16,6 +16,7 @@ pub use judge::Judge;
 pub use text::ValueText;
 
 use crate::Check;
+use crate::splitmix::scatter;
 
 /// Judges [`Claim::Entry`].
 pub const SAME_ENTRIES: Check =
@@ -146,12 +147,4 @@ impl Hasher for Fingerprint {
     fn finish(&self) -> u64 {
         self.0
     }
-}
-
-/// A step of SplitMix64: Steele, Lea and Flood, "Fast splittable pseudorandom number generators", OOPSLA 2014.
-const fn scatter(word: u64) -> u64 {
-    let word = word.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    word ^ (word >> 31)
 }

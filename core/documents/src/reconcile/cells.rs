@@ -5,6 +5,8 @@
 //! per difference are enough in the limit. The paper uses exclusive or and counts. These cells add and
 //! subtract instead: the sign of a cell with one difference shows which side has the entry.
 
+use seedbed_contract::splitmix::GAMMA;
+pub(super) use seedbed_contract::splitmix::mix;
 use serde::Serialize;
 
 /// The sum of the shorts of entries, and the sum of their checksums. Messages carry 24 bits of the latter.
@@ -18,13 +20,6 @@ pub(super) struct Cell {
 pub(super) const CHECK_MASK: u32 = 0xFF_FFFF;
 /// The size of a cell in a message, in bytes.
 pub(super) const CELL_SIZE: usize = 11;
-
-/// A mixing bijection: the finaliser of SplitMix64 (Steele et al., OOPSLA 2014).
-pub(super) fn mix(mut x: u64) -> u64 {
-    x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    x ^ (x >> 31)
-}
 
 fn check(short: u64) -> u32 {
     (mix(short ^ 0x6C62_272E_07BB_0142) >> 32) as u32
@@ -80,7 +75,7 @@ impl Iterator for Places {
         let place = self.next;
         // Square root, division and multiplication of 64-bit floating-point numbers are exact to the last bit
         // on every machine (IEEE 754).
-        self.state = self.state.wrapping_add(0x9E37_79B9_7F4A_7C15);
+        self.state = self.state.wrapping_add(GAMMA);
         let drawn = (mix(self.state) as f64 + 1.0) / 18_446_744_073_709_551_616.0;
         let at = place as f64;
         let next = ((at + 1.0) * (at + 2.0) / drawn + 0.25).sqrt() - 1.5;

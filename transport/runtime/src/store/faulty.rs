@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use seedbed_contract::{Blob, BlobId, Tag};
+use seedbed_contract::{Blob, BlobId, Tag, splitmix};
 
 use super::memory::gone;
 use super::tail::Tail;
@@ -184,13 +184,9 @@ impl<S: Store> Disk<S> {
         table.get(place as usize).copied().unwrap_or_default()
     }
 
-    /// SplitMix64: Steele, Lea and Flood, "Fast splittable pseudorandom number generators", OOPSLA 2014.
     fn roll(&self, purpose: u64) -> u64 {
         let address = self.operations.wrapping_mul(4).wrapping_add(purpose);
-        let mut word = self.settings.seed.wrapping_add(address.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        word ^ (word >> 31)
+        splitmix::mix(self.settings.seed.wrapping_add(address.wrapping_mul(splitmix::GAMMA)))
     }
 
     fn sync(&mut self) -> Result<(), StoreError> {

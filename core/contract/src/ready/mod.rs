@@ -90,8 +90,10 @@ pub enum Claim {
     },
     /// The node sends this request in JSON to a service of `[maelstrom]`, which its field `service` names. The answer comes as a
     /// command with the same field.
+    #[doc(hidden)]
     AsksService(String),
     /// A program has answered `init`. The clients of `[maelstrom]` wait for that.
+    #[doc(hidden)]
     Initialised,
     /// Another claim, whose value is a [`fingerprint`].
     WithText {

@@ -40,7 +40,7 @@ pub struct Credentials {
 #[derive(Args, Debug)]
 pub struct Endpoint {
     /// Address of the node's HTTP API, such as `http://127.0.0.1:7200`. Of several, separated by commas, the first one that
-    /// answers counts.
+    /// answers is used.
     #[arg(
         long,
         value_name = "URL",

@@ -38,7 +38,7 @@ pub(super) struct Up {
     /// stops them.
     #[arg(long)]
     detach: bool,
-    /// Restart nodes that end.
+    /// Restart nodes that exit.
     #[arg(long, conflicts_with = "detach")]
     restart: bool,
     /// Set a key of the cluster file.

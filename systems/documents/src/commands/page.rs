@@ -33,7 +33,7 @@ pub(super) struct Query {
     /// minus sign before it reverses the order.
     #[arg(long, value_name = "ORDER", default_value = "_id", allow_hyphen_values = true)]
     sort: String,
-    /// Greatest number of documents to print. Default: no limit.
+    /// Maximum number of documents to print. Default: no limit.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..))]
     limit: Option<u64>,
     /// Also print the version of each document, and all values of the fields that keep several concurrent

@@ -21,7 +21,7 @@ pub(super) struct List {
     /// Number of the first task to print.
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     from: u64,
-    /// Greatest number of tasks to print. Default: no limit.
+    /// Maximum number of tasks to print. Default: no limit.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..))]
     limit: Option<u64>,
     /// Print only the tasks of the user with this number.

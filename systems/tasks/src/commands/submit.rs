@@ -47,7 +47,7 @@ pub(super) struct Submit {
     /// Number of the user who submits the tasks.
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     user: u64,
-    /// A text that is new for each submission. If the answer was lost, submit the same tasks again with the same
+    /// An idempotency key, new for each submission. If the answer was lost, submit the same tasks again with the same
     /// key: the hub accepts them only once.
     #[arg(long, value_name = "TEXT")]
     key: Option<String>,
@@ -74,16 +74,16 @@ struct One {
     /// CPU time that the task needs on a core of speed 1, such as 3s.
     #[arg(long, value_name = "TIME", requires = "service")]
     work: Option<String>,
-    /// Greatest running time, such as 10s. A task that takes longer fails.
+    /// Maximum running time, such as 10s. A task that takes longer fails.
     #[arg(long, value_name = "TIME", requires = "service")]
     time: Option<String>,
-    /// Greatest memory of a WebAssembly module, such as 64MiB.
+    /// Maximum memory of a WebAssembly module, such as 64MiB.
     #[arg(long, value_name = "SIZE", requires = "service")]
     memory: Option<String>,
-    /// Greatest number of instructions of a WebAssembly module.
+    /// Maximum number of instructions of a WebAssembly module.
     #[arg(long, value_name = "NUMBER", requires = "service")]
     fuel: Option<u64>,
-    /// Greatest size of the answer, such as 4KiB.
+    /// Maximum size of the answer, such as 4KiB.
     #[arg(long, value_name = "SIZE", requires = "service")]
     output: Option<String>,
     /// Number of cores that the task occupies at its worker.

@@ -34,7 +34,7 @@ pub(super) enum Verb {
         /// The folder; `/` for the whole store.
         #[arg(requires = "limit")]
         name: Option<String>,
-        /// The most bytes in it, such as 10GiB, or `none`.
+        /// Maximum number of bytes in it, such as 10GiB, or `none`.
         limit: Option<String>,
     },
     /// Change where a node is and how much it stores. Chunks then move by themselves.
@@ -49,7 +49,7 @@ pub(super) enum Verb {
         /// Its share of the chunks; 0 empties it.
         #[arg(long)]
         weight: Option<u32>,
-        /// The most bytes on it, such as 500GiB.
+        /// Maximum number of bytes on it, such as 500GiB.
         #[arg(long, value_parser = size)]
         capacity: Option<u64>,
     },
@@ -58,7 +58,7 @@ pub(super) enum Verb {
         #[command(flatten)]
         endpoint: Endpoint,
     },
-    /// Wrap the keys of all files with the present cluster key.
+    /// Wrap the keys of all files with the current cluster key.
     Rekey {
         #[command(flatten)]
         endpoint: Endpoint,

@@ -12,21 +12,69 @@ pub use crate::batch::{
     ARBITRARY, Job, JudgedResults, Results, Tally, run_all, run_all_real, run_some, run_some_real, watchdog,
 };
 pub use crate::common::description::{Description, Nature, OfType};
+pub use crate::common::engine::Engine;
 pub use crate::common::event_log::EventLog;
 pub use crate::common::monitor::Monitor;
 pub use crate::common::panics;
 pub use crate::common::remarks::{unjudged, warn};
 pub use crate::common::run_failure::{RunFailure, RunGuarantee};
+pub use crate::common::run_outcome::{RuleViolation, RunOutcome};
 pub use crate::common::scratch::Scratch;
 pub use crate::execution::past::Past;
-pub use crate::execution::prepared_run::{Options, Ready, RuleViolation, RunOutcome};
-pub use crate::execution::{driver, trial};
+pub use crate::execution::prepared_run::Options;
+pub use crate::execution::ready::Ready;
+pub use crate::execution::trial;
 pub use crate::experiment::copy::{Asked, COPY, CopiedFile};
 pub use crate::experiment::source::Source;
-pub use crate::experiment::{Engine, Experiment, Point, RUNS_MAX, Request, Seeds};
+pub use crate::experiment::{Experiment, Point, RUNS_MAX, Request, Seeds};
 pub use crate::plan::faults::read_faults;
-pub use crate::registry::{Entry, Registry, guests, programs};
-pub use crate::workload::maelstrom;
+pub use crate::registry::entry::Entry;
+pub use crate::registry::{Registry, programs};
+
+pub mod driver {
+    //! How the real engine attaches to a registered protocol. The package `seedbed-real` implements [`Driver`].
+    //!
+    //! The hidden items are the parts of a run that both engines share. They may change in any version.
+
+    pub use crate::execution::driver::{Driver, Prepare};
+    #[doc(hidden)]
+    pub use crate::{
+        common::panics::caught,
+        execution::conditions::Conditions,
+        execution::no_effect::Evidence,
+        execution::observer::Observer,
+        execution::past::{Built, Prefix, Way},
+        execution::prepared_run::{Encoding, PreparedRun},
+        plan::{Plan, left_down},
+        registry::refuse::{CORES_MAX, NODES_MAX},
+        registry::registration::{Registration, written},
+        workload::client_target::ClientTarget,
+        workload::clients::{Clients, Earlier},
+        workload::later_commands::{LaterCommands, RecordedCommand},
+    };
+}
+
+pub mod guests {
+    //! Guests: protocols that are not compiled into the program. A scenario names their code, as in `gossip.py:Gossip`.
+    //!
+    //! The runner knows no other language. A program that does gives its [`Registry`](super::Registry) a [`Loader`].
+
+    pub use crate::batch::supervise::{describe_hangs_with, wait_for_debugger};
+    pub use crate::batch::workers::data::DataFile;
+    pub use crate::batch::workers::seeds::note_generator_seed;
+    pub use crate::batch::workers::{Parent, serve};
+    pub use crate::common::event_log::print_to_log;
+    pub use crate::registry::guests::{DebuggerStop, GuestName, Loader, NEEDS_WHEEL, warn};
+}
+
+pub mod maelstrom {
+    //! The workloads of Jepsen's Maelstrom, for any protocol: their clients, services, faults and checks.
+
+    pub use crate::plan::maelstrom::MaelstromPlan;
+    pub use crate::workload::maelstrom::{
+        Purpose, RequestId, SENDER_FIELD, SERVICE_FIELD, SERVICES, is_definite, with_history,
+    };
+}
 
 /// The older name of [`RunOutcome`].
 #[deprecated = "use `RunOutcome`"]

@@ -9,7 +9,7 @@ use seedbed_reports::{Extent, Formula, Place, Quantity, Relation, Unit};
 
 use super::judgement::{CheckOutcome, excuse_of_failure};
 use super::runs::{FinishedRun, value_columns};
-use crate::execution::prepared_run::{RuleViolation, RunOutcome};
+use crate::common::run_outcome::{RuleViolation, RunOutcome};
 use crate::experiment::charts::parameter_at;
 use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::Figure;

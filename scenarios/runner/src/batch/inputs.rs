@@ -2,61 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_contract::Time;
 use seedbed_contract::distribution::{Reading, RowsUsed};
 use seedbed_contract::settings::{Node, Value};
-use seedbed_contract::{Metric, Time};
 use seedbed_reports::{self as reports, About};
 
 use super::runs::{FinishedRun, value_columns};
 use crate::experiment::Experiment;
-use crate::experiment::copy::Remembered;
-use crate::plan::metrics::Column;
+use crate::plan::metrics::{COMMANDS_BY_WORKLOAD, ENDED_OTHERWISE, OF_LATER_COMMANDS};
 use crate::registry::programs;
 use crate::scenario::{Arrivals, Scenario, Workload};
-use crate::workload::later_commands;
-
-/// As a column, it stays with its run in a journal, a shard, or a folder that gets more seeds.
-pub(crate) const COMMANDS_BY_WORKLOAD: Metric = Metric::word(
-    "commands_by_workload",
-    "the commands that each workload has sent, with those of the warm-up, separated by `;`",
-);
 
 /// The most ways of reading one file that its line names.
 const WAYS_MAX: usize = 4;
-
-/// How the points of an experiment have read its files.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Readings {
-    /// By the name of the file, and then by the point.
-    files: BTreeMap<String, BTreeMap<usize, Vec<Reading>>>,
-    /// The number of points that are ready.
-    points: usize,
-}
-
-impl Readings {
-    pub(crate) fn of(files: &Remembered<'_>) -> Self {
-        files.readings.take()
-    }
-
-    pub(crate) fn note(&mut self, name: &str, reading: Reading) {
-        let known = self.files.entry(name.into()).or_default().entry(self.points).or_default();
-        if !known.contains(&reading) {
-            known.push(reading);
-        }
-    }
-
-    /// Further readings are those of the next point.
-    pub(crate) const fn end_point(&mut self) {
-        self.points += 1;
-    }
-
-    /// The column that tells how far the clients have come, if they follow a trace.
-    pub(crate) fn column(&self) -> Option<Column> {
-        let mut all = self.files.values().flat_map(BTreeMap::values).flatten();
-        all.any(|reading| matches!(reading.used, RowsUsed::Commands | RowsUsed::Arrivals))
-            .then_some(Column::Word(COMMANDS_BY_WORKLOAD))
-    }
-}
 
 /// One line for each file, and a warning for each trace that is cut short.
 pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
@@ -86,7 +44,7 @@ pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About>
             ways.iter().filter_map(|way| way.warning(name)).chain(doubts).collect();
         lines.extend(warnings.into_iter().take(WAYS_MAX).map(About::warning));
     }
-    lines.extend(later_commands::about(experiment, runs));
+    lines.extend(about_later_commands(experiment, runs));
     lines
 }
 
@@ -220,4 +178,30 @@ fn names(node: &Node, file: &str) -> bool {
         Value::List(items) => items.iter().any(|item| names(item, file)),
         _ => node.text() == Some(file),
     }
+}
+
+/// What the futures have made of the recorded commands. It is a warning if any has ended otherwise.
+fn about_later_commands(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
+    let columns = value_columns(experiment);
+    let [recorded, otherwise] = OF_LATER_COMMANDS.map(|metric| -> Vec<u64> {
+        let column = columns.iter().position(|name| name == metric.name);
+        let number = |run: &FinishedRun| match run.run.values[column?] {
+            reports::Value::Number(number) => Some(number as u64),
+            _ => None,
+        };
+        runs.iter().filter_map(number).collect()
+    });
+    let commands = recorded.into_iter().max().filter(|commands| *commands > 0)?;
+    let differing = otherwise.iter().filter(|count| **count > 0);
+    Some(match differing.clone().max() {
+        None => {
+            About::input(format!("recordings: 0 of {commands} later commands ended otherwise than recorded"))
+        }
+        Some(most) => About::warning(format!(
+            "up to {most} of {commands} later commands ended otherwise than recorded, in {} of {} futures: see the column `{}` of runs.csv",
+            differing.count(),
+            otherwise.len(),
+            ENDED_OTHERWISE.name
+        )),
+    })
 }

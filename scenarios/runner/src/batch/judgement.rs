@@ -6,10 +6,11 @@ use seedbed_contract::Time;
 use seedbed_reports::{self as reports, CheckRole};
 
 use super::bounds::{self, Kept};
+use crate::common::engine::Engine;
 use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
-use crate::execution::prepared_run::{RuleViolation, RunOutcome};
-use crate::experiment::{Engine, Experiment, Point};
+use crate::common::run_outcome::{RuleViolation, RunOutcome};
+use crate::experiment::{Experiment, Point};
 use crate::registry::guests::DebuggerStop;
 use crate::scenario::Rule;
 

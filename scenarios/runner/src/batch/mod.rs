@@ -27,12 +27,13 @@ use self::judgement::CheckOutcome;
 use self::runs::{FinishedRun, Runs, Shard};
 use self::timeline::Timeline;
 use self::workers::{AuditedRun, Order, Workers};
+use crate::common::engine::Engine;
 use crate::common::monitor::FirstPart;
 use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::common::run_outcome::RunOutcome;
 use crate::execution::no_effect::{Part, Reason, Unused};
-use crate::execution::prepared_run::RunOutcome;
-use crate::experiment::{Engine, Experiment, Point};
+use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::Column;
 use crate::scenario::{ChartSpec, Kind, Rule};
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{Job, JudgedResults, Results, samples_max, tables, thinned, thinned_alike};
 use crate::common::run_failure::RunGuarantee;
 use crate::experiment::Experiment;
-use crate::plan::checks::NamedCheck;
+use crate::experiment::named_check::NamedCheck;
 use crate::plan::metrics::{ALSO_VIOLATED, NOT_JUDGED, free_name};
 
 /// What one run adds to the tables.

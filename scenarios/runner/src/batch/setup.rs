@@ -5,7 +5,8 @@ use seedbed_contract::settings::{Fields, Node, Setting, Shape, Table, Value};
 use seedbed_reports::{About, PARAMETERS_OF, Parameter, Section};
 use seedbed_sort::ColdSort;
 
-use crate::experiment::{Engine, Experiment, Point};
+use crate::common::engine::Engine;
+use crate::experiment::{Experiment, Point};
 use crate::scenario::{ClassSpec, Fault, Scenario};
 
 /// The most values of one key that are listed.

@@ -14,7 +14,9 @@ use super::watchdog::{MONITOR, REAL_TIME_MAX, StepTime, Thread};
 use crate::common::event_log::EventLog;
 use crate::common::monitor::{FirstPart, Monitor};
 use crate::common::run_failure::{RunFailure, RunGuarantee};
-use crate::execution::prepared_run::{Options, Ready, RunOutcome};
+use crate::common::run_outcome::RunOutcome;
+use crate::execution::prepared_run::Options;
+use crate::execution::ready::Ready;
 use crate::execution::trial::{Examined, Listener, Trial};
 use crate::experiment::Point;
 

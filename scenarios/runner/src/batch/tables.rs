@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_reports as reports;
-use seedbed_reports::{CheckRole, CheckVerdict, Section, Verdicts};
+use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
 use super::runs::FinishedRun;
 use super::setup::{parameters, protocols, setup};
 use super::warnings::warnings;
 use super::{JudgedResults, Results, Tally, bounds, graphs, inputs, verdicts};
+use crate::common::engine::Engine;
 use crate::common::run_failure::RunGuarantee;
-use crate::experiment::{Engine, Experiment, Point, charts};
-use crate::plan::checks::NamedCheck;
+use crate::experiment::named_check::NamedCheck;
+use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::{self, Column};
 use crate::scenario::ChartSpec;
 
@@ -93,13 +93,6 @@ pub(super) fn gantt(experiment: &Experiment) -> reports::Chart {
         title,
         ..reports::Chart::default()
     }
-}
-
-/// Whether any run measures this metric, or what it is a figure of: a sweep of several protocols may have
-/// been narrowed to one.
-pub(crate) fn is_measured(experiment: &Experiment, name: &str) -> bool {
-    let metric = name.split_once('.').map_or(name, |(metric, _)| metric);
-    experiment.columns.iter().any(|column| column.metric().name == metric)
 }
 
 /// How often each named check held and was violated, over all points.

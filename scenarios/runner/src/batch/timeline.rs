@@ -8,7 +8,7 @@ use seedbed_sim::fault::Action;
 use seedbed_sort::ColdSort;
 
 use super::{seconds, thinned};
-use crate::execution::prepared_run::RunOutcome;
+use crate::common::run_outcome::RunOutcome;
 use crate::scenario::Cluster;
 
 /// A Gantt chart has no room for more idle nodes than this.

@@ -1,10 +1,12 @@
 //! Values that all later modules share: failures, warnings, the event log, and what a protocol says of itself.
 
 pub(crate) mod description;
+pub(crate) mod engine;
 pub(crate) mod event_log;
 pub(crate) mod leaves;
 pub(crate) mod monitor;
 pub mod panics;
 pub(crate) mod remarks;
 pub(crate) mod run_failure;
+pub(crate) mod run_outcome;
 pub(crate) mod scratch;

@@ -14,7 +14,9 @@ pub(super) const ON_PURPOSE: &str = "the run is to end here";
 /// New code uses [`Panic::violating`].
 pub const INTERRUPTED: &str = "\0interrupted";
 /// The functions of these crates are not the user's code. The built-in protocols are, for those who work on them.
-const FRAMEWORK: [&str; 9] = [
+const FRAMEWORK: [&str; 11] = [
+    "seedbed_settings::",
+    "seedbed_history::",
     "seedbed_contract::",
     "seedbed_sim::",
     "seedbed_runner::",

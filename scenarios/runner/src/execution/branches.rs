@@ -6,7 +6,7 @@ use super::run::Run;
 use super::trial::BranchEnd;
 use crate::common::panics::caught;
 use crate::common::remarks::unjudged;
-use crate::plan::prepare::Plan;
+use crate::plan::Plan;
 use crate::scenario::{CrashSpec, Rule};
 
 /// Why a tool that copies worlds refuses a protocol.

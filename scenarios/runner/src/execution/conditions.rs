@@ -4,10 +4,10 @@
 use seedbed_contract::{Duration, Findings, Subject, Time, View};
 use seedbed_sort::ColdSort;
 
-use super::prepared_run::RuleViolation;
 use super::probes::Probes;
+use crate::common::run_outcome::RuleViolation;
+use crate::plan::Plan;
 use crate::plan::checks::Origin;
-use crate::plan::prepare::Plan;
 use crate::scenario::Rule;
 
 /// The conditions of one run, each until it is decided.

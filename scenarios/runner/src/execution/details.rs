@@ -1,19 +1,13 @@
 //! What a hunt must know of a run besides its [`RunOutcome`](crate::run::RunOutcome), which cannot grow.
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_contract::history::Violation;
 use seedbed_contract::{Findings, Subject};
 
 use super::run::Run;
 use crate::common::remarks::Remarks;
 use crate::scenario::DiskLoss;
-
-thread_local! {
-    /// `Findings` has no room for these, so they wait here from the verdict until the end of the run on this thread.
-    static ANOMALIES: RefCell<BTreeMap<&'static str, String>> = const { RefCell::new(BTreeMap::new()) };
-}
+use crate::workload::anomalies::take_anomalies;
 
 #[derive(Debug, Default)]
 pub(crate) struct Details {
@@ -26,11 +20,6 @@ pub(crate) struct Details {
     /// Whether a `[[message]]` has met its message.
     pub(crate) has_changed_message: bool,
     pub(crate) has_used_disk: bool,
-}
-
-/// The history of the run on this thread violates a check.
-pub(crate) fn note_anomaly(check: &'static str, violation: &Violation) {
-    ANOMALIES.with_borrow_mut(|all| _ = all.entry(check).or_insert_with(|| violation.why.clone()));
 }
 
 /// The warnings of a run.
@@ -57,6 +46,6 @@ impl Details {
 
     /// Adds the anomalies, once the history has been judged.
     pub(super) fn with_anomalies(self) -> Self {
-        Self { anomalies: ANOMALIES.take(), ..self }
+        Self { anomalies: take_anomalies(), ..self }
     }
 }

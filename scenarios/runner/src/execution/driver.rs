@@ -1,6 +1,4 @@
 //! How the real engine attaches to a registered protocol. The package `seedbed-real` implements [`Driver`].
-//!
-//! The hidden items are the parts of a run that both engines share. They may change in any version.
 
 use std::any::Any;
 use std::path::Path;
@@ -8,22 +6,10 @@ use std::path::Path;
 use seedbed_contract::Subject;
 use seedbed_contract::settings::{Node, Problems};
 
-pub use super::conditions::Conditions;
-pub use super::no_effect::Evidence;
-pub use super::observer::Observer;
-pub use super::past::{Built, Prefix, Way};
-use super::prepared_run::RunOutcome;
-pub use super::prepared_run::{Encoding, PreparedRun};
-pub use crate::common::panics::caught;
-use crate::experiment::Engine;
-pub use crate::plan::prepare::{Plan, left_down};
-pub use crate::registry::refuse::{CORES_MAX, NODES_MAX};
-pub use crate::registry::registration::{Registration, written};
+use super::prepared_run::PreparedRun;
+use crate::common::engine::Engine;
+use crate::common::run_outcome::RunOutcome;
 use crate::scenario::{PastSpec, Scenario};
-pub use crate::workload::client_target::ClientTarget;
-#[doc(hidden)]
-pub use crate::workload::clients::{Clients, Earlier};
-pub use crate::workload::later_commands::{LaterCommands, RecordedCommand};
 
 /// Makes a scenario ready to run with these parameters.
 pub type Prepare<'a, P> = &'a dyn Fn(&Node) -> Result<PreparedRun<P>, Problems>;

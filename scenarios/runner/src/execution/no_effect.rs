@@ -6,16 +6,13 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use seedbed_contract::{CommandId, Findings, NodeId, Subject};
-use seedbed_sim::fault::{Impact, Kind, Selector};
-use seedbed_sim::network::Network;
+use seedbed_contract::{CommandId, Findings, Subject};
+use seedbed_sim::fault::{Impact, Kind};
 use seedbed_sim::{DiskModel, Usage};
 
 use super::observer::Observer;
-use crate::plan::layout::Layout;
+use crate::plan::Plan;
 use crate::plan::metrics::NO_EFFECT;
-use crate::plan::prepare::Plan;
-use crate::scenario::{CpuSpec, Exception, NetworkSpec, Scenario};
 use crate::workload::agenda::FIRST_ID;
 
 /// A part of a scenario that had no effect, and why.
@@ -55,18 +52,6 @@ pub(crate) enum Reason {
     Undefined,
 }
 
-/// What a plan must remember of its scenario to find these parts.
-#[derive(Debug)]
-pub struct Parts {
-    faults: usize,
-    /// The index of the fault that each generator of the plan comes from.
-    fault_of: Vec<usize>,
-    /// The entries of `network.link` that set no link.
-    unused_links: Vec<usize>,
-    describes_network: bool,
-    describes_cores: bool,
-}
-
 /// What an engine knows when a run is over.
 pub struct Evidence<'a> {
     /// What each generator of faults has done. Empty if a list of faults replaced the generators.
@@ -77,18 +62,6 @@ pub struct Evidence<'a> {
     pub sent: u64,
     /// What nodes did with disks and CPUs. Only the simulator can tell.
     pub usage: Option<&'a Usage>,
-}
-
-impl Parts {
-    pub(crate) fn new(scenario: &Scenario, fault_of: Vec<usize>, network: &Network) -> Self {
-        Self {
-            faults: scenario.fault.len(),
-            fault_of,
-            unused_links: unused_links(scenario, network),
-            describes_network: scenario.network != NetworkSpec::default(),
-            describes_cores: CpuSpec { step: None, ..scenario.cpu.clone() } != CpuSpec::default(),
-        }
-    }
 }
 
 impl Plan {
@@ -171,27 +144,6 @@ impl Plan {
         };
         impacts.into_iter().enumerate().filter_map(unused).collect()
     }
-}
-
-/// The entries of `network.link` that select no link, or only links that later entries set again.
-fn unused_links(scenario: &Scenario, network: &Network) -> Vec<usize> {
-    let layout = Layout { cluster: &scenario.cluster, network, regions: &[] };
-    let nodes = |selector: &Selector| selector.fixed_in(&layout).unwrap_or_default();
-    let mut taken: BTreeSet<(NodeId, NodeId)> = BTreeSet::new();
-    let mut takes_a_link = |entry: &Exception| {
-        let (before, receivers) = (taken.len(), nodes(&entry.to));
-        for from in nodes(&entry.from) {
-            for to in receivers.iter().copied().filter(|to| *to != from) {
-                taken.insert((from, to));
-                if entry.both {
-                    taken.insert((to, from));
-                }
-            }
-        }
-        taken.len() > before
-    };
-    let entries = scenario.network.link.iter().enumerate().rev();
-    entries.filter(|(_, entry)| !takes_a_link(entry)).map(|(index, _)| index).collect()
 }
 
 impl Unused {

@@ -16,12 +16,14 @@ use super::probes::Probes;
 use crate::common::monitor::Monitor;
 use crate::common::remarks::unjudged;
 use crate::common::run_failure::RunFailure;
+use crate::plan::maelstrom::MaelstromPlan;
+use crate::plan::maelstrom::checks::checks_with;
 use crate::plan::metrics::{EVERY_RUN, open_commands};
 use crate::workload::agenda::FIRST_ID;
 use crate::workload::client_target::ClientTarget;
 use crate::workload::clients::Clients;
 use crate::workload::later_commands::LaterCommands;
-use crate::workload::maelstrom::{MaelstromPlan, Test, checks_with};
+use crate::workload::maelstrom::Test;
 use crate::workload::recorder::Recorder;
 use crate::workload::sessions::{News, Sessions};
 

@@ -12,7 +12,8 @@ use seedbed_sim::{CrashPoint, Digest, Down, Drop, Watch, World};
 use serde::{Deserialize, Serialize};
 
 use super::details::Details;
-use super::prepared_run::{Encoding, RunOutcome};
+use super::prepared_run::Encoding;
+use crate::common::run_outcome::RunOutcome;
 use crate::scenario::{CrashSpec, Script};
 
 /// What differs from a prepared scenario. The seed is 0, unless the script has another one.

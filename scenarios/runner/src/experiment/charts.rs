@@ -7,7 +7,6 @@ use seedbed_sort::ColdSort;
 
 use super::references::Names;
 use super::{Experiment, Point};
-use crate::batch::tables::is_measured;
 use crate::scenario::{AnswerSpec, AxisEnd, ChartSpec, Kind, ReferenceSpec, Threshold};
 
 /// The charts of what was measured: a sweep of several protocols may have been narrowed to one.
@@ -326,4 +325,11 @@ impl Names<'_> {
             _ => None,
         }
     }
+}
+
+/// Whether any run measures this metric, or what it is a figure of: a sweep of several protocols may have
+/// been narrowed to one.
+pub(crate) fn is_measured(experiment: &Experiment, name: &str) -> bool {
+    let metric = name.split_once('.').map_or(name, |(metric, _)| metric);
+    experiment.columns.iter().any(|column| column.metric().name == metric)
 }

@@ -11,8 +11,8 @@ use seedbed_contract::settings;
 use seedbed_contract::settings::{Problem, Value};
 use seedbed_sim::distribution::{Files, Reading};
 
+use super::readings::Readings;
 use super::{Experiment, Request};
-use crate::batch::inputs::Readings;
 
 settings! {
     /// What the command asked beside the scenario file.
@@ -72,7 +72,7 @@ impl Asked {
             (seeds, _) => seeds.clone(),
         };
         let engine = match self.engine.as_str() {
-            "real" => super::Engine::Real,
+            "real" => crate::common::engine::Engine::Real,
             _ => now.engine,
         };
         Ok(Request { sets, seeds, engine, is_quick: now.is_quick || self.quick, ..now.clone() })

@@ -3,9 +3,9 @@
 
 use seedbed_contract::ready::LINEARIZABLE;
 
-use crate::registry::Entry;
+use crate::plan::maelstrom::checks::checks_with;
+use crate::registry::entry::Entry;
 use crate::scenario::{Check, Scenario};
-use crate::workload::maelstrom::checks_with;
 
 /// Writes out the checks of a scenario whose protocol has invariants.
 pub(crate) fn add_to(scenario: &mut Scenario, entry: &dyn Entry) {

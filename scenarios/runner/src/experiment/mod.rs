@@ -4,7 +4,10 @@ pub(crate) mod charts;
 pub(crate) mod copy;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
+pub(crate) mod named_check;
+pub(crate) mod readings;
 pub(crate) mod references;
+pub(crate) mod result_folders;
 pub(crate) mod sets;
 pub(crate) mod source;
 
@@ -20,16 +23,19 @@ use seedbed_sim::distribution::Files;
 
 use self::copy::{Asked, Remembered};
 use self::ignored::Ignored;
+use self::named_check::NamedCheck;
+use self::readings::Readings;
 use self::references::Labels;
 use self::sets::{Assigned, Set};
 use self::source::{STANDARD_INPUT, Source};
-use crate::batch::inputs::Readings;
 use crate::batch::workers::{SentExperiment, Workers};
-use crate::execution::prepared_run::Ready;
+use crate::common::engine::Engine;
+use crate::execution::ready::Ready;
 use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
-use crate::plan::checks::{self, NamedCheck};
+use crate::plan::checks;
 use crate::plan::metrics::{self, Column, Measured};
 use crate::registry::Registry;
+use crate::registry::entry::declarations;
 use crate::registry::guests::GuestName;
 use crate::scenario::{Additions, RunSpec, SEEDS_MAX, Scenario, ScenarioFile, Unchecked};
 
@@ -51,27 +57,6 @@ impl FromStr for Seeds {
             0 => Err("the range contains no seed: write N of at least 1, or A..B with A below B".into()),
             1..=SEEDS_MAX => Ok(Self(range)),
             _ => Err(format!("expected at most {SEEDS_MAX} seeds")),
-        }
-    }
-}
-
-/// What runs a scenario.
-#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub enum Engine {
-    /// The simulator.
-    #[default]
-    Sim,
-    /// Real sockets, disks and clocks, on this machine.
-    Real,
-}
-
-impl Engine {
-    /// What it is called.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Sim => "sim",
-            Self::Real => "real",
         }
     }
 }
@@ -385,7 +370,7 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
         if let Value::Text(name) = &node.value
             && let Some(entry) = registry.find(name)
         {
-            add_columns(columns, metrics::columns(entry, measured));
+            add_columns(columns, metrics::columns(&declarations(entry), measured));
         }
     }
 }
@@ -485,9 +470,10 @@ fn make(
     unchecked.retain(|it| {
         it.applies(&scenario.protocol, &point.labels) && left_out.insert(it.check.value.clone())
     });
-    checks::refuse_unknown(&unchecked, &scenario, entry)?;
+    let declared = declarations(entry);
+    checks::refuse_unknown(&unchecked, &scenario, &declared)?;
     ready.amend(&Additions { strict, unchecked: left_out.into_iter().collect(), crash_stop });
-    add_columns(columns, metrics::columns(entry, Measured::of(&scenario)));
+    add_columns(columns, metrics::columns(&declared, Measured::of(&scenario)));
     let (labels, arguments) = (point.labels.clone(), point.arguments.clone());
     // `--set` may have replaced what the sweep sets.
     let overlay = point
@@ -495,7 +481,7 @@ fn make(
         .iter()
         .filter_map(|(key, _)| Some((key.value.clone(), document.find(key)?.value.to_string())));
     let overlay = overlay.collect();
-    let checks = checks::named(&scenario, entry, &*ready, &labels);
+    let checks = named_check::named(&scenario, &declared, &*ready, &labels);
     Ok(Point {
         labels,
         arguments,

@@ -5,12 +5,9 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use seedbed_sim::distribution::Files;
-
 use crate::format::{Document, Report};
-use crate::input;
 use crate::library::{self, Library};
-use crate::registry::programs;
+use crate::registry::beside::Beside;
 
 /// What stands for standard input where a file is asked for.
 pub(super) const STANDARD_INPUT: &str = "-";
@@ -49,7 +46,7 @@ impl Source {
     pub fn of(document: Document, path: &Path) -> Self {
         let folder = path.parent().unwrap_or(Path::new(""));
         if document.find(super::copy::KEY).is_some() {
-            crate::batch::workers::data::note_result_folder(folder);
+            super::result_folders::note_result_folder(folder);
         }
         Self { path: path.into(), document: Some(document), files: Beside::new(folder, false) }
     }
@@ -94,48 +91,4 @@ impl Source {
             files: Beside::new(Path::new(""), false),
         }
     }
-}
-
-/// The largest file that a scenario may name, in bytes after unpacking.
-const FILE_MAX: u64 = 64 << 20;
-
-/// The files that a scenario names, each read once. Built-in files, such as `data/aws-one-way-ms.csv`, need not exist.
-#[derive(Debug)]
-pub(crate) struct Beside {
-    pub(crate) folder: PathBuf,
-    /// Whether the scenario is built in: then no file of the user takes the place of a built-in one.
-    is_built_in: bool,
-    read: RefCell<BTreeMap<String, Result<String, String>>>,
-}
-
-impl Beside {
-    pub(crate) fn new(folder: &Path, is_built_in: bool) -> Self {
-        Self { folder: folder.into(), is_built_in, read: RefCell::default() }
-    }
-
-    fn load(&self, name: &str) -> Result<String, String> {
-        if let Some(program) = name.strip_prefix(programs::PREFIX) {
-            return programs::describe(program, &self.folder);
-        }
-        let path = self.folder.join(name);
-        match library::data(name) {
-            Some(text) if self.is_built_in || !path.exists() => Ok(text.into()),
-            _ => read_limited(&path),
-        }
-    }
-}
-
-impl Files for Beside {
-    fn read(&self, name: &str) -> Result<String, String> {
-        self.read.borrow_mut().entry(name.into()).or_insert_with(|| self.load(name)).clone()
-    }
-}
-
-fn read_limited(path: &Path) -> Result<String, String> {
-    let unreadable = |error: std::io::Error| format!("{} cannot be read: {error}", path.display());
-    if !path.metadata().map_err(unreadable)?.is_file() {
-        return Err(format!("{} is not a regular file", path.display()));
-    }
-    let file = std::fs::File::open(path).map_err(unreadable)?;
-    input::text(file, FILE_MAX).map_err(|problem| format!("{} {problem}", path.display()))
 }

@@ -12,7 +12,7 @@ use super::routine;
 use super::story::{self, Sentence};
 use super::tracer::{Exchange, Tracer};
 use super::twins::Twins;
-use crate::execution::driver::Encoding;
+use crate::execution::prepared_run::Encoding;
 use crate::hunt::{Case, Failure};
 use crate::workload::maelstrom::{Purpose, RequestId};
 

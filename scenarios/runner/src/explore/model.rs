@@ -20,7 +20,7 @@ use super::search::{Enabled, Model, Observer, Outcome, ProbeList, Stop, Unnumber
 use crate::common::description::Description;
 use crate::execution::branches::COPIES_DIFFER;
 use crate::execution::probes::Probes;
-use crate::plan::prepare::Plan;
+use crate::plan::Plan;
 use crate::scenario::{ExploreSpec, Rule};
 use crate::workload::agenda::command;
 

@@ -8,7 +8,7 @@ use seedbed_contract::{Duration, NodeId, Time};
 use super::tally::Reach;
 use super::vet::{must_end, note, take_machine_failure};
 use super::{Case, Finding, Line, Tally};
-use crate::execution::driver::Encoding;
+use crate::execution::prepared_run::Encoding;
 use crate::execution::trial::{BranchEnd, Happening, Listener};
 use crate::scenario::{CrashSpec, DiskLoss};
 

@@ -6,7 +6,7 @@ use seedbed_contract::{CommandId, Time};
 use serde::{Deserialize, Serialize};
 
 use crate::common::run_failure::RunGuarantee;
-use crate::execution::prepared_run::Ready;
+use crate::execution::ready::Ready;
 use crate::execution::trial::Examined;
 use crate::scenario::Rule;
 

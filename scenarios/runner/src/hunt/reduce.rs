@@ -15,7 +15,7 @@ use super::line::{Part, kind_of, left_down};
 use super::variants::{FEW_NODES, Invented, resize};
 use super::way::Way;
 use super::{Case, Failure, Line, Target};
-use crate::execution::driver::Encoding;
+use crate::execution::prepared_run::Encoding;
 use crate::scenario::{ClockSpec, DiskLoss, DiskSpec, Fault, NodeDice, Scenario, What};
 
 /// A run without `[[draw]]` must fail with so many seeds.

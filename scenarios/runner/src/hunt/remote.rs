@@ -15,7 +15,7 @@ use super::tally::Reach;
 use super::{Case, Failure, Line};
 use crate::batch::workers::Order;
 use crate::common::run_failure::RunGuarantee;
-use crate::execution::prepared_run::Ready;
+use crate::execution::ready::Ready;
 use crate::execution::trial::BranchEnd;
 use crate::registry::Registry;
 use crate::scenario::{Additions, CrashSpec, Scenario};

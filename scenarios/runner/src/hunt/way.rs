@@ -9,7 +9,7 @@ use seedbed_sim::network::names;
 use super::failure::FailureKind;
 use super::line::kind_of;
 use super::{Case, Failure, Line};
-use crate::execution::driver::Encoding;
+use crate::execution::prepared_run::Encoding;
 use crate::execution::trial::{Happening, Listener};
 use crate::scenario::Nemesis;
 
@@ -93,7 +93,7 @@ impl Case {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::RunGuarantee;
+    use crate::common::run_failure::RunGuarantee;
 
     fn gist_of(kind: FailureKind, message: &str) -> Vec<String> {
         gist(&Failure { kind, ..Failure::of_run(RunGuarantee::NoPanic, None, message.into()) })

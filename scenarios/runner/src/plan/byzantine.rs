@@ -61,7 +61,7 @@ pub(crate) fn of_file(scenario: &Scenario) -> Result<BTreeSet<NodeId>, Problem> 
 }
 
 /// A system in which liars look like nodes that have crashed and are left down.
-pub(crate) struct WithoutLiars<'a, P>(pub(super) &'a dyn View<P>);
+pub(crate) struct WithoutLiars<'a, P>(pub(crate) &'a dyn View<P>);
 
 impl<P: Protocol> View<P> for WithoutLiars<'_, P> {
     fn state(&self, node: NodeId) -> Option<&P> {

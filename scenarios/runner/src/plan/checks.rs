@@ -3,24 +3,11 @@
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Problem, Problems};
 use seedbed_contract::{Check, Duration};
-use seedbed_reports::CheckRole;
 
-use super::prepare::Plan;
-use crate::execution::prepared_run::Ready;
-use crate::registry::Entry;
-use crate::scenario::{self, Additions, Expect, Rule, Scenario, Unchecked};
-use crate::workload::maelstrom::checks_with;
-
-/// A rule as reports name it.
-#[derive(Clone, Debug)]
-pub(crate) struct NamedCheck {
-    /// Its index in `[[check]]`, if the scenario names it for this point.
-    pub(crate) index: Option<usize>,
-    pub(crate) label: String,
-    pub(crate) about: String,
-    /// `None` if it is not meant for this point.
-    pub(crate) role: Option<CheckRole>,
-}
+use super::Plan;
+use super::declarations::Declarations;
+use super::maelstrom::checks::checks_with;
+use crate::scenario::{self, Additions, Rule, Scenario, Unchecked};
 
 /// Where a rule of a plan comes from.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -34,7 +21,7 @@ pub(crate) enum Origin {
 }
 
 /// The checks of a scenario that are meant for its protocol, with their indices. Each is one rule.
-fn written(scenario: &Scenario) -> impl Iterator<Item = (usize, &scenario::Check)> {
+pub(crate) fn written(scenario: &Scenario) -> impl Iterator<Item = (usize, &scenario::Check)> {
     scenario.check.iter().enumerate().filter(|(_, check)| check.is_for(&scenario.protocol))
 }
 
@@ -43,7 +30,7 @@ impl Plan {
     pub(crate) fn add_safety_checks(
         &mut self,
         scenario: &Scenario,
-        entry: &dyn Entry,
+        declared: &Declarations,
         is_linearizable: bool,
     ) {
         self.origins = vec![Origin::Named; self.rules.len()];
@@ -52,14 +39,14 @@ impl Plan {
                 *origin = Origin::Staying;
             }
         }
-        let mut promises = checks_with(scenario.maelstrom.as_ref(), entry.checks());
+        let mut promises = checks_with(scenario.maelstrom.as_ref(), declared.checks.clone());
         if scenario.maelstrom.is_none() {
             promises.retain(|check| *check != LINEARIZABLE);
             promises.extend(is_linearizable.then_some(LINEARIZABLE));
         }
         let invariant = |check: Check| Rule::Always(check.name.into(), Duration::ZERO);
         self.safety = promises.iter().map(|check| Rule::Promise(check.name.into())).collect();
-        self.safety.extend(entry.invariants().into_iter().map(invariant));
+        self.safety.extend(declared.invariants.iter().copied().map(invariant));
         for rule in &self.safety {
             if !self.rules.contains(rule) {
                 self.rules.push(rule.clone());
@@ -84,9 +71,9 @@ impl Plan {
 }
 
 /// All that can be a safety check of a scenario's protocol.
-fn safety_checks(scenario: &Scenario, entry: &dyn Entry) -> Vec<Check> {
-    let mut checks = checks_with(scenario.maelstrom.as_ref(), entry.checks());
-    checks.extend(entry.invariants());
+pub(crate) fn safety_checks(scenario: &Scenario, declared: &Declarations) -> Vec<Check> {
+    let mut checks = checks_with(scenario.maelstrom.as_ref(), declared.checks.clone());
+    checks.extend(&declared.invariants);
     if checks.iter().all(|check| check.name != LINEARIZABLE.name) {
         checks.push(LINEARIZABLE);
     }
@@ -97,52 +84,11 @@ fn safety_checks(scenario: &Scenario, entry: &dyn Entry) -> Vec<Check> {
 pub(crate) fn refuse_unknown(
     unchecked: &[Unchecked],
     scenario: &Scenario,
-    entry: &dyn Entry,
+    declared: &Declarations,
 ) -> Result<(), Problems> {
-    let known: Vec<&str> = safety_checks(scenario, entry).iter().map(|check| check.name).collect();
+    let known: Vec<&str> = safety_checks(scenario, declared).iter().map(|check| check.name).collect();
     match unchecked.iter().map(|it| &it.check).find(|name| !known.contains(&name.as_str())) {
         Some(name) => Err(Problem::unknown(name.span, "safety check of this protocol", name, known).into()),
         None => Ok(()),
     }
-}
-
-/// The names and roles of a point's rules, in their order.
-pub(crate) fn named(
-    scenario: &Scenario,
-    entry: &dyn Entry,
-    ready: &dyn Ready,
-    labels: &[(String, String)],
-) -> Vec<NamedCheck> {
-    let known = [safety_checks(scenario, entry), entry.conditions()].concat();
-    let about = |rule: &Rule| match rule {
-        Rule::Metric(threshold) => format!("{threshold} in every run"),
-        Rule::Promise(name) | Rule::Always(name, _) | Rule::Eventually(name, _) => {
-            known.iter().find(|check| check.name == name).map_or_else(String::new, |check| check.about.into())
-        }
-    };
-    let plain =
-        |rule: &Rule, role| NamedCheck { index: None, label: rule.to_string(), about: about(rule), role };
-    let additions = ready.additions();
-    let rules = ready.rules();
-    let mut written =
-        written(scenario).filter(|(_, check)| check.rule().is_some_and(|rule| !additions.leaves_out(&rule)));
-    let of_rule = |(place, rule): (usize, &Rule)| match written.next() {
-        Some((index, check)) if check.is_at(labels) => {
-            let role = match check.expect {
-                Expect::Holds => CheckRole::Named,
-                Expect::Violated => CheckRole::Expected,
-            };
-            NamedCheck { index: Some(index), label: check.label(), about: about(rule), role: Some(role) }
-        }
-        None if place < ready.named_rules() => plain(rule, Some(CheckRole::Named)),
-        _ => plain(rule, None),
-    };
-    let mut checks: Vec<NamedCheck> = rules.iter().enumerate().map(of_rule).collect();
-    // This includes a safety check that the scenario names only for other points.
-    for (place, rule) in rules.iter().enumerate().filter(|(_, rule)| ready.is_safety_check(rule)) {
-        if rules.iter().zip(&checks).all(|(other, check)| other != rule || check.role.is_none()) {
-            checks[place].role = Some(CheckRole::Unnamed);
-        }
-    }
-    checks
 }

@@ -5,11 +5,10 @@ use std::collections::BTreeMap;
 use seedbed_contract::{Metric, MetricKind};
 use seedbed_reports::{self as reports, Extent};
 
+use super::declarations::Declarations;
 use super::network_metrics;
-use crate::execution::prepared_run::RunOutcome;
-use crate::registry::Entry;
+use crate::common::run_outcome::RunOutcome;
 use crate::scenario::Scenario;
-use crate::workload::{later_commands, maelstrom};
 
 /// A column, by what a run yields for it.
 #[derive(Clone, Copy, Debug)]
@@ -92,13 +91,13 @@ pub(crate) fn open_commands(own: &[Metric]) -> &'static str {
 }
 
 /// The columns of a protocol's runs, in order.
-pub(crate) fn columns(entry: &dyn Entry, measured: Measured) -> Vec<Column> {
-    let own = entry.metrics();
-    let clients: &[Metric] = if measured.has_clients { &with_clients(&own) } else { &[] };
-    let traffic = if measured.has_traffic { network_metrics::of_traffic(entry) } else { Vec::new() };
+pub(crate) fn columns(declared: &Declarations, measured: Measured) -> Vec<Column> {
+    let own = &declared.metrics;
+    let clients: &[Metric] = if measured.has_clients { &with_clients(own) } else { &[] };
+    let traffic = if measured.has_traffic { network_metrics::of_traffic(declared) } else { Vec::new() };
     let overlay: &[Metric] = if measured.has_overlay { &network_metrics::OF_OVERLAY } else { &[] };
-    let maelstrom: &[Metric] = if measured.has_maelstrom { &maelstrom::METRICS } else { &[] };
-    let later: &[Metric] = if measured.has_later_commands { &later_commands::METRICS } else { &[] };
+    let maelstrom: &[Metric] = if measured.has_maelstrom { &super::maelstrom::checks::METRICS } else { &[] };
+    let later: &[Metric] = if measured.has_later_commands { &OF_LATER_COMMANDS } else { &[] };
     own.iter()
         .chain(maelstrom)
         .chain(clients)
@@ -278,3 +277,21 @@ impl<'a> Figure<'a> {
         Some(extent)
     }
 }
+
+/// As a column, it stays with its run in a journal, a shard, or a folder that gets more seeds.
+pub(crate) const COMMANDS_BY_WORKLOAD: Metric = Metric::word(
+    "commands_by_workload",
+    "the commands that each workload has sent, with those of the warm-up, separated by `;`",
+);
+
+pub(crate) const RECORDED_COMMANDS: Metric =
+    Metric::number("recorded_commands", "", "commands whose recorded reply lies within this future");
+
+pub(crate) const ENDED_OTHERWISE: Metric = Metric::number(
+    "ended_otherwise",
+    "",
+    "recorded commands that got another result in this future, or none",
+);
+
+/// What a run yields that repeats the recorded commands after its `[past]`.
+pub(crate) const OF_LATER_COMMANDS: [Metric; 2] = [RECORDED_COMMANDS, ENDED_OTHERWISE];

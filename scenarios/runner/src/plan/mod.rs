@@ -2,8 +2,84 @@
 
 pub(crate) mod byzantine;
 pub(crate) mod checks;
+pub(crate) mod client_plan;
+pub(crate) mod declarations;
 pub(crate) mod faults;
 pub(crate) mod layout;
+pub(crate) mod maelstrom;
 pub(crate) mod metrics;
 pub(crate) mod network_metrics;
+pub(crate) mod parts;
 pub(crate) mod prepare;
+
+use seedbed_contract::{Duration, Keys, NodeId, Purpose};
+use seedbed_sim::Setup;
+use seedbed_sim::fault::{Generator, Scene, Selector};
+
+use self::checks::Origin;
+use self::client_plan::ClientPlan;
+use self::maelstrom::MaelstromPlan;
+use self::parts::Parts;
+use crate::scenario::{Additions, NodeDice, OverlayPlan, Rule, Script};
+
+/// A scenario at one point of its sweep, checked and ready.
+#[derive(Debug)]
+pub struct Plan {
+    /// The name of the protocol.
+    pub protocol: String,
+    /// The world of each run, but for its seed.
+    pub setup: Setup,
+    /// What the neighbours of nodes are drawn from.
+    pub(crate) overlay: Option<OverlayPlan>,
+    /// The kinds of messages, if runs count their traffic.
+    pub(crate) counted_kinds: Option<&'static [&'static str]>,
+    /// The nodes that are absent until they join.
+    pub(crate) newcomers: Vec<NodeId>,
+    /// Whether runs count the nodes that join and leave.
+    pub(crate) counts_turnover: bool,
+    /// What the faults are drawn from.
+    pub generators: Vec<Generator>,
+    /// The time with faults.
+    pub duration: Duration,
+    /// The time without faults that follows.
+    pub heal: Duration,
+    /// The nodes that stay down then.
+    pub leave_down: Option<Selector>,
+    /// The time at the start that is not measured.
+    pub warmup: Duration,
+    /// A run ends after so many events.
+    pub events_max: u64,
+    /// What must hold.
+    pub rules: Vec<Rule>,
+    /// Where each rule comes from.
+    pub(crate) origins: Vec<Origin>,
+    /// The safety checks of the protocol with these settings.
+    pub(crate) safety: Vec<Rule>,
+    pub(crate) additions: Additions,
+    /// One for each workload.
+    pub clients: Vec<ClientPlan>,
+    /// The workload of `[maelstrom]`, which takes their place.
+    pub(crate) maelstrom: Option<MaelstromPlan>,
+    /// The commands, crashes, messages and draws that the scenario names one by one.
+    pub script: Script,
+    /// The seed from which nodes draw.
+    pub dice: NodeDice,
+    /// The parts of the scenario that may turn out to have no effect.
+    pub parts: Parts,
+}
+
+impl Plan {
+    /// What the faults of a run with these keys and this length are drawn from: the `generators`, and then the nemesis.
+    #[must_use]
+    pub fn generators_of(&self, keys: &Keys, duration: Duration) -> Vec<Generator> {
+        let nemesis = self.maelstrom.iter().flat_map(|plan| plan.faults(keys, duration));
+        self.generators.iter().cloned().chain(nemesis).collect()
+    }
+}
+
+/// The nodes that `run.leave_down` selects when a run heals, in ascending order.
+pub fn left_down(nodes: Option<&Selector>, scene: &dyn Scene, keys: &Keys) -> Vec<NodeId> {
+    /// No generator of faults draws at this address.
+    const ADDRESS: u64 = 0xD0 << 56;
+    nodes.map_or_else(Vec::new, |nodes| nodes.resolve(scene, keys.roll(Purpose::Layout), ADDRESS))
+}

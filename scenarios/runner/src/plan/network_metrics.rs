@@ -8,7 +8,7 @@ use seedbed_sim::fault::{Action, Timed};
 use seedbed_sim::network::{Meter, Volume};
 use seedbed_sim::overlay::Diameter;
 
-use crate::registry::Entry;
+use super::declarations::Declarations;
 use crate::scenario::Graph;
 
 const BYTES: Metric =
@@ -61,9 +61,9 @@ pub(super) const OF_OVERLAY: [Metric; 7] =
     [DEGREE_MIN, DEGREE_MEAN, DEGREE_MAX, COMPONENTS, LARGEST, DIAMETER, DIAMETER_BOUND];
 
 /// The metrics of runs that count the traffic of this protocol.
-pub(super) fn of_traffic(entry: &dyn Entry) -> Vec<Metric> {
+pub(super) fn of_traffic(declared: &Declarations) -> Vec<Metric> {
     let by_kind =
-        entry.message_kinds().iter().map(|kind| OfKind::new(kind)).flat_map(|it| [it.messages, it.bytes]);
+        declared.message_kinds.iter().map(|kind| OfKind::new(kind)).flat_map(|it| [it.messages, it.bytes]);
     [BYTES, BUSIEST_SHARE, NODE_MESSAGES, NODE_BYTES_OUT, NODE_BYTES_IN].into_iter().chain(by_kind).collect()
 }
 

@@ -1,117 +1,32 @@
-//! From what a person wrote to what a world is made of; everything that can be wrong is found here, before a
-//! run.
+//! Turns a scenario into a [`Plan`]. Its errors are found here, before any run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use seedbed_contract::import;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Problem, Problems, Span, Spanned};
-use seedbed_contract::{Duration, Keys, NodeId, Purpose};
+use seedbed_contract::{Duration, NodeId, import};
 use seedbed_reports::sample_columns;
 use seedbed_sim::clock::Clocks;
 use seedbed_sim::distribution::{Distribution, DistributionSpec, Files, Reading, RowsUsed};
 use seedbed_sim::fault::{Generator, Kind, Scene, Selector, When};
 use seedbed_sim::network::{Access, Link, Network};
-use seedbed_sim::table::{self, ARRIVALS_MAX, Columns};
+use seedbed_sim::table::{ARRIVALS_MAX, Columns};
 use seedbed_sim::topology::{Map, TopologyError};
-use seedbed_sim::{Class, Classes, DiskModel, Setup};
+use seedbed_sim::{Class, Classes, DiskModel, Setup, table};
 
-use super::byzantine;
-use super::checks::Origin;
+use super::client_plan::{ArrivalPlan, ClientPlan, Persistence};
+use super::declarations::Declarations;
 use super::layout::Layout;
+use super::maelstrom::MaelstromPlan;
+use super::maelstrom::checks::checks_with;
 use super::metrics::{self, Column, Measured};
-use crate::execution::no_effect::Parts;
-use crate::registry::Entry;
+use super::parts::Parts;
+use super::{Plan, byzantine};
 use crate::scenario::{
-    Additions, Arrivals, ClassSpec, ConductSpec, Exception, Fault, NodeDice, OverlayPlan, Rule, Scenario,
-    Script, Ties, What, Workload, distribution, members,
+    Additions, Arrivals, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario, Ties, What,
+    Workload, distribution, members,
 };
-use crate::workload::maelstrom::{MaelstromPlan, checks_with};
-use crate::workload::persistent::Persistence;
-
-/// A scenario at one point of its sweep, checked and ready.
-#[derive(Debug)]
-pub struct Plan {
-    /// The name of the protocol.
-    pub protocol: String,
-    /// The world of each run, but for its seed.
-    pub setup: Setup,
-    /// What the neighbours of nodes are drawn from.
-    pub(crate) overlay: Option<OverlayPlan>,
-    /// The kinds of messages, if runs count their traffic.
-    pub(crate) counted_kinds: Option<&'static [&'static str]>,
-    /// The nodes that are absent until they join.
-    pub(crate) newcomers: Vec<NodeId>,
-    /// Whether runs count the nodes that join and leave.
-    pub(crate) counts_turnover: bool,
-    /// What the faults are drawn from.
-    pub generators: Vec<Generator>,
-    /// The time with faults.
-    pub duration: Duration,
-    /// The time without faults that follows.
-    pub heal: Duration,
-    /// The nodes that stay down then.
-    pub leave_down: Option<Selector>,
-    /// The time at the start that is not measured.
-    pub warmup: Duration,
-    /// A run ends after so many events.
-    pub events_max: u64,
-    /// What must hold.
-    pub rules: Vec<Rule>,
-    /// Where each rule comes from.
-    pub(crate) origins: Vec<Origin>,
-    /// The safety checks of the protocol with these settings.
-    pub(crate) safety: Vec<Rule>,
-    pub(crate) additions: Additions,
-    /// One for each workload.
-    pub clients: Vec<ClientPlan>,
-    /// The workload of `[maelstrom]`, which takes their place.
-    pub(crate) maelstrom: Option<MaelstromPlan>,
-    /// The commands, crashes, messages and draws that the scenario names one by one.
-    pub script: Script,
-    /// The seed from which nodes draw.
-    pub dice: NodeDice,
-    /// The parts of the scenario that may turn out to have no effect.
-    pub parts: Parts,
-}
-
-impl Plan {
-    /// What the faults of a run with these keys and this length are drawn from: the `generators`, and then the nemesis.
-    #[must_use]
-    pub fn generators_of(&self, keys: &Keys, duration: Duration) -> Vec<Generator> {
-        let nemesis = self.maelstrom.iter().flat_map(|plan| plan.faults(keys, duration));
-        self.generators.iter().cloned().chain(nemesis).collect()
-    }
-}
-
-/// The nodes that `run.leave_down` selects when a run heals, in ascending order.
-pub fn left_down(nodes: Option<&Selector>, scene: &dyn Scene, keys: &Keys) -> Vec<NodeId> {
-    /// No generator of faults draws at this address.
-    const ADDRESS: u64 = 0xD0 << 56;
-    nodes.map_or_else(Vec::new, |nodes| nodes.resolve(scene, keys.roll(Purpose::Layout), ADDRESS))
-}
-
-/// The workload, ready.
-#[derive(Clone, Debug)]
-pub struct ClientPlan {
-    pub arrivals: ArrivalPlan,
-    pub to: Selector,
-    pub access: Option<Distribution>,
-    pub loss: u64,
-    pub timeout: Duration,
-    pub start: Duration,
-    pub stop: Duration,
-    pub count: u64,
-    pub persistence: Persistence,
-}
-
-#[derive(Clone, Debug)]
-pub enum ArrivalPlan {
-    Open(Distribution),
-    Trace(Arc<[Duration]>),
-    Closed(u32, Distribution),
-}
 
 /// Collects problems while values are built.
 struct Builder<'a> {
@@ -119,7 +34,11 @@ struct Builder<'a> {
     problems: Problems,
 }
 
-pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files) -> Result<Plan, Problems> {
+pub(crate) fn prepare(
+    scenario: &Scenario,
+    declared: &Declarations,
+    files: &dyn Files,
+) -> Result<Plan, Problems> {
     let mut builder = Builder { files, problems: Problems::default() };
     let members = builder.sound(members(&scenario.class, scenario.cluster.nodes)).unwrap_or_default();
     let classes = Arc::new(builder.classes(scenario, &members));
@@ -128,11 +47,11 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
     let known = network.clone().unwrap_or_else(|| Network::default().with_classes(classes));
     let layout = &Layout { cluster: &scenario.cluster, network: &known, regions: &regions };
     let mut fault_of = Vec::new();
-    let generators = builder.faults(scenario, entry, layout, &mut fault_of);
-    builder.sound(byzantine::check_hunt(scenario, entry.lies()));
+    let generators = builder.faults(scenario, declared, layout, &mut fault_of);
+    builder.sound(byzantine::check_hunt(scenario, declared.lies));
     scenario.script.check(scenario.cluster.nodes, &mut builder.problems);
     if let Some(nodes) = &scenario.run.leave_down {
-        builder.target(nodes, entry, layout);
+        builder.target(nodes, declared, layout);
     }
     if scenario.network.hints.is_some() && scenario.cluster.nodes > HINTED_NODES_MAX {
         let message = format!(
@@ -146,9 +65,10 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
     }
     let overlay = scenario.overlay.as_ref();
     let overlay = overlay.and_then(|spec| builder.sound(OverlayPlan::new(spec, &scenario.cluster, files)));
-    let rules = builder.rules(scenario, entry);
+    let rules = builder.rules(scenario, declared);
     let clients = scenario.workload.iter();
-    let clients = clients.filter_map(|workload| builder.clients(workload, scenario, entry, layout)).collect();
+    let clients =
+        clients.filter_map(|workload| builder.clients(workload, scenario, declared, layout)).collect();
     let maelstrom = MaelstromPlan::of(scenario, files, &mut builder.problems);
     // A scenario with problems may select more links than are allowed.
     let setup = builder.setup(scenario, network).filter(|_| builder.problems.is_empty());
@@ -157,7 +77,7 @@ pub(crate) fn prepare(scenario: &Scenario, entry: &dyn Entry, files: &dyn Files)
         protocol: scenario.protocol.value.clone(),
         setup,
         overlay,
-        counted_kinds: scenario.counts_traffic().then(|| entry.message_kinds()),
+        counted_kinds: scenario.counts_traffic().then_some(declared.message_kinds),
         newcomers: newcomers(&generators),
         counts_turnover: scenario.has_turnover(),
         generators,
@@ -355,8 +275,8 @@ impl Builder<'_> {
     }
 
     /// A selector that is resolved while the run goes on.
-    fn target(&mut self, selector: &Spanned<Selector>, entry: &dyn Entry, layout: &Layout<'_>) {
-        self.problems.extend(layout.problems(selector, entry.roles()));
+    fn target(&mut self, selector: &Spanned<Selector>, declared: &Declarations, layout: &Layout<'_>) {
+        self.problems.extend(layout.problems(selector, declared.roles));
     }
 
     /// The classes, with the nodes of each.
@@ -381,27 +301,27 @@ impl Builder<'_> {
     fn faults(
         &mut self,
         scenario: &Scenario,
-        entry: &dyn Entry,
+        declared: &Declarations,
         layout: &Layout<'_>,
         fault_of: &mut Vec<usize>,
     ) -> Vec<Generator> {
         let mut generators = Vec::new();
         for (index, fault) in scenario.fault.iter().enumerate() {
-            generators.extend(self.generators(fault, entry, layout));
+            generators.extend(self.generators(fault, declared, layout));
             fault_of.resize(generators.len(), index);
         }
         for churn in scenario.class.iter().filter_map(ClassSpec::churn) {
-            generators.extend(self.generators(&churn, entry, layout));
+            generators.extend(self.generators(&churn, declared, layout));
         }
         generators
     }
 
-    fn generators(&mut self, fault: &Fault, entry: &dyn Entry, layout: &Layout<'_>) -> Vec<Generator> {
+    fn generators(&mut self, fault: &Fault, declared: &Declarations, layout: &Layout<'_>) -> Vec<Generator> {
         for selector in fault.selectors() {
-            self.target(selector, entry, layout);
+            self.target(selector, declared, layout);
         }
         if let What::Byzantine { conduct: ConductSpec { lie: Some(lie), .. }, .. } = &fault.what {
-            self.sound(byzantine::check_lie(lie, entry.lies()));
+            self.sound(byzantine::check_lie(lie, declared.lies));
         }
         let nodes =
             fault.target().filter(|_| fault.is_by_node()).map_or_else(Vec::new, |it| self.fixed(it, layout));
@@ -438,8 +358,9 @@ impl Builder<'_> {
         }
     }
 
-    fn rules(&mut self, scenario: &Scenario, entry: &dyn Entry) -> Vec<Rule> {
-        let (mut rules, checks) = (Vec::new(), checks_with(scenario.maelstrom.as_ref(), entry.checks()));
+    fn rules(&mut self, scenario: &Scenario, declared: &Declarations) -> Vec<Rule> {
+        let (mut rules, checks) =
+            (Vec::new(), checks_with(scenario.maelstrom.as_ref(), declared.checks.clone()));
         let is_ready =
             |name: &Spanned<String>| name.value == LINEARIZABLE.name && scenario.maelstrom.is_none();
         for check in scenario.check.iter().filter(|check| check.is_for(&scenario.protocol)) {
@@ -453,7 +374,7 @@ impl Builder<'_> {
                 known(&mut self.problems, name, "check of this protocol", all);
             }
             if let Some(name) = check.always.as_ref().or(check.eventually.as_ref()) {
-                let all = entry.conditions().iter().map(|condition| condition.name).collect();
+                let all = declared.conditions.iter().map(|condition| condition.name).collect();
                 known(&mut self.problems, name, "condition of this protocol", all);
             }
             if let (Some(name), true) = (&check.eventually, scenario.run.heal.is_zero()) {
@@ -475,7 +396,7 @@ impl Builder<'_> {
             }
             // Formulas may name axes of the sweep, so they are checked together with those of charts.
             if let Some(threshold) = check.metric.as_ref().filter(|threshold| !threshold.has_formula()) {
-                let figures = figures(&metrics::columns(entry, Measured::of(scenario)));
+                let figures = figures(&metrics::columns(declared, Measured::of(scenario)));
                 if !figures.contains(&threshold.metric) {
                     let names = figures.iter().map(String::as_str);
                     let problem = Problem::unknown(threshold.span, "figure", &threshold.metric, names);
@@ -500,10 +421,10 @@ impl Builder<'_> {
         &mut self,
         workload: &Workload,
         scenario: &Scenario,
-        entry: &dyn Entry,
+        declared: &Declarations,
         layout: &Layout<'_>,
     ) -> Option<ClientPlan> {
-        self.target(&workload.to, entry, layout);
+        self.target(&workload.to, declared, layout);
         if workload.to.has(&|part| matches!(part, Selector::Twin(_))) {
             let message = "clients know only identities: each command reaches one of two twins at random";
             self.problems.push(

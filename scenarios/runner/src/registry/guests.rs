@@ -1,6 +1,4 @@
 //! Guests: protocols that are not compiled into the program. A scenario names their code, as in `gossip.py:Gossip`.
-//!
-//! The runner knows no other language. A program that does gives its [`Registry`] a [`Loader`].
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -12,11 +10,6 @@ use seedbed_contract::Time;
 use seedbed_sim::distribution::Files;
 
 use super::Registry;
-pub use crate::batch::supervise::{describe_hangs_with, wait_for_debugger};
-pub use crate::batch::workers::data::DataFile;
-pub use crate::batch::workers::seeds::note_generator_seed;
-pub use crate::batch::workers::{Parent, serve};
-pub use crate::common::event_log::print_to_log;
 
 /// What a program without a [`Loader`] says of a guest.
 pub const NEEDS_WHEEL: &str =
@@ -66,7 +59,7 @@ pub trait Loader: Send + Sync {
         files: &dyn Files,
     ) -> Result<Registry, String>;
 
-    /// The command that starts a process which calls [`serve`].
+    /// The command that starts a process which calls [`serve`](crate::run::guests::serve).
     fn worker(&self) -> Command;
 
     /// Lets the next run in this process stop in a debugger.

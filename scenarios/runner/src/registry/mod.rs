@@ -1,27 +1,27 @@
 //! The protocols that scenarios can name.
 
-pub mod guests;
+pub(crate) mod beside;
+pub(crate) mod entry;
+pub(crate) mod guests;
 pub mod programs;
 pub(crate) mod refuse;
 pub(crate) mod registration;
 
-use std::any::Any;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use seedbed_contract::settings::{Node, Problem, Problems, Shape, Spanned, Table, Value};
-use seedbed_contract::{Check, Metric, Subject};
+use seedbed_contract::Subject;
+use seedbed_contract::settings::{Node, Problem, Spanned, Table, Value};
 use seedbed_sim::distribution::Files;
 
+use self::beside::Beside;
+use self::entry::Entry;
 use self::guests::{GuestName, Loader, NEEDS_WHEEL, table_name};
 use self::registration::Registration;
 use crate::common::description::{Description, OfType};
 use crate::execution::driver::Driver;
-use crate::execution::prepared_run::Ready;
-use crate::experiment::source::Beside;
 use crate::library::Library;
-use crate::scenario::Scenario;
 
 /// The protocols that scenarios can name. One registration makes a protocol known to every driver.
 #[derive(Default)]
@@ -165,61 +165,4 @@ impl Registry {
         }
         Node { span: *span, value: Value::Table(merged) }
     }
-}
-
-/// What is known of a protocol without its type.
-pub trait Entry: Any + Send + Sync {
-    /// One line.
-    fn about(&self) -> &'static str;
-    /// What `[params]` may hold.
-    fn params(&self) -> Shape;
-    /// Which of them is a secret of the members, if one is.
-    fn secret(&self) -> Option<&'static str>;
-    /// What `[workload.command]` may hold.
-    fn load(&self) -> Shape;
-    /// What it measures.
-    fn metrics(&self) -> Vec<Metric>;
-    /// What it promises.
-    fn checks(&self) -> Vec<Check>;
-    /// Whether its usual commands are operations, which the check `linearizable` can judge.
-    fn names_operations(&self) -> bool {
-        false
-    }
-    /// What can be asked to hold.
-    fn conditions(&self) -> Vec<Check>;
-    /// Those conditions that it promises to keep after every event.
-    fn invariants(&self) -> Vec<Check> {
-        Vec::new()
-    }
-    /// What it cannot keep.
-    fn caveats(&self) -> &'static [&'static str];
-    /// What its nodes can be.
-    fn roles(&self) -> &'static [&'static str];
-    /// The lies that its Byzantine nodes can tell.
-    fn lies(&self) -> &'static [&'static str] {
-        &[]
-    }
-    /// The variants of its messages, if they are an enum.
-    fn message_kinds(&self) -> &'static [&'static str] {
-        &[]
-    }
-    /// What of its commands needs a simulation: the key that asks for it, and why.
-    fn unreal(&self, scenario: &Scenario) -> Option<(&'static str, String)>;
-    /// Makes a scenario ready to run with any seed.
-    ///
-    /// # Errors
-    /// What is wrong with its parameters, or with what it asks of the protocol.
-    fn prepare(
-        &self,
-        scenario: &Scenario,
-        params: &Node,
-        files: &dyn Files,
-    ) -> Result<Box<dyn Ready>, Problems>;
-    /// Whether it can run with these parameters among so many nodes.
-    ///
-    /// # Errors
-    /// What is wrong with them.
-    fn accepts(&self, params: &Node, nodes: u32) -> Result<(), Problems>;
-    /// What the real engine has attached to it. None if the program can only simulate the protocol.
-    fn attachment(&self) -> Option<&dyn Any>;
 }

@@ -9,11 +9,12 @@ use seedbed_contract::{Check, Metric, NodeId, Subject};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::{Classes, CpuModel};
 
-use super::Entry;
+use super::entry::{Entry, declarations};
 use super::guests::GuestName;
 use crate::common::description::{Description, Nature};
 use crate::execution::driver::Driver;
-use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun, Ready};
+use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun};
+use crate::execution::ready::Ready;
 use crate::plan::prepare::prepare;
 use crate::scenario::{ClassSpec, Scenario, Workload, speed_of};
 use crate::workload::recorder;
@@ -41,7 +42,8 @@ impl<P: Subject> Registration<P> {
         let config = P::config(&settings, scenario.cluster.nodes)
             .map_err(|message| Problem::new(params.span, message))?;
         loads.iter_mut().for_each(|load| P::fit(load, &config));
-        let mut plan = prepare(scenario, self, files)?;
+        let declared = declarations(self);
+        let mut plan = prepare(scenario, &declared, files)?;
         match &plan.maelstrom {
             Some(workload) => workload.fits::<P>()?,
             None if self.description.nature(&config) == Nature::Values => {}
@@ -67,7 +69,7 @@ impl<P: Subject> Registration<P> {
         let is_promised = self.checks().contains(&LINEARIZABLE)
             || if loads.is_empty() { promises(&P::Load::default()) } else { loads.iter().all(promises) };
         let is_linearizable = is_promised && recorder::has_operations::<P>(scenario, &loads);
-        plan.add_safety_checks(scenario, self, is_linearizable);
+        plan.add_safety_checks(scenario, &declared, is_linearizable);
         if let Some(workload) = scenario.workload.iter().zip(&loads).find_map(|(workload, load)| {
             ((workload.attempts > 1 || workload.quorum > 1) && P::client(load).is_some()).then_some(workload)
         }) {

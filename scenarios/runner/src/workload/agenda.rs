@@ -6,7 +6,7 @@ use seedbed_sim::World;
 use seedbed_sort::ColdSort;
 
 use super::recorder::Recorder;
-use crate::plan::prepare::Plan;
+use crate::plan::Plan;
 use crate::scenario::{CommandSpec, DrawSpec, NodeDice, Script};
 
 /// The ids of these commands begin above those of all workloads.

@@ -14,8 +14,8 @@ use super::client_target::ClientTarget;
 use super::persistent::Persistent;
 use super::recorder::Recorder;
 use super::sessions::Sessions;
-use crate::batch::inputs::COMMANDS_BY_WORKLOAD;
-use crate::plan::prepare::{ArrivalPlan, ClientPlan};
+use crate::plan::client_plan::{ArrivalPlan, ClientPlan};
+use crate::plan::metrics::COMMANDS_BY_WORKLOAD;
 
 /// All clients of a run: a value, like the world. Those of one `[workload]` are a group.
 #[derive(Clone, Debug)]

@@ -9,21 +9,10 @@ use std::mem::discriminant;
 use std::sync::Arc;
 
 use seedbed_contract::history::Outcome;
-use seedbed_contract::{CommandId, Findings, Metric, NodeId, Subject, Time};
-use seedbed_reports::{About, Value};
+use seedbed_contract::{CommandId, Findings, NodeId, Subject, Time};
 
 use super::client_target::ClientTarget;
-use crate::batch::runs::{FinishedRun, value_columns};
-use crate::experiment::Experiment;
-
-const RECORDED: Metric =
-    Metric::number("recorded_commands", "", "commands whose recorded reply lies within this future");
-const OTHERWISE: Metric = Metric::number(
-    "ended_otherwise",
-    "",
-    "recorded commands that got another result in this future, or none",
-);
-pub(crate) const METRICS: [Metric; 2] = [RECORDED, OTHERWISE];
+use crate::plan::metrics::{ENDED_OTHERWISE, RECORDED_COMMANDS};
 
 /// A command in the recordings.
 #[expect(missing_debug_implementations, reason = "the states of protocols have none")]
@@ -197,34 +186,10 @@ impl<P: Subject> LaterCommands<P> {
     pub(crate) fn finish(&self, end: Time, findings: &mut Findings) {
         let compared =
             self.all.iter().zip(&self.is_as_recorded).filter(|(recorded, _)| recorded.replied < end);
-        findings.number(RECORDED.name, compared.clone().count() as f64);
-        findings
-            .number(OTHERWISE.name, compared.filter(|(_, is_as_recorded)| !**is_as_recorded).count() as f64);
+        findings.number(RECORDED_COMMANDS.name, compared.clone().count() as f64);
+        findings.number(
+            ENDED_OTHERWISE.name,
+            compared.filter(|(_, is_as_recorded)| !**is_as_recorded).count() as f64,
+        );
     }
-}
-
-/// What the futures have made of the recorded commands. It is a warning if any has ended otherwise.
-pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
-    let columns = value_columns(experiment);
-    let [recorded, otherwise] = METRICS.map(|metric| -> Vec<u64> {
-        let column = columns.iter().position(|name| name == metric.name);
-        let number = |run: &FinishedRun| match run.run.values[column?] {
-            Value::Number(number) => Some(number as u64),
-            _ => None,
-        };
-        runs.iter().filter_map(number).collect()
-    });
-    let commands = recorded.into_iter().max().filter(|commands| *commands > 0)?;
-    let differing = otherwise.iter().filter(|count| **count > 0);
-    Some(match differing.clone().max() {
-        None => {
-            About::input(format!("recordings: 0 of {commands} later commands ended otherwise than recorded"))
-        }
-        Some(most) => About::warning(format!(
-            "up to {most} of {commands} later commands ended otherwise than recorded, in {} of {} futures: see the column `{}` of runs.csv",
-            differing.count(),
-            otherwise.len(),
-            OTHERWISE.name
-        )),
-    })
 }

@@ -2,23 +2,9 @@
 
 use seedbed_contract::history::Outcome;
 use seedbed_contract::ready::fingerprint;
-use seedbed_contract::{Answer, Client, ClientContext, ClientInput, Duration, NodeId, Subject};
+use seedbed_contract::{Answer, Client, ClientContext, ClientInput, NodeId, Subject};
 
-/// The keys of `[workload]` with the same names.
-#[derive(Clone, Copy, Debug)]
-pub struct Persistence {
-    pub(crate) attempts: u32,
-    pub(crate) patience: Duration,
-    pub(crate) backoff: Duration,
-    pub(crate) quorum: u32,
-}
-
-impl Persistence {
-    /// Whether a client needs memory for it. Any other one sends its command once, and takes the first reply.
-    pub(crate) const fn needs_memory(self) -> bool {
-        self.attempts > 1 || self.quorum > 1
-    }
-}
+use crate::plan::client_plan::Persistence;
 
 /// Tries again, follows redirects, and waits for a quorum.
 #[derive(Clone)]

@@ -5,12 +5,12 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Check, CommandId, Dice, Findings, Keys, Life, NodeId, Subject, Time, Turn};
 
+use super::anomalies::note_anomaly;
 use super::repeats::Repeats;
 use crate::common::remarks::unjudged;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
-use crate::execution::details::note_anomaly;
+use crate::plan::Plan;
 use crate::plan::metrics::JUDGED_OPERATIONS;
-use crate::plan::prepare::Plan;
 use crate::scenario::{Rule, Scenario};
 
 /// The most operations of a run that are recorded, and the most memory for them.

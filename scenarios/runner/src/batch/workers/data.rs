@@ -5,13 +5,16 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::io;
+use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
-use crate::experiment::{Engine, Experiment};
+use crate::common::engine::Engine;
+use crate::experiment::Experiment;
+use crate::experiment::result_folders::is_result_folder;
 use crate::registry::guests;
 
 /// The list of the data files of a result folder.
@@ -23,8 +26,6 @@ const FOLDER_DIGITS: usize = 16;
 
 /// The files that this process has read, and that no experiment has taken yet.
 static READ: Mutex<Vec<DataFile>> = Mutex::new(Vec::new());
-/// The result folders whose copy of a scenario this process has opened.
-static RESULT_FOLDERS: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -146,20 +147,6 @@ impl DataFile {
             self.name.display()
         )
     }
-}
-
-/// Notes that the scenario in this folder is the copy that its results keep.
-pub(crate) fn note_result_folder(folder: &Path) {
-    lock(&RESULT_FOLDERS).insert(without_dots(folder));
-}
-
-pub(super) fn is_result_folder(folder: &Path) -> bool {
-    lock(&RESULT_FOLDERS).contains(&without_dots(folder))
-}
-
-/// A guest's language may spell a path with or without `./`.
-fn without_dots(path: &Path) -> PathBuf {
-    path.components().filter(|part| *part != Component::CurDir).collect()
 }
 
 /// The files that this process has read since the last call.

@@ -192,7 +192,7 @@ impl Worker {
             is_usable: true,
             data_files: Vec::new(),
         };
-        let is_copy = data::is_result_folder(Path::new(&experiment.folder));
+        let is_copy = crate::experiment::result_folders::is_result_folder(Path::new(&experiment.folder));
         worker.ask::<()>(&Greeting { experiment, is_copy })?;
         Ok(worker)
     }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::batch::supervise;
 use crate::common::monitor::FirstPart;
-use crate::execution::prepared_run::Ready;
+use crate::execution::ready::Ready;
 
 /// So many seeds are compared for each place in the code.
 const SEEDS_MAX: usize = 1000;

@@ -7,7 +7,7 @@ use std::sync::mpsc::channel;
 
 use serde::Serialize;
 
-use super::transcript::{Extent, Transcript};
+use super::transcript::{Extent, Scribe, Transcript};
 use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data, pipe, seeds};
 use crate::batch::runs::FinishedRun;
 use crate::batch::{self, Job, supervise};
@@ -54,7 +54,7 @@ pub fn serve(registry: &Registry, Parent { orders, mut answers }: Parent) -> io:
     let mut orders = BufReader::new(orders);
     let Greeting::<SentExperiment> { experiment: sent, is_copy } = pipe::receive(&mut orders)?;
     if is_copy {
-        data::note_result_folder(Path::new(&sent.folder));
+        crate::experiment::result_folders::note_result_folder(Path::new(&sent.folder));
     }
     let (give, given) = channel::<Order>();
     std::thread::Builder::new().name("orders".into()).spawn(move || {
@@ -86,7 +86,10 @@ pub fn serve(registry: &Registry, Parent { orders, mut answers }: Parent) -> io:
                         (target.ok().map(|target| target.seed(seed)), Extent::FirstPart)
                     }
                 };
-                let transcript = case.map(|case| Transcript::of(&case, extent, has_steps));
+                let transcript = case.map(|case| {
+                    let (digest, scribe) = case.audit(extent, has_steps.then(Scribe::default));
+                    Transcript::new(digest, scribe)
+                });
                 // The run that this repeats has given the same ones.
                 guests::take_warnings();
                 answer(&mut answers, Ok(transcript))

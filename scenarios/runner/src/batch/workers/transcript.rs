@@ -6,7 +6,6 @@ use seedbed_contract::{NodeId, Time};
 use serde::{Deserialize, Serialize};
 
 use crate::execution::trial::{Happening, Listener};
-use crate::hunt::Case;
 
 /// Later steps are not noted.
 const STEPS_MAX: usize = 200_000;
@@ -44,7 +43,7 @@ struct Step {
 
 /// Notes the steps of a run.
 #[derive(Default)]
-struct Scribe {
+pub(super) struct Scribe {
     steps: Vec<Step>,
     input: String,
     states: BTreeMap<NodeId, BTreeMap<String, String>>,
@@ -69,8 +68,7 @@ impl Listener for Scribe {
 }
 
 impl Transcript {
-    pub(super) fn of(case: &Case, extent: Extent, has_steps: bool) -> Self {
-        let (digest, scribe) = case.audit(extent, has_steps.then(Scribe::default));
+    pub(super) fn new(digest: Option<u64>, scribe: Option<Scribe>) -> Self {
         Self { digest, steps: scribe.map(|scribe| scribe.steps).unwrap_or_default() }
     }
 

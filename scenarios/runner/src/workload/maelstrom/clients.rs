@@ -12,13 +12,12 @@ use super::judge::Judge;
 use super::opening::Opening;
 use super::requests::Requests;
 use super::services::Services;
-use super::{MaelstromPlan, topology};
+use super::topology;
 use crate::common::description::Nature;
 use crate::common::run_failure::RunFailure;
+use crate::plan::maelstrom::{MaelstromPlan, WORKLOAD};
 use crate::scenario::MaelstromWorkload as Workload;
 
-/// Not a node: whose dice the workload throws.
-pub(super) const WORKLOAD: NodeId = NodeId(u32::MAX);
 /// Keep the draws of clients and of services apart.
 const OF_CLIENTS: Life = Life(2);
 const OF_SERVICES: Life = Life(3);

@@ -3,7 +3,6 @@
 //! All of it speaks JSON, so it is compiled once for all protocols, and `json` translates. The names of the messages and the codes
 //! of the errors are those of Maelstrom's `doc/workloads.md` and `doc/protocol.md`.
 
-mod checks;
 mod clients;
 mod export;
 mod final_polls;
@@ -11,7 +10,6 @@ mod history;
 mod id;
 mod json;
 mod judge;
-mod nemesis;
 mod observe;
 mod opening;
 mod requests;
@@ -20,92 +18,18 @@ mod services;
 mod tests;
 mod topology;
 
-use seedbed_contract::settings::{Problem, Problems};
-use seedbed_contract::{Duration, Keys, Subject};
-use seedbed_sim::distribution::{Distribution, Files};
-use seedbed_sim::fault::Generator;
+use seedbed_contract::Subject;
+use seedbed_contract::settings::Problem;
 
-pub(crate) use self::checks::{METRICS, checks_with};
+use crate::plan::maelstrom::MaelstromPlan;
+
 pub(crate) use self::clients::Test;
 pub use self::export::with_history;
 pub use self::history::is_definite;
 pub use self::id::{Purpose, RequestId};
 pub use self::services::{SENDER_FIELD, SERVICE_FIELD, SERVICES};
-use crate::scenario::{MaelstromSpec, Scenario};
-
-/// The most clients of a run.
-const CLIENTS_MAX: u64 = 100_000;
-/// The most nodes of a run. A topology may name all pairs of them.
-const NODES_MAX: u32 = 1000;
-/// The most times that the faults of the nemesis may be expected to begin in a run.
-const NEMESIS_ROUNDS_MAX: u64 = 10_000;
-
-/// `[maelstrom]`, checked and ready.
-#[derive(Clone, Debug)]
-pub struct MaelstromPlan {
-    spec: MaelstromSpec,
-    nodes: u32,
-    clients: u32,
-    /// The time of a message from a node to a service, or back.
-    service_latency: Distribution,
-    /// Whether the scenario names `isolation` and not `written-values`. The first then includes the second, as released files expect.
-    names_isolation_alone: bool,
-}
 
 impl MaelstromPlan {
-    /// `None` if the scenario has no such table, or if its network is wrong, which is told elsewhere.
-    pub(crate) fn of(scenario: &Scenario, files: &dyn Files, problems: &mut Problems) -> Option<Self> {
-        let (spec, nodes) = (scenario.maelstrom.clone()?, scenario.cluster.nodes);
-        let mut refuse = |message: String, help: String| {
-            problems.push(Problem::new(spec.workload.span, message).help(help))
-        };
-        let clients = spec.clients.map_or(u64::from(nodes) * u64::from(spec.clients_per_node), u64::from);
-        if !scenario.workload.is_empty() || scenario.past.is_some() || scenario.has_liars() {
-            refuse(
-                "`[maelstrom]` cannot be combined with `[workload]`, `[past]` or liars".into(),
-                "remove one of them".into(),
-            );
-        }
-        if nodes > NODES_MAX || clients > CLIENTS_MAX {
-            let help = format!("`[maelstrom]` takes at most {NODES_MAX} nodes and {CLIENTS_MAX} clients");
-            refuse(format!("there are {nodes} nodes and {clients} clients"), help);
-        }
-        if scenario.run.heal < spec.time_for_final_reads() {
-            let help = format!(
-                "set `run.heal` to at least \"{}\": `quiet` and `timeout` together",
-                spec.time_for_final_reads()
-            );
-            refuse(
-                format!("`{}` ends with final reads, for which the run has no time", spec.workload.value),
-                help,
-            );
-        }
-        if !spec.nemesis.is_empty()
-            && scenario.run.duration.as_nanos() / spec.nemesis_interval.as_nanos() > NEMESIS_ROUNDS_MAX
-        {
-            let message =
-                format!("the run is more than {NEMESIS_ROUNDS_MAX} times as long as `nemesis_interval`");
-            refuse(message, "raise `nemesis_interval`".into());
-        }
-        // A service has no region, so it is near to each node.
-        let near = if scenario.network.map.is_some() { scenario.network.local } else { Duration::ZERO };
-        let service_latency = scenario.network.link(files).ok()?.latency.shifted(near);
-        let is_named =
-            |name: &str| scenario.check.iter().filter_map(|it| it.check.as_ref()).any(|it| it.value == name);
-        let names_isolation_alone =
-            is_named(checks::ISOLATION.name) && !is_named(checks::WRITTEN_VALUES.name);
-        Some(Self { spec, nodes, clients: clients as u32, service_latency, names_isolation_alone })
-    }
-
-    pub(crate) const fn spec(&self) -> &MaelstromSpec {
-        &self.spec
-    }
-
-    /// The faults of the nemesis in a run of this length.
-    pub(crate) fn faults(&self, keys: &Keys, duration: Duration) -> Vec<Generator> {
-        nemesis::faults(self, &keys.of_clients(), duration)
-    }
-
     /// Whether the protocol has a command for each request of the workload.
     pub(crate) fn fits<P: Subject>(&self) -> Result<(), Problem> {
         requests::examples(self.spec.workload.value).iter().try_for_each(|request| {

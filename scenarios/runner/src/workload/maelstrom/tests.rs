@@ -7,7 +7,8 @@ use seedbed_sim::fault::{Kind, Selector};
 use serde_json::{Value, json};
 
 use super::services::Services;
-use super::{Purpose, RequestId, json, nemesis, topology};
+use super::{Purpose, RequestId, json, topology};
+use crate::plan::maelstrom::nemesis;
 use crate::scenario::Topology;
 use crate::workload::agenda::FIRST_ID;
 

@@ -9,20 +9,21 @@ use seedbed_contract::history::{Isolation, Object, Verdict, Violation};
 use seedbed_contract::{Check, Duration, Findings, Time};
 use serde_json::Value;
 
-use super::checks::{
+use super::export;
+use super::history::{Moment, Operation, Outcome, shortened};
+use super::id::Purpose;
+use super::json::Body;
+use crate::common::description::Nature;
+use crate::common::remarks::{unjudged, warn};
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::plan::maelstrom::MaelstromPlan;
+use crate::plan::maelstrom::checks::{
     AVAILABLE, ECHO, FINAL_READS, ISOLATION, LOGS_AGREE, MESSAGES_PER_OPERATION, NO_WRITE_CYCLES,
     NOTHING_LOST, RIGHT_SUM, SERVED, STABLE_LATENCY, UNIQUE_IDS, WELL_FORMED, WRITTEN_VALUES, checks_with,
     of_workload,
 };
-use super::history::{Moment, Operation, Outcome, shortened};
-use super::id::Purpose;
-use super::json::Body;
-use super::{MaelstromPlan, export};
-use crate::common::description::Nature;
-use crate::common::remarks::{unjudged, warn};
-use crate::common::run_failure::{RunFailure, RunGuarantee};
-use crate::execution::details::note_anomaly;
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
+use crate::workload::anomalies::note_anomaly;
 
 /// The most operations of a run, and the most bytes of their results.
 const OPERATIONS_MAX: usize = 1_000_000;

@@ -6,7 +6,7 @@ use seedbed_contract::ready::LINEARIZABLE;
 use serde_json::Value;
 
 use super::{Judge, Maelstrom, SHORTEN, cut_off};
-use crate::workload::maelstrom::checks::TRUE_ERRORS;
+use crate::plan::maelstrom::checks::TRUE_ERRORS;
 use crate::workload::maelstrom::history::{KEY_DOES_NOT_EXIST, Operation, Outcome, PRECONDITION_FAILED};
 
 /// # Errors

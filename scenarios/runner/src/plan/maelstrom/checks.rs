@@ -5,53 +5,53 @@ use seedbed_contract::{Check, Metric};
 
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
 
-pub(super) const WELL_FORMED: Check =
+pub(crate) const WELL_FORMED: Check =
     Check { name: "well-formed", about: "each reply has the type and the fields that its request needs" };
-pub(super) const SERVED: Check = Check {
+pub(crate) const SERVED: Check = Check {
     name: "served",
     about: "each kind of request succeeds at least once, so that the run shows something",
 };
-pub(super) const AVAILABLE: Check = Check {
+pub(crate) const AVAILABLE: Check = Check {
     name: "available",
     about: "enough of the requests to nodes that are neither down nor paused succeed",
 };
-pub(super) const ECHO: Check = Check { name: "echo", about: "each reply has the text of its request" };
-pub(super) const UNIQUE_IDS: Check = Check { name: "unique-ids", about: "no id is returned twice" };
-pub(super) const NOTHING_LOST: Check = Check {
+pub(crate) const ECHO: Check = Check { name: "echo", about: "each reply has the text of its request" };
+pub(crate) const UNIQUE_IDS: Check = Check { name: "unique-ids", about: "no id is returned twice" };
+pub(crate) const NOTHING_LOST: Check = Check {
     name: "nothing-lost",
     about: "the last read has each element that was acknowledged or read before",
 };
-pub(super) const RIGHT_SUM: Check = Check {
+pub(crate) const RIGHT_SUM: Check = Check {
     name: "right-sum",
     about: "each final read is the acknowledged sum, plus some of the deltas without an answer",
 };
-pub(super) const LOGS_AGREE: Check = Check {
+pub(crate) const LOGS_AGREE: Check = Check {
     name: "logs-agree",
     about: "no message is lost or doubled, no offset has two messages, no poll skips, and no poll or send goes back",
 };
-pub(super) const ISOLATION: Check =
+pub(crate) const ISOLATION: Check =
     Check { name: "isolation", about: "the transactions show no anomaly that their level forbids" };
 
 // Maelstrom itself has none of these four. For logs, it does find what `final-reads` finds.
-pub(super) const FINAL_READS: Check = Check {
+pub(crate) const FINAL_READS: Check = Check {
     name: "final-reads",
     about: "no final read lacks acknowledged data, and no read has data that nobody has sent (for sets, not in Maelstrom)",
 };
-pub(super) const TRUE_ERRORS: Check = Check {
+pub(crate) const TRUE_ERRORS: Check = Check {
     name: "true-errors",
     about: "a linearizable history stays so with its errors 20 and 22 (not in Maelstrom)",
 };
-pub(super) const NO_WRITE_CYCLES: Check = Check {
+pub(crate) const NO_WRITE_CYCLES: Check = Check {
     name: "no-write-cycles",
     about: "no transactions overwrite each other in a cycle: G0 (not in Maelstrom)",
 };
-pub(super) const WRITTEN_VALUES: Check = Check {
+pub(crate) const WRITTEN_VALUES: Check = Check {
     name: "written-values",
     about: "each read of a register returns null, or a value that somebody has written (not in Maelstrom)",
 };
 
-pub(super) const MESSAGES_PER_OPERATION: &str = "messages_per_operation";
-pub(super) const STABLE_LATENCY: &str = "stable_latency_ms";
+pub(crate) const MESSAGES_PER_OPERATION: &str = "messages_per_operation";
+pub(crate) const STABLE_LATENCY: &str = "stable_latency_ms";
 
 /// What a run measures, beside what all runs with clients do.
 pub(crate) const METRICS: [Metric; 2] = [
@@ -68,7 +68,7 @@ pub(crate) const METRICS: [Metric; 2] = [
 ];
 
 /// The checks that only this workload has.
-pub(super) const fn of_workload(workload: Workload) -> &'static [Check] {
+pub(crate) const fn of_workload(workload: Workload) -> &'static [Check] {
     match workload {
         Workload::Echo => &[ECHO],
         Workload::UniqueIds => &[UNIQUE_IDS],

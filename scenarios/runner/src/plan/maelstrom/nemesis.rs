@@ -6,8 +6,7 @@ use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::{Generator, Kind, Selector, When};
 use seedbed_sim::network::Disturbance;
 
-use super::MaelstromPlan;
-use super::clients::WORKLOAD;
+use super::{MaelstromPlan, WORKLOAD};
 use crate::scenario::Nemesis;
 
 /// The first fault comes after the nodes have started, and have had so many latencies to greet each other.
@@ -18,7 +17,7 @@ const DRAWS: Life = Life(4);
 /// In a smaller ring, each node would see all others.
 const RING_MIN: usize = 4;
 
-pub(super) fn faults(plan: &MaelstromPlan, keys: &Keys, duration: Duration) -> Vec<Generator> {
+pub(crate) fn faults(plan: &MaelstromPlan, keys: &Keys, duration: Duration) -> Vec<Generator> {
     let (spec, nodes) = (&plan.spec, plan.nodes);
     let first = START
         + spec.nemesis_delay.unwrap_or(Duration::ZERO)
@@ -62,7 +61,7 @@ fn kinds(nemesis: Nemesis, order: &[u32], dice: &mut Dice<'_>) -> Vec<Kind> {
 }
 
 /// Each node reaches only its nearest nodes on a ring, which are a majority. No two nodes reach the same one.
-pub(super) fn ring_of_majorities(ring: &[u32]) -> Vec<Kind> {
+pub(crate) fn ring_of_majorities(ring: &[u32]) -> Vec<Kind> {
     let reach = (ring.len() / 2).div_ceil(2);
     let cut = |(place, node): (usize, &u32)| {
         let far = ring

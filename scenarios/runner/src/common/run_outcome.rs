@@ -1,0 +1,36 @@
+//! The result of one run.
+
+use seedbed_contract::{Findings, Time};
+use seedbed_sim::fault::Timed;
+
+use super::run_failure::RunFailure;
+
+/// What one run came to.
+#[derive(Clone, Debug, Default)]
+pub struct RunOutcome {
+    /// The fingerprint of all that happened; none where the same cannot happen again.
+    pub digest: Option<u64>,
+    /// Metrics, samples, timeline and broken promises.
+    pub findings: Findings,
+    /// Broken rules: the index of the rule, when, and what was seen.
+    pub broken: Vec<RuleViolation>,
+    /// The faults that struck.
+    pub faults: Vec<Timed>,
+    /// When everything was healed, if it was.
+    pub healed: Option<Time>,
+    /// When the run was over.
+    pub end: Time,
+    /// Why it came to no proper end, if it did not.
+    pub failure: Option<RunFailure>,
+}
+
+/// A rule that did not hold.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct RuleViolation {
+    /// Its index among the rules of the point.
+    pub rule: usize,
+    /// When it was seen; none if it concerns the whole run.
+    pub at: Option<Time>,
+    /// What was seen.
+    pub message: String,
+}

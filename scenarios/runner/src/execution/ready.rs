@@ -1,0 +1,237 @@
+//! A prepared run without the type of its protocol. All later modules start runs through this trait.
+
+use std::sync::Arc;
+
+use seedbed_contract::{FaultKind, Subject};
+use seedbed_sim::Watch;
+use seedbed_sim::fault::{Generator, Kind};
+
+use super::coarse_relay::CoarseRelay;
+use super::past::Past;
+use super::prepared_run::{Copies, Encoding, NO_REAL_ENGINE, Options, PreparedRun, of_run};
+use super::trial::{Examined, Listener, Relay, Trial};
+use crate::common::description::Nature;
+use crate::common::event_log::Logger;
+use crate::common::monitor::Monitor;
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::common::run_outcome::RunOutcome;
+use crate::common::scratch::Scratch;
+use crate::explore::{Model, TypedModel};
+use crate::scenario::{Additions, ExploreSpec, Rule};
+
+/// A scenario at one point, ready to run with any seed.
+pub trait Ready: Send + Sync {
+    /// Runs it in the simulator.
+    fn run(&self, seed: u64, options: Options<'_>) -> RunOutcome {
+        self.run_watched(seed, options, &Arc::default())
+    }
+    /// The same, while another thread may look on.
+    fn run_watched(&self, seed: u64, options: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome;
+    /// Runs it on real sockets, disks and clocks.
+    fn run_real(&self, seed: u64, scratch: &Scratch) -> RunOutcome;
+    /// What must hold: the rules that the scenario names, and then the other safety checks of the protocol.
+    fn rules(&self) -> &[Rule];
+    /// How many of its rules the scenario names.
+    fn named_rules(&self) -> usize {
+        self.rules().len()
+    }
+    /// Whether a rule is a safety check that the protocol promises with these settings.
+    fn is_safety_check(&self, rule: &Rule) -> bool {
+        matches!(rule, Rule::Promise(_))
+    }
+    /// Applies the keys that a [`Scenario`](crate::scenario::Scenario) does not have. Call it once, before any run.
+    fn amend(&mut self, additions: &Additions) {
+        let _ = additions;
+    }
+    /// What it has been amended with.
+    fn additions(&self) -> Additions {
+        Additions::default()
+    }
+    /// The most nodes that crash, if the scenario or else the protocol names the fault model crash-stop.
+    fn crash_stop(&self) -> Option<u32> {
+        None
+    }
+    /// The protocol's parameters as they are in force, those left to their defaults included.
+    fn parameters(&self) -> &str;
+
+    /// Runs a variant of the scenario up to its first failure.
+    #[doc(hidden)]
+    fn examine(&self, trial: &Trial, listener: Option<&mut dyn Listener>, monitor: &Arc<Monitor>)
+    -> Examined;
+
+    /// Runs it on an engine, and records the inputs of its nodes in a folder.
+    ///
+    /// # Errors
+    /// If the run cannot be recorded.
+    fn record(
+        &self,
+        seed: u64,
+        engine: crate::common::engine::Engine,
+        folder: &std::path::Path,
+    ) -> Result<RunOutcome, String> {
+        let _ = (seed, engine, folder);
+        Err("this run cannot be recorded".into())
+    }
+
+    /// The overlay of the run with this seed, if the scenario has one.
+    fn overlay(&self, seed: u64) -> Option<Arc<seedbed_contract::Overlay>> {
+        let _ = seed;
+        None
+    }
+
+    /// The faults that its protocol claims to bear.
+    fn bears(&self) -> Vec<FaultKind> {
+        FaultKind::USUAL.into()
+    }
+
+    /// What its nodes are.
+    fn nature(&self) -> Nature {
+        Nature::default()
+    }
+
+    /// Whether some of its clients may send several commands for one operation.
+    fn has_clients_with_memory(&self) -> bool {
+        false
+    }
+    /// The names of its protocol's own lies.
+    fn lies(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// What its recordings have come to, if it has a `[past]`.
+    fn past(&self) -> Option<&Past> {
+        None
+    }
+
+    /// The protocol for [`explore`](crate::explore::explore).
+    #[doc(hidden)]
+    fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a>;
+}
+
+impl<P: Subject> Ready for PreparedRun<P> {
+    fn rules(&self) -> &[Rule] {
+        &self.plan.rules
+    }
+
+    fn named_rules(&self) -> usize {
+        self.plan.named_rules()
+    }
+
+    fn is_safety_check(&self, rule: &Rule) -> bool {
+        self.plan.safety.contains(rule)
+    }
+
+    fn amend(&mut self, additions: &Additions) {
+        self.plan.amend(additions);
+    }
+
+    fn additions(&self) -> Additions {
+        self.plan.additions.clone()
+    }
+
+    fn crash_stop(&self) -> Option<u32> {
+        self.plan
+            .additions
+            .crash_stop
+            .or_else(|| self.description.crash_stop(&self.config, self.plan.setup.nodes))
+    }
+
+    fn parameters(&self) -> &str {
+        &self.parameters
+    }
+
+    fn overlay(&self, seed: u64) -> Option<Arc<seedbed_contract::Overlay>> {
+        let (seed, _) = self.plan.first_keys(&self.plan.script, seed);
+        self.plan.overlay.as_ref().map(|overlay| overlay.of_seed(seed))
+    }
+
+    fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a> {
+        Box::new(TypedModel::new(
+            of_run::<P>(&self.config, 0, Copies::Some),
+            &*self.description,
+            &self.plan,
+            spec,
+        ))
+    }
+
+    fn run_real(&self, seed: u64, scratch: &Scratch) -> RunOutcome {
+        match &self.driver {
+            Some(driver) => driver.run(self, seed, scratch.path()),
+            None => {
+                let failure =
+                    RunFailure { owed: RunGuarantee::BoundedRun, at: None, message: NO_REAL_ENGINE.into() };
+                RunOutcome { failure: Some(failure), ..RunOutcome::default() }
+            }
+        }
+    }
+
+    fn record(
+        &self,
+        seed: u64,
+        engine: crate::common::engine::Engine,
+        folder: &std::path::Path,
+    ) -> Result<RunOutcome, String> {
+        if self.plan.overlay.is_some() {
+            return Err(
+                "a run with an `[overlay]` cannot be recorded, because a recording has no neighbours".into(),
+            );
+        }
+        if self.plan.maelstrom.is_some() {
+            return Err("a run with `[maelstrom]` cannot be recorded".into());
+        }
+        let is_unusual =
+            |it: &Generator| matches!(it.kind, Kind::Join { .. } | Kind::Leave(..) | Kind::Byzantine(..));
+        if !self.class_configs.is_empty() || self.plan.generators.iter().any(is_unusual) {
+            return Err("a recording cannot hold classes, newcomers, leavers or Byzantine nodes".into());
+        }
+        self.driver.as_ref().ok_or(NO_REAL_ENGINE)?.record(self, seed, engine, folder)
+    }
+
+    fn bears(&self) -> Vec<FaultKind> {
+        self.description.bears(&self.config)
+    }
+
+    fn nature(&self) -> Nature {
+        self.description.nature(&self.config)
+    }
+
+    fn has_clients_with_memory(&self) -> bool {
+        self.plan.clients.iter().any(|plan| plan.persistence.needs_memory())
+            || self.loads.iter().any(|load| P::client(load).is_some())
+    }
+
+    fn lies(&self) -> &'static [&'static str] {
+        self.description.lies()
+    }
+
+    fn past(&self) -> Option<&Past> {
+        self.past.as_ref().map(|prefix| &prefix.told)
+    }
+
+    fn run_watched(&self, seed: u64, mut options: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome {
+        let mut log = options.log.take().map(Logger::new);
+        self.execute(seed, Encoding::AsConfigured, options, None, log.as_mut().map(|log| log as _), monitor)
+            .outcome
+    }
+
+    fn examine(
+        &self,
+        trial: &Trial,
+        listener: Option<&mut dyn Listener>,
+        monitor: &Arc<Monitor>,
+    ) -> Examined {
+        let run = |watch: Option<&mut dyn Watch<P>>| {
+            let options = Options {
+                audit: trial.is_audit,
+                faults: (!trial.has_faults_of_file).then(Vec::new),
+                log: None,
+            };
+            self.execute(0, trial.encoding, options, Some(trial), watch, monitor)
+        };
+        match listener {
+            Some(it) if it.is_coarse() => run(Some(&mut CoarseRelay::new(it, self.plan.setup.nodes))),
+            Some(it) => run(Some(&mut Relay(it))),
+            None => run(None),
+        }
+    }
+}

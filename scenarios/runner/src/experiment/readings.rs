@@ -1,0 +1,42 @@
+//! How an experiment has read its input files.
+
+use std::collections::BTreeMap;
+
+use seedbed_contract::distribution::{Reading, RowsUsed};
+
+use super::copy::Remembered;
+use crate::plan::metrics::{COMMANDS_BY_WORKLOAD, Column};
+
+/// How the points of an experiment have read its files.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Readings {
+    /// By the name of the file, and then by the point.
+    pub(crate) files: BTreeMap<String, BTreeMap<usize, Vec<Reading>>>,
+    /// The number of points that are ready.
+    points: usize,
+}
+
+impl Readings {
+    pub(crate) fn of(files: &Remembered<'_>) -> Self {
+        files.readings.take()
+    }
+
+    pub(crate) fn note(&mut self, name: &str, reading: Reading) {
+        let known = self.files.entry(name.into()).or_default().entry(self.points).or_default();
+        if !known.contains(&reading) {
+            known.push(reading);
+        }
+    }
+
+    /// Further readings are those of the next point.
+    pub(crate) const fn end_point(&mut self) {
+        self.points += 1;
+    }
+
+    /// The column that tells how far the clients have come, if they follow a trace.
+    pub(crate) fn column(&self) -> Option<Column> {
+        let mut all = self.files.values().flat_map(BTreeMap::values).flatten();
+        all.any(|reading| matches!(reading.used, RowsUsed::Commands | RowsUsed::Arrivals))
+            .then_some(Column::Word(COMMANDS_BY_WORKLOAD))
+    }
+}

@@ -1,0 +1,54 @@
+//! The files that a scenario names, such as its data and the code of guests.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use seedbed_sim::distribution::Files;
+
+use super::programs;
+use crate::{input, library};
+
+/// The files that a scenario names, each read once. Built-in files, such as `data/aws-one-way-ms.csv`, need not exist.
+#[derive(Debug)]
+pub(crate) struct Beside {
+    pub(crate) folder: PathBuf,
+    /// Whether the scenario is built in: then no file of the user takes the place of a built-in one.
+    pub(crate) is_built_in: bool,
+    pub(crate) read: RefCell<BTreeMap<String, Result<String, String>>>,
+}
+
+impl Beside {
+    pub(crate) fn new(folder: &Path, is_built_in: bool) -> Self {
+        Self { folder: folder.into(), is_built_in, read: RefCell::default() }
+    }
+
+    fn load(&self, name: &str) -> Result<String, String> {
+        if let Some(program) = name.strip_prefix(programs::PREFIX) {
+            return programs::describe(program, &self.folder);
+        }
+        let path = self.folder.join(name);
+        match library::data(name) {
+            Some(text) if self.is_built_in || !path.exists() => Ok(text.into()),
+            _ => read_limited(&path),
+        }
+    }
+}
+
+impl Files for Beside {
+    fn read(&self, name: &str) -> Result<String, String> {
+        self.read.borrow_mut().entry(name.into()).or_insert_with(|| self.load(name)).clone()
+    }
+}
+
+/// The largest file that a scenario may name, in bytes after unpacking.
+pub(crate) const FILE_MAX: u64 = 64 << 20;
+
+pub(crate) fn read_limited(path: &Path) -> Result<String, String> {
+    let unreadable = |error: std::io::Error| format!("{} cannot be read: {error}", path.display());
+    if !path.metadata().map_err(unreadable)?.is_file() {
+        return Err(format!("{} is not a regular file", path.display()));
+    }
+    let file = std::fs::File::open(path).map_err(unreadable)?;
+    input::text(file, FILE_MAX).map_err(|problem| format!("{} {problem}", path.display()))
+}

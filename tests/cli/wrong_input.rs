@@ -10,7 +10,7 @@ const REFUSED: &[(&str, &[&str])] = &[
     ),
     (
         "protocol = \"documents\"\n[workload]\nkind = \"constant\"\nevery = \"1s\"\ncommand = { collection = <<\"no pe\">> }",
-        &["`collection` is no valid name of a collection", "letters, digits"],
+        &["`collection` is not a valid collection name", "letters, digits"],
     ),
     (
         "protocol = \"documents\"\nparams = { collections = [\"books\", \"people\"] }\n[workload]\nkind = \"constant\"\nevery = \"1s\"\ncommand = { collection = <<\"boks\">> }",

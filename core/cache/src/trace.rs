@@ -90,7 +90,7 @@ struct Line<'a> {
 
 /// A trace that has been read.
 pub(super) struct Trace {
-    /// The keys of all requests, in order. A key that is no integer becomes one by a hash.
+    /// The keys of all requests, in order. A key that is not an integer becomes one by a hash.
     pub(super) keys: Vec<u64>,
     pub(super) reading: Reading,
 }
@@ -136,7 +136,7 @@ fn has_key_title(line: Line<'_>) -> bool {
     column_of_keys(&Separator::Signs(",").cells(line.text)).is_some()
 }
 
-/// Reads a trace that is no log.
+/// Reads a trace that is not a log.
 fn without_operations(text: &str, lines: &[Line<'_>], keys: &TraceKeys) -> Result<Trace, String> {
     if !keys.operations.is_empty() {
         return Err(
@@ -172,7 +172,7 @@ fn lines(text: &str) -> Result<Vec<Line<'_>>, String> {
         }
         lines.push(Line { number, text });
     }
-    // The traces of LIRS have a `*` between the numbers of blocks, which is no request.
+    // The traces of LIRS have a `*` between the numbers of blocks, which is not a request.
     if are_mostly_integers(&lines) {
         lines.retain(|line| line.text.trim() != "*");
     }

@@ -18,9 +18,9 @@ pub(super) const MARK: char = '\0';
 #[derive(Clone, Debug, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct Pointer(String);
 
-/// The text is no valid path.
+/// The text is not a valid path.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("`{0}` is no valid path: write `/name/name`, with ~1 for a slash and ~0 for a tilde in a name")]
+#[error("`{0}` is not a valid path: write `/name/name`, with ~1 for a slash and ~0 for a tilde in a name")]
 pub struct PointerError(String);
 
 impl Pointer {

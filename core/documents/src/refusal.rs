@@ -22,13 +22,13 @@ pub enum Refusal {
     /// The document is not in the state that the client expected.
     #[error("the document has changed since it was read")]
     HasChanged,
-    /// The text is no JSON, or its nesting exceeds the limit for all JSON.
+    /// The text is not JSON, or its nesting exceeds the limit for all JSON.
     #[error("{0}")]
     BadJson(String),
     /// A document, or a patch of one, is not an object.
     #[error("a document is a JSON object")]
     NotAnObject,
-    /// The field `_id` is no text, or too long, or missing in a document that has a name.
+    /// The field `_id` is not a text, or too long, or missing in a document that has a name.
     #[error("`_id` is a text of 1 to {DOCUMENT_NAME_MAX} bytes")]
     BadId,
     /// The field `_id` holds the id of another document.

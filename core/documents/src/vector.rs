@@ -22,7 +22,7 @@ type Entries = SmallVec<[(Writer, u64); 2]>;
 /// The number of lives of one replica that a vector in a message or document lists.
 pub(super) const LIVES_LISTED: usize = 16;
 
-/// The entries are no version vector in its only valid form: each writer once, in ascending order, with a time
+/// The entries are not a version vector in its only valid form: each writer once, in ascending order, with a time
 /// above zero, and only the latest lives of each replica.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("the writers of a version vector ascend, and each wrote something")]

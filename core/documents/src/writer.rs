@@ -114,7 +114,7 @@ impl<'de> Deserialize<'de> for Writer {
                 })
             }
         };
-        writer.ok_or_else(|| de::Error::custom("this is no writer"))
+        writer.ok_or_else(|| de::Error::custom("this is not a writer"))
     }
 }
 

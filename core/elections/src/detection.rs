@@ -41,9 +41,9 @@ pub(super) trait LeaderWatch: Elector {
     const PING: Self::Message;
     /// "I still lead", in answer to a ping.
     const PONG: Self::Message;
-    /// Runs out when the leader was silent for too long, or the election took too long.
+    /// Fires when the leader was silent for too long, or the election took too long.
     const PATIENCE: Self::Timer;
-    /// Runs out when the next heartbeat or ping is due.
+    /// Fires when the next heartbeat or ping is due.
     const BEAT: Self::Timer;
 
     /// The parameters of failure detection.

@@ -1,5 +1,5 @@
 //! The probe for all elections. It measures time without a leader and the cost in messages, and checks the
-//! promises.
+//! safety properties.
 //!
 //! A leader *reaches* a node that follows it in the same term, if the links between them are open both ways.
 //! The *effective leader* is a live leader that reaches a majority of all nodes, itself included. Any time
@@ -452,7 +452,7 @@ impl<P: Elector> ElectionProbe<P> {
         }
         self.unavailable.cut_off(now, findings);
         self.failover.cut_off(now, findings);
-        // After a split brain, the other leader goes on, and nobody waits for an election.
+        // After a split brain, the other leader continues, and nobody waits for an election.
         if self.effective.is_some() {
             self.election.cancel(&(), findings);
         }

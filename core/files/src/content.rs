@@ -62,7 +62,7 @@ fn filled(part: &Blob) -> Vec<u8> {
 pub(super) struct Keyed {
     pub(super) content: Content,
     key: Option<[u8; 32]>,
-    /// See [`Config::has_real_bytes`]. Like the configuration, it is no part of a digest.
+    /// See [`Config::has_real_bytes`]. Like the configuration, it is not part of a digest.
     #[serde(skip)]
     has_real_bytes: bool,
 }

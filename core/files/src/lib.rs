@@ -15,7 +15,7 @@
 //! - A report carries a *fence*: the catalogue refuses the node's earlier receipts from then on. The node deletes only chunks
 //!   whose receipts are behind the fence. So a slow upload never commits a chunk that was deleted as an orphan.
 //!
-//! All else is a hint, which may get lost or come from a deposed leader. No promise depends on a clock.
+//! All else is a hint, which may get lost or come from a deposed leader. No safety property depends on a clock.
 
 mod assembly;
 mod catalogue;

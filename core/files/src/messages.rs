@@ -161,7 +161,7 @@ impl From<Query> for Command {
 /// The reply to a command.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Reply {
-    /// The answer of the catalogue, if it is no refusal.
+    /// The answer of the catalogue, if it is not a refusal.
     Answer(Answer),
     /// The members of the log.
     Members(Box<GroupStatus>),
@@ -191,7 +191,7 @@ impl From<Outcome<Answer>> for Reply {
     }
 }
 
-/// What a node keeps beside its chunks.
+/// What a node keeps besides its chunks.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Record {
     /// The log of the catalogue.

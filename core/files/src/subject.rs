@@ -64,7 +64,7 @@ impl Subject for Files {
     }
 
     fn promises_linearizability(_: &Config, load: &Load) -> bool {
-        // Views of shares are no operations.
+        // Views of shares are not operations.
         load.views.is_none()
     }
 

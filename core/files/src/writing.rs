@@ -14,7 +14,7 @@ const OVERHEAD_MAX: usize = 1024;
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Write {
-    /// Who waits for the commit. Afterwards, the write goes on until all copies have an answer.
+    /// Who waits for the commit. Afterwards, the write continues until all copies have an answer.
     pub(super) waiter: Option<Waiter>,
     entry: Entry,
     blob: Blob,

@@ -263,7 +263,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Sets the timer for what the machine has to do next. A timer that runs out too early does no harm.
+    /// Sets the timer for what the machine has to do next. A timer that fires too early does no harm.
     fn set_wake(&mut self, cx: &mut Cx<'_, M>) {
         if self.leading.is_some()
             && let Some(at) = self.state.machine.wake_at()

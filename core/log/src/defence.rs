@@ -37,7 +37,7 @@ impl<M: Machine> Group<M> {
             && self.known_commit().index > 0
     }
 
-    /// A node of another log has sent a message. Its terms and positions mean nothing here. A log with a leader goes on, so
+    /// A node of another log has sent a message. Its terms and positions mean nothing here. A log with a leader continues, so
     /// that one node with a wrong folder cannot stop a cluster.
     pub(super) fn on_foreign(
         &mut self,
@@ -145,7 +145,7 @@ impl<M: Machine> Group<M> {
         entry.term > known.term || own_term.is_some_and(|term| term != entry.term)
     }
 
-    /// Returns whether the node goes on.
+    /// Returns whether the node continues.
     fn halt_if(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
         let halts = is_contradicted && self.is_careful();
         if halts {

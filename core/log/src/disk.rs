@@ -326,7 +326,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Stops for good, and tells everybody who waits.
+    /// Stops permanently, and tells everybody who waits.
     pub(super) fn halt(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
         self.elect(Raft::resign, cx);
         self.raft.bar(true);

@@ -147,7 +147,7 @@ impl<M: Machine, W> Embedded<M, W> {
         Stepped { outputs: self.group.take_outputs(), answers, is_installed }
     }
 
-    /// Forgets the waiters for which `keep` returns false. Their requests go on, and the outcomes are dropped.
+    /// Forgets the waiters for which `keep` returns false. Their requests continue, and the outcomes are dropped.
     pub fn retain_waiters(&mut self, keep: impl Fn(&W) -> bool) {
         self.waiters.retain(|_, waiter| keep(waiter));
     }

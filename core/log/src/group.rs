@@ -97,7 +97,7 @@ pub struct Group<M: Machine> {
     /// An earlier life may have reported the outputs of the entries up to here: see [`Origin::Restored`]. The index falls
     /// when a leader replaces some of them.
     pub(super) last_index_at_start: u64,
-    /// When the timer for the machine runs out.
+    /// When the timer for the machine fires.
     pub(super) wake_at: Option<Time>,
 }
 

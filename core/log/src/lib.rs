@@ -1,4 +1,4 @@
-//! A replicated log: a [`Machine`](seedbed_contract::Machine) runs on several nodes, and goes on while a majority is up.
+//! A replicated log: a [`Machine`](seedbed_contract::Machine) runs on several nodes, and continues while a majority is up.
 //!
 //! [`Group`] is Raft whole. It contains the election of [`raft`](seedbed_core_elections::raft), and adds the log, commitment,
 //! checkpoints, changes of members, reads and the memory of requests. A group of one node runs the same code. A protocol

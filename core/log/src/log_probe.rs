@@ -1,4 +1,4 @@
-//! Checks the promises of Raft for a log inside another protocol.
+//! Checks the safety properties of Raft for a log inside another protocol.
 
 use seedbed_contract::{Findings, Machine, NodeId, Observation, Time, View};
 use seedbed_core_elections as election;
@@ -115,7 +115,7 @@ impl<M: Machine> Watched<M> {
             Some(of_log) => self.probe.watch(of_log, &logs, &mut self.findings),
             None => {}
         }
-        // The log answers the protocol, not the client. So its answers are no events of the run, and the node's state tells them.
+        // The log answers the protocol, not the client. So its answers are not events of the run, and the node's state tells them.
         let Some(node) = node else { return };
         let answered =
             view.state(node).and_then(|state| state.embedded_log()).map_or(0, |log| log.answered());

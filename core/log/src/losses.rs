@@ -1,4 +1,4 @@
-//! What a probe knows of lost disks, and so of what a group still promises.
+//! What a probe knows of lost disks, and so of what a group still guarantees.
 //!
 //! An entry that a voter still has on an intact disk must survive any wipe or restore. Only two cases may fork the history,
 //! because no node can recognise them: an old copy that was put back by hand while other nodes fail, and a majority of empty
@@ -20,7 +20,7 @@ pub(super) struct Losses {
     members: Membership,
     /// The nodes that have lost data, and have not stored as much again.
     lagging: OrderedMap<NodeId, Loss>,
-    /// Whether one of the two cases has forked the history. Raft promises nothing across a fork.
+    /// Whether one of the two cases has forked the history. Raft guarantees nothing across a fork.
     is_forked: bool,
     /// The checks that were broken since.
     excused: OrderedSet<&'static str>,
@@ -71,7 +71,7 @@ impl Losses {
         }
     }
 
-    /// Whether a broken promise of Raft is the result of a fork that the group cannot prevent.
+    /// Whether a violated safety property of Raft is the result of a fork that the group cannot prevent.
     pub(super) fn excuses(&mut self, check: &'static str, now: Time) -> bool {
         self.is_forked |= self.lagging.values().any(|loss| loss.is_excused(now));
         if self.is_forked {

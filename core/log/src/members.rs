@@ -32,7 +32,7 @@ pub enum MemberChange {
     Add(NodeId),
     /// The node gets the log, but no vote.
     AddLearner(NodeId),
-    /// The node is no member any more.
+    /// The node is no longer a member.
     Remove(NodeId),
 }
 

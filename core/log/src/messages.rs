@@ -351,7 +351,7 @@ pub enum Notice {
         /// The voters that have not answered.
         without: Vec<NodeId>,
     },
-    /// Every disk that held a committed entry is lost. The group goes on with what the voters still have.
+    /// Every disk that held a committed entry is lost. The group continues with what the voters still have.
     CommitLost {
         /// That entry.
         committed: u64,

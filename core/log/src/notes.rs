@@ -1,4 +1,4 @@
-//! Notes: what a replica remembers beside its entries and votes. They are [lazy](seedbed_contract::Protocol::is_lazy) records, so
+//! Notes: what a replica remembers besides its entries and votes. They are [lazy](seedbed_contract::Protocol::is_lazy) records, so
 //! no client waits for them.
 //!
 //! On disk, a note is a [`Record::Page`] of generation 0. No checkpoint has that generation, so release 231e01b skips it, and

@@ -51,7 +51,7 @@ choice! {
         StaleReads,
         /// A node acknowledges entries before they are on disk.
         Unsynced,
-        /// A leader whose disk refuses entries removes them, and goes on with others at the same index in the same term.
+        /// A leader whose disk refuses entries removes them, and continues with others at the same index in the same term.
         ReusedIndex,
         /// A repeated request is carried out again.
         Repeats,
@@ -59,7 +59,7 @@ choice! {
         TrustsDisk,
         /// Voters change one at a time without a joint step, also before the leader has committed an entry of its own.
         SingleChanges,
-        /// A leader goes on taking entries while it transfers the lead, and does not wait until its successor has them.
+        /// A leader continues taking entries while it transfers the lead, and does not wait until its successor has them.
         BusyTransfer,
         /// A leader that brings a follower up to date tells it that all these entries are committed.
         SyncCommits,
@@ -69,7 +69,7 @@ choice! {
         Unfenced,
         /// Only the leader applies changes to its machine.
         LeaderApplies,
-        /// In `kv`, a replica that is behind a reader tells it to go on from the replica's own version.
+        /// In `kv`, a replica that is behind a reader tells it to continue from the replica's own version.
         FeedRewinds,
         /// In `kv`, a replica that is behind a reader sends it changes that it has seen.
         FeedRepeats,
@@ -119,7 +119,7 @@ pub struct Config<R> {
     /// The first voters, unless the driver names others.
     pub voters: Arc<[NodeId]>,
     /// All nodes that may become voters, if the log begins with one alone. When that one starts, it asks them first: the group
-    /// may have gone on without it.
+    /// may have continued without it.
     pub(super) hosts: Voters,
     /// Whether nodes other than the hosts run a replica, too, and may become members.
     pub(super) is_on_all_nodes: bool,

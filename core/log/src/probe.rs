@@ -1,4 +1,4 @@
-//! Watches a group from outside: the promises of Raft (paper, figure 3), and how long it cannot write.
+//! Watches a group from outside: the safety properties of Raft (paper, figure 3), and how long it cannot write.
 
 use std::sync::Arc;
 
@@ -43,7 +43,7 @@ const fn check(name: &'static str, about: &'static str) -> Check {
     Check { name, about }
 }
 
-/// The promises of every group.
+/// The safety properties of every group.
 pub const PROMISES: &[Check] = &[
     check("election-safety", "in each term, at most one node becomes leader"),
     check(
@@ -92,7 +92,7 @@ pub struct GroupProbe<M: Machine> {
     kept: Vec<Option<Kept<M::Entry>>>,
     /// For each node, what it must still know after a restart.
     noted: Vec<Noted<M::Entry>>,
-    /// The questions that have no answer yet, if the machine makes promises about its answers.
+    /// The questions that have no answer yet, if the machine has safety properties for its answers.
     queries: OrderedMap<CommandId, M::Query>,
     leader: Option<NodeId>,
     /// Whether any node has led yet.
@@ -610,13 +610,13 @@ impl<M: Machine> GroupProbe<M> {
         // An answer may still be on its way when the last disk with its entry is lost.
         self.told = self.told.max(index.min(self.committed.last_key_value().map_or(0, |(index, _)| *index)));
         let committed = self.ever_committed;
-        // A liar that leads commits before any correct node does, and the probe does not see that.
+        // A Byzantine leader commits before any correct node does, and the probe does not see that.
         let has_liars = || (0..view.nodes()).any(|node| view.is_byzantine(NodeId(node)));
         if index > committed && !self.losses.excuses("nothing-lost", view.now()) {
             if has_liars() {
                 self.unjudged.insert(
                     "nothing-lost",
-                    "a client was told of an entry that only a liar may have committed",
+                    "a client was told of an entry that only a Byzantine node may have committed",
                 );
                 return;
             }

@@ -239,7 +239,7 @@ impl<M: Machine> Group<M> {
         let tally = self.tally(recovery, members, Time::MAX);
         Some(match self.leader() {
             _ if !tally.is_complete && !tally.covers_majorities && members.is_voter(self.me) => format!(
-                "the node is recovering from an empty or restored disk, and waits for {silent}. If they are gone for good, \
+                "the node is recovering from an empty or restored disk, and waits for {silent}. If they are permanently gone, \
                  start it with `seedbed node --alone`: writes that only they hold are then lost"
             ),
             Some(leader) => {

@@ -25,7 +25,7 @@ pub(super) struct Sessions<A: Clone> {
     /// Clients that were last used before this time are forgotten. Later requests free them, a few at a time.
     #[serde(skip)]
     horizon: Time,
-    /// The number of clients that are forgotten and not freed yet, and the client at which the search for them goes on.
+    /// The number of clients that are forgotten and not freed yet, and the client at which the search for them continues.
     #[serde(skip)]
     forgotten: usize,
     #[serde(skip)]

@@ -19,7 +19,7 @@ use super::recovery::{Recovery, Report};
 use super::stamp::{Detail, Stamp};
 
 /// For so long, a node that has started helps only candidates that have everything which it may have had itself. Afterwards,
-/// whoever has it is gone for good, and only what is known to be committed counts.
+/// whoever has it is permanently gone, and only what is known to be committed counts.
 pub(super) const VOTE_FLOOR_TIME: Duration = Duration::from_secs(4);
 
 /// The entries that a node may have acknowledged before its disk was replaced by an older copy.

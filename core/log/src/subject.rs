@@ -8,8 +8,8 @@ use super::{
     CONDITIONS, Command, Config, Group, GroupProbe, METRICS, Notice, Outcome, PROMISES, Parameters, ROLES,
 };
 
-/// Describes a machine to Seedbed. [`Group<Self>`](Group) is then a [`Subject`] with the promises, metrics and roles of the
-/// log, which scenarios and clusters can name. Items with the name of one of [`Subject`] mean the same.
+/// Describes a machine to Seedbed. [`Group<Self>`](Group) is then a [`Subject`] with the safety properties, metrics and roles
+/// of the log, which scenarios and clusters can name. Items with the name of one of [`Subject`] mean the same.
 ///
 /// The machine has no outputs, because no protocol is around it that could act on them.
 pub trait MachineSubject: Machine<Output = Never> {
@@ -21,7 +21,7 @@ pub trait MachineSubject: Machine<Output = Never> {
     const ABOUT: &'static str;
     /// Its known limits, in whole sentences.
     const CAVEATS: &'static [&'static str] = &[];
-    /// Its promises about the answers to questions: see [`judge`](Self::judge).
+    /// Its safety properties for the answers to questions: see [`judge`](Self::judge).
     const PROMISES: &'static [Check] = &[];
     /// The name of the parameter that holds a secret of the members.
     const SECRET: Option<&'static str> = None;
@@ -29,12 +29,12 @@ pub trait MachineSubject: Machine<Output = Never> {
     /// The parameters of the log, and the rules of the machine.
     fn rules(settings: &Self::Settings) -> (&Parameters, Self::Rules);
 
-    /// Names and values for the status of a node, beside those of the log.
+    /// Names and values for the status of a node, besides those of the log.
     fn facts(&self) -> Vec<(&'static str, String)> {
         Vec::new()
     }
 
-    /// Metrics of a node, beside those of the log.
+    /// Metrics of a node, besides those of the log.
     fn gauges(&self) -> Vec<Gauge> {
         Vec::new()
     }
@@ -64,7 +64,7 @@ pub trait MachineSubject: Machine<Output = Never> {
         false
     }
 
-    /// The name of the promise that this answer violates, if any, and what the node does wrong.
+    /// The name of the safety property that this answer violates, if any, and what the node does wrong.
     fn judge(query: &Self::Query, answer: &Self::Answer) -> Option<(&'static str, String)> {
         let _ = (query, answer);
         None

@@ -41,7 +41,7 @@ pub struct Eviction {
     policy: Policy,
     capacity: u64,
     queue: Queue<u64>,
-    /// Where `sieve` goes on.
+    /// Where `sieve` continues.
     hand: Place,
     s3fifo: S3Fifo<u64>,
     adaptive: adaptive::Adaptive,

@@ -70,7 +70,7 @@ pub(super) fn is_time_key_and_size(lines: &[Line<'_>], separator: Separator<'_>)
         sizes.push(size);
     }
     let (repeats, new_sizes) = (repetitions(&keys), changes(&keys, &sizes));
-    // A client or an operation is no key, even if it determines a number.
+    // A client or an operation is not a key, even if it determines a number.
     let is_operation = |cell: &&str| OPERATIONS.iter().any(|known| known.eq_ignore_ascii_case(cell));
     let is_client = |cell: &&str| cell.split('.').map(integer).filter(Option::is_some).count() == 4;
     times.is_sorted()

@@ -10,7 +10,7 @@ use super::requests::{Request, Requests, Site, is_address};
 use super::{Line, SAMPLE, Trace, TraceKeys, integer, listed};
 
 // In each list, the first name that a log has counts. Case does not matter.
-/// Fields with a key that is no address.
+/// Fields with a key that is not an address.
 const KEYS: [&str; 5] = ["cache_key", "key", "obj_id", "object_id", "object"];
 /// Fields with the target of a request. Those that include the query come first.
 const TARGETS: [&str; 17] = [

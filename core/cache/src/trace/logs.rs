@@ -98,7 +98,7 @@ fn access(line: &str) -> Option<Entry<'_>> {
 }
 
 fn twitter(line: &str) -> Option<Entry<'_>> {
-    // A key may contain commas, so the cells behind it are counted from the end.
+    // A key may contain commas, so the cells after it are counted from the end.
     let (time, rest) = line.split_once(',')?;
     let mut cells = rest.rsplitn(6, ',').map(str::trim);
     let [ttl, operation, _client, value_bytes, key_bytes, key] =

@@ -56,7 +56,7 @@ pub(super) struct Requests {
 }
 
 impl Requests {
-    /// Counts a line that is no request.
+    /// Counts a line that is not a request.
     pub(super) const fn skip(&mut self) {
         self.skipped += 1;
     }

@@ -5,7 +5,7 @@ use seedbed_contract::Json;
 const DECIMALS: i32 = 6;
 const UNIT: i128 = 1_000_000;
 
-/// Converts a canonical JSON number to millionths; `None` if it is no number, has more decimals, or is out of
+/// Converts a canonical JSON number to millionths; `None` if it is not a number, has more decimals, or is out of
 /// range.
 pub(super) fn read(text: &str) -> Option<i64> {
     let (mantissa, exponent) = match text.split_once(['e', 'E']) {

@@ -66,7 +66,7 @@ impl DocumentState {
     /// Creates a document, or replaces the content of an existing one as a whole.
     ///
     /// # Errors
-    /// If `body` is no object, exceeds a limit, or does not fit the schema.
+    /// If `body` is not an object, exceeds a limit, or does not fit the schema.
     pub fn put(old: Option<&Self>, body: &Json, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
         let text = check_text(body, writing.limits)?;
         let mut parts = old.map(Self::parts).unwrap_or_default();
@@ -89,7 +89,7 @@ impl DocumentState {
     /// Applies a merge patch (RFC 7396).
     ///
     /// # Errors
-    /// If the document is deleted, or if the patch is no object, exceeds a limit, or does not fit the schema.
+    /// If the document is deleted, or if the patch is not an object, exceeds a limit, or does not fit the schema.
     pub fn patch(&self, patch: &Json, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
         let text = check_text(patch, writing.limits)?;
         let mut parts = self.parts();
@@ -203,7 +203,7 @@ impl DocumentState {
         root.map(|register| register.stamp).unwrap_or_default()
     }
 
-    /// Whether the document exists, and is no tombstone.
+    /// Whether the document exists, and is not a tombstone.
     #[must_use]
     pub fn is_alive(&self) -> bool {
         Head::decode(&self.0).is_some_and(|head| head.has_root && !is_deleted(&head.deleted, &head.seen))

@@ -1,4 +1,4 @@
-//! The name of a document whose `_id` is no UUID of version 7: a register at the path of `_id`. Tombstones keep it, so that
+//! The name of a document whose `_id` is not a UUID of version 7: a register at the path of `_id`. Tombstones keep it, so that
 //! readers of the change feed learn which document was deleted.
 
 use super::super::DocumentId;

@@ -83,7 +83,7 @@ impl<'a> Write<'a, '_> {
                 if !is_object {
                     self.put(path, Content::Object);
                 }
-                // The old value was no object, so there are no members to remove.
+                // The old value was not an object, so there are no members to remove.
                 return self.members(path, if is_object { at } else { 0..0 }, text);
             }
             None => self.put(path, Content::Leaf(Cow::Borrowed(text))),

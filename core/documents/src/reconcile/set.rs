@@ -367,7 +367,7 @@ impl EntrySet {
         self.versions.join(&peer.versions);
     }
 
-    /// Records that entries with this write, or an earlier one of its writer, may have been removed for good.
+    /// Records that entries with this write, or an earlier one of its writer, may have been removed permanently.
     /// The set then refuses `delta` to peers that know less.
     pub fn truncate(&mut self, upto: Stamp) {
         self.floor.add(upto);

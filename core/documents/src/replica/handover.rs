@@ -97,7 +97,7 @@ impl Replica {
         }
         exchange.awaited = exchange.awaited.saturating_add(1);
         exchange.took_all = last;
-        // An empty batch is no progress; otherwise, a peer could continue for ever with empty ones.
+        // An empty batch is not progress; otherwise, a peer could continue for ever with empty ones.
         let is_progress = last || !documents.is_empty();
         if is_progress {
             exchange.attempts = 1;

@@ -304,7 +304,7 @@ impl Command {
 #[derive(Clone, Copy, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct Version(pub [u8; 32]);
 
-/// The text is no version.
+/// The text is not a version.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("a version has 64 hexadecimal digits")]
 pub struct VersionError;
@@ -476,7 +476,7 @@ pub enum Notice {
         /// The size of their states, in bytes.
         bytes: u64,
     },
-    /// The replica has removed tombstones for good.
+    /// The replica has removed tombstones permanently.
     Collected {
         /// The number of tombstones.
         tombstones: u64,

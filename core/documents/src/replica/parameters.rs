@@ -185,7 +185,7 @@ impl Load {
         /// The tolerance for rounding errors in the sum of shares.
         const SLACK: f64 = 1e-9;
         if let Err(refusal) = self.collection.parse::<Name>() {
-            return Err(("collection", format!("is no valid name of a collection: {refusal}")));
+            return Err(("collection", format!("is not a valid collection name: {refusal}")));
         }
         let mut sum = self.puts.value();
         for (key, share) in [("updates", self.updates), ("deletes", self.deletes)] {

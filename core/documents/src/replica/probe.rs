@@ -270,7 +270,7 @@ impl ReplicaProbe {
     }
 
     /// A fault has replaced the disk of a node. Nobody can keep what was only there, and what the node has shown
-    /// is no measure for its new life.
+    /// says nothing about its new life.
     fn forget_lost(&mut self, node: NodeId, view: WorldView<'_>) {
         let others: Vec<&Store> = nodes(view)
             .filter(|other| *other != node)

@@ -30,7 +30,7 @@ pub(super) struct CollectionIndex {
     dead_bytes: u64,
 }
 
-/// The memory of a document beside its state: its place in the indexes of the store and of the reconcilers.
+/// The memory of a document besides its state: its place in the indexes of the store and of the reconcilers.
 const DOCUMENT_MEMORY: u64 = 700;
 
 impl CollectionIndex {
@@ -96,7 +96,7 @@ impl CollectionIndex {
         }
     }
 
-    /// Removes a tombstone for good. The change feed still reports up to `deletions_max` such deletions.
+    /// Removes a tombstone permanently. The change feed still reports up to `deletions_max` such deletions.
     /// Returns whether there was a tombstone.
     pub(super) fn collect(&mut self, id: DocumentId, deletions_max: u32) -> bool {
         if self.documents.get(&id).is_none_or(|entry| entry.state.is_alive()) {

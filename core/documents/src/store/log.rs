@@ -61,7 +61,7 @@ pub enum Record {
         /// The new state.
         change: Change,
     },
-    /// Tombstones were removed for good.
+    /// Tombstones were removed permanently.
     Collected {
         /// The name of their collection.
         collection: Name,
@@ -305,7 +305,7 @@ impl Store {
         before.checked_sub(1).map_or(Writer::first(self.node), |nth| self.lives[nth].0)
     }
 
-    /// Removes tombstones for good, namely those in `ids` that are tombstones. Returns the record to log, or
+    /// Removes tombstones permanently, namely those in `ids` that are tombstones. Returns the record to log, or
     /// `None` if there are none.
     ///
     /// The change feed reports the latest of these deletions. But this store no longer protects against them:

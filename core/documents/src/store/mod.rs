@@ -352,7 +352,7 @@ impl Store {
     /// documents.
     ///
     /// # Errors
-    /// If the collection does not exist, or `body` is no object.
+    /// If the collection does not exist, or `body` is not an object.
     pub fn delete_matching(
         &mut self,
         name: &str,

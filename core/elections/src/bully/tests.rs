@@ -154,7 +154,7 @@ fn who_has_no_vote_follows_any_leader_and_never_campaigns() {
         let voters = [0, 1, 2].map(NodeId).into();
         let others = [8, 9].map(NodeId).into();
         learner.step(Input::Members(Members { epoch: 2, voters, others }));
-        assert_eq!(learner.node.leader(), Some(NodeId(2)), "another member is no news of the leader");
+        assert_eq!(learner.node.leader(), Some(NodeId(2)), "another member is not news of the leader");
         let effects = learner.timer(Timer::Patience);
         assert_eq!(notices::<Bully>(&effects), [Notice::SteppedDown { term: 0 }]);
         assert_eq!((sends::<Bully>(&effects), learner.node.leader()), (vec![], None));

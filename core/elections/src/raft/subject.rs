@@ -50,7 +50,7 @@ impl Subject for Raft {
              that can reach only some others may depose leaders again and again, or a leader that can reach \
              no one may stay.",
             "Without a lease, a leader that was cut off believes that it leads until it receives a later \
-             term, or until check_quorum stops it. Two leaders of different terms at the same time are no \
+             term, or until check_quorum stops it. Two leaders of different terms at the same time are not a \
              violation.",
         ]
     }

@@ -166,7 +166,7 @@ impl Probe<Swim> for SwimProbe {
                 let is_right = |(&(about, _), &standing): (&(NodeId, NodeId), &Standing)| {
                     standing == Standing::Dead && !view.is_up(about)
                 };
-                // A liar may be taken for anything.
+                // A Byzantine node may be taken for anything.
                 let liars = (0..view.nodes()).filter(|node| view.is_byzantine(NodeId(*node))).count();
                 let mut opinions = self.opinions.iter().filter(|((about, _), _)| !view.is_byzantine(*about));
                 let down = view.nodes() as usize - live - liars;
@@ -295,7 +295,7 @@ impl SwimProbe {
         });
         let deadlines: OrderedMap<_, _> = deadlines.collect();
         let unaware: OrderedSet<NodeId> = deadlines.keys().copied().collect();
-        // A node that has turned into a liar only looks down.
+        // A node that has turned Byzantine only looks down.
         if !view.is_byzantine(node) {
             // It may have been suspected or taken for dead before.
             let worst = self.worst_opinion(node);

@@ -11,7 +11,7 @@ use crate::{CHUNK, FILE_MAX};
 
 /// The longest name of a file, in bytes.
 pub const NAME_MAX: usize = 1024;
-/// The memory for a file beside its name and content, roughly.
+/// The memory for a file besides its name and content, roughly.
 const OVERHEAD: usize = 320;
 /// The bytes of an envelope with just a key and a checksum, which are a part of that overhead.
 const PLAIN_ENVELOPE: usize = 64 + crate::cipher::OVERHEAD;

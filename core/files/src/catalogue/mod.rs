@@ -71,7 +71,7 @@ pub struct Catalogue {
     uploads: SharedMap<u64, Upload>,
     /// The parts of all objects. An object is a file, an upload, or what is left of one.
     parts: SharedMap<PartKey, StoredPart>,
-    /// The objects that are no files, by the time of their end.
+    /// The objects that are not files, by the time of their end.
     pub(super) expiring: SharedSet<Expiry>,
     /// When parts were last freed.
     freed: Time,
@@ -255,7 +255,7 @@ impl Catalogue {
             }
             Entry::Abort(upload) => self.abort(*upload)?,
             Entry::Delete(name, condition) => {
-                // A file from S3 may have a name that is no path.
+                // A file from S3 may have a name that is not a path.
                 if self.files.get(name.as_str()).is_none() {
                     check_name(name)?;
                 }

@@ -97,7 +97,7 @@ impl Shared {
         self.views.len() >= self.share.views as usize
     }
 
-    /// Whether no view can begin or go on any more.
+    /// Whether no view can begin or continue any more.
     fn has_ended(&self, now: u64) -> bool {
         now >= self.share.until
             || self.is_used_up() && self.views.last().is_some_and(|view| view.is_over(now))

@@ -25,7 +25,7 @@ const BATCH_ENTRIES_MAX: usize = 1024;
 const BATCH_BYTES_MAX: usize = 64 << 10;
 /// The most messages with entries on their way to one follower. What is proposed meanwhile goes together into the next one.
 const WINDOW: u32 = 2;
-/// The shortest wait for a batch. A timer may run out a moment early, and must not be set again for no time at all.
+/// The shortest wait for a batch. A timer may fire a moment early, and must not be set again for no time at all.
 const LINGER_MIN: Duration = Duration::from_micros(10);
 /// A disk that does not answer for so many election timeouts hangs. Now and then, a store takes long to tidy up.
 const DISK_PATIENCE: u64 = 10;
@@ -480,7 +480,7 @@ impl<M: Machine> Group<M> {
         self.hand_over(cx);
     }
 
-    /// Goes on with everything that takes long, at each heartbeat.
+    /// Continues with everything that takes long, at each heartbeat.
     pub(super) fn tick(&mut self, cx: &mut Cx<'_, M>) {
         let patience = self.config.parameters.timeout_max;
         if self.leading.is_some()

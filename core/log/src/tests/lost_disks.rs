@@ -126,7 +126,7 @@ fn a_restored_voter_waits_like_a_wiped_one_and_only_once() {
     let read = network.ask(1, Command::ReadLocal(()));
     assert_eq!(network.reply(read), None);
     network.start_all([0]);
-    // The others have lost nothing, so the versions go on.
+    // The others have lost nothing, so the versions continue.
     assert!(network.commit(9) < 1_000);
     network.stop_all();
     network.start_on(1, restored(1_000));

@@ -111,7 +111,7 @@ fn a_new_leader_changes_members_only_after_its_first_entry_is_committed() {
     assert!(!network.node(0).members().contains(NodeId(2)));
 }
 
-/// etcd #12359, #11284: members that count only when their entry is applied. Here, a group of two loses one, and goes on.
+/// etcd #12359, #11284: members that count only when their entry is applied. Here, a group of two loses one, and continues.
 #[test]
 fn members_change_while_the_group_works() {
     let mut network = Network::new(4);
@@ -135,7 +135,7 @@ fn members_change_while_the_group_works() {
     assert!(network.reply(written).is_some());
 }
 
-/// etcd #10225, hashicorp/raft #212: a follower that lacks forgotten entries gets the state, and goes on after a restart in
+/// etcd #10225, hashicorp/raft #212: a follower that lacks forgotten entries gets the state, and continues after a restart in
 /// the middle.
 #[test]
 fn a_follower_that_lacks_forgotten_entries_gets_the_state() {
@@ -430,7 +430,7 @@ fn a_follower_of_an_idle_group_catches_up() {
     assert_eq!(network.list(2), [7]);
 }
 
-/// Found here: a node outside the log went on asking the leader that it had once been told of.
+/// Found here: a node outside the log kept asking the leader that it had once been told of.
 #[test]
 fn a_node_without_a_replica_finds_the_next_leader() {
     let mut network = Network::new(4);

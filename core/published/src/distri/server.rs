@@ -266,7 +266,7 @@ impl Server {
                                 if service == Service::Encrypt { parameters.encrypted.0 } else { UUID_BYTES };
                             self.answer(port, service, client, bytes, result, cx);
                         }
-                        // Another client's document, or content that no client sends: goes on waiting.
+                        // Another client's document, or content that no client sends: continues waiting.
                         _ => *receiving = Receiver::default(),
                     }
                 }

@@ -95,7 +95,7 @@ pub enum Timer {
     Ping,
     /// The clients stop waiting for the answers to them.
     Health,
-    /// The election with this number goes on.
+    /// The election with this number continues.
     Election(u32),
     /// The clients begin to use the last edge.
     Grow,

@@ -51,7 +51,7 @@ pub struct HubNode {
     watch: Watch,
     /// The workers that have sent a heartbeat since then. Each learns again who leads, because the first message may be lost.
     greeted: OrderedSet<NodeId>,
-    /// When the timer for silent workers runs out.
+    /// When the timer for silent workers fires.
     looks_at: Option<Time>,
     /// The difference between the wall clock and the log's clock, as the log has it.
     epoch: Time,

@@ -85,7 +85,7 @@ impl ReplicatedHub {
         self.begun.get(&worker).copied().filter(|_| self.hub.has_worker(worker))
     }
 
-    /// Goes on with an event. Returns whether it is done.
+    /// Continues with an event. Returns whether it is done.
     fn decide(
         &mut self,
         when: (Time, u64),
@@ -108,7 +108,7 @@ impl ReplicatedHub {
         is_done
     }
 
-    /// Goes on with the events of a change. Returns whether all are done.
+    /// Continues with the events of a change. Returns whether all are done.
     fn take(
         &mut self,
         moment: Moment,
@@ -135,7 +135,7 @@ impl ReplicatedHub {
         true
     }
 
-    /// Goes on with what an earlier step has left, or begins anew. Keeps the progress unless `work` is done.
+    /// Continues with what an earlier step has left, or begins anew. Keeps the progress unless `work` is done.
     fn resume(&mut self, work: impl FnOnce(&mut Self, &mut Progress) -> bool) -> Option<Option<Reply>> {
         let mut progress = self.unfinished.take().map_or_else(Progress::default, |progress| *progress);
         self.rest = None;

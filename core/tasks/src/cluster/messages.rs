@@ -317,7 +317,7 @@ pub enum Refusal {
         "there is no stage `{0}`: tasks are waiting, queued, running, resting, validated, failed or cancelled"
     )]
     NoStage(String),
-    /// This node is no hub.
+    /// This node is not a hub.
     #[error("this node is a worker: ask a hub, such as a voter of the cloud, or else node 0")]
     NotTheHub,
     /// The hub's disk is full.

@@ -61,7 +61,7 @@ choice! {
         None,
         /// The hub answers before its log is on disk.
         AnswerEarly,
-        /// When a lease runs out, the hub forgets that the worker had the task. The same worker may get the
+        /// When a lease expires, the hub forgets that the worker had the task. The same worker may get the
         /// task again, and its answer counts twice.
         SeatAfterLease,
     }
@@ -300,7 +300,7 @@ fn saboteurs(groups: &[Sabotage], workers: Range<u32>) -> Result<Vec<Option<Sabo
                 Some(place) if *node >= first => *place = Some(group.conduct.clone()),
                 _ => {
                     return Err(format!(
-                        "`saboteur` names node {node}, which is no worker: workers are nodes {first} to {last}"
+                        "`saboteur` names node {node}, which is not a worker: workers are nodes {first} to {last}"
                     ));
                 }
             }

@@ -53,7 +53,7 @@ struct Parts {
     edges: Vec<Edge>,
 }
 
-/// The reason why tasks and edges are no valid [`TaskGraph`].
+/// The reason why tasks and edges are not a valid [`TaskGraph`].
 #[derive(Clone, Debug, Eq, Error, PartialEq)]
 pub enum GraphError {
     /// There are no tasks.

@@ -7,7 +7,7 @@ use seedbed_contract::Duration;
 
 use super::{Instance, Placement, Schedule};
 
-/// The schedule so far, and how it goes on. A task is ready when those that it depends on are scheduled. The ready task
+/// The schedule so far, and how it continues. A task is ready when those that it depends on are scheduled. The ready task
 /// with the highest priority is next; of equals, the one with the lower index.
 #[derive(Clone, Debug)]
 pub(crate) struct Planner {

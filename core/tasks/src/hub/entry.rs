@@ -364,7 +364,7 @@ pub enum Reply {
 /// The reason why the hub refused a command.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum RequestError {
-    /// The dependencies are no valid graph.
+    /// The dependencies are not a valid graph.
     #[error(transparent)]
     Graph(#[from] GraphError),
     /// There are too many unfinished tasks.

@@ -1,7 +1,7 @@
 //! Information about tasks and submissions that no decision about workers rests on: times of day, reasons of failures, and
 //! the keys of submissions.
 //!
-//! Checkpoints hold it behind the rest of the state, because those of earlier versions end there.
+//! Checkpoints hold it after the rest of the state, because those of earlier versions end there.
 
 use std::sync::Arc;
 
@@ -127,7 +127,7 @@ impl Submissions {
     }
 }
 
-/// What a checkpoint holds behind the state.
+/// What a checkpoint holds after the state.
 #[derive(Default, Deserialize, Serialize)]
 struct Annex {
     epoch: Time,

@@ -15,7 +15,7 @@
 //! the next check after `patience`: a worker whose daily quota is used up, and many tasks in a row that one
 //! worker has had, which delay the tasks behind them.
 //!
-//! A copy is one worker's attempt at a task, under a lease. When the lease runs out or the worker falls
+//! A copy is one worker's attempt at a task, under a lease. When the lease expires or the worker falls
 //! silent, only the lease ends. The seat in the votes stays, so the worker does not get the task again in
 //! this attempt, and its late answer is still compared. A copy occupies its worker until it is known to have
 //! stopped: by its result, by a heartbeat, or because the worker is lost. When an attempt fails, the task
@@ -37,7 +37,7 @@
 //!
 //! ```text
 //! entry --> life (submit, cancel, answers, attempts) --> dispatch (rooms and tasks) --> outputs
-//!           alarms (leases, silence, rest, patience)         checks (answers that the hub knows)
+//!           alarms (leases, silence, rest, timeouts)         checks (answers that the hub knows)
 //! ```
 //!
 //! `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.

@@ -1,7 +1,7 @@
 //! What published workflows and job logs tell of tasks beyond their [`Spec`](super::Spec), and what the hub notes for
 //! it.
 //!
-//! Checkpoints hold it behind the rest of the state, because those of earlier versions end there.
+//! Checkpoints hold it after the rest of the state, because those of earlier versions end there.
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Time};
@@ -37,7 +37,7 @@ impl Profile {
 /// The cores that a copy occupies on a worker.
 pub(super) type Part = (Identity, u32);
 
-/// What the hub notes beside its tasks and copies.
+/// What the hub notes besides its tasks and copies.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Extras {
     pub(super) profiles: OrderedMap<TaskId, Profile>,
@@ -57,7 +57,7 @@ impl Extras {
 }
 
 impl State {
-    /// Puts back what a checkpoint holds behind the state.
+    /// Puts back what a checkpoint holds after the state.
     pub(super) fn restore(&mut self, extras: Extras) {
         let spanning = extras.profiles.iter().filter(|(_, profile)| profile.spans);
         let lanes: Vec<_> = spanning.filter_map(|(id, _)| Some(self.tasks.get(id)?.lane)).collect();

@@ -46,7 +46,7 @@ impl SlicedEvent {
         !matches!(self.next, Next::Begin)
     }
 
-    /// Goes on with [`Hub::decide`] until the budget is used up. Returns whether the event is done.
+    /// Continues with [`Hub::decide`] until the budget is used up. Returns whether the event is done.
     pub(crate) fn advance(
         &mut self,
         hub: &mut Hub,

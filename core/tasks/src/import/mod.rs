@@ -35,7 +35,7 @@ pub struct Workflow {
     pub needs: Vec<TaskNeeds>,
 }
 
-/// What a task of a published workflow needs beside time.
+/// What a task of a published workflow needs besides time.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct TaskNeeds {
     /// The number of cores.

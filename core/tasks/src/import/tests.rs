@@ -117,7 +117,7 @@ fn a_workflow_is_read() {
     assert_eq!(wfcommons(&later), Ok(graph));
 }
 
-/// What each task needs beside time: cores, memory, and data from outside.
+/// What each task needs besides time: cores, memory, and data from outside.
 fn needs(workflow: &Workflow) -> Vec<(Option<u32>, Option<u64>, u64)> {
     let needs = |it: &TaskNeeds| (it.cores, it.memory.map(|bytes| bytes.0), it.input.0);
     workflow.needs.iter().map(needs).collect()

@@ -75,7 +75,7 @@ const EXECUTED: &str = "workflow.execution.tasks";
 /// Reads the graph of a workflow in WfFormat 1.0 to 1.6: see [`workflow`](super::workflow()).
 ///
 /// # Errors
-/// The first mistake: by line and column if the text is no such document, otherwise by its path.
+/// The first mistake: by line and column if the text is not such a document, otherwise by its path.
 pub fn wfcommons(text: &str) -> Result<TaskGraph, ImportError> {
     read(text).map(|workflow| workflow.graph)
 }

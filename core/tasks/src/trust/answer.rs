@@ -62,7 +62,7 @@ impl Decimal {
     }
 }
 
-/// The text is no [`Decimal`].
+/// The text is not a [`Decimal`].
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("not a number below 10^19 with at most nine decimals")]
 pub struct NoDecimal;

@@ -23,7 +23,7 @@
 //!   blacklisted worker stop counting in all open tasks, and nothing has to be undone.
 //! - Every judgement updates everything in the book that any policy reads. So a hub can combine or change
 //!   policies.
-//! - An answer that no other worker gave is no evidence for its worker, except under DistriCloud's rule,
+//! - An answer that no other worker gave is not evidence for its worker, except under DistriCloud's rule,
 //!   which is kept as published.
 //! - An accepted answer stays accepted, even if the hub blacklists one of its workers later.
 //! - No policy can tell a new worker from a saboteur with a new identity: the bound of `credibility` holds

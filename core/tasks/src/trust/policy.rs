@@ -98,7 +98,7 @@ pub enum DrawRefusal {
 pub enum Judgement {
     /// The answer agrees with the accepted one, and so do others.
     Confirmed,
-    /// The answer is the accepted one, but no other worker gave it. It counts as valid, but is no evidence
+    /// The answer is the accepted one, but no other worker gave it. It counts as valid, but is not evidence
     /// for the worker.
     Unconfirmed,
     /// The answer differs from the accepted one, or is empty.

@@ -155,7 +155,7 @@ fn a_replica_whose_disk_is_full_begins_no_rounds() {
     assert!(net.queue.is_empty() && net.nodes[A].exchanges.is_empty());
 }
 
-/// Ever more empty batches are no reason to go on.
+/// Ever more empty batches are no reason to continue.
 #[test]
 fn a_peer_that_hands_over_nothing_for_ever_is_given_up() {
     let mut net = Net::new(2, &parameters(Method::Range));

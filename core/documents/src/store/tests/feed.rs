@@ -26,7 +26,7 @@ fn the_feed_tells_the_latest_change_of_each_document() {
     assert_eq!(store.changes(BOOKS, Some(&rest.next), 0), Err(Refusal::StaleToken));
 }
 
-/// What a reader keeps who has read all from the beginning, and then goes on from a token.
+/// What a reader keeps who has read all from the beginning, and then continues from a token.
 fn go_on(
     store: &Store,
     after: &str,
@@ -61,7 +61,7 @@ fn the_feed_tells_deletions_whose_tombstones_went_or_refuses_the_token() {
     for token in [&page, &read.next, &first] {
         assert_eq!(go_on(&store, token, all.clone()).as_ref(), Ok(&left));
     }
-    // Who begins now is told only what is there; who is in the middle of it goes on, whatever is forgotten.
+    // Who begins now is told only what is there; who is in the middle of it continues, whatever is forgotten.
     let fresh = store.changes(BOOKS, None, 2).unwrap();
     assert!(store.changes(BOOKS, None, 0).unwrap().changes.iter().all(|change| change.state.is_some()));
     // Back again: no deletion any more.

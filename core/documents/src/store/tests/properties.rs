@@ -1,4 +1,4 @@
-//! Queries beside a plain search, logs, and what was acknowledged.
+//! Queries compared with a plain search, logs, and what was acknowledged.
 
 use super::*;
 

@@ -66,7 +66,7 @@ impl Catalogue {
 
 /// The least text that is greater than all names with this prefix. UTF-8 orders texts as their characters do.
 fn past(prefix: &str) -> String {
-    // The slash behind the bucket has a successor, so the text does not become empty.
+    // The slash after the bucket has a successor, so the text does not become empty.
     let mut text = prefix.trim_end_matches(char::MAX).to_owned();
     let successor = text.pop().and_then(|last| (last..=char::MAX).nth(1));
     text.extend(successor);

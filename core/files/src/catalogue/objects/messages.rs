@@ -176,7 +176,7 @@ pub enum ObjectQuery {
         prefix: String,
         /// The page has only greater names and common prefixes.
         after: String,
-        /// Unless it is empty, names that have it behind the prefix give way to their common prefix.
+        /// Unless it is empty, names that have it after the prefix give way to their common prefix.
         delimiter: String,
         /// The most objects and common prefixes.
         limit: u32,

@@ -1,7 +1,7 @@
 //! Buckets and objects: files as S3 sees them.
 //!
 //! A bucket is a top-level folder with a record, so grants and quotas apply to it. An object is a file in such a folder. Its key
-//! may be any text, also one that is no path, such as `a/`, `a//b` or `../c`.
+//! may be any text, also one that is not a path, such as `a/`, `a//b` or `../c`.
 
 mod listing;
 mod messages;
@@ -29,7 +29,7 @@ pub const SEGMENTS_MAX: u16 = 10_000;
 const BUCKETS_MAX: usize = 10_000;
 const MULTIPARTS_MAX: usize = 10_000;
 
-/// What the catalogue keeps for S3, beside the files.
+/// What the catalogue keeps for S3, besides the files.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Objects {
     pub(super) buckets: SharedMap<String, Bucket>,

@@ -255,7 +255,7 @@ impl Tasks {
         if let Some(first) = self.first
             && !open.is_empty()
         {
-            // The makespan goes on, and the throughput is that of all this time.
+            // The makespan continues, and the throughput is that of all this time.
             self.last = Some(now);
             findings.unfinished("makespan_s", now.since(first).as_secs_f64());
         }

@@ -145,7 +145,7 @@ fn means_over_unequal_links_are_those_of_their_times() {
 /// A hole between two tasks is filled by a third that fits exactly, not by one that is longer.
 #[test]
 fn tasks_are_inserted_where_there_is_room() {
-    // 0 and 1 are first on processors of their own; 2 needs 1's data, so that a hole opens behind 0.
+    // 0 and 1 are first on processors of their own; 2 needs 1's data, so that a hole opens after 0.
     let graph = graph(&[0; 5], &[(0, 2, 0), (1, 2, 6), (0, 3, 50), (0, 4, 50)]);
     let never = 1_000;
     let rows = [[4, never], [never, 4], [9, never], [6, never], [1, never]].map(|row| row.map(ns).to_vec());

@@ -53,8 +53,8 @@ fn what_waits_at_a_lost_worker_goes_on_without_a_lost_attempt() {
     assert_eq!(bench.hub.book().standing(Identity(1)).lapses, 1);
 }
 
-/// Sixteen tasks of one core and a second for workers of 2, 2, 2 and 4 cores: how many each is given for
-/// good.
+/// Sixteen tasks of one core and a second for workers of 2, 2, 2 and 4 cores: how many each is given
+/// permanently.
 #[test]
 fn node_policies_see_who_waits() {
     for (node, expected) in [

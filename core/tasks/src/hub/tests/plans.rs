@@ -135,7 +135,7 @@ fn workflows() -> impl Strategy<Value = (Vec<Spec>, Vec<Edge>, Vec<u64>)> {
             let mut edges: Vec<Edge> = pairs.into_iter().filter_map(pair).collect();
             edges.sort_by_key(|edge| (edge.from, edge.to));
             edges.dedup_by_key(|edge| (edge.from, edge.to));
-            // At least one, or it is no workflow.
+            // At least one, or it is not a workflow.
             if edges.is_empty() {
                 edges.push(data(0, 1, 3));
             }

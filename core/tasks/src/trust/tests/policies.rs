@@ -225,10 +225,10 @@ fn a_quorum_is_more_than_half_of_the_overlap() {
     assert_eq!(hub.verdict(), Verdict::Fail(Reason::Divided));
     hub.open(Some(1));
     hub.vote(0, "a");
-    // One's own word is no evidence for oneself.
+    // One's own word is not evidence for oneself.
     assert_eq!(hub.settle().2, [(0, Judgement::Unconfirmed)]);
     assert_eq!((hub.standing(0).trust, hub.standing(0).streak), (Fixed::of(5.0), 0));
-    // Nothing is no answer: others are asked, as long as there are any.
+    // An empty result is not an answer: others are asked, as long as there are any.
     let mut hub = Hub::new(&Parameters { overlap: 1, copies: 2, ..named(Validation::Quorum) });
     hub.vote(0, "");
     assert_eq!(hub.verdict(), Verdict::Ask(1));
@@ -381,7 +381,7 @@ fn where_nobody_is_left_to_ask_spot_checks_decide() {
         (0..4).for_each(|who| hub.policy.check(&mut hub.book, Identity(who), true));
         rounds += 1;
     }
-    // A liar that passes them all is outvoted: 9.87^3 against 9.87 is 0.9889, 20.7^3 against 20.7 is 0.9977.
+    // A dishonest worker that passes them all is outvoted: 9.87^3 against 9.87 is 0.9889, 20.7^3 against 20.7 is 0.9977.
     assert_eq!((rounds, hub.settle().0), (2, 0));
     assert_eq!(hub.standing(3).invalid, 1);
 }

@@ -122,7 +122,7 @@ proptest! {
         prop_assert_eq!(postcard::from_bytes(&bytes), Ok((book, votes)));
     }
 
-    /// What `districloud` and `quorum` promise: the same answer and the same book in every order.
+    /// What `districloud` and `quorum` guarantee: the same answer and the same book in every order.
     #[test]
     fn of_a_fixed_overlap_the_order_of_answers_decides_nothing(
         (answers, order) in prop::collection::vec(0_u8..3, 1..8).prop_flat_map(|answers| {

@@ -14,9 +14,9 @@ use seedbed_runner::run::driver::{
     Built, Earlier, Encoding, LaterCommands, Prefix, PreparedRun, Way, caught, written,
 };
 use seedbed_runner::run::trial::{Listener, Relay};
-use seedbed_runner::run::{Options, Past};
+use seedbed_runner::run::{Options, Past, Registry};
 use seedbed_runner::scenario::{NODES_MAX, PastSpec, Scenario};
-use seedbed_runtime::recording::{About, Recorded, Recordings, Step, Timeline};
+use seedbed_runtime::recording::{About, Recorded, RecordingError, Recordings, Step, Timeline};
 use seedbed_sim::fault::Schedule;
 use seedbed_sim::{JobRunner, RecordedLife, Replaying, Setup, Watch, World};
 
@@ -87,10 +87,38 @@ pub(crate) fn configured<P: Subject>(
     Ok((for_copies.unwrap_or(config), written(&settings)))
 }
 
-/// Finds the recordings of a scenario.
-pub(crate) fn find(spec: &PastSpec, scenario: &Scenario) -> Result<Recordings, Problem> {
+/// Finds the recordings in a folder. In a cloud, they are those of `service`.
+pub(crate) fn find_in(
+    dir: &Path,
+    service: Option<&str>,
+    registry: &Registry,
+) -> Result<Recordings, RecordingError> {
+    let protocol = registry.stored_name(service.unwrap_or_default());
+    find_by_either_name(dir, service, protocol, registry.alias(protocol))
+}
+
+/// A service that is named after its protocol answers to both names of that protocol.
+fn find_by_either_name(
+    dir: &Path,
+    service: Option<&str>,
+    protocol: &str,
+    alias: Option<&str>,
+) -> Result<Recordings, RecordingError> {
+    Recordings::find(dir, service).or_else(|error| {
+        let other = match (service, alias) {
+            (Some(service), Some(alias)) if service == alias => protocol,
+            (Some(service), Some(alias)) if service == protocol => alias,
+            _ => return Err(error),
+        };
+        Recordings::find(dir, Some(other)).ok().filter(|found| found.about.protocol == protocol).ok_or(error)
+    })
+}
+
+/// Finds the recordings of a scenario, whose protocol may have an alias.
+pub(crate) fn find(spec: &PastSpec, scenario: &Scenario, alias: Option<&str>) -> Result<Recordings, Problem> {
     let wrong = |message| Problem::new(spec.recordings.span, message);
-    let found = Recordings::find(Path::new(&spec.recordings.value), spec.service.as_deref());
+    let dir = Path::new(&spec.recordings.value);
+    let found = find_by_either_name(dir, spec.service.as_deref(), &scenario.protocol, alias);
     let found = found.map_err(|error| wrong(error.to_string()))?;
     let (protocol, nodes) = (&found.about.protocol, found.nodes());
     if (protocol, nodes) != (&scenario.protocol.value, scenario.cluster.nodes) {

@@ -29,6 +29,7 @@ pub struct Registration<P: Subject> {
     /// The log of the registration of the same type that this one has replaced.
     inherited_log: Option<&'static dyn LogHook>,
     views: &'static str,
+    alias: Option<&'static str>,
     attachment: Attachment,
 }
 
@@ -46,6 +47,7 @@ impl<P: Subject> Default for Registration<P> {
             operations: &Plain,
             inherited_log: None,
             views: "",
+            alias: None,
             attachment: Attachment(|entry| Some(entry.downcast_ref::<driver::Registration<P>>()?)),
         }
     }
@@ -76,14 +78,24 @@ impl<P: Subject> Registration<P> {
         Self { operations, ..self }
     }
 
+    /// Gives it a second name: see [`Registry::with_alias`].
+    #[must_use]
+    pub fn alias(self, alias: &'static str) -> Self {
+        Self { alias: Some(alias), ..self }
+    }
+
     /// Adds the protocol to a registry. A name given before means this one from now on.
     #[must_use]
-    pub fn add_to(self, registry: Registry, name: &'static str) -> Registry {
+    pub fn add_to(self, mut registry: Registry, name: &'static str) -> Registry {
         // A program may register a built-in protocol again, to give it other jobs. Its data must stay in the backups.
         let replaced =
             find(&registry, name).filter(|entry| (*entry as &dyn Any).is::<driver::Registration<P>>());
         let inherited_log = replaced.and_then(Entry::log);
-        registry.with_driver(name, Arc::new(Self { inherited_log, ..self }))
+        if let Some(alias) = self.alias {
+            registry = registry.with_alias(name, alias);
+        }
+        let alias = registry.alias(name);
+        registry.with_driver(name, Arc::new(Self { inherited_log, alias, ..self }))
     }
 }
 
@@ -129,9 +141,13 @@ pub trait Entry: run::Entry {
     fn views(&self) -> &'static str;
 }
 
-/// The protocol of this name, unless it is registered for the simulator alone.
+/// The protocol with this stored name, unless it is registered for the simulator alone.
 #[must_use]
 pub fn find<'a>(registry: &'a Registry, name: &str) -> Option<&'a dyn Entry> {
+    // Recordings and backups hold stored names. One that is an alias here belongs to another program's own protocol.
+    if registry.stored_name(name) != name {
+        return None;
+    }
     let entry = registry.find(name)?;
     let Attachment(upgrade) = entry.attachment()?.downcast_ref()?;
     upgrade(entry)
@@ -187,7 +203,7 @@ impl<P: Subject> Driver<P> for Registration<P> {
         prepare: Prepare<'_, P>,
     ) -> Result<PreparedRun<P>, Problems> {
         let wrong = |message| Problem::new(past.recordings.span, message);
-        let recordings = recorded::find(past, scenario)?;
+        let recordings = recorded::find(past, scenario, self.alias)?;
         let parameters = recorded::parameters(&recordings.about, Some(changes)).map_err(wrong)?;
         Ok(recorded::with_past(prepare(&parameters)?, &recordings, *past.at, changes).map_err(wrong)?)
     }

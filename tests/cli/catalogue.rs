@@ -54,6 +54,27 @@ fn the_list_knows_protocols_faults_distributions_and_workloads() {
 }
 
 #[test]
+fn an_alias_has_the_listing_the_schema_and_the_runs_of_its_protocol() {
+    let fixture = Fixture::new("aliases");
+    let all = fixture.seedbed(["list"]).out;
+    let (index, _) = all.split_once("\n\n").expect("sections");
+    let schema: Value = serde_json::from_str(&fixture.seedbed(["schema"]).out).expect("it is JSON");
+    for (stored, alias) in [("scheduler", "tasks"), ("services", "functions"), ("access", "users")] {
+        assert!(index.contains(&format!("{stored}, {alias}")), "{index}");
+        assert_eq!(fixture.seedbed(["list", alias]).out, fixture.seedbed(["list", stored]).out);
+        for name in [stored, alias] {
+            let text =
+                format!("protocol = '{name}'\ncluster.nodes = 3\nrun.duration = '2s'\n[params.{name}]");
+            assert_eq!(refusal(&schema, &schema, &toml::from_str(&text).expect("it is TOML")), None);
+            let output =
+                fixture.write("a.toml", text).seedbed(["run", "a.toml", "--seeds", "1", "--out", name]);
+            assert_eq!(output.code, 0, "{output:?}");
+        }
+        assert_eq!(fixture.read(&format!("{alias}/runs.csv")), fixture.read(&format!("{stored}/runs.csv")));
+    }
+}
+
+#[test]
 fn every_scenario_of_ours_is_right() {
     let fixture = Fixture::new("check");
     let files: Vec<String> = ours().iter().map(|path| path.display().to_string()).collect();

@@ -128,3 +128,15 @@ fn only_the_public_half_of_an_encryption_key_is_registered() {
     let public = json!({ "encryption_key": "hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo=" });
     assert_eq!(sender.send("GET /api/v1/users/receiver/encryption-key", ""), (200, public));
 }
+
+#[test]
+fn commands_know_a_service_by_the_alias_of_its_protocol() {
+    let fixture = up("users-aliases");
+    let admin = Client::of(&fixture, 0, ADMIN);
+    admin.done("user add ada functions:read");
+    assert!(admin.done("user list").contains("services:read"));
+    admin.done("user revoke ada functions:read");
+    assert!(!admin.done("user list").contains(":read"));
+    admin.done("members list --service users");
+    assert_eq!(admin.run("ask --service users 0").err, admin.run("ask --service access 0").err);
+}

@@ -9,11 +9,12 @@ use seedbed_contract::settings::{Fields, Setting, Shape, nearest};
 use seedbed_contract::{Check, Metric, MetricKind};
 use seedbed_runner::format::listing;
 use seedbed_runner::library;
-use seedbed_runner::run::Entry;
 use seedbed_runner::run::guests::GuestName;
+use seedbed_runner::run::{Entry, Registry};
 use seedbed_runner::scenario::{Arrivals, What};
 use seedbed_sim::distribution::DistributionSpec;
 
+use super::columns::aligned;
 use super::{Done, Verdict, print};
 
 /// List the built-in scenarios and clusters, and everything that scenarios can use: protocols with their
@@ -26,7 +27,7 @@ use super::{Done, Verdict, print};
   seedbed list faults")]
 pub(super) struct List {
     /// What to list: the name of a protocol, a Python class such as `gossip.py:Gossip`, or `faults`, `distributions`, `workloads`, `clusters` or
-    /// `scenarios`. Default: everything.
+    /// `scenarios`. Default: an index, and then everything.
     name: Option<String>,
 }
 
@@ -53,7 +54,7 @@ impl List {
         }
         let sections: Vec<(&str, String)> = registry
             .entries()
-            .map(|(name, entry)| (name, protocol(name, entry)))
+            .map(|(name, entry)| (name, protocol(name, registry.alias(name), entry)))
             .chain([
                 ("faults", tagged("Faults: [[fault]] kind = ...", &What::shape())),
                 (
@@ -65,11 +66,17 @@ impl List {
             .chain(files)
             .collect();
         let text = match &self.name {
-            None => sections.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join("\n"),
-            Some(name) => match sections.iter().find(|(known, _)| known == name) {
+            None => {
+                let topics: Vec<&str> =
+                    sections.iter().skip(registry.names().count()).map(|(name, _)| *name).collect();
+                let texts: Vec<&str> = sections.iter().map(|(_, text)| text.as_str()).collect();
+                format!("{}\n{}", index(registry, &topics), texts.join("\n"))
+            }
+            Some(name) => match sections.iter().find(|(known, _)| *known == registry.stored_name(name)) {
                 Some((_, text)) => text.clone(),
                 None => {
-                    let names: Vec<&str> = sections.iter().map(|(name, _)| *name).collect();
+                    let mut names: Vec<&str> = sections.iter().map(|(name, _)| *name).collect();
+                    names.extend(registry.names().filter_map(|name| registry.alias(name)));
                     let hint = nearest(name, names.iter().copied())
                         .map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
                     bail!("unknown name `{name}`: expected one of {}{hint}", names.join(", "));
@@ -81,15 +88,32 @@ impl List {
     }
 }
 
+/// One line for each protocol, and the names of the other sections.
+fn index(registry: &Registry, topics: &[&str]) -> String {
+    let rows = registry.entries().map(|(name, entry)| {
+        let names = registry.alias(name).map_or_else(|| name.to_owned(), |alias| format!("{name}, {alias}"));
+        vec![names, entry.about().to_owned()]
+    });
+    format!(
+        "Index: `{} list NAME` prints one section\n  protocols\n{}  other sections\n{}",
+        super::program(),
+        indented(&aligned(&rows.collect::<Vec<_>>())),
+        indented(&line(topics))
+    )
+}
+
 /// What the program holds, with titles.
 fn built_in(head: &str, texts: &[library::Builtin]) -> anyhow::Result<String> {
     let titles = texts.iter().map(library::Builtin::title).collect::<Result<Vec<_>, _>>()?;
-    let rows = texts.iter().zip(&titles).map(|(text, title)| (text.name.into(), String::new(), &**title));
-    Ok(format!("{head}\n{}", indented(&aligned(rows))))
+    let rows = texts.iter().zip(&titles).map(|(text, title)| vec![text.name.to_owned(), title.clone()]);
+    Ok(format!("{head}\n{}", indented(&aligned(&rows.collect::<Vec<_>>()))))
 }
 
-fn protocol(name: &str, entry: &dyn Entry) -> String {
+fn protocol(name: &str, alias: Option<&str>, entry: &dyn Entry) -> String {
     let mut text = format!("{name}: {}\n", entry.about());
+    if let Some(alias) = alias {
+        text.push_str(&format!("  also called `{alias}`\n"));
+    }
     let mut section = |title: &str, body: String| {
         if !body.is_empty() {
             text.push_str(&format!("  {title}\n{}", indented(&body)));
@@ -155,25 +179,14 @@ fn metrics(metrics: &[Metric]) -> String {
         MetricKind::Word => "word".to_owned(),
         MetricKind::Series => "over time".to_owned(),
     };
-    aligned(metrics.iter().map(|metric| (metric.name.to_owned(), kind(metric), metric.about)))
+    let rows =
+        metrics.iter().map(|metric| vec![metric.name.to_owned(), kind(metric), metric.about.to_owned()]);
+    aligned(&rows.collect::<Vec<_>>())
 }
 
 fn checks(checks: &[Check]) -> String {
-    aligned(checks.iter().map(|check| (check.name.to_owned(), String::new(), check.about)))
-}
-
-fn aligned<'a>(rows: impl Iterator<Item = (String, String, &'a str)>) -> String {
-    let rows: Vec<_> = rows.collect();
-    let widths = [
-        rows.iter().map(|(name, ..)| name.len()).max().unwrap_or(0),
-        rows.iter().map(|(_, kind, _)| kind.len()).max().unwrap_or(0),
-    ];
-    rows.iter()
-        .map(|(name, kind, about)| {
-            let kind = if widths[1] == 0 { String::new() } else { format!("{kind:<0$}  ", widths[1]) };
-            format!("{}\n", format!("{name:<0$}  {kind}{about}", widths[0]).trim_end())
-        })
-        .collect()
+    let rows = checks.iter().map(|check| vec![check.name.to_owned(), check.about.to_owned()]);
+    aligned(&rows.collect::<Vec<_>>())
 }
 
 fn indented(text: &str) -> String {

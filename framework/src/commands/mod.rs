@@ -1,6 +1,8 @@
 //! The commands for experiments and for finding bugs, one file each, and what any command needs.
 
 mod check;
+#[doc(hidden)]
+pub mod columns;
 mod completions;
 mod diff;
 pub mod folder;

@@ -3,7 +3,7 @@
 use clap::Args;
 use seedbed_contract::settings::{Field, Fields, Setting, Shape};
 use seedbed_runner::format::json_schema;
-use seedbed_runner::run::Registry;
+use seedbed_runner::run::{Entry, Registry};
 use seedbed_runner::scenario::ScenarioFile;
 
 use super::{Done, Verdict, print};
@@ -46,16 +46,24 @@ fn params(registry: &Registry) -> Fields {
             own.plain.into_iter().for_each(|field| share(&mut fields.plain, field));
             fields.tagged.extend(own.tagged);
         }
-        fields.plain.push(Field {
-            name: name.into(),
-            aliases: Vec::new(),
-            about: format!("parameters of {name}: {}", entry.about()),
-            shape: entry.params(),
-            required: false,
-            default: None,
-        });
+        fields.plain.push(own_table(name, entry));
+        if let Some(alias) = registry.alias(name) {
+            // An alias may also be the name of a parameter.
+            share(&mut fields.plain, own_table(alias, entry));
+        }
     }
     fields
+}
+
+fn own_table(name: &str, entry: &dyn Entry) -> Field {
+    Field {
+        name: name.into(),
+        aliases: Vec::new(),
+        about: format!("parameters of {name}: {}", entry.about()),
+        shape: entry.params(),
+        required: false,
+        default: None,
+    }
 }
 
 /// Adds a key that other protocols may have, too, and mean in their own way.

@@ -2,11 +2,12 @@
 
 use anyhow::Context;
 use clap::Args;
+use seedbed_runner::run::Registry;
 use seedbed_runtime::http::rest::escaped;
 use serde_json::Value;
 
 use super::client::Endpoint;
-use super::{Done, Verdict, print};
+use super::{Done, Verdict, print, service_names};
 
 /// Send a node a command of its protocol, as JSON, and print the reply.
 #[derive(Args, Debug)]
@@ -30,7 +31,7 @@ pub(super) struct Ask {
 }
 
 impl Ask {
-    pub(super) fn execute(&self) -> Done {
+    pub(super) fn execute(&self, registry: &Registry) -> Done {
         let command: Value = serde_json::from_str(&self.command).with_context(|| {
             format!(
                 "`{}` is not valid JSON; write a string in double quotes inside single quotes: '\"WhoLeads\"'",
@@ -38,8 +39,12 @@ impl Ask {
             )
         })?;
         let client = self.endpoint.client()?;
-        let query =
-            self.service.as_ref().map_or_else(String::new, |name| format!("?service={}", escaped(name)));
+        let query = match &self.service {
+            Some(name) => {
+                format!("?service={}", escaped(&service_names::resolve(&self.endpoint, name, registry)?))
+            }
+            None => String::new(),
+        };
         match client.post(&format!("/api/v1/commands{query}"), &command) {
             Ok(reply) => {
                 print(&format!("{reply}\n"))?;

@@ -11,6 +11,8 @@ mod key;
 mod node;
 pub mod nodes;
 mod recorded;
+#[doc(hidden)]
+pub mod service_names;
 pub mod sse;
 pub mod status;
 mod tls;
@@ -94,7 +96,7 @@ impl Commands for OfClusters {
             Self::Down(command) => command.execute(cli.registry()),
             Self::Status(command) => command.execute(),
             Self::Events(command) => command.execute(),
-            Self::Ask(command) => command.execute(),
+            Self::Ask(command) => command.execute(cli.registry()),
             Self::Backup(command) => command.execute(cli.registry()),
             Self::Restore(command) => command.execute(),
             Self::Node(command) => command.execute(cli.registry()),

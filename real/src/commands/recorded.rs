@@ -80,7 +80,7 @@ fn replay_node(
 
 fn replay_cluster(dir: &Path, service: Option<&str>, registry: &Registry) -> anyhow::Result<bool> {
     let (mut messages, mut holds) = (Messages::default(), true);
-    for (node, dir) in &Recordings::find(dir, service)?.folders {
+    for (node, dir) in &crate::recorded::find_in(dir, service, registry)?.folders {
         holds &= replay_node(dir, *node, Some(&mut messages), registry)?;
     }
     let Matched { matched, lost, unrecorded, unaddressed, unexplained } = messages.pair();

@@ -64,7 +64,7 @@ fn quoted(text: impl ToString) -> String {
 
 impl Whatif {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
-        let recordings = Recordings::find(&self.recordings, self.service.as_deref())?;
+        let recordings = crate::recorded::find_in(&self.recordings, self.service.as_deref(), registry)?;
         let folder = self.recordings.canonicalize().context("cannot find the recordings")?;
         let out =
             self.out.clone().unwrap_or_else(|| free(&Path::new(RESULTS).join("whatif"), SystemTime::now()));

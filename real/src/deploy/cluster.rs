@@ -138,10 +138,8 @@ impl ClusterPlan {
     /// # Errors
     /// All that is wrong with it, each with line and column.
     pub fn load(path: &Path, sets: &[(String, String)], registry: &Registry) -> Result<Self, Report> {
-        let mut document = document(path, registry)?;
-        for (key, value) in sets {
-            document.set(key, value)?;
-        }
+        let mut document = registry.accept_aliases(document(path, registry)?, sets)?;
+        super::aliases::set(&mut document, sets, registry)?;
         let folder = std::path::absolute(path).unwrap_or_default().with_file_name("");
         let loaded = super::code::load_for_cluster(&document.read()?, &folder, registry);
         loaded.map_err(|problem| document.report(problem.into()))?;
@@ -156,6 +154,7 @@ impl ClusterPlan {
 
     fn read(document: Document, stem: &str, registry: &Registry) -> Result<Self, Report> {
         let mut file: ClusterFile = document.read()?;
+        super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
         let mut problems = Problems::default();
         set_replicas(&mut file, registry);
         service::check(

@@ -91,6 +91,13 @@ impl DataFormat {
         data.join(NAME).exists()
     }
 
+    /// Whether this folder has data of this protocol, in any version.
+    pub(super) fn is_of(data: &Path, protocol: &str) -> bool {
+        // A damaged file counts, so that the node reports it and does not start afresh in another folder.
+        Self::is_in(data)
+            && !matches!(Self::check(data, protocol, (0, u16::MAX)), Err(FormatError::Protocol { .. }))
+    }
+
     /// The same after an upgrade.
     pub(super) fn with(&self, agreed: u16) -> Self {
         Self { agreed, ..self.clone() }

@@ -246,6 +246,12 @@ impl Home {
         let before = self.nodes(registry)?;
         // The folders of nodes that have left keep the files of their time.
         let last = before.iter().map(|node| &node.file).min_by_key(|file| (Reverse(file.epoch), *file.node));
+        let mut plan = plan.clone();
+        super::aliases::keep_names(&mut plan.file.service, registry, |name, protocol| {
+            last.and_then(|last| last.service.get(name))
+                .is_some_and(|service| service.protocol.value == protocol)
+        });
+        let plan = &plan;
         self.check_change(plan, last)?;
         self.check_secrets(plan, last, registry)?;
         if let Some(last) = last {

@@ -3,6 +3,7 @@
 
 mod address;
 mod admission;
+mod aliases;
 mod api;
 mod background;
 mod backup;

@@ -177,7 +177,13 @@ impl NodePlan {
     /// # Errors
     /// As for [`load`](Self::load).
     pub fn read(document: Document, home: PathBuf, registry: &Registry) -> Result<Self, Report> {
-        let file: NodeFile = document.read()?;
+        let document = registry.accept_aliases(document, &[])?;
+        let mut file: NodeFile = document.read()?;
+        super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
+        let data = home.join(&file.data);
+        super::aliases::keep_names(&mut file.service, registry, |name, protocol| {
+            super::format::DataFormat::is_of(&service::folder(&data, name), protocol)
+        });
         let mut problems = Problems::default();
         check_members(&file, &mut problems);
         super::api::check_pair(file.api.cert.as_ref(), file.api.key.as_ref(), &mut problems);
@@ -321,7 +327,7 @@ pub(super) fn check_protocol(
     match registry.find(name) {
         // Only the command that runs the node knows the code.
         None if GuestName::parse(name).is_some() => {}
-        None => problems.push(Problem::unknown(name.span, "protocol", name, registry.names())),
+        None => problems.push(Problem::unknown(name.span, "protocol", name, registry.names_and_aliases())),
         Some(entry) => {
             if let Err(found) = entry.accepts(&registry.params(name, params), nodes) {
                 problems.extend(found.list().iter().cloned());

@@ -61,9 +61,9 @@ impl Registry {
         self.names().filter_map(|name| Some((name, self.find(name)?)))
     }
 
-    /// The protocol of this name.
+    /// The protocol with this name or alias.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<&dyn Entry> {
-        seedbed_real::find(&self.0, name)
+        seedbed_real::find(&self.0, self.stored_name(name))
     }
 }

@@ -4,13 +4,13 @@
 use super::Registry;
 
 macro_rules! protocols {
-    ($($name:literal => $protocol:ty,)*) => {
+    ($($name:literal $(or $alias:literal)? => $protocol:ty,)*) => {
         #[cfg(not(feature = "real"))]
         impl Registry {
             /// Our own protocols.
             #[must_use]
             pub fn ours() -> Self {
-                Self::default()$(.with::<$protocol>($name))*
+                Self::default()$(.with::<$protocol>($name)$(.register(|it| it.with_alias($name, $alias)))?)*
             }
 
             /// Knows one more; a name given before means this one from now on.
@@ -25,12 +25,14 @@ macro_rules! protocols {
             let ours = Registry::ours();
             let registered: Vec<_> = ours.entries().map(|(name, entry)| (name, entry.about())).collect();
             assert_eq!(registered, [$(($name, <$protocol as seedbed_core::contract::Subject>::ABOUT)),*]);
+            let aliases: Vec<_> = ours.names().filter_map(|name| Some((name, ours.alias(name)?))).collect();
+            assert_eq!(aliases, [$($(($name, $alias),)?)*]);
         }
     };
 }
 
 protocols! {
-    "access" => seedbed_core::access::Access,
+    "access" or "users" => seedbed_core::access::Access,
     "bully" => seedbed_core::election::bully::Bully,
     "cache" => seedbed_core::cache::Cache,
     "chunks" => seedbed_core::chunks::Chunks,
@@ -42,7 +44,7 @@ protocols! {
     "kv" => seedbed_core::kv::Kv,
     "raft" => seedbed_core::election::raft::Raft,
     "ring" => seedbed_core::election::ring::Ring,
-    "scheduler" => seedbed_core::scheduler::cluster::Cluster,
-    "services" => seedbed_core::services::FunctionNode,
+    "scheduler" or "tasks" => seedbed_core::scheduler::cluster::Cluster,
+    "services" or "functions" => seedbed_core::services::FunctionNode,
     "swim" => seedbed_core::swim::Swim,
 }

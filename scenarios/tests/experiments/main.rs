@@ -1,5 +1,6 @@
 //! Experiments as users run them: from a scenario file to its outcome. One program, so that the protocols are linked once.
 
+mod aliases;
 mod built_in;
 mod churn;
 mod distri;

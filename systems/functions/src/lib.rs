@@ -38,6 +38,7 @@ pub fn register_with(registry: Registry, functions: rest::Functions) -> Registry
         .views(VIEWS)
         .jobs(functions.jobs())
         .operations(&*LOG)
+        .alias("functions")
         .add_to(registry, NAME)
 }
 

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use seedbed_real::commands::client::Endpoint;
 use seedbed_real::commands::client::settle;
-use seedbed_real::commands::{Done, Verdict, print};
+use seedbed_real::commands::{Done, Verdict, print, service_names};
 use seedbed_runner::run::Registry;
 use serde_json::{Value, json};
 
@@ -28,7 +28,7 @@ Exit codes:
 pub struct Members {
     #[command(subcommand)]
     verb: Verb,
-    /// In a cloud: the service whose log is meant: kv, access, files, cache, services, tasks, or the protocol of your own.
+    /// In a cloud: the service whose log is meant: kv, users, files, cache, functions, tasks, or your own protocol.
     #[arg(long, global = true, value_name = "NAME", default_value = DEFAULT_SERVICE)]
     service: String,
 }
@@ -79,8 +79,10 @@ pub fn node(text: &str) -> Result<u32, String> {
 
 impl Members {
     pub(crate) fn execute(&self, registry: &Registry) -> Done {
-        let protocol = if self.service == "tasks" { "scheduler" } else { &self.service };
-        let path = voters_path(registry, protocol)?;
+        let path = match self.protocol(registry) {
+            Ok(protocol) => voters_path(registry, &protocol)?,
+            Err(error) => return settle(Err(error)),
+        };
         settle(match &self.verb {
             Verb::List { endpoint, json } => list(endpoint, path, *json),
             Verb::Add { endpoint, node, learner: false } => change(endpoint, path, &json!({ "add": node })),
@@ -88,6 +90,27 @@ impl Members {
             Verb::Remove { endpoint, node } => change(endpoint, path, &json!({ "remove": node })),
             Verb::Lead { endpoint, node } => lead(endpoint, path, *node),
         })
+    }
+
+    /// The stored name of the protocol that `--service` means.
+    fn protocol(&self, registry: &Registry) -> anyhow::Result<String> {
+        let stored = match self.service.as_str() {
+            name if registry.find(name).is_some() => registry.stored_name(name),
+            // A program without the built-in systems has not registered their aliases.
+            "tasks" => "scheduler",
+            "functions" => "services",
+            "users" => "access",
+            name => name,
+        };
+        if stored == self.service {
+            return Ok(stored.to_owned());
+        }
+        let (Verb::List { endpoint, .. }
+        | Verb::Add { endpoint, .. }
+        | Verb::Remove { endpoint, .. }
+        | Verb::Lead { endpoint, .. }) = &self.verb;
+        // The cloud may have a service of that name with another protocol.
+        Ok(service_names::protocols(endpoint)?.remove(&self.service).unwrap_or_else(|| stored.to_owned()))
     }
 }
 

@@ -37,6 +37,7 @@ pub fn register(registry: Registry) -> Registry {
         .views(VIEWS)
         .jobs(rest::services())
         .operations(&HubOperations)
+        .alias("tasks")
         .add_to(registry, "scheduler")
 }
 

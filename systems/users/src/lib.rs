@@ -25,7 +25,12 @@ static LOG: LazyLock<ReplicatedLog> = LazyLock::new(|| LogAccess::<Access, _>::m
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    Registration::default().resources(rest::resources()).views(VIEWS).operations(&*LOG).add_to(registry, NAME)
+    Registration::default()
+        .resources(rest::resources())
+        .views(VIEWS)
+        .operations(&*LOG)
+        .alias("users")
+        .add_to(registry, NAME)
 }
 
 /// The commands of this system.
@@ -38,9 +43,9 @@ pub enum Command {
 impl Commands for Command {
     const HEADING: Heading = Heading::Services;
 
-    fn execute(self, _: &Cli) -> Done {
+    fn execute(self, cli: &Cli) -> Done {
         match self {
-            Self::User(command) => command.execute(),
+            Self::User(command) => command.execute(cli.registry()),
         }
     }
 }

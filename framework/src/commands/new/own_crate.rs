@@ -114,7 +114,7 @@ pub(super) fn write(example: Example, name: &str, seedbed: Option<&str>, registr
             "`{name}` is not a valid crate name: begin with a lower-case letter, and use letters, digits, `-` and `_`"
         );
     }
-    if TAKEN.contains(&name) || registry.find(name).is_some() {
+    if TAKEN.contains(&name) || registry.names().any(|known| known == name) {
         bail!("`{name}` is a built-in protocol or a reserved name: choose another name");
     }
     let source = match seedbed {

@@ -10,6 +10,7 @@ pub(crate) mod references;
 pub(crate) mod result_folders;
 pub(crate) mod sets;
 pub(crate) mod source;
+mod spelling;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -28,6 +29,7 @@ use self::readings::Readings;
 use self::references::Labels;
 use self::sets::{Assigned, Set};
 use self::source::{STANDARD_INPUT, Source};
+use self::spelling::Spelling;
 use crate::batch::workers::{SentExperiment, Workers};
 use crate::common::engine::Engine;
 use crate::execution::ready::Ready;
@@ -185,7 +187,9 @@ impl Experiment {
             let _ = node.text().map(|name| load_guest(&name.to_owned().into()));
         }
         note_columns(&mut measured, &document, &written, registry);
-        let assigned = Assigned::new(&mut document, &request.sets, request.is_quick)?;
+        let mut document = registry.accept_aliases(document, &request.sets)?;
+        let assigned = Assigned::new(&mut document, &request.sets, request.is_quick, registry)?;
+        let spelling = Spelling::new(&assigned.axes, &written, &document, registry);
         let mut ignored = Ignored::new(&assigned, request.sets.len(), request.is_quick);
         note_labels(&mut labels, &assigned.axes);
         let expanded = expand_beside(&assigned.axes, &assigned.arguments)
@@ -196,7 +200,8 @@ impl Experiment {
         let (mut points, mut columns) = (Vec::new(), Vec::new());
         let mut unchecked = None;
         let mut at = |point: &format::Point| {
-            let document = assigned.at(&document, point)?;
+            let mut document = assigned.at(&document, point, registry)?;
+            document.edit(|root| spelling.apply(root))?;
             let file = document.read::<ScenarioFile>()?;
             unchecked.get_or_insert_with(|| file.unchecked.clone());
             let scenario = &file.scenario;
@@ -452,7 +457,7 @@ fn make(
 ) -> Result<Point, Problems> {
     let protocol = &scenario.protocol;
     let Some(entry) = registry.find(protocol) else {
-        let unknown = Problem::unknown(protocol.span, "protocol", protocol, registry.names());
+        let unknown = Problem::unknown(protocol.span, "protocol", protocol, registry.names_and_aliases());
         if protocol.ends_with(".py") {
             return Err(unknown
                 .expected(format!("a file with a class, such as `{}:Gossip`", protocol.value))

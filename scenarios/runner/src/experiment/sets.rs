@@ -3,7 +3,9 @@
 use seedbed_contract::settings::{Node, Problem, Value};
 
 use super::part;
+use super::spelling::Spelling;
 use crate::format::{self, Assignments, Axis, Document, Report};
+use crate::registry::Registry;
 
 /// A key and its value, as `--set` takes them.
 pub(crate) type Set = (String, String);
@@ -22,7 +24,12 @@ pub(super) struct Assigned {
 
 impl Assigned {
     /// Lays `[quick]`, if asked, and then `--set` over a document.
-    pub(crate) fn new(document: &mut Document, sets: &[Set], is_quick: bool) -> Result<Self, Report> {
+    pub(crate) fn new(
+        document: &mut Document,
+        sets: &[Set],
+        is_quick: bool,
+        registry: &Registry,
+    ) -> Result<Self, Report> {
         for (key, value) in sets.iter().filter(|(key, _)| is_within(key, "quick")) {
             document.set(key, value)?;
         }
@@ -32,7 +39,9 @@ impl Assigned {
             *document = document.with(&quick.0)?;
         }
         let written: Vec<Axis> = part(document, "sweep")?.unwrap_or_default();
-        let is_axis = |set: &Set| written.iter().any(|axis| axis.is_meant(&set.0));
+        let spelling = Spelling::new(&written, &[], document, registry);
+        let is_meant = |axis: &Axis, key: &str| axis.is_meant(key) || axis.is_meant(&spelling.name(key));
+        let is_axis = |set: &Set| written.iter().any(|axis| is_meant(axis, &set.0));
         let (chosen, plain): (Vec<Set>, Vec<Set>) = sets.iter().cloned().partition(is_axis);
         let mut arguments = Vec::new();
         for (key, value) in plain.iter().filter(|(key, _)| !is_within(key, "quick")) {
@@ -40,19 +49,23 @@ impl Assigned {
                 document.set(key, value)?;
                 continue;
             }
-            let node = document.argument(key, value)?;
+            let key = spelling.name(key);
+            let node = document.argument(&key, value)?;
             // The sweep may build on the value. But the key may also lead to something that only the sweep adds, so
             // it is refused only if it leads nowhere at a point.
-            let _ = document.set_argument(key, node.clone());
-            arguments.push((key.clone(), node));
+            let _ = document.set_argument(&key, node.clone());
+            arguments.push((key, node));
         }
         let mut axes: Vec<Axis> = part(document, "sweep")?.unwrap_or_default();
         for axis in &mut axes {
-            if let Some((key, value)) = chosen.iter().rfind(|(key, _)| axis.is_meant(key)) {
+            if let Some((key, value)) = chosen.iter().rfind(|(key, _)| is_meant(axis, key)) {
+                let label = value.trim().trim_matches(['"', '\'']);
+                let value = &value.replacen(label, &spelling.label(axis.name(), label), 1);
                 let node = document.argument(key, value)?;
                 axis.narrow(value, node).map_err(|problem| document.report(problem.into()))?;
             }
         }
+        Spelling::unify(&mut axes, document, registry);
         Ok(Self { axes, plain, arguments, quick })
     }
 
@@ -60,7 +73,12 @@ impl Assigned {
     ///
     /// # Errors
     /// If a key leads nowhere, or `--set` would replace the value of an axis, whose label would then be false.
-    pub(crate) fn at(&self, document: &Document, point: &format::Point) -> Result<Document, Report> {
+    pub(crate) fn at(
+        &self,
+        document: &Document,
+        point: &format::Point,
+        registry: &Registry,
+    ) -> Result<Document, Report> {
         let mut document = document.with(&point.overlay)?;
         for (key, node) in &self.arguments {
             if !document.find(key).is_some_and(|found| found.span == node.span && contains(found, node)) {
@@ -69,7 +87,7 @@ impl Assigned {
         }
         // Only now is the protocol known, whose own table of parameters would hide a shared one.
         for (key, node) in &self.arguments {
-            if let Some(own) = self.hiding_key(&document, key) {
+            if let Some(own) = self.hiding_key(&document, key, node, registry) {
                 self.replace(&mut document, &own, node, point)?;
             }
         }
@@ -98,8 +116,11 @@ impl Assigned {
     }
 
     /// `params.raft.heartbeat` for `params.heartbeat`, if Raft runs and its table has that key from the file.
-    fn hiding_key(&self, document: &Document, key: &str) -> Option<String> {
-        let protocol = crate::registry::guests::table_name(document.find("protocol")?.text()?);
+    fn hiding_key(&self, document: &Document, key: &str, node: &Node, registry: &Registry) -> Option<String> {
+        let protocol =
+            crate::registry::guests::table_name(registry.stored_name(document.find("protocol")?.text()?));
+        // A key that leads into a protocol's table is not a shared parameter, even if one is called like the alias.
+        let key = document.table_aliases().stored_key(key, node.table().is_some());
         let parameter = key.strip_prefix("params.")?;
         let name = parameter.split('.').next()?;
         let hiding = document.find(&format!("params.{protocol}.{name}"))?;

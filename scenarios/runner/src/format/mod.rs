@@ -9,6 +9,7 @@ mod overlay;
 mod range;
 mod schema;
 mod sweep;
+mod table_aliases;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -26,6 +27,7 @@ pub use range::Range;
 pub use schema::{json_schema, listing};
 pub(crate) use sweep::expand_beside;
 pub use sweep::{Axis, Case, POINTS_MAX, Point, expand};
+pub(crate) use table_aliases::TableAliases;
 pub use tree::DEPTH_MAX;
 
 /// The largest file that is read, in bytes.
@@ -40,6 +42,7 @@ pub struct Document {
     sources: Vec<Source>,
     root: Node,
     aliases: Aliases,
+    table_aliases: TableAliases,
 }
 
 /// A text that was written by a person, and what it is called in messages.
@@ -84,7 +87,12 @@ impl Document {
         }
         let sources = vec![Source::new(name, text)];
         match tree::document(text, 0) {
-            Ok(root) => Ok(Self { sources, root, aliases: Aliases::default() }),
+            Ok(root) => Ok(Self {
+                sources,
+                root,
+                aliases: Aliases::default(),
+                table_aliases: TableAliases::default(),
+            }),
             Err(problems) => Err(Report::new(problems, sources)),
         }
     }
@@ -93,6 +101,21 @@ impl Document {
     #[must_use]
     pub fn with_aliases(self, aliases: Aliases) -> Self {
         Self { aliases, ..self }
+    }
+
+    /// Lets the tables of protocols be written, found and set under these aliases, too.
+    pub(crate) fn with_table_aliases(mut self, table_aliases: TableAliases) -> Result<Self, Report> {
+        self.edit(|root| table_aliases.rename(root))?;
+        Ok(Self { table_aliases, ..self })
+    }
+
+    pub(crate) const fn table_aliases(&self) -> &TableAliases {
+        &self.table_aliases
+    }
+
+    /// Changes the tree.
+    pub(crate) fn edit(&mut self, edit: impl FnOnce(&mut Node) -> Result<(), Problem>) -> Result<(), Report> {
+        edit(&mut self.root).map_err(|problem| self.report(problem.into()))
     }
 
     /// The text as it was written, without arguments.

@@ -42,14 +42,28 @@ impl Document {
     /// The same for a value that [`argument`](Self::argument) has read.
     pub(crate) fn set_argument(&mut self, key: &str, node: Node) -> Result<(), Report> {
         let span = Span { start: 0, end: key.len() as u32, ..node.span };
-        let set = parts(key, span).and_then(|parts| place(&mut self.root, &parts, node, &self.aliases));
+        let set = parts(key, span).and_then(|parts| self.put(parts, node));
         set.map_err(|problem| self.report(problem.into()))
+    }
+
+    fn put(&mut self, mut parts: Parts<'_>, node: Node) -> Result<(), Problem> {
+        self.table_aliases.resolve(&mut parts, node.table().is_some());
+        place(&mut self.root, &parts, node, &self.aliases)?;
+        // The value may itself contain the table of a protocol.
+        self.table_aliases.rename(&mut self.root)
     }
 
     /// The value that a dotted key leads to.
     pub(crate) fn find(&self, key: &str) -> Option<&Node> {
-        let parts = parts(key, Span::default()).ok()?;
-        parts.into_iter().try_fold(&self.root, |node, (name, _)| match &node.value {
+        let mut parts = parts(key, Span::default()).ok()?;
+        self.follow(&parts).or_else(|| {
+            self.table_aliases.resolve(&mut parts, true);
+            self.follow(&parts)
+        })
+    }
+
+    fn follow(&self, parts: &[(&str, Span)]) -> Option<&Node> {
+        parts.iter().try_fold(&self.root, |node, &(name, _)| match &node.value {
             Value::Table(table) => table.find(self.aliases.written(table, name)),
             Value::List(nodes) => nodes.get(position(nodes, name)?),
             _ => None,
@@ -92,7 +106,7 @@ impl Document {
         let whole = key.span;
         let set = parts(key, whole).and_then(|parts| {
             let parts: Parts<'_> = parts.into_iter().map(|(part, _)| (part, whole)).collect();
-            place(&mut self.root, &parts, node, &self.aliases)
+            self.put(parts, node)
         });
         set.map_err(|problem| self.report(problem.into()))
     }

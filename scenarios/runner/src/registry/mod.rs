@@ -1,5 +1,6 @@
 //! The protocols that scenarios can name.
 
+mod aliases;
 pub(crate) mod beside;
 pub(crate) mod entry;
 pub(crate) mod guests;
@@ -27,6 +28,8 @@ use crate::library::Library;
 #[derive(Default)]
 pub struct Registry {
     entries: BTreeMap<&'static str, Box<dyn Entry>>,
+    /// The aliases of protocols, by their stored names.
+    aliases: BTreeMap<&'static str, &'static str>,
     library: Library,
     loader: Option<Arc<dyn Loader>>,
     /// The guests that files have named so far. They stay in memory for as long as the program runs.
@@ -126,7 +129,7 @@ impl Registry {
         &self.library
     }
 
-    /// All names, in alphabetical order. Those of loaded guests come last.
+    /// All stored names, in alphabetical order. Those of loaded guests come last.
     pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
         let guests: Vec<&'static str> = self.guests().keys().copied().collect();
         self.entries.keys().copied().chain(guests)
@@ -137,9 +140,10 @@ impl Registry {
         self.names().filter_map(|name| Some((name, self.find(name)?)))
     }
 
-    /// The protocol of this name.
+    /// The protocol with this name or alias.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<&dyn Entry> {
+        let name = self.stored_name(name);
         self.entries.get(name).map(|entry| &**entry).or_else(|| self.guests().get(name).copied())
     }
 
@@ -154,7 +158,7 @@ impl Registry {
         let Some(Node { span, value: Value::Table(table) }) = params else {
             return params.cloned().unwrap_or_else(|| Node::unwritten(Value::Table(Table::default())));
         };
-        let own = table.find(table_name(name)).and_then(Node::table);
+        let own = table.find(table_name(self.stored_name(name))).and_then(Node::table);
         // A key of a protocol's name that holds no table is wrong, and is found to be so when it is read.
         let all = table.entries().iter();
         let shared = all.filter(|entry| !self.is_table_name(&entry.key) || entry.node.table().is_none());

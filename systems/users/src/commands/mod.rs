@@ -8,9 +8,10 @@ use clap::{Args, Subcommand};
 use seedbed_core_users::Grant;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
-use seedbed_real::commands::client::{Endpoint, plain};
+use seedbed_real::commands::client::{Endpoint, plain, status_of};
 use seedbed_real::commands::status::aligned;
-use seedbed_real::commands::{Done, Verdict, print};
+use seedbed_real::commands::{Done, Verdict, print, service_names};
+use seedbed_runner::run::Registry;
 use seedbed_runtime::http::rest::escaped;
 use serde_json::{Value, json};
 
@@ -101,13 +102,14 @@ enum Verb {
 }
 
 const USERS: &str = "/api/v1/users";
+const NOT_FOUND: u16 = 404;
 
 impl Users {
-    pub(crate) fn execute(&self) -> Done {
-        settle(self.run().map(|()| Verdict::Holds))
+    pub(crate) fn execute(&self, registry: &Registry) -> Done {
+        settle(self.run(registry).map(|()| Verdict::Holds))
     }
 
-    fn run(&self) -> anyhow::Result<()> {
+    fn run(&self, registry: &Registry) -> anyhow::Result<()> {
         let (user, method, path, body) = match &self.verb {
             Verb::List { endpoint, json } => return list(endpoint, *json),
             Verb::AddKey { user, file, lifetime } => {
@@ -115,14 +117,15 @@ impl Users {
             }
             Verb::EncryptionKey { user, file } => return secrets::register(user, file),
             Verb::Add { user, grants } => {
+                let grants: Vec<Grant> =
+                    grants.iter().map(|grant| user.resolved(grant, registry)).collect::<Result<_, _>>()?;
                 (user, Method::POST, USERS.into(), Some(json!({ "name": user.name, "grants": grants })))
             }
             Verb::Remove(user) => (user, Method::DELETE, user.path(""), None),
-            Verb::Grant { user, grant } => (user, Method::POST, user.path("/grants"), Some(json!(grant))),
-            Verb::Revoke { user, grant } => {
-                let rest = format!("/grants/{}?prefix={}", escaped(&grant.service), escaped(&grant.prefix));
-                (user, Method::DELETE, user.path(&rest), None)
+            Verb::Grant { user, grant } => {
+                (user, Method::POST, user.path("/grants"), Some(json!(user.resolved(grant, registry)?)))
             }
+            Verb::Revoke { user, grant } => return user.revoke(grant, registry),
             Verb::RemoveKey { user, id } => {
                 (user, Method::DELETE, user.path(&format!("/keys/{}", escaped(id))), None)
             }
@@ -134,6 +137,29 @@ impl Users {
 impl User {
     fn path(&self, rest: &str) -> String {
         format!("{USERS}/{}{rest}", escaped(&self.name))
+    }
+
+    /// The grant with the cloud's name for its service.
+    fn resolved(&self, grant: &Grant, registry: &Registry) -> anyhow::Result<Grant> {
+        Ok(Grant {
+            service: service_names::resolve(&self.endpoint, &grant.service, registry)?,
+            ..grant.clone()
+        })
+    }
+
+    fn revoke(&self, grant: &Grant, registry: &Registry) -> anyhow::Result<()> {
+        let remove = |service: &str| {
+            let rest = format!("/grants/{}?prefix={}", escaped(service), escaped(&grant.prefix));
+            self.change(Method::DELETE, &self.path(&rest), None)
+        };
+        let service = self.resolved(grant, registry)?.service;
+        match remove(&service) {
+            // The REST API stores a grant under any name.
+            Err(error) if service != grant.service && status_of(&error) == Some(NOT_FOUND) => {
+                remove(&grant.service)
+            }
+            removed => removed,
+        }
     }
 
     fn change(&self, method: Method, path: &str, body: Option<Value>) -> anyhow::Result<()> {

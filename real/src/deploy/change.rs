@@ -31,7 +31,7 @@ pub struct Change<'a> {
 
 impl Change<'_> {
     /// The end of an advice that leads the operator to the manual.
-    pub const RECIPE: &'static str = "see \"More and fewer nodes\" in docs/cloud/operations.md";
+    pub const RECIPE: &'static str = "see \"Change the cluster file\" in docs/cloud/membership.md";
 
     /// What the nodes of the last start have of a protocol or service.
     #[must_use]

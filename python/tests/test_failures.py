@@ -31,7 +31,7 @@ def test_an_exception_is_found_shrunk_and_shown_with_the_users_frames(folder):
     folder.protocol(FORGETFUL)
     assert "settling" not in folder.seedbed("run", "mine.toml")
     said = folder.seedbed("hunt", "mine.toml", "--runs", 300, "--first", code=1)
-    assert "(1 line, no seed)" in said and "KeyError: 'question' in mine.py:17, when n" in said
+    assert "(1 fault, no seed)" in said and "KeyError: 'question' in mine.py:17, when n" in said
     said = folder.seedbed("replay", "found/mine-no-panic.toml", "--seed", 0, code=1)
     assert 'gets the message answer {to: "question"} from n' in said
     frames = [line.split(", ", 1)[1] for line in said.splitlines() if line.strip().startswith("File ")]

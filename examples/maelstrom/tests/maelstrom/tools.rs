@@ -25,7 +25,7 @@ fn a_broadcast_without_retries_shrinks_to_one_fault_and_one_command() {
     folder.test("broadcast-once -w broadcast --time-limit 5").expect(0, &[]);
     folder
         .run("hunt store/latest/broadcast.toml --runs 8")
-        .expect(1, &["nothing-lost.toml (2 lines, no seed)"]);
+        .expect(1, &["nothing-lost.toml (1 fault, 1 command, no seed)"]);
     let shrunk = folder.read("found/broadcast-nothing-lost.toml");
     assert!(shrunk.matches("[[command]]").count() == 1 && shrunk.contains("bin = \"../node\""), "{shrunk}");
     folder
@@ -41,7 +41,7 @@ fn a_broadcast_without_retries_shrinks_to_one_fault_and_one_command() {
 fn a_counter_for_ids_shrinks_to_one_crash() {
     let folder = Folder::new("ids");
     folder.test("ids-in-memory -w unique-ids --time-limit 10").expect(0, &[]);
-    folder.run("hunt store/latest/unique-ids.toml --runs 8").expect(1, &["(3 lines, no seed)"]);
+    folder.run("hunt store/latest/unique-ids.toml --runs 8").expect(1, &["(1 fault, 2 commands, no seed)"]);
     let file = "found/unique-ids-unique-ids.toml";
     assert_eq!(folder.read(file).matches("kind = \"crash\"").count(), 1);
     let in_a_file = format!("replay {file} --seed 0 --set params.args=[\"ids-in-a-file\"]");

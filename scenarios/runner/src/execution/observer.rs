@@ -16,16 +16,13 @@ use super::probes::Probes;
 use crate::common::monitor::Monitor;
 use crate::common::remarks::unjudged;
 use crate::common::run_failure::RunFailure;
-use crate::plan::maelstrom::MaelstromPlan;
-use crate::plan::maelstrom::checks::checks_with;
 use crate::plan::metrics::{EVERY_RUN, open_commands};
 use crate::workload::agenda::FIRST_ID;
 use crate::workload::client_target::ClientTarget;
 use crate::workload::clients::Clients;
 use crate::workload::later_commands::LaterCommands;
-use crate::workload::maelstrom::Test;
 use crate::workload::recorder::Recorder;
-use crate::workload::sessions::{News, Sessions};
+use crate::workload::{Context, Workload};
 
 /// Looks on for one run.
 #[derive(Clone)]
@@ -38,10 +35,8 @@ pub struct Observer<P: Subject> {
     pub findings: Findings,
     /// The clients, if the scenario has a workload.
     pub clients: Option<Clients>,
-    /// The operations of those clients that have memory.
-    sessions: Sessions<P>,
-    /// The clients and services of `[maelstrom]`.
-    pub(crate) maelstrom: Option<Box<Test>>,
+    /// Generates the requests, and hears what becomes of them.
+    pub(crate) workload: Workload<P>,
     /// What clients saw, if the scenario asks whether it is linearizable.
     pub recorder: Option<Recorder<P>>,
     /// What was measured in the warm-up, which is left out.
@@ -80,8 +75,7 @@ impl<P: Subject> Observer<P> {
     /// Before the first moment of a run with this configuration.
     pub fn of_run(prepared: &PreparedRun<P>, config: &P::Config, keys: &Keys) -> Self {
         let description = &*prepared.description;
-        let maelstrom = prepared.plan.maelstrom.as_ref();
-        let checks = checks_with(maelstrom.map(MaelstromPlan::spec), description.checks());
+        let checks = prepared.plan.workload.spec().checks(description.checks());
         let conditions = description.conditions();
         Self {
             probe: Probes::new(config, prepared.plan.setup.nodes, &conditions),
@@ -89,8 +83,7 @@ impl<P: Subject> Observer<P> {
             roles: description.roles(),
             recorder: prepared.plan.is_recorded(&checks).then(|| Recorder::new(&prepared.plan, &checks)),
             findings: Findings::of(Declared { metrics: description.metrics(), checks }),
-            sessions: Sessions::new(),
-            maelstrom: maelstrom.map(|plan| Test::new(plan, keys, description.nature(config)).into()),
+            workload: Workload::new(&prepared.plan.workload, keys, description.nature(config)),
             clients: Some(&prepared.plan.clients)
                 .filter(|plans| !plans.is_empty())
                 .map(|plans| Clients::new(plans, keys)),
@@ -115,17 +108,12 @@ impl<P: Subject> Observer<P> {
         count(&mut findings, traffic, tally);
         self.warm_up =
             Some(WarmUp { numbers: findings.numbers, ratios: findings.ratios, samples, unfinished });
-        if let Some(clients) = &mut self.clients {
-            clients.warm_up();
-        }
-        if let Some(test) = &mut self.maelstrom {
-            test.warm_up(view.now());
-        }
+        self.workload.warm_up(self.clients.as_mut(), view.now());
     }
 
     /// What was found, with what every run counts; and what could not be found out.
     pub fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
-        let Self { mut findings, clients, maelstrom, recorder, warm_up, later, .. } = self;
+        let Self { mut findings, mut clients, mut recorder, mut probe, workload, warm_up, later, .. } = self;
         findings.censor_open_durations(end);
         // What every run counts is declared by no protocol.
         let declared = findings.declared.take();
@@ -135,24 +123,25 @@ impl<P: Subject> Observer<P> {
             warm_up
                 .leave_out(&mut findings, metrics.iter().chain(&EVERY_RUN).filter(|metric| metric.is_total));
         }
-        if let Some(clients) = clients {
-            clients.finish(end, open_commands(metrics), &mut findings);
-        }
         if let Some(later) = later {
             later.finish(end, &mut findings);
         }
-        let failure = recorder.and_then(|recorder| recorder.finish(&mut findings));
-        let undecided = maelstrom.and_then(|test| test.finish(end, open_commands(metrics), &mut findings));
-        (findings, failure.or(undecided))
+        let cx = Context {
+            clients: &mut clients,
+            recorder: &mut recorder,
+            built_in_checks: &mut probe.ready,
+            findings: &mut findings,
+        };
+        let undecided = workload.finish(end, open_commands(metrics), cx);
+        (findings, undecided)
     }
 
     /// When a client does something next.
     #[inline]
     pub fn next_of_clients(&self) -> Time {
-        match (&self.clients, &self.maelstrom) {
-            (Some(clients), _) => clients.next().min(self.sessions.next()),
-            (None, Some(test)) => test.next(),
-            (None, None) => self.later.as_ref().map_or(Time::MAX, |later| later.next()),
+        match self.workload.next(self.clients.as_ref()) {
+            Some(next) => next,
+            None => self.later.as_ref().map_or(Time::MAX, |later| later.next()),
         }
     }
 
@@ -161,71 +150,31 @@ impl<P: Subject> Observer<P> {
         if let Some(later) = &mut self.later {
             later.act(system);
         }
-        if let Some(test) = &mut self.maelstrom {
-            return test.act_on(system, &mut self.findings);
-        }
-        let Some(clients) = &mut self.clients else { return };
-        clients.act(loads, system, &mut self.sessions, &mut self.recorder);
-        for news in self.sessions.take_news() {
-            match news {
-                News::Claim(claim) => self.probe.ready.claim(None, claim, system.now(), &mut self.findings),
-                News::Withdrawn(id) => self.probe.ready.withdraw(id),
-            }
-        }
+        let (workload, cx) = self.workload_with_context();
+        workload.act(loads, system, cx);
     }
 
     /// Whether a client with memory waits for the replies to this command. It takes any number of them.
     pub fn is_of_client_with_memory(&self, id: CommandId) -> bool {
-        self.sessions.has_sent(id)
+        self.workload.takes_all_replies(id)
     }
 
     /// A node answered a command.
     pub fn replied(&mut self, keys: &Keys, id: CommandId, reply: &P::Reply, now: Time) {
-        if let Some(test) = &mut self.maelstrom {
-            return test.hear_reply::<P>(id, reply, now, &mut self.findings);
-        }
-        if let Some(clients) = self.clients.as_ref().filter(|_| self.sessions.has_sent(id)) {
-            if let Some(recorder) = &mut self.recorder {
-                recorder.attempt_ended(id, Some(reply));
-            }
-            return self.sessions.replied(clients, keys, id, reply, now);
-        }
-        let at = self.clients.as_mut().and_then(|clients| clients.replied(keys, id, P::answer(reply), now));
-        if let (Some(at), Some(recorder)) = (at.or((id.0 >= FIRST_ID).then_some(now)), &mut self.recorder) {
-            recorder.answered(id, at, reply);
-        }
-    }
-
-    /// A liar answers a command. If its client believes a single reply, the history leaves the outcome of the operation open.
-    #[cold]
-    fn distrust(&mut self, id: CommandId) {
-        let Some(recorder) = &mut self.recorder else { return };
-        match self.sessions.operation_of(id) {
-            None => recorder.gave_up(id),
-            Some(operation)
-                if self.clients.as_ref().is_some_and(|clients| clients.believes_one_reply(operation)) =>
-            {
-                recorder.gave_up(CommandId(operation));
-            }
-            Some(_) => {}
-        }
+        let (workload, cx) = self.workload_with_context();
+        workload.replied(keys, id, reply, now, cx);
     }
 
     /// A command found no node.
     pub fn refused(&mut self, keys: &Keys, id: CommandId, now: Time) {
-        if let Some(test) = &mut self.maelstrom {
-            return test.refused(id, now, &mut self.findings);
-        }
-        if let Some(clients) = self.clients.as_ref().filter(|_| self.sessions.has_sent(id)) {
-            if let Some(recorder) = &mut self.recorder {
-                recorder.attempt_ended(id, None);
-            }
-            return self.sessions.refused(clients, keys, id, now);
-        }
-        let at = self.clients.as_mut().and_then(|clients| clients.refused(keys, id, now));
-        if let (Some(at), Some(recorder)) = (at.or((id.0 >= FIRST_ID).then_some(now)), &mut self.recorder) {
-            recorder.refused(id, at);
-        }
+        let (workload, cx) = self.workload_with_context();
+        workload.refused(keys, id, now, cx);
+    }
+
+    #[inline]
+    fn workload_with_context(&mut self) -> (&mut Workload<P>, Context<'_, P>) {
+        let Self { workload, clients, recorder, probe, findings, .. } = self;
+        (workload, Context { clients, recorder, built_in_checks: &mut probe.ready, findings })
     }
 
     /// Shows an event to the probe.
@@ -234,9 +183,7 @@ impl<P: Subject> Observer<P> {
             let states = (0..view.nodes()).filter_map(|node| view.state(NodeId(node)));
             states.for_each(|state| expect_role(state.role(), self.roles));
         }
-        if let Some(test) = &mut self.maelstrom {
-            test.observe(&what, view.now());
-        }
+        self.workload.observe(&what, view);
         let is_end = matches!(what, Observation::End);
         self.probe.observe(what, view, &mut self.findings);
         if is_end {
@@ -332,7 +279,8 @@ impl<P: Subject> Watch<P> for Observer<P> {
         let id = if self.recorded.remove(&(node, id)) { unique(node, id) } else { id };
         self.observe(Observation::Reply { node, id, reply }, world);
         if world.is_byzantine(node) {
-            self.distrust(id);
+            let (workload, cx) = self.workload_with_context();
+            workload.distrust(id, cx);
         }
         self.replied(world.keys(), id, reply, world.now());
     }
@@ -352,11 +300,8 @@ impl<P: Subject> Watch<P> for Observer<P> {
         match *action {
             Action::Disturb { .. } | Action::Calm { .. } => self.observe(Observation::Links, world),
             Action::Byzantine { node } => self.probe.mark(node, world, &mut self.findings),
-            Action::Pause { node } | Action::Resume { node } => {
-                if let Some(test) = &mut self.maelstrom {
-                    test.set_paused(node, matches!(action, Action::Pause { .. }));
-                }
-            }
+            Action::Pause { node } => self.workload.set_paused(node, true),
+            Action::Resume { node } => self.workload.set_paused(node, false),
             _ => {}
         }
     }

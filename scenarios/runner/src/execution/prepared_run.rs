@@ -132,8 +132,8 @@ impl<P: Subject> PreparedRun<P> {
             ),
         };
         let (mut observer, mut agenda) = (Observer::of_run(self, world.config(), &keys), Agenda::new(script));
-        if let Some(test) = observer.maelstrom.as_mut().filter(|_| trial.is_some_and(Trial::adds_faults)) {
-            test.excuse_failures();
+        if trial.is_some_and(Trial::adds_faults) {
+            observer.workload.excuse_failures();
         }
         world.set_keys(keys);
         if let Some(past) = &self.past {

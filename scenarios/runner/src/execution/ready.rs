@@ -176,8 +176,8 @@ impl<P: Subject> Ready for PreparedRun<P> {
                 "a run with an `[overlay]` cannot be recorded, because a recording has no neighbours".into(),
             );
         }
-        if self.plan.maelstrom.is_some() {
-            return Err("a run with `[maelstrom]` cannot be recorded".into());
+        if let Some(table) = self.plan.workload.spec().kind().simulation_only_table() {
+            return Err(format!("a run with `[{table}]` cannot be recorded"));
         }
         let is_unusual =
             |it: &Generator| matches!(it.kind, Kind::Join { .. } | Kind::Leave(..) | Kind::Byzantine(..));

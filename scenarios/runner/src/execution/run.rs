@@ -147,7 +147,10 @@ impl<P: Subject> Run<'_, P> {
                 return;
             }
             let written = self.agenda.next();
-            if written < limit && written <= self.world.now() && !self.must_set_up() {
+            if written < limit
+                && written <= self.world.now()
+                && !self.observer.workload.must_set_up(self.world.now())
+            {
                 self.agenda.act(&mut self.world, &mut self.observer.recorder);
                 continue;
             }
@@ -170,15 +173,10 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Whether the workload must act before a `[[command]]` of the same moment.
-    fn must_set_up(&self) -> bool {
-        self.observer.maelstrom.as_ref().is_some_and(|test| test.must_set_up(self.world.now()))
-    }
-
-    /// A run with `[maelstrom]` ends with its last reply, unless a condition or a `[[command]]` needs the rest of the time.
+    /// A workload may end its run with its last reply, unless a condition or a `[[command]]` needs the rest of the time.
     fn is_over(&self) -> bool {
         let needs_time = |rule: &Rule| matches!(rule, Rule::Eventually(..));
-        self.observer.maelstrom.as_ref().is_some_and(|test| test.is_over())
+        self.observer.workload.is_over()
             && self.agenda.next() == Time::MAX
             && !self.prepared.plan.rules.iter().any(needs_time)
     }

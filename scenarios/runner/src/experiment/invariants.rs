@@ -3,7 +3,6 @@
 
 use seedbed_contract::ready::LINEARIZABLE;
 
-use crate::plan::maelstrom::checks::checks_with;
 use crate::registry::entry::Entry;
 use crate::scenario::{Check, Scenario};
 
@@ -17,7 +16,7 @@ pub(crate) fn add_to(scenario: &mut Scenario, entry: &dyn Entry) {
         // A scenario that asks for `linearizable` must have clients.
         let has_clients = !scenario.workload.is_empty() || !scenario.script.command.is_empty();
         let promises = entry.checks().into_iter().filter(|check| has_clients || *check != LINEARIZABLE);
-        let promises = checks_with(scenario.maelstrom.as_ref(), promises.collect()).into_iter();
+        let promises = scenario.workload_spec().checks(promises.collect()).into_iter();
         scenario.check =
             promises.chain(invariants.iter().copied()).map(|check| Check::of_promise(check.name)).collect();
     }

@@ -206,8 +206,8 @@ impl<'a> Target<'a> {
         if scenario.cluster.nodes > EXPLORED_NODES_MAX {
             return Err(format!("`explore` takes at most {EXPLORED_NODES_MAX} nodes: lower `cluster.nodes`"));
         }
-        if scenario.maelstrom.is_some() {
-            return Err("`explore` knows no `[maelstrom]`: use `hunt`".into());
+        if let Some(table) = scenario.workload_spec().kind().simulation_only_table() {
+            return Err(format!("`explore` knows no `[{table}]`: use `hunt`"));
         }
         if !scenario.class.is_empty() || scenario.has_turnover() || scenario.has_liars() {
             return Err("`explore` knows no classes, newcomers, leavers or liars: use `hunt`".into());
@@ -347,7 +347,7 @@ impl Case {
     /// Whether its scenario is invalid without a healing.
     pub(super) fn must_heal(&self) -> bool {
         self.scenario.check.iter().any(|check| check.eventually.is_some())
-            || self.scenario.maelstrom.as_ref().is_some_and(|spec| spec.workload.has_final_reads())
+            || self.scenario.workload_spec().needs_healing()
     }
 
     /// Whether its nodes are the processes of a program.

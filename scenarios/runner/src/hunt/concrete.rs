@@ -10,10 +10,10 @@ use seedbed_sim::network::{Disturbance, names};
 use super::sends::LossyCrash;
 use super::{Case, Line};
 use crate::execution::trial::{Happening, Listener};
+use crate::plan::WorkloadKind;
 use crate::scenario::{
     Behaviour, CommandSpec, ConductSpec, DiskLoss, Json, MessageFate, MessageSpec, Scenario, What,
 };
-use crate::workload::maelstrom::RequestId;
 
 /// The faults of a run before its healing, each with its nodes and times.
 pub(super) fn faults(case: &Case, all: &[Timed]) -> Vec<Line> {
@@ -129,7 +129,7 @@ fn what(action: &Action, both: bool, instances: Instances, has_partitions: bool)
 pub(super) struct Traffic {
     /// A higher number is that of a second twin.
     nodes: u32,
-    has_maelstrom: bool,
+    workload: WorkloadKind,
     pub(super) commands: Vec<Line>,
     /// The number that each of them has in the run.
     pub(super) ids: Vec<CommandId>,
@@ -147,7 +147,7 @@ impl Traffic {
     pub(super) fn new(scenario: &Scenario) -> Self {
         Self {
             nodes: scenario.cluster.nodes,
-            has_maelstrom: scenario.maelstrom.is_some(),
+            workload: scenario.workload_spec().kind(),
             under_way: scenario.limits_bandwidth().then(BTreeMap::new),
             ..Self::default()
         }
@@ -158,7 +158,7 @@ impl Listener for Traffic {
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         match what {
             Happening::Queued(id) => drop(self.queued.entry(id).or_insert(now)),
-            Happening::Command(id, _) if self.has_maelstrom && RequestId::is_automatic(id) => {}
+            Happening::Command(id, _) if self.workload.is_automatic(id) => {}
             Happening::Command(id, json) => {
                 let at = self.queued.remove(&id).unwrap_or(now).since(Time::ZERO);
                 self.ids.push(id);

@@ -8,7 +8,7 @@ use seedbed_sim::fault::{Action, Selector, Timed};
 use super::line::{kind_of, left_down};
 use super::swarm::{EVEN, any_node, is_crash};
 use super::{Case, Line};
-use crate::scenario::{Nemesis, What};
+use crate::scenario::What;
 
 /// The fault kinds of the model itself.
 const KINDS: [FaultKind; 2] = [FaultKind::Crash, FaultKind::CrashInStep];
@@ -65,7 +65,7 @@ impl Case {
     /// The nodes that its file crashes, and its lines up to this time. `None` if they depend on the run.
     pub(super) fn crashed_nodes(&self, until: Duration) -> Option<BTreeSet<u32>> {
         let scenario = &self.scenario;
-        let has_kills = scenario.maelstrom.iter().any(|spec| spec.nemesis.contains(&Nemesis::Kill));
+        let has_kills = scenario.workload_spec().fault_kinds().into_iter().any(is_crash);
         if has_kills || scenario.class.iter().any(|class| class.churn.is_some()) {
             return None;
         }

@@ -5,6 +5,7 @@
 mod branch;
 mod case;
 mod concrete;
+mod contents;
 mod crash_stop;
 mod crashpoints;
 mod failure;

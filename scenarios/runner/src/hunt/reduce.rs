@@ -221,7 +221,7 @@ impl<'a> Reducer<'a> {
                     |fault: &&Fault| matches!(fault.what, What::Join { .. }) || it.defines_liars(fault);
                 it.fault = it.fault.iter().filter(is_kept).cloned().collect();
                 it.class.iter_mut().for_each(|class| class.churn = None);
-                it.maelstrom.iter_mut().for_each(|spec| spec.nemesis.clear());
+                it.workload_spec_mut().remove_faults();
             },
         );
         self.remove_faults_of_file();
@@ -254,7 +254,7 @@ impl<'a> Reducer<'a> {
     }
 
     fn has_clients(&self) -> bool {
-        !self.case.scenario.workload.is_empty() || self.case.scenario.has_maelstrom_clients()
+        self.case.scenario.workload_spec().client_groups() > 0
     }
 
     /// Written commands have no client that joins its attempts into one operation.
@@ -267,10 +267,7 @@ impl<'a> Reducer<'a> {
             |line| matches!(line, Line::Command(_)),
             commands,
             COMMANDS_MAX,
-            |it| {
-                it.workload.0.clear();
-                it.maelstrom.iter_mut().for_each(|spec| spec.rate = 0.0);
-            },
+            |it| it.workload_spec_mut().remove_clients(),
         )
     }
 
@@ -384,7 +381,7 @@ impl<'a> Reducer<'a> {
         }
     }
 
-    /// Several cuts may together keep one node from the others, and none can go alone. With `[maelstrom]`, a node that is cut off
+    /// Several cuts may together keep one node from the others, and none can go alone. In some workloads, a node that is cut off
     /// is the usual cause of a loss, so this tries that in their place.
     fn merge_cuts(&mut self) {
         let loses_messages = |line: &Line| match line {
@@ -393,7 +390,7 @@ impl<'a> Reducer<'a> {
             }
             other => matches!(other, Line::Message(message) if message.rule().delay.is_none()),
         };
-        if self.case.scenario.maelstrom.is_none()
+        if !self.case.scenario.workload_spec().suspects_isolated_node()
             || self.case.lines.iter().filter(|line| loses_messages(line)).count() < 2
         {
             return;

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Dice, Duration, FaultKind, Keys, Life, NodeId};
 
+use super::contents::Contents;
 use super::line::kind_of;
 use super::reduce::{Reducer, Watcher};
 use super::swarm::{EVEN, Odds};
@@ -50,14 +51,9 @@ pub struct Shrunk {
 
 impl fmt::Display for Shrunk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (plural, seed) =
-            (if self.lines == 1 { "" } else { "s" }, if self.has_seed { "with a seed" } else { "no seed" });
-        write!(
-            f,
-            "{} line{plural}, {seed}{}",
-            self.lines,
-            if self.is_minimal { "" } else { ", perhaps not minimal" }
-        )
+        let seed = if self.has_seed { "with a seed" } else { "no seed" };
+        let caveat = if self.is_minimal { "" } else { ", perhaps not minimal" };
+        write!(f, "{}, {seed}{caveat}", Contents::of(&self.case))
     }
 }
 
@@ -70,13 +66,7 @@ struct Size {
 }
 
 fn size(case: &Case) -> Size {
-    let lines = case.lines.iter().filter(|line| !line.is_draw()).count();
-    let of_maelstrom =
-        case.scenario.maelstrom.as_ref().map_or(0, |spec| spec.nemesis.len() + usize::from(spec.rate > 0.0));
-    Size {
-        has_seed: lines < case.lines.len(),
-        lines: lines + case.scenario.fault.len() + case.scenario.workload.len() + of_maelstrom,
-    }
+    Size { has_seed: case.lines.iter().any(|line| line.is_draw()), lines: Contents::of(case).total() }
 }
 
 impl Size {
@@ -241,9 +231,7 @@ fn small_worlds(reduced: &Reducer<'_>, whole: &Case) -> Vec<Case> {
                 base.scenario.defines_liars(fault)
                     || kind_of(&fault.what).is_none_or(|kind| is_needed(&kind)) && EVEN.draw(dice)
             });
-            for workload in &mut it.workload.0 {
-                workload.count = workload.count.min(COMMANDS_MIN << dice.below(DOUBLINGS_OF_COMMANDS));
-            }
+            it.workload_spec_mut().limit_requests(&mut || COMMANDS_MIN << dice.below(DOUBLINGS_OF_COMMANDS));
             if !needs_time && base.may_resize() && SHRINKS_CLUSTER.draw(dice) {
                 resize(it, it.cluster.nodes.min(FEW_NODES));
             }

@@ -11,7 +11,6 @@ use super::line::kind_of;
 use super::{Case, Failure, Line};
 use crate::execution::prepared_run::Encoding;
 use crate::execution::trial::{Happening, Listener};
-use crate::scenario::Nemesis;
 
 /// So many of the first words of a message say what is wrong. Later ones often tell of the data.
 const WORDS_MAX: usize = 8;
@@ -80,13 +79,8 @@ impl Case {
     /// The kinds of the faults among its lines and in its file.
     pub(super) fn kinds(&self) -> BTreeSet<FaultKind> {
         let of_file = self.scenario.fault.iter().filter_map(|fault| kind_of(&fault.what));
-        let of_nemesis =
-            self.scenario.maelstrom.iter().flat_map(|spec| &spec.nemesis).map(|nemesis| match nemesis {
-                Nemesis::Partition => FaultKind::Partition,
-                Nemesis::Kill => FaultKind::ProcessCrash,
-                Nemesis::Pause => FaultKind::Pause,
-            });
-        self.lines.iter().flat_map(Line::kinds).chain(of_file).chain(of_nemesis).collect()
+        let of_workload = self.scenario.workload_spec().fault_kinds();
+        self.lines.iter().flat_map(Line::kinds).chain(of_file).chain(of_workload).collect()
     }
 }
 

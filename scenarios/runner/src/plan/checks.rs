@@ -6,7 +6,6 @@ use seedbed_contract::{Check, Duration};
 
 use super::Plan;
 use super::declarations::Declarations;
-use super::maelstrom::checks::checks_with;
 use crate::scenario::{self, Additions, Rule, Scenario, Unchecked};
 
 /// Where a rule of a plan comes from.
@@ -39,8 +38,8 @@ impl Plan {
                 *origin = Origin::Staying;
             }
         }
-        let mut promises = checks_with(scenario.maelstrom.as_ref(), declared.checks.clone());
-        if scenario.maelstrom.is_none() {
+        let mut promises = scenario.workload_spec().checks(declared.checks.clone());
+        if !scenario.workload_spec().kind().has_own_history() {
             promises.retain(|check| *check != LINEARIZABLE);
             promises.extend(is_linearizable.then_some(LINEARIZABLE));
         }
@@ -72,7 +71,7 @@ impl Plan {
 
 /// All that can be a safety check of a scenario's protocol.
 pub(crate) fn safety_checks(scenario: &Scenario, declared: &Declarations) -> Vec<Check> {
-    let mut checks = checks_with(scenario.maelstrom.as_ref(), declared.checks.clone());
+    let mut checks = scenario.workload_spec().checks(declared.checks.clone());
     checks.extend(&declared.invariants);
     if checks.iter().all(|check| check.name != LINEARIZABLE.name) {
         checks.push(LINEARIZABLE);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use seedbed_contract::{Metric, MetricKind};
 use seedbed_reports::{self as reports, Extent};
 
+use super::WorkloadKind;
 use super::declarations::Declarations;
 use super::network_metrics;
 use crate::common::run_outcome::RunOutcome;
@@ -93,13 +94,12 @@ pub(crate) fn open_commands(own: &[Metric]) -> &'static str {
 /// The columns of a protocol's runs, in order.
 pub(crate) fn columns(declared: &Declarations, measured: Measured) -> Vec<Column> {
     let own = &declared.metrics;
-    let clients: &[Metric] = if measured.has_clients { &with_clients(own) } else { &[] };
+    let clients: &[Metric] = if measured.workload.has_clients() { &with_clients(own) } else { &[] };
     let traffic = if measured.has_traffic { network_metrics::of_traffic(declared) } else { Vec::new() };
     let overlay: &[Metric] = if measured.has_overlay { &network_metrics::OF_OVERLAY } else { &[] };
-    let maelstrom: &[Metric] = if measured.has_maelstrom { &super::maelstrom::checks::METRICS } else { &[] };
     let later: &[Metric] = if measured.has_later_commands { &OF_LATER_COMMANDS } else { &[] };
     own.iter()
-        .chain(maelstrom)
+        .chain(measured.workload.metrics())
         .chain(clients)
         .chain(later)
         .chain(&EVERY_RUN)
@@ -119,8 +119,7 @@ pub(crate) fn columns(declared: &Declarations, measured: Measured) -> Vec<Column
 /// The parts of a scenario that add columns to those of its protocol.
 #[derive(Clone, Copy)]
 pub(crate) struct Measured {
-    pub(crate) has_clients: bool,
-    pub(crate) has_maelstrom: bool,
+    pub(crate) workload: WorkloadKind,
     pub(crate) has_traffic: bool,
     pub(crate) has_overlay: bool,
     pub(crate) has_turnover: bool,
@@ -130,8 +129,7 @@ pub(crate) struct Measured {
 impl Measured {
     pub(crate) fn of(scenario: &Scenario) -> Self {
         Self {
-            has_clients: !scenario.workload.is_empty() || scenario.maelstrom.is_some(),
-            has_maelstrom: scenario.maelstrom.is_some(),
+            workload: scenario.workload_spec().kind(),
             has_traffic: scenario.counts_traffic(),
             has_turnover: scenario.has_turnover(),
             has_later_commands: scenario.past.is_some()

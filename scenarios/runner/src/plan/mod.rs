@@ -11,6 +11,10 @@ pub(crate) mod metrics;
 pub(crate) mod network_metrics;
 pub(crate) mod parts;
 pub(crate) mod prepare;
+mod request_nodes;
+mod workload_kind;
+mod workload_plan;
+mod workload_spec;
 
 use seedbed_contract::{Duration, Keys, NodeId, Purpose};
 use seedbed_sim::Setup;
@@ -18,8 +22,11 @@ use seedbed_sim::fault::{Generator, Scene, Selector};
 
 use self::checks::Origin;
 use self::client_plan::ClientPlan;
-use self::maelstrom::MaelstromPlan;
 use self::parts::Parts;
+pub(crate) use self::request_nodes::RequestNodes;
+pub(crate) use self::workload_kind::WorkloadKind;
+pub(crate) use self::workload_plan::WorkloadPlan;
+pub(crate) use self::workload_spec::WorkloadSpec;
 use crate::scenario::{Additions, NodeDice, OverlayPlan, Rule, Script};
 
 /// A scenario at one point of its sweep, checked and ready.
@@ -58,8 +65,8 @@ pub struct Plan {
     pub(crate) additions: Additions,
     /// One for each workload.
     pub clients: Vec<ClientPlan>,
-    /// The workload of `[maelstrom]`, which takes their place.
-    pub(crate) maelstrom: Option<MaelstromPlan>,
+    /// What generates the requests of a run.
+    pub(crate) workload: WorkloadPlan,
     /// The commands, crashes, messages and draws that the scenario names one by one.
     pub script: Script,
     /// The seed from which nodes draw.
@@ -69,11 +76,10 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// What the faults of a run with these keys and this length are drawn from: the `generators`, and then the nemesis.
+    /// What the faults of a run with these keys and this length are drawn from: the `generators`, and then the workload's.
     #[must_use]
     pub fn generators_of(&self, keys: &Keys, duration: Duration) -> Vec<Generator> {
-        let nemesis = self.maelstrom.iter().flat_map(|plan| plan.faults(keys, duration));
-        self.generators.iter().cloned().chain(nemesis).collect()
+        self.generators.iter().cloned().chain(self.workload.faults(keys, duration)).collect()
     }
 }
 

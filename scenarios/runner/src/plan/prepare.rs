@@ -15,11 +15,10 @@ use seedbed_sim::table::{ARRIVALS_MAX, Columns};
 use seedbed_sim::topology::{Map, TopologyError};
 use seedbed_sim::{Class, Classes, DiskModel, Setup, table};
 
+use super::WorkloadPlan;
 use super::client_plan::{ArrivalPlan, ClientPlan, Persistence};
 use super::declarations::Declarations;
 use super::layout::Layout;
-use super::maelstrom::MaelstromPlan;
-use super::maelstrom::checks::checks_with;
 use super::metrics::{self, Column, Measured};
 use super::parts::Parts;
 use super::{Plan, byzantine};
@@ -69,10 +68,10 @@ pub(crate) fn prepare(
     let clients = scenario.workload.iter();
     let clients =
         clients.filter_map(|workload| builder.clients(workload, scenario, declared, layout)).collect();
-    let maelstrom = MaelstromPlan::of(scenario, files, &mut builder.problems);
+    let workload = WorkloadPlan::of(scenario, files, &mut builder.problems);
     // A scenario with problems may select more links than are allowed.
     let setup = builder.setup(scenario, network).filter(|_| builder.problems.is_empty());
-    let plan = setup.map(|setup| Plan {
+    let plan = setup.zip(workload).map(|(setup, workload)| Plan {
         parts: Parts::new(scenario, fault_of, &setup.network),
         protocol: scenario.protocol.value.clone(),
         setup,
@@ -91,7 +90,7 @@ pub(crate) fn prepare(
         additions: Additions::default(),
         rules,
         clients,
-        maelstrom,
+        workload,
         script: scenario.script.clone(),
         dice: scenario.run.dice,
     });
@@ -359,10 +358,11 @@ impl Builder<'_> {
     }
 
     fn rules(&mut self, scenario: &Scenario, declared: &Declarations) -> Vec<Rule> {
-        let (mut rules, checks) =
-            (Vec::new(), checks_with(scenario.maelstrom.as_ref(), declared.checks.clone()));
+        let mut rules = Vec::new();
+        let workload = scenario.workload_spec();
+        let checks = workload.checks(declared.checks.clone());
         let is_ready =
-            |name: &Spanned<String>| name.value == LINEARIZABLE.name && scenario.maelstrom.is_none();
+            |name: &Spanned<String>| name.value == LINEARIZABLE.name && !workload.kind().has_own_history();
         for check in scenario.check.iter().filter(|check| check.is_for(&scenario.protocol)) {
             let known = |problems: &mut Problems, name: &Spanned<String>, what, all: Vec<&'static str>| {
                 if !all.contains(&name.as_str()) {

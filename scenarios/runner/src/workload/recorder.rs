@@ -40,7 +40,7 @@ pub struct Recorder<P: Subject> {
 impl Plan {
     /// Whether the scenario asks for the check, and not for one of the protocol's own with the same name.
     pub(crate) fn is_recorded(&self, checks: &[Check]) -> bool {
-        self.maelstrom.is_none()
+        !self.workload.spec().kind().has_own_history()
             && self.rules.iter().any(is_asked)
             && checks.iter().all(|check| *check == LINEARIZABLE || check.name != LINEARIZABLE.name)
     }

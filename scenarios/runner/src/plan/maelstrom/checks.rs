@@ -81,9 +81,8 @@ pub(crate) const fn of_workload(workload: Workload) -> &'static [Check] {
     }
 }
 
-/// The checks of a protocol, and those of the scenario's workload, if it has one.
-pub(crate) fn checks_with(spec: Option<&MaelstromSpec>, mut checks: Vec<Check>) -> Vec<Check> {
-    let Some(spec) = spec else { return checks };
+/// The checks of a protocol, and those of the workload.
+pub(crate) fn checks_with(spec: &MaelstromSpec, mut checks: Vec<Check>) -> Vec<Check> {
     let added: Vec<Check> = of_workload(spec.workload.value)
         .iter()
         .copied()

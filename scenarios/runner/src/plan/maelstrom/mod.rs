@@ -8,6 +8,7 @@ use seedbed_contract::{Duration, Keys, NodeId};
 use seedbed_sim::distribution::{Distribution, Files};
 use seedbed_sim::fault::Generator;
 
+use super::RequestNodes;
 use crate::scenario::{MaelstromSpec, Scenario};
 
 /// The most clients of a run.
@@ -23,7 +24,9 @@ const NEMESIS_ROUNDS_MAX: u64 = 10_000;
 #[derive(Clone, Debug)]
 pub struct MaelstromPlan {
     pub(crate) spec: MaelstromSpec,
-    pub(crate) nodes: u32,
+    /// The size of the cluster. The nemesis strikes any of its nodes.
+    nodes: u32,
+    pub(crate) request_nodes: RequestNodes,
     pub(crate) clients: u32,
     /// The time of a message from a node to a service, or back.
     pub(crate) service_latency: Distribution,
@@ -33,12 +36,20 @@ pub struct MaelstromPlan {
 
 impl MaelstromPlan {
     /// `None` if the scenario has no such table, or if its network is wrong, which is told elsewhere.
-    pub(crate) fn of(scenario: &Scenario, files: &dyn Files, problems: &mut Problems) -> Option<Self> {
-        let (spec, nodes) = (scenario.maelstrom.clone()?, scenario.cluster.nodes);
+    pub(crate) fn of(
+        scenario: &Scenario,
+        request_nodes: RequestNodes,
+        files: &dyn Files,
+        problems: &mut Problems,
+    ) -> Option<Self> {
+        let spec = scenario.maelstrom.clone()?;
+        let nodes = scenario.cluster.nodes;
         let mut refuse = |message: String, help: String| {
             problems.push(Problem::new(spec.workload.span, message).help(help))
         };
-        let clients = spec.clients.map_or(u64::from(nodes) * u64::from(spec.clients_per_node), u64::from);
+        let clients = spec
+            .clients
+            .map_or(u64::from(request_nodes.count()) * u64::from(spec.clients_per_node), u64::from);
         if !scenario.workload.is_empty() || scenario.past.is_some() || scenario.has_liars() {
             refuse(
                 "`[maelstrom]` cannot be combined with `[workload]`, `[past]` or liars".into(),
@@ -73,11 +84,14 @@ impl MaelstromPlan {
             |name: &str| scenario.check.iter().filter_map(|it| it.check.as_ref()).any(|it| it.value == name);
         let names_isolation_alone =
             is_named(checks::ISOLATION.name) && !is_named(checks::WRITTEN_VALUES.name);
-        Some(Self { spec, nodes, clients: clients as u32, service_latency, names_isolation_alone })
-    }
-
-    pub(crate) const fn spec(&self) -> &MaelstromSpec {
-        &self.spec
+        Some(Self {
+            spec,
+            nodes,
+            request_nodes,
+            clients: clients as u32,
+            service_latency,
+            names_isolation_alone,
+        })
     }
 
     /// The faults of the nemesis in a run of this length.

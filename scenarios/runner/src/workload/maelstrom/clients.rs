@@ -122,7 +122,7 @@ impl Test {
         request.min(deadline).min(self.due.first_key_value().map_or(Time::MAX, |(at, _)| at.time))
     }
 
-    /// The first request waits for each node that is neither down nor paused, until it has answered `init` and `topology`.
+    /// The first request waits until each node that takes requests has answered `init` and `topology`, or is down or paused.
     fn can_ask(&self) -> bool {
         let is_setting_up = |place: &usize| {
             let operation = &self.judge.operations[*place];
@@ -160,7 +160,8 @@ impl Test {
         self.plan_request(now, dice);
         let client = self.idle.swap_remove(dice.below(self.idle.len() as u64) as usize);
         let request = self.requests.next(client, dice);
-        self.send(client, NodeId((client - RequestId::FIRST_CLIENT) % self.plan.nodes), request, now, false)
+        let node = self.plan.request_nodes.of_client(client - RequestId::FIRST_CLIENT);
+        self.send(client, node, request, now, false)
     }
 
     /// The gaps between the requests of all clients are uniform.
@@ -176,7 +177,7 @@ impl Test {
         let later = now + Duration::from_nanos(self.plan.service_latency.draw(dice.below(u64::MAX)));
         match due {
             Due::Topology(node) => {
-                let request = topology::request(self.plan.spec.topology, self.plan.nodes);
+                let request = topology::request(self.plan.spec.topology, &self.plan.request_nodes);
                 return self.send(RequestId::SETUP_CLIENT, node, request, now, true);
             }
             Due::FollowUp { client, node, request } => {
@@ -185,10 +186,11 @@ impl Test {
             }
             Due::FinalReads => {
                 self.phase = Phase::Last;
-                for node in 0..self.plan.nodes {
-                    let client = RequestId::FINAL_CLIENT + node;
+                let nodes = self.plan.request_nodes.clone();
+                for &node in nodes.as_slice() {
+                    let client = RequestId::FINAL_CLIENT + node.0;
                     let request = self.requests.final_read(client, &self.judge.operations);
-                    self.schedule(now, Due::FollowUp { client, node: NodeId(node), request });
+                    self.schedule(now, Due::FollowUp { client, node, request });
                 }
             }
             Due::ServiceIsAsked { node, request } => {
@@ -304,6 +306,10 @@ impl Test {
     }
 
     pub(super) fn up(&mut self, node: NodeId, now: Time) {
+        // Any other node may not speak the protocol of Maelstrom, so clients must not wait for its set-up.
+        if !self.plan.request_nodes.contains(node) {
+            return;
+        }
         self.opening.up(node);
         if self.plan.spec.workload.value == Workload::Broadcast {
             self.schedule(now, Due::Topology(node));

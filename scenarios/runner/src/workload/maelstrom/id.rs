@@ -38,7 +38,7 @@ impl RequestId {
     pub const WRITTEN_CLIENT: u32 = 1;
     /// The client that sends topologies.
     pub const SETUP_CLIENT: u32 = 2;
-    /// The first client that sends final reads. There is one for each node.
+    /// The first client that sends final reads. There is one for each node that takes requests.
     pub const FINAL_CLIENT: u32 = 200_000;
     /// The first of the other clients.
     pub const FIRST_CLIENT: u32 = 3;

@@ -2,14 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_contract::{CommandId, Dice, Keys, Life, NodeId};
+use seedbed_contract::settings::Problems;
+use seedbed_contract::{CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Time};
 use seedbed_sim::fault::{Kind, Selector};
 use serde_json::{Value, json};
 
+use super::clients::{Outgoing, Test};
 use super::services::Services;
 use super::{Purpose, RequestId, json, topology};
-use crate::plan::maelstrom::nemesis;
-use crate::scenario::Topology;
+use crate::common::description::Nature;
+use crate::format::Document;
+use crate::plan::RequestNodes;
+use crate::plan::maelstrom::{MaelstromPlan, nemesis};
+use crate::scenario::{Scenario, Topology};
 use crate::workload::agenda::FIRST_ID;
 
 #[test]
@@ -46,7 +51,7 @@ fn a_variant_of_rust_is_a_body() {
 #[test]
 fn topologies_have_their_links() {
     let links = |kind| {
-        let request = topology::request(kind, 25);
+        let request = topology::request(kind, &RequestNodes::all(25));
         request["topology"]
             .as_object()
             .unwrap()
@@ -59,8 +64,14 @@ fn topologies_have_their_links() {
         [Topology::Line, Topology::Tree4, Topology::Grid, Topology::Total].map(links),
         [24, 24, 40, 300]
     );
-    assert_eq!(topology::request(Topology::Grid, 5)["topology"]["n1"], json!(["n0", "n2", "n4"]));
-    assert_eq!(topology::request(Topology::Tree3, 9)["topology"]["n1"], json!(["n0", "n4", "n5", "n6"]));
+    assert_eq!(
+        topology::request(Topology::Grid, &RequestNodes::all(5))["topology"]["n1"],
+        json!(["n0", "n2", "n4"])
+    );
+    assert_eq!(
+        topology::request(Topology::Tree3, &RequestNodes::all(9))["topology"]["n1"],
+        json!(["n0", "n4", "n5", "n6"])
+    );
 }
 
 #[test]
@@ -158,4 +169,73 @@ fn the_replicas_of_the_last_write_differ_and_then_agree() {
         );
     }
     assert!(has_differed);
+}
+
+/// Five nodes, of which n1, n3 and n4 take requests.
+fn plan_for_some_nodes() -> MaelstromPlan {
+    let text = r#"
+        protocol = "any"
+        cluster.nodes = 5
+        run = { duration = "10s", heal = "20s" }
+        maelstrom = { workload = "broadcast", topology = "line", clients_per_node = 2, rate = 20 }
+    "#;
+    let document = Document::parse("test.toml", text).unwrap_or_else(|report| panic!("{report}"));
+    let scenario: Scenario = document.read().unwrap_or_else(|report| panic!("{report}"));
+    let request_nodes = RequestNodes::new([4, 1, 3].map(NodeId).into());
+    let no_files = |path: &str| Err::<String, String>(format!("{path} does not exist"));
+    MaelstromPlan::of(&scenario, request_nodes, &no_files, &mut Problems::default()).unwrap()
+}
+
+/// The commands with this purpose in a run of that plan. All nodes are programs, and only the `initialised` answer `init`.
+fn sent_to_some_nodes(purpose: Purpose, initialised: &[u32]) -> Vec<Outgoing> {
+    let keys = Keys::from_seed(1);
+    let mut test = Test::new(&plan_for_some_nodes(), &keys, Nature::Processes);
+    (0..5).for_each(|node| test.up(NodeId(node), Time::ZERO));
+    initialised.iter().for_each(|node| test.opening.initialised(NodeId(*node)));
+    let mut findings = Findings::default();
+    let mut sent = Vec::new();
+    let mut run_until = |test: &mut Test, end: Time| {
+        while test.next() < end {
+            let now = test.next();
+            if let Some(request) = test.act(now, &keys, &mut findings) {
+                // This frees its client for the next request.
+                test.refused(request.id.command(), now, &mut findings);
+                sent.push(request);
+            }
+        }
+    };
+    let healing = Time::ZERO + Duration::from_secs(10);
+    run_until(&mut test, healing);
+    test.heal(healing);
+    run_until(&mut test, Time::MAX);
+    sent.retain(|request| request.id.purpose == purpose);
+    sent
+}
+
+#[test]
+fn clients_are_spread_over_the_nodes_that_take_requests() {
+    let requests = sent_to_some_nodes(Purpose::Request, &[1, 3, 4]);
+    let client_and_node = |request: &Outgoing| (request.id.client - RequestId::FIRST_CLIENT, request.node.0);
+    let pairs: BTreeSet<_> = requests.iter().map(client_and_node).collect();
+    assert_eq!(pairs, BTreeSet::from([(0, 1), (1, 3), (2, 4), (3, 1), (4, 3), (5, 4)]));
+}
+
+#[test]
+fn clients_wait_for_the_init_of_each_node_that_takes_requests() {
+    assert!(sent_to_some_nodes(Purpose::Request, &[0, 1, 2, 3]).is_empty());
+}
+
+#[test]
+fn only_nodes_that_take_requests_get_a_topology_and_a_final_read() {
+    for purpose in [Purpose::Setup, Purpose::FinalRead] {
+        let nodes: Vec<u32> =
+            sent_to_some_nodes(purpose, &[1, 3, 4]).iter().map(|request| request.node.0).collect();
+        assert_eq!(nodes, [1, 3, 4], "{purpose:?}");
+    }
+}
+
+#[test]
+fn a_topology_connects_the_nodes_that_take_requests() {
+    let requests = sent_to_some_nodes(Purpose::Setup, &[1, 3, 4]);
+    assert_eq!(requests[0].body["topology"], json!({ "n1": ["n3"], "n3": ["n1", "n4"], "n4": ["n3"] }));
 }

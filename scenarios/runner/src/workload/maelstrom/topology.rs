@@ -2,17 +2,19 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::plan::RequestNodes;
 use crate::scenario::Topology;
 
-/// The request that tells a node the neighbours of all nodes.
-pub(super) fn request(topology: Topology, nodes: u32) -> Value {
-    let name = |node| format!("n{node}");
-    let neighbours_of = |node: u32| {
+/// The request that tells a node the neighbours of all `nodes`. They are laid out by their indices in that set.
+pub(super) fn request(topology: Topology, nodes: &RequestNodes) -> Value {
+    let count = nodes.count();
+    let name = |index: u32| format!("n{}", nodes.as_slice()[index as usize].0);
+    let neighbours_of = |index: u32| {
         let neighbours =
-            (0..nodes).filter(|other| are_neighbours(topology, nodes, node.min(*other), node.max(*other)));
-        (name(node), neighbours.map(name).collect())
+            (0..count).filter(|other| are_neighbours(topology, count, index.min(*other), index.max(*other)));
+        (name(index), neighbours.map(name).collect())
     };
-    json!({ "type": "topology", "topology": (0..nodes).map(neighbours_of).collect::<Map<String, Value>>() })
+    json!({ "type": "topology", "topology": (0..count).map(neighbours_of).collect::<Map<String, Value>>() })
 }
 
 fn are_neighbours(topology: Topology, nodes: u32, lower: u32, higher: u32) -> bool {

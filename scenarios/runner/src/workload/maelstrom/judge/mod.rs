@@ -208,7 +208,7 @@ impl Judge {
     pub(super) fn finish(self, end: Time, open: &'static str, findings: &mut Findings) -> Option<RunFailure> {
         self.measure(end, open, findings);
         export::offer(|| events::lines(self.requests()));
-        let all_checks = checks_with(Some(&self.spec), Vec::new());
+        let all_checks = checks_with(&self.spec, Vec::new());
         let why = if self.is_full() {
             leave_unjudged(&all_checks, "the history is too long", findings);
             format!(

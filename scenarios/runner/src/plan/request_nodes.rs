@@ -1,0 +1,43 @@
+//! The nodes that take the requests of a workload.
+
+use std::sync::Arc;
+
+use seedbed_contract::NodeId;
+
+/// A set of nodes that is not empty. Only these get clients, set-up and final reads. Faults and services concern all nodes.
+#[derive(Clone, Debug)]
+pub(crate) struct RequestNodes(Arc<[NodeId]>);
+
+impl RequestNodes {
+    /// # Panics
+    /// If there is no node.
+    pub(crate) fn new(mut nodes: Vec<NodeId>) -> Self {
+        assert!(!nodes.is_empty(), "some node takes requests");
+        nodes.sort_unstable();
+        nodes.dedup();
+        Self(nodes.into())
+    }
+
+    /// Each node of a cluster of this size.
+    pub(crate) fn all(nodes: u32) -> Self {
+        Self::new((0..nodes).map(NodeId).collect())
+    }
+
+    pub(crate) fn count(&self) -> u32 {
+        self.0.len() as u32
+    }
+
+    pub(crate) fn contains(&self, node: NodeId) -> bool {
+        self.0.binary_search(&node).is_ok()
+    }
+
+    /// In ascending order.
+    pub(crate) fn as_slice(&self) -> &[NodeId] {
+        &self.0
+    }
+
+    /// The node of the client with this index. Clients are assigned round-robin.
+    pub(crate) fn of_client(&self, index: u32) -> NodeId {
+        self.0[index as usize % self.0.len()]
+    }
+}

@@ -23,7 +23,7 @@ use super::links::Links;
 pub struct Measurements {
     /// What a message takes beyond its latency, over TLS on the loopback.
     pub overhead: Vec<Span>,
-    /// How much later than set a timer runs out.
+    /// How much later than set a timer fires.
     pub slack: Vec<Span>,
     /// How long a record takes to be durable.
     pub sync: Vec<Span>,

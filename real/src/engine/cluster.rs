@@ -450,7 +450,7 @@ impl<P: Subject> ClientTarget<P> for Cluster<P> {
     }
 }
 
-/// A cluster while it is healed, and who looks on.
+/// A cluster while it is healed, and its observer.
 struct Healing<'a, P: Subject> {
     cluster: &'a mut Cluster<P>,
     observer: &'a mut Observer<P>,

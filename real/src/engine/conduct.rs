@@ -244,7 +244,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
         self.conditions.look(&self.observer.probe, &self.cluster);
     }
 
-    /// Goes on until `limit`, or until it cannot.
+    /// Continues until `limit`, or until it cannot.
     fn until(&mut self, limit: Time) {
         while self.failure.is_none() {
             // What has happened is known before anything new is done.
@@ -308,7 +308,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             }
             let _inside = lives.runtime.enter();
             task::spawn(async move {
-                // Without an answer its client waits in vain.
+                // Without an answer its client times out.
                 if let Ok(reply) = handle.command(command).await
                     && !takes_all_replies
                 {

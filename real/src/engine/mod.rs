@@ -2,7 +2,7 @@
 //!
 //! What runs, what goes wrong and what is measured is said by the same values as in the simulator: the network decides
 //! what becomes of each message, the schedule of faults is resolved against live roles, clients have the same plans, and
-//! the same probe looks on. Only time is real. One thread conducts a run: it takes note of what nodes tell, strikes with
+//! the same probe observes them. Only time is real. One thread conducts a run: it takes note of what nodes tell, strikes with
 //! faults, and lets clients act, each when it is due.
 
 mod blobs;

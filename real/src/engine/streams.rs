@@ -1,6 +1,6 @@
 //! The numbers of commands in a real run.
 //!
-//! A host numbers its commands by itself, and hands only the first reply to whoever has asked. A client with memory takes any
+//! A host numbers its commands by itself, and hands only the first reply to whoever has asked. A stateful client takes any
 //! number of replies, so it gets those that the run observes. This file tells whose they are.
 
 use std::collections::btree_map::Entry;
@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use seedbed_contract::{CommandId, NodeId};
 
-/// The commands of clients with memory.
+/// The commands of stateful clients.
 #[derive(Default)]
 pub(super) struct Streams {
     /// Those that their nodes have not taken yet, by the node and the fingerprint of the command.

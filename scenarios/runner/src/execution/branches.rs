@@ -15,7 +15,7 @@ pub(crate) const COPIES_DIFFER: &str = "a copy of a node does not behave like th
     of `Protocol`";
 
 impl Plan {
-    /// Whether a promise is violated among so many of its first rules.
+    /// Whether a safety property is violated among so many of its first rules.
     pub(crate) fn is_violated(&self, rules: usize, findings: &Findings) -> bool {
         let is_violated = |name: &str| findings.violated.contains_key(name);
         self.rules[..rules].iter().any(|rule| matches!(rule, Rule::Promise(name) if is_violated(name)))
@@ -23,7 +23,7 @@ impl Plan {
 }
 
 impl<P: Subject> Run<'_, P> {
-    /// Goes on up to this time. Returns the digest to which a copy comes, which must be that of the run itself.
+    /// Continues up to this time. Returns the digest to which a copy comes, which must be that of the run itself.
     pub(super) fn digest_of_copy(&mut self, at: Duration) -> u64 {
         self.until(Time::ZERO + at, &mut None);
         let mut copy = self.clone();
@@ -33,7 +33,7 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Goes on up to the crash. Returns what comes of a copy that has the crash, if it heals `length` later.
+    /// Continues up to the crash. Returns what comes of a copy that has the crash, if it heals `length` later.
     pub(super) fn branch(&mut self, crash: &CrashSpec, length: Duration) -> BranchEnd {
         self.until(Time::ZERO + crash.at, &mut None);
         let mut branch = self.clone();

@@ -1,4 +1,4 @@
-//! Conditions that are looked at while a run goes on: what must always hold, and what must come to hold once
+//! Conditions that are looked at during a run: what must always hold, and what must come to hold once
 //! everything is healed.
 
 use seedbed_contract::{Duration, Findings, Subject, Time, View};
@@ -19,7 +19,7 @@ pub struct Conditions<'a> {
     eventually: Vec<(usize, &'a str, Duration)>,
     staying: Vec<Staying<'a>>,
     healed: Option<Time>,
-    /// What the ready checks say of the conditions that have not become true, by the index of the rule.
+    /// What the built-in checks say of the conditions that have not become true, by the index of the rule.
     reasons: Vec<(usize, String)>,
     broken: Vec<RuleViolation>,
 }

@@ -1,4 +1,4 @@
-//! Looks on while a world runs: tells the probe, minds the clients, keeps the log.
+//! Observes a running world, and passes its events to the probes and the workload.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,10 +24,10 @@ use crate::workload::later_commands::LaterCommands;
 use crate::workload::recorder::Recorder;
 use crate::workload::{Context, Workload};
 
-/// Looks on for one run.
+/// Observes one run.
 #[derive(Clone)]
 pub struct Observer<P: Subject> {
-    /// The protocol's own observer, and the ready checks.
+    /// The protocol's own observer, and the built-in checks.
     pub probe: Probes<P>,
     roles: &'static [&'static str],
     checks_and_conditions: Arc<[&'static str]>,
@@ -41,7 +41,7 @@ pub struct Observer<P: Subject> {
     pub recorder: Option<Recorder<P>>,
     /// What was measured in the warm-up, which is left out.
     warm_up: Option<WarmUp>,
-    /// Tells another thread that the run gets on.
+    /// Tells another thread that the run makes progress.
     pub(crate) monitor: Arc<Monitor>,
     /// Commands from recordings that have no reply yet.
     pub recorded: BTreeSet<(NodeId, CommandId)>,
@@ -154,7 +154,7 @@ impl<P: Subject> Observer<P> {
         workload.act(loads, system, cx);
     }
 
-    /// Whether a client with memory waits for the replies to this command. It takes any number of them.
+    /// Whether a stateful client waits for the replies to this command. It takes any number of them.
     pub fn is_of_client_with_memory(&self, id: CommandId) -> bool {
         self.workload.takes_all_replies(id)
     }

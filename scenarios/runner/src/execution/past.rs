@@ -14,11 +14,11 @@ use crate::workload::clients::Earlier;
 /// What the recordings of a scenario have come to.
 #[derive(Clone, Debug, Default)]
 pub struct Past {
-    /// The moment from which runs go on.
+    /// The moment from which runs continue.
     pub at: Time,
     /// The recorded steps before it.
     pub steps: u64,
-    /// Whether the scenario itself gives these steps. Then its faults and clients go on, too.
+    /// Whether the scenario itself gives these steps. Then its faults and clients continue, too.
     pub is_repeated: bool,
     /// Whether the recordings are those of a simulation.
     pub is_simulated: bool,

@@ -1,4 +1,4 @@
-//! A protocol's own probe together with the ready checks.
+//! A protocol's own probe together with the built-in checks.
 
 use std::hash::Hasher;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ pub struct Probes<P: Subject> {
     pub(crate) own: P::Probe,
     pub(crate) ready: Judge,
     has_liars: bool,
-    /// Known from the end of the run on. It tells a ready check from one of the probe with the same name.
+    /// Known from the end of the run on. It tells a built-in check from one of the probe with the same name.
     pub(crate) declared: Option<Arc<Declared>>,
 }
 
@@ -65,7 +65,7 @@ impl<P: Subject> Probes<P> {
         // Probes know only identities, and the life of an identity is that of its first twin.
         let is_second_twin = node.0 >= view.nodes();
         node.0 %= view.nodes();
-        // Correct nodes may carry out a command that only a liar has got, so each probe must know of it.
+        // Correct nodes may carry out a command that only a Byzantine node has got, so each probe must know of it.
         let is_seen = P::Probe::SEES_LIARS
             || matches!(what, Observation::Command { .. })
             || matches!(what, Observation::Notice { notice, .. } if P::Probe::is_measurement(notice));
@@ -74,7 +74,7 @@ impl<P: Subject> Probes<P> {
         }
     }
 
-    /// Shows an event to the ready checks.
+    /// Shows an event to the built-in checks.
     #[inline]
     fn judge(&mut self, what: &Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
         match *what {

@@ -35,7 +35,7 @@ pub trait Ready: Send + Sync {
     fn named_rules(&self) -> usize {
         self.rules().len()
     }
-    /// Whether a rule is a safety check that the protocol promises with these settings.
+    /// Whether a rule is a safety check that the protocol guarantees with these settings.
     fn is_safety_check(&self, rule: &Rule) -> bool {
         matches!(rule, Rule::Promise(_))
     }
@@ -79,7 +79,7 @@ pub trait Ready: Send + Sync {
         None
     }
 
-    /// The faults that its protocol claims to bear.
+    /// The faults that its protocol tolerates.
     fn bears(&self) -> Vec<FaultKind> {
         FaultKind::USUAL.into()
     }

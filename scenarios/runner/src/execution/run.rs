@@ -25,7 +25,7 @@ pub struct Run<'a, P: Subject> {
     /// The simulated system.
     pub world: World<P>,
     pub(crate) graph: Option<Arc<Graph>>,
-    /// What looks on.
+    /// Its observer.
     pub observer: Observer<P>,
     pub(crate) conditions: Conditions<'a>,
     /// The time before healing.
@@ -45,7 +45,7 @@ const LOOK_EVERY: u64 = 1 << 16;
 /// How many events the first part of a run has: one run of an experiment repeats it, to see whether it comes
 /// out the same.
 const FIRST_PART: u64 = 1 << 14;
-/// The most events under way, beside some for each node.
+/// The most events under way, plus some for each node.
 const UNDER_WAY_MAX: usize = 20_000_000;
 const UNDER_WAY_PER_NODE: usize = 16;
 /// The most faults that strike in a run, and the most values that it measures.
@@ -65,7 +65,7 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Goes on to the end.
+    /// Continues to the end.
     pub(super) fn play(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         let plan = &self.prepared.plan;
         let (healing, heal) = (Time::ZERO + self.duration, self.trial.map_or(plan.heal, |trial| trial.heal));
@@ -126,7 +126,7 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Goes on until `limit`, or until it gets too much.
+    /// Continues until `limit`, or until it gets too much.
     pub fn until(&mut self, limit: Time, log: &mut Option<&mut dyn Watch<P>>) {
         while self.failure.is_none() {
             if self.trial.is_some() && self.has_violation() {

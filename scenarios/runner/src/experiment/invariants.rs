@@ -1,4 +1,4 @@
-//! The checks that a scenario gets for the invariants of its protocol. An invariant is a promise like any other check, but the
+//! The checks that a scenario gets for the invariants of its protocol. An invariant is a safety property like any other check, but the
 //! engines judge it as a condition that must always hold.
 
 use seedbed_contract::ready::LINEARIZABLE;

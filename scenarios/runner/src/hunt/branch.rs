@@ -138,7 +138,7 @@ fn strike(dice: &mut Dice<'_>, case: &mut Case, moment: &Sighting, danger: Dange
     let kind = pick(dice, &losses).map_or(FaultKind::TornWrite, |disk| kind_of_crash(*disk));
     let target = if STRIKES_ALL.draw(dice) { Selector::All } else { node };
     if danger.kind == RiskKind::Unsynced && EVEN.draw(dice) {
-        // The others act on the early message while the disk hangs, and the crash comes before the disk goes on.
+        // The others act on the early message while the disk hangs, and the crash comes before the disk continues.
         let wait = Duration::from_millis(spread(dice, SHORT_MS_MAX));
         let stall = wait + Duration::from_millis(1);
         add(

@@ -207,10 +207,13 @@ impl<'a> Target<'a> {
             return Err(format!("`explore` takes at most {EXPLORED_NODES_MAX} nodes: lower `cluster.nodes`"));
         }
         if let Some(table) = scenario.workload_spec().kind().simulation_only_table() {
-            return Err(format!("`explore` knows no `[{table}]`: use `hunt`"));
+            return Err(format!("`explore` does not support `[{table}]`: use `hunt`"));
         }
         if !scenario.class.is_empty() || scenario.has_turnover() || scenario.has_liars() {
-            return Err("`explore` knows no classes, newcomers, leavers or liars: use `hunt`".into());
+            return Err(
+                "`explore` does not support classes, newcomers, leavers or Byzantine nodes: use `hunt`"
+                    .into(),
+            );
         }
         let short = Case {
             duration: self.case.duration.min(COPIED_RUN_MAX),
@@ -227,7 +230,7 @@ impl<'a> Target<'a> {
         self.case.seeded(seed)
     }
 
-    /// The kinds of faults that a hunt adds.
+    /// The fault kinds that a hunt adds.
     #[must_use]
     pub fn added_faults(&self) -> &[FaultKind] {
         &self.case.scenario.hunt.faults
@@ -451,7 +454,7 @@ impl Case {
         self.workers.as_ref().and_then(difference).unwrap_or_else(|| ARBITRARY.into())
     }
 
-    /// Lets copies of the run go on to its end, from its start and from later times. Each must end like the run itself.
+    /// Lets copies of the run continue to its end, from its start and from later times. Each must end like the run itself.
     pub(super) fn refuse_faked_copies(&self) -> Result<(), String> {
         if self.ready.nature() != Nature::Values {
             return Err(NO_COPIES.into());

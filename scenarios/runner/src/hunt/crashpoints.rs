@@ -34,7 +34,7 @@ struct LastStep {
 impl Listener for Points {
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         let Happening::Stepped(after) = what else { return };
-        // A `[[crash]]` cannot name a second twin, which is a liar anyway.
+        // A `[[crash]]` cannot name a second twin, which is Byzantine anyway.
         if self.all.len() >= POINTS_MAX || node.0 >= self.nodes {
             return;
         }

@@ -1,4 +1,4 @@
-//! Random Byzantine faults, for a scenario that allows liars.
+//! Random Byzantine faults, for a scenario that allows Byzantine nodes.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use super::{Case, Line};
 use crate::plan::byzantine::of_file;
 use crate::scenario::{Behaviour, ConductSpec, What};
 
-/// A fresh run has liars. The others may have faults that cannot be combined with liars, such as lost disks.
+/// A fresh run has Byzantine nodes. The others may have faults that cannot be combined with Byzantine nodes, such as lost disks.
 const HAS_LIARS: Odds = Odds { part: 7, of: 8 };
 /// It has as many as it may.
 const HAS_ALL_LIARS: Odds = Odds { part: 3, of: 4 };
@@ -21,7 +21,7 @@ const TAKES_FIRST_NODES: Odds = Odds { part: 1, of: 3 };
 const HAS_TWINS: Odds = Odds { part: 2, of: 3 };
 /// A misbehaviour lasts for the whole run.
 const IS_LASTING: Odds = Odds { part: 1, of: 2 };
-/// A liar has up to so many faults of each behaviour.
+/// A Byzantine node has up to so many faults of each behaviour.
 const MISDEEDS_MAX: u64 = 7;
 /// The twins of a run are put on new sides up to so many times.
 const SPLITS_MAX: u64 = 15;
@@ -58,7 +58,7 @@ impl Case {
     }
 }
 
-/// Adds Byzantine faults from this time on. Only a run from its beginning gets new liars.
+/// Adds Byzantine faults from this time on. Only a run from its beginning gets new Byzantine nodes.
 pub(super) fn add_liars(dice: &mut Dice<'_>, case: &mut Case, from: Duration) {
     if case.scenario.hunt.liars == 0 {
         return;
@@ -88,7 +88,7 @@ pub(super) fn add_liars(dice: &mut Dice<'_>, case: &mut Case, from: Duration) {
     add_splits(dice, case, &liars, from);
 }
 
-/// Adds nodes to the liars of the file, as far as the scenario allows.
+/// Adds nodes to the Byzantine nodes of the file, as far as the scenario allows.
 fn choose(dice: &mut Dice<'_>, case: &Case, liars: &mut BTreeSet<u32>) {
     let (allowed, nodes) = (u64::from(case.scenario.hunt.liars), case.scenario.cluster.nodes);
     let count = if HAS_ALL_LIARS.draw(dice) { allowed } else { 1 + dice.below(allowed) };

@@ -110,7 +110,7 @@ impl Line {
         }
     }
 
-    /// The kinds of faults that it is of.
+    /// Its fault kinds.
     pub(super) fn kinds(&self) -> Vec<FaultKind> {
         match self {
             Self::Fault(what, ..) => kind_of(what).into_iter().collect(),

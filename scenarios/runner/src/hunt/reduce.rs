@@ -144,9 +144,9 @@ impl<'a> Reducer<'a> {
         self.budget = if is_over { 0 } else { self.budget.saturating_sub(cost) };
     }
 
-    /// Goes on with the first of these cases that still shows the failure, and returns its place.
+    /// Continues with the first of these cases that still shows the failure, and returns its place.
     ///
-    /// Each thread tries one of them. What the threads have tried behind the first success does not count, not even for the
+    /// Each thread tries one of them. What the threads have tried after the first success does not count, not even for the
     /// budget, so the result is that of a single thread.
     fn attempt_any(&mut self, mut cases: impl Iterator<Item = Case>) -> Option<usize> {
         let mut place = 0;
@@ -171,7 +171,7 @@ impl<'a> Reducer<'a> {
         None
     }
 
-    /// Goes on with this case if it still shows the failure. Returns whether it does.
+    /// Continues with this case if it still shows the failure. Returns whether it does.
     fn attempt(&mut self, case: Case) -> bool {
         self.attempt_any(std::iter::once(case)).is_some()
     }
@@ -533,7 +533,7 @@ mod tests {
 
     #[test]
     fn remove_lines_tries_a_line_again_after_another_has_gone() {
-        // The first message from n0 to n1 is lost. Mark 2 arrives only behind mark 1, until the rule for that loss is gone.
+        // The first message from n0 to n1 is lost. Mark 2 arrives only after mark 1, until the rule for that loss is gone.
         let commands = [(1, 0, Tell { to: 1, mark: 1 }), (2, 0, Tell { to: 1, mark: 2 })];
         let target = target(&[2], &commands, "message = [{ from = 0, to = 1, nth = 1, fate = \"lose\" }]");
         let mut reducer = reducer(&target);

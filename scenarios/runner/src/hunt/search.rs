@@ -226,7 +226,7 @@ impl Search {
     /// Whether each run so far has a verdict.
     ///
     /// # Errors
-    /// The machine has failed a run. That is no finding, but it has ended the search.
+    /// The machine has failed a run. That is not a finding, but it has ended the search.
     pub fn ensure_verdict(&self) -> Result<(), String> {
         self.machine_failure.clone().map_or(Ok(()), Err)
     }

@@ -1,7 +1,7 @@
 //! From a failing run to a short scenario.
 //!
 //! A run that depends on many draws seldom still fails with constant latencies. So the same violation is also searched for in
-//! small worlds without chance, with the kinds of faults that the reduced run needs. A shorter run that fails in another way may
+//! small worlds without chance, with the fault kinds that the reduced run needs. A shorter run that fails in another way may
 //! show another bug, so it never takes the place of the first one.
 
 use std::collections::BTreeSet;
@@ -102,7 +102,7 @@ pub fn shrink_watched(
         return Shrunk::of(target, case.clone(), failure.clone(), false);
     }
     let case = alone(target, case, failure).unwrap_or_else(|| case.showing(failure));
-    // Without the other checks, the run may go on for longer and end otherwise.
+    // Without the other checks, the run may continue for longer and end otherwise.
     let failure =
         case.run().failures.into_iter().find(|it| it.is_like(failure)).unwrap_or_else(|| failure.clone());
     let mut best = Reducer::new(target, case.clone(), failure, watcher);
@@ -137,7 +137,7 @@ fn may_go_on(reducer: &Reducer<'_>) -> bool {
     !reducer.has_hung && !reducer.watcher.stop.load(Ordering::Relaxed)
 }
 
-/// Lets a shorter run take the place of the best one if it fails in the same way, and needs the same kinds of faults. Returns a
+/// Lets a shorter run take the place of the best one if it fails in the same way, and needs the same fault kinds. Returns a
 /// shorter run that does not.
 fn keep_shorter<'a>(best: &mut Reducer<'a>, next: Reducer<'a>) -> Option<Reducer<'a>> {
     best.has_hung |= next.has_hung;
@@ -205,7 +205,7 @@ fn alone(target: &Target<'_>, case: &Case, failure: &Failure) -> Option<Case> {
     Some(Case { ignores_unnamed: true, ..target.changed(case, |it| it.check = vec![check])? })
 }
 
-/// Worlds without chance, which have the clients of the whole run, and the settings and the kinds of faults of the reduced one.
+/// Worlds without chance, which have the clients of the whole run, and the settings and the fault kinds of the reduced one.
 fn small_worlds(reduced: &Reducer<'_>, whole: &Case) -> Vec<Case> {
     const COMMANDS_MIN: u64 = 4;
     const DOUBLINGS_OF_COMMANDS: u64 = 10;

@@ -203,7 +203,7 @@ fn leave_minority_down(dice: &mut Dice<'_>, case: &mut Case, roles: &[Role]) {
     let most = u64::from(case.scenario.cluster.nodes - 1) / 2;
     let may =
         case.scenario.hunt.faults.contains(&FaultKind::MinorityDown) && left_down(&case.lines).is_none();
-    // A node that has lost its disk may need all others for its recovery. Liars and absent nodes may use up all that a
+    // A node that has lost its disk may need all others for its recovery. Byzantine nodes and absent nodes may use up all that a
     // protocol tolerates.
     if may
         && !case.scenario.has_turnover()

@@ -157,7 +157,7 @@ fn vary_durations(fields: &[Field], params: &mut Table, dice: &mut Dice<'_>, inv
 }
 
 impl Case {
-    /// With fewer nodes, the liars or the crashes might be too many, and classes and overlays would be others.
+    /// With fewer nodes, the Byzantine nodes or the crashes might be too many, and classes and overlays would be others.
     pub(super) fn may_resize(&self) -> bool {
         !self.may_have_liars() && !self.is_crash_stop() && !self.scenario.has_population()
     }

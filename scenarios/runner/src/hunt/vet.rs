@@ -67,7 +67,7 @@ pub(super) fn must_end(findings: &[Finding]) -> bool {
     findings.iter().any(|it| it.failure.ends_search())
 }
 
-/// Removes a failure of the machine, which is no finding. Returns its message.
+/// Removes a failure of the machine, which is not a finding. Returns its message.
 pub(super) fn take_machine_failure(findings: &mut Vec<Finding>) -> Option<String> {
     let place = findings.iter().position(|it| it.failure.ensure_verdict().is_err())?;
     findings.remove(place).failure.ensure_verdict().err()

@@ -76,7 +76,7 @@ impl Way {
 }
 
 impl Case {
-    /// The kinds of the faults among its lines and in its file.
+    /// The fault kinds among its lines and in its file.
     pub(super) fn kinds(&self) -> BTreeSet<FaultKind> {
         let of_file = self.scenario.fault.iter().filter_map(|fault| kind_of(&fault.what));
         let of_workload = self.scenario.workload_spec().fault_kinds();

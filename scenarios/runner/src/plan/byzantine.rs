@@ -19,7 +19,7 @@ pub(super) fn check_lie(lie: &Spanned<String>, known: &[&str]) -> Result<(), Pro
     }
 }
 
-/// A hunt must be able to keep the number of liars that `[hunt]` allows.
+/// A hunt must be able to keep the number of Byzantine nodes that `[hunt]` allows.
 pub(super) fn check_hunt(scenario: &Scenario, lies: &[&str]) -> Result<(), Problem> {
     let (allowed, nodes, span) = (scenario.hunt.liars, scenario.cluster.nodes, scenario.protocol.span);
     if allowed == 0 {
@@ -60,7 +60,7 @@ pub(crate) fn of_file(scenario: &Scenario) -> Result<BTreeSet<NodeId>, Problem> 
     Ok(liars)
 }
 
-/// A system in which liars look like nodes that have crashed and are left down.
+/// A system in which Byzantine nodes look like nodes that have crashed and are left down.
 pub(crate) struct WithoutLiars<'a, P>(pub(crate) &'a dyn View<P>);
 
 impl<P: Protocol> View<P> for WithoutLiars<'_, P> {

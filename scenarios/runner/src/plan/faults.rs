@@ -71,7 +71,7 @@ fn malformed(error: &serde_json::Error, text: &str, line: Span) -> Problem {
     };
     let quoted = |text: &'_ str| text.split('`').skip(1).step_by(2).map(str::to_owned).collect::<Vec<_>>();
     let (found, valid) = (quoted(message), quoted(expected));
-    // The parser has gone on to the end of the word.
+    // The parser has read to the end of the word.
     let word = found.first().and_then(|found| Some((text.find(&format!("\"{found}\""))?, found.len() + 2)));
     let span = word.map_or(span, |(start, len)| {
         let start = line.start + start as u32;

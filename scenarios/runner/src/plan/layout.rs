@@ -52,7 +52,7 @@ impl Layout<'_> {
         })
     }
 
-    /// All that is wrong with a selector that is resolved while the run goes on, for a protocol with these roles.
+    /// All that is wrong with a selector that is resolved during the run, for a protocol with these roles.
     pub(crate) fn problems(&self, selector: &Spanned<Selector>, roles: &[&str]) -> Vec<Problem> {
         let mut problems = Vec::from_iter(self.fit(selector, selector.span).err());
         let names = self.cluster.names.iter().map(String::as_str);

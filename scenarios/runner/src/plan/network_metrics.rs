@@ -38,7 +38,7 @@ const DIAMETER_BOUND: Metric = Metric::number(
 );
 
 const JOINS: Metric = Metric::number("joins", "", "newcomers that joined");
-const LEAVES: Metric = Metric::number("leaves", "", "nodes that were asked to leave in good order");
+const LEAVES: Metric = Metric::number("leaves", "", "nodes that were asked to leave gracefully");
 
 /// The metrics of runs in which nodes join or leave. A metric of the protocol with the same name takes the place of one of them.
 pub(super) const OF_TURNOVER: [Metric; 2] = [JOINS, LEAVES];

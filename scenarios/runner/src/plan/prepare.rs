@@ -273,7 +273,7 @@ impl Builder<'_> {
         self.sound(layout.fixed(selector)).unwrap_or_default()
     }
 
-    /// A selector that is resolved while the run goes on.
+    /// A selector that is resolved during the run.
     fn target(&mut self, selector: &Spanned<Selector>, declared: &Declarations, layout: &Layout<'_>) {
         self.problems.extend(layout.problems(selector, declared.roles));
     }

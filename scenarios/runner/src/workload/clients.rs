@@ -1,6 +1,6 @@
 //! Clients: they send commands to nodes, wait for answers, and measure how long that takes.
 //!
-//! A client is no node: its commands reach a node after a delay, and may get lost. Where clients speak a protocol of
+//! A client is not a node: its commands reach a node after a delay, and may get lost. Where clients speak a protocol of
 //! their own, a node is their machine, as in `distri`.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,7 +58,7 @@ struct Group {
     /// How often each client that waits for its answers has asked; of the others, each asks once.
     asked: Vec<u64>,
     sent: u64,
-    /// The commands that clients with memory have sent. For them, `sent` counts operations.
+    /// The commands that stateful clients have sent. For them, `sent` counts operations.
     attempts: u64,
     /// Whether its commands have found nodes to go to.
     impact: Impact,
@@ -92,7 +92,7 @@ const LOST_THERE: u64 = 3;
 const LOST_BACK: u64 = 4;
 /// Keeps the addresses at which targets are drawn apart from those of commands.
 const TARGET: u64 = 1 << 62;
-/// Keeps the commands of clients with memory apart from the numbers of their operations.
+/// Keeps the commands of stateful clients apart from the numbers of their operations.
 const ATTEMPT: u64 = 1 << 46;
 /// Commands of different groups differ in the bits from here on.
 const GROUP: u32 = 48;
@@ -182,7 +182,7 @@ impl Clients {
         Self { groups: groups.collect(), sent: 0 }
     }
 
-    /// Goes on at this time, after the commands of a recorded past. No id comes twice.
+    /// Continues at this time, after the commands of a recorded past. No id comes twice.
     pub(crate) fn resume(&mut self, at: Time, earlier: &Earlier) {
         for (group, number) in self.groups.iter_mut().zip(0..) {
             match earlier.is_simulated {

@@ -33,7 +33,7 @@ pub struct Recorder<P: Subject> {
     succeeded: u64,
     /// Whether the scenario names the check. A history that is too large for a verdict then fails its run.
     is_named: bool,
-    /// Kept if clients repeat commands, although the promise covers only commands that are sent once.
+    /// Kept if clients repeat commands, although the guarantee covers only commands that are sent once.
     repeats: Option<Repeats<P>>,
 }
 
@@ -110,7 +110,7 @@ impl<P: Subject> Recorder<P> {
         }
     }
 
-    /// A client with memory sends a command for the operation that it has begun under another number.
+    /// A stateful client sends a command for the operation that it has begun under another number.
     pub(super) fn attempted(&mut self, operation: CommandId, id: CommandId) {
         let Some((number, _)) = self.waiting.get(&operation) else { return };
         self.commands.push((*number, id));

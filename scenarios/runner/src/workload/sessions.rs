@@ -1,4 +1,4 @@
-//! The operations of clients with memory. An operation may send several commands, and each has a number of its own.
+//! The operations of stateful clients. An operation may send several commands, and each has a number of its own.
 //!
 //! The group of a workload still decides when an operation begins and when it times out, and measures it.
 
@@ -15,7 +15,7 @@ use super::client_target::ClientTarget;
 use super::clients::{Clients, Way};
 use super::recorder::Recorder;
 
-/// All clients with memory of a run.
+/// All stateful clients of a run.
 #[derive(Clone)]
 pub(crate) struct Sessions<P: Subject> {
     /// The operations under way, at the places that `book` knows. A place is used again.
@@ -35,11 +35,11 @@ struct Book {
     /// What reaches clients, by its time and its serial number.
     due: BTreeMap<(Time, u64), Due>,
     serial: u64,
-    /// What the ready checks have yet to hear.
+    /// What the built-in checks have yet to hear.
     news: Vec<News>,
 }
 
-/// Something for the ready checks.
+/// Something for the built-in checks.
 #[derive(Clone)]
 pub(crate) enum News {
     Claim(Claim),
@@ -137,7 +137,7 @@ impl<P: Subject> Sessions<P> {
         self.book.attempts.contains_key(&id)
     }
 
-    /// The operation for which a client with memory has sent this command.
+    /// The operation for which a stateful client has sent this command.
     pub(crate) fn operation_of(&self, id: CommandId) -> Option<u64> {
         self.book.attempts.get(&id).map(|attempt| attempt.operation)
     }
@@ -180,7 +180,7 @@ impl<P: Subject> Sessions<P> {
         now: Time,
     ) {
         let operation = self.book.attempts[&id].operation;
-        // Each reply of a stream has draws of its own, and keeps its place behind the earlier ones by having their delay.
+        // Each reply of a stream has draws of its own, and keeps its place after the earlier ones by having their delay.
         if clients.is_lost(keys, id, Way::Back { nth: self.book.serial }) {
             return;
         }
@@ -206,7 +206,7 @@ impl<P: Subject> Sessions<P> {
         recorder: &mut Option<Recorder<P>>,
     ) {
         let now = system.now();
-        // A client that steps for ever without time must meet the run's limit on events, so this is no loop.
+        // A client that steps for ever without time must meet the run's limit on events, so this is not a loop.
         let Some((serial, Due { operation: id, what }, place)) = self.book.pop(now) else { return };
         let Some(operation) = &mut self.places[place] else { return };
         let input = match what {

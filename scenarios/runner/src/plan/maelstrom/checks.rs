@@ -53,7 +53,7 @@ pub(crate) const WRITTEN_VALUES: Check = Check {
 pub(crate) const MESSAGES_PER_OPERATION: &str = "messages_per_operation";
 pub(crate) const STABLE_LATENCY: &str = "stable_latency_ms";
 
-/// What a run measures, beside what all runs with clients do.
+/// What a run measures, in addition to what all runs with clients do.
 pub(crate) const METRICS: [Metric; 2] = [
     Metric::number(
         MESSAGES_PER_OPERATION,
@@ -89,7 +89,7 @@ pub(crate) fn checks_with(spec: &MaelstromSpec, mut checks: Vec<Check>) -> Vec<C
         .chain(spec.availability.map(|_| AVAILABLE))
         .chain([WELL_FORMED, SERVED])
         .collect();
-    // The ready check would see no operations.
+    // The built-in check would see no operations.
     checks.retain(|check| *check != LINEARIZABLE && added.iter().all(|other| other.name != check.name));
     checks.extend(added);
     checks

@@ -52,7 +52,7 @@ impl MaelstromPlan {
             .map_or(u64::from(request_nodes.count()) * u64::from(spec.clients_per_node), u64::from);
         if !scenario.workload.is_empty() || scenario.past.is_some() || scenario.has_liars() {
             refuse(
-                "`[maelstrom]` cannot be combined with `[workload]`, `[past]` or liars".into(),
+                "`[maelstrom]` cannot be combined with `[workload]`, `[past]` or Byzantine nodes".into(),
                 "remove one of them".into(),
             );
         }

@@ -114,7 +114,7 @@ impl Operation {
     /// What a reply means.
     ///
     /// # Errors
-    /// Why it is no reply to this request.
+    /// Why it is not a reply to this request.
     pub(super) fn outcome_of(&self, workload: Workload, reply: &Body) -> Result<Outcome, String> {
         let expected = format!("{}_ok", self.kind());
         // `Failed`, `Redirect`, `Unknown` and `Done` are the replies of libraries and of Python classes.

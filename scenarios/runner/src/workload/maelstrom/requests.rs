@@ -11,7 +11,7 @@ use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
 
 /// The values of `lin-kv` are below this bound, and so are the deltas of counters.
 const SMALL: u64 = 5;
-/// `lin-kv` goes on to another key after so many requests, which keeps each search for an order short.
+/// `lin-kv` moves to another key after so many requests, which keeps each search for an order short.
 const REQUESTS_PER_REGISTER: u64 = 64;
 /// Once in so many polls, a consumer of `kafka` chooses other keys, and at most so many.
 const POLLS_PER_ASSIGNMENT: u64 = 8;
@@ -224,7 +224,7 @@ impl Requests {
     }
 }
 
-/// Moves the position in a log behind the messages of a poll. Returns the last offset among them, if any is new.
+/// Moves the position in a log past the messages of a poll. Returns the last offset among them, if any is new.
 pub(super) fn advance(position: &mut i64, messages: &Value) -> Option<i64> {
     let offsets = messages.as_array()?.iter().filter_map(|message| message[0].as_i64());
     let last = offsets.max().filter(|last| last >= position)?;

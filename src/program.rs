@@ -1,4 +1,4 @@
-//! The command line and the tests of a crate that has all built-in protocols beside its own.
+//! The command line and the tests of a crate that has all built-in protocols in addition to its own.
 
 use std::ffi::OsString;
 use std::path::Path;

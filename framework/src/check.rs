@@ -53,11 +53,11 @@ pub struct Check {
 
 /// The name of the protocol under test, if the scenario has no key `protocol` outside its sweep.
 const UNNAMED: &str = "tested";
-/// So many violations are told.
+/// At most this many violations are reported.
 const TOLD_MAX: usize = 5;
 
 impl Check {
-    /// What [`check`] returns, with other protocols beside that under test. `register` gets the name that the scenario gives
+    /// What [`check`] returns, with other protocols in addition to the one under test. `register` gets the name that the scenario gives
     /// its protocol.
     pub fn of_file(file: &Path, register: fn(&'static str) -> Registry) -> Self {
         Self { file: file.into(), text: None, request: Request::default(), hunt_seed: None, register }

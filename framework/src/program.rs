@@ -71,7 +71,7 @@ impl Cli {
         self.register(|registry| registry.with::<P>(name))
     }
 
-    /// Changes the registry, for example to add several protocols or a library of scenarios.
+    /// Changes the registry, for example to add several protocols or built-in scenarios.
     #[must_use]
     pub fn register(self, register: impl FnOnce(Registry) -> Registry) -> Self {
         Self { registry: register(self.registry), ..self }

@@ -54,7 +54,7 @@ def generated_file(name: str, text: str) -> Path:
 def name_of(cls: type) -> str:
     """The value of `protocol` for this class."""
     if not issubclass(cls, Node):
-        raise TypeError(f"`{cls.__name__}` is no subclass of `seedbed.Node`")
+        raise TypeError(f"`{cls.__name__}` is not a subclass of `seedbed.Node`")
     module = sys.modules.get(cls.__module__)
     file = getattr(module, "__file__", None) or ""
     # Importing a script again would start its experiment again.

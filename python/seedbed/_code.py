@@ -78,7 +78,7 @@ class Code:
         try:
             self.trees[module] = ast.parse(file.text, file.path)
         except (SyntaxError, ValueError) as error:
-            raise LoadError(f"{shown_path(file.path)} is no valid Python: {error}") from None
+            raise LoadError(f"{shown_path(file.path)} is not valid Python: {error}") from None
         for imported in self._imports(module):
             self._find(imported)
 

@@ -29,7 +29,7 @@ def warn_of_changed_constants(module: object, file: str) -> None:
 
 
 def _changed(statements: Sequence[ast.stmt], owner: object, file: str, stores: Counter[str]) -> Iterator[str]:
-    """A name that the file itself assigns twice is no constant."""
+    """A name that the file itself assigns twice is not a constant."""
     present = vars(owner)
     for statement in statements:
         match statement:

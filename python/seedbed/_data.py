@@ -67,7 +67,7 @@ class DataFiles:
     def __init__(self, folder: Path) -> None:
         self.folder = str(folder.resolve())
         self.written: set[str] = set()
-        """What the code has written itself is no input."""
+        """What the code has written itself is not input."""
         self._versions: dict[str, _Version] = {}
         # The files that may turn out to be output when the run ends, with the names under which they were opened.
         self._pending: dict[str, str] = {}

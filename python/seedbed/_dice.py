@@ -86,7 +86,7 @@ class DiceRandom(random.Random):
         except RuntimeError:
             return WITHOUT_DICE.randrange(bound)
         except OverflowError:
-            # With so many further bits, no number is measurably more likely than another.
+            # With this many further bits, no number is measurably more likely than another.
             return self.getrandbits(bound.bit_length() + _WORD_BITS) % bound
 
     def getrandbits(self, count: int, /) -> int:

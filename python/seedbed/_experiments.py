@@ -16,7 +16,7 @@ from ._results import Results
 from ._scenarios import Protocol, Scenario
 from ._subprocess import Finished, execute
 
-# A failure tells of so many checks.
+# A failure tells of this many checks.
 _CHECKS_TOLD_MAX = 5
 _SAVED = re.compile(r"saved as (?P<path>.*\.toml)$", re.MULTILINE)
 _SEED_VARIABLE = "SEEDBED_SEED"
@@ -149,7 +149,7 @@ def hunt(
     out: str | os.PathLike[str] | None = None,
     strict: bool = False,
 ) -> None:
-    """Does what `seedbed hunt --first` does: it searches so many runs of each point, with faults of its own choice.
+    """Does what `seedbed hunt --first` does: it searches this many runs of each point, with faults of its own choice.
 
     A failing run is shrunk, and saved as a scenario in `out`, or under `.seedbed/`. Without `seed`, the search takes that of the
     environment variable `SEEDBED_SEED`, or else 0. The other arguments are those of `run`.

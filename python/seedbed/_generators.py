@@ -144,7 +144,7 @@ def _note_seed(seed: object) -> None:
 
 
 def _new_seed(bits: int) -> int:
-    """To make a generator is no draw of which an import should warn."""
+    """To make a generator is not a draw of which an import should warn."""
     if _native.has_dice():
         return RANDOM.getrandbits(bits)
     seed = random.Random.getrandbits(WITHOUT_DICE, bits)

@@ -7,7 +7,7 @@ from typing import ClassVar, NoReturn, Self
 from . import _debugging, _native
 from ._context import View
 
-# A metric has a unit if its name ends so.
+# A metric has a unit if its name has that extension.
 _UNITS = {"_ms": "ms", "_us": "us", "_s": "s", "_bytes": "B"}
 TIME_UNITS = ("ns", "us", "µs", "ms", "s", "min", "h", "d")
 
@@ -186,7 +186,7 @@ class Rule(Declaration):
 
 
 class Check(Rule):
-    """A promise that no run may break. A node or the probe reports a violation."""
+    """A safety property that no run may violate. A node or the probe reports a violation."""
 
     def require(self, holds: object, why: str | None = None) -> None:
         """Reports a violation unless `holds` is true."""
@@ -194,7 +194,7 @@ class Check(Rule):
             self._violate(why)
 
     def fail(self, why: str | None = None) -> None:
-        """Reports a violation. The run goes on."""
+        """Reports a violation. The run continues."""
         self._violate(why)
 
     def _violate(self, why: str | None) -> None:

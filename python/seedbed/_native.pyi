@@ -49,7 +49,7 @@ class Context:
 
     @property
     def founders(self) -> int:
-        """The number of nodes that are no newcomers. Only a simulated run knows it."""
+        """The number of nodes that are not newcomers. Only a simulated run knows it."""
 
     def contact(self) -> int | None:
         """Draws another node that is up, as a bootstrap server would, or returns None. Only a simulated run can."""
@@ -64,13 +64,13 @@ class Context:
 
     @property
     def blob(self) -> bytes | None:
-        """The blob beside the message of this step, or None."""
+        """The blob attached to the message of this step, or None."""
 
     def send(self, to: int, message: object, *, size: int | None = None, blob: bytes | None = None) -> None:
         """Sends a copy of a message once all records so far are on the disk. Simulated bandwidths use `size` if it is given."""
 
     def send_now(self, to: int, message: object, *, size: int | None = None, blob: bytes | None = None) -> None:
-        """Like `send`, without waiting for the disk. Use it for messages that promise nothing."""
+        """Like `send`, without waiting for the disk. Use it for messages that do not depend on durable state."""
 
     def broadcast(self, message: object, *, size: int | None = None) -> None:
         """Does `send` for all other nodes."""
@@ -109,7 +109,7 @@ class Context:
         """Like `set`, with a random time from `low` up to `high`. Use it for timeouts: a shrunk scenario then needs no seed."""
 
     def set_after_sync(self, name: object) -> None:
-        """Syncs all records so far, and sets a timer that runs out when they are on the disk."""
+        """Syncs all records so far, and sets a timer that fires when they are on the disk."""
 
     def cancel(self, name: object) -> None:
         """Cancels a timer, if it is set."""
@@ -133,16 +133,16 @@ class Context:
         """Runs a job on the node's CPU, where a simulated core of speed 1 needs `cost` for it. `on_ran` gets the outcome."""
 
     def lead(self, term: int) -> None:
-        """States that this node leads in a term, for the ready check `one-leader-per-term`."""
+        """States that this node leads in a term, for the built-in check `one-leader-per-term`."""
 
     def decide(self, position: int, entry: object) -> None:
-        """States that the entry at a position of the log is decided for good, for the ready check `same-entries`."""
+        """States that the entry at a position of the log is permanently decided, for the built-in check `same-entries`."""
 
     def agree(self, topic: str, key: object, value: object) -> None:
-        """States that a key of a topic has this value at all nodes and for good, for the ready check `agreement`."""
+        """States that a key of a topic permanently has this value at all nodes, for the built-in check `agreement`."""
 
     def feed(self, reader: int, position: int) -> None:
-        """States that a reader gets the item at a position of a feed, for the ready check `no-gaps`."""
+        """States that a reader gets the item at a position of a feed, for the built-in check `no-gaps`."""
 
     def view(self, view: object) -> None:
         """States the node's view from now on. The condition `converged` holds if all nodes have the same one."""
@@ -255,7 +255,7 @@ def randrange(start: int, stop: int | None = None, step: int | None = None) -> i
     """`random.randrange` with the draws of the step that is under way."""
 
 def stuck_threads(looks_max: int) -> list[int]:
-    """Takes one look. Returns the threads that have been in one and the same call for the time of so many looks."""
+    """Takes one look. Returns the threads that have been in one and the same call for the time of this many looks."""
 
 def note_hang(words: str) -> None:
     """Says where a step is stuck, in case no exception can end it."""

@@ -8,7 +8,7 @@ from ._context import Context, View
 from ._dice import DICE, RANDOM, Dice
 from ._params import Probability
 
-# A `cas` expects the value of one of so many commands before it, so that some of them succeed.
+# A `cas` expects the value of one of this many commands before it, so that some of them succeed.
 _RECENT_VALUES = 4
 
 
@@ -59,9 +59,9 @@ class Node:
     lies: ClassVar[Sequence[str]] = ()
     """The names of the lies that `lie` tells for a Byzantine node."""
     bears: ClassVar[Sequence[str] | None] = None
-    """The kinds of faults that `seedbed hunt` adds, such as "crash". By default, all but full and lost disks."""
+    """The fault kinds that `seedbed hunt` adds, such as "crash". By default, all but full and lost disks."""
     crash_stop: ClassVar[int | Callable[[int], int] | None] = None
-    """Names the fault model crash-stop: at most so many nodes crash, and none restarts. A function gets the number of nodes."""
+    """Names the fault model crash-stop: at most this many nodes crash, and none restarts. A function gets the number of nodes."""
 
     def on_start(self, cx: Context, log: list[Any]) -> Any:
         """Begins a life. `log` has the records that have survived the earlier lives, oldest first."""
@@ -71,7 +71,7 @@ class Node:
         raise NotImplementedError(f"{type(self).__name__} has no `on_message(self, cx, sender, message)`")
 
     def on_timer(self, cx: Context, name: Any) -> Any:
-        """Handles a timer that has run out. Set it again if it should repeat."""
+        """Handles a timer that has fired. Set it again if it should repeat."""
         raise NotImplementedError(f"{type(self).__name__} has no `on_timer(self, cx, name)`")
 
     def on_command(self, cx: Context, id: int, command: Any) -> Any:

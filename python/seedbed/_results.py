@@ -37,10 +37,10 @@ class Results:
         self.folder = Path(folder).resolve()
         """The folder with the CSV files, the charts and the report."""
         if (self.folder / "runs.journal").is_file():
-            raise SeedbedError(f"the experiment in {folder} is not finished: run it again, and it goes on where it has stopped")
+            raise SeedbedError(f"the experiment in {folder} is not finished: run it again, and it continues where it has stopped")
         if not (self.folder / "runs.csv").is_file():
             raise SeedbedError(
-                f"{folder} is no result folder, as it has no runs.csv: name a folder that `seedbed run` has written"
+                f"{folder} is not a result folder, as it has no runs.csv: name a folder that `seedbed run` has written"
             )
         note = self.folder / "run.json"
         if note.is_file() and json.loads(note.read_text(encoding="utf-8-sig") or "{}").get("results", 0) > _RESULTS_VERSION:
@@ -64,7 +64,7 @@ class Results:
         path = self.folder / f"{name}.csv"
         if not path.is_file():
             return pandas.DataFrame()
-        # A label such as "None" is no missing value.
+        # A label such as "None" is not a missing value.
         texts = dict.fromkeys(_TEXTS if name == "verdicts" else _TEXTS + _OUTCOMES, "str")
         # Before version 3.1, pandas rounds the last digits unless it is told not to.
         is_exact = tuple(map(int, pandas.__version__.split(".")[:2])) >= (3, 1)

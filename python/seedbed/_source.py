@@ -19,7 +19,7 @@ from ._paths import shown_path
 from ._shared import Namespaces, SharedState
 from ._values import Classes, attributes
 
-# The status of a real node shows so many attributes, with so many characters each.
+# The status of a real node shows this many attributes, with this many characters each.
 _FACTS_MAX = 8
 _FACT_LENGTH_MAX = 40
 
@@ -33,7 +33,7 @@ def find_class(module: Mapping[str, object], name: str, file: str) -> type[Node]
     if isinstance(found, type) and issubclass(found, Node):
         return found
     if found is not None:
-        raise LoadError(f"`{name}` is no subclass of `seedbed.Node`")
+        raise LoadError(f"`{name}` is not a subclass of `seedbed.Node`")
     others = [key for key, value in module.items() if isinstance(value, type) and issubclass(value, Node) and value is not Node]
     raise LoadError(f"{file} has no class `{name}`" + (f"\nit has {', '.join(others)}" if others else ""))
 
@@ -173,7 +173,7 @@ class Setup:
         return None
 
     def crash_stop(self, nodes: int) -> int:
-        """The most crashes that a class with `crash_stop` bears."""
+        """The most crashes that a class with `crash_stop` tolerates."""
         declared: Any = self.source.description.node.crash_stop
         return int(declared(nodes) if callable(declared) else declared)
 

@@ -388,5 +388,5 @@ def take_answer(sender: int, call: int, answer: object) -> None:
 
 
 def wake(number: int) -> None:
-    """The timer with this number has run out."""
+    """The timer with this number has fired."""
     of_node().timers.pop(number)()

@@ -9,7 +9,7 @@ from ._dice import RANDOM
 # The clock of versions 1 and 6 counts in 100 ns, from the year 1582.
 _EPOCH = 0x01B21DD213814000
 _CLOCK_SEQUENCE_BITS = 14
-# A node's number with this bit is no hardware address.
+# A node's number with this bit is not a hardware address.
 _MULTICAST = 1 << 40
 _NANOS_PER_MILLISECOND = 1_000_000
 _SERIAL_BITS = 22

@@ -20,7 +20,7 @@ from ._tasks import Future
 _ALLOWED = (
     "None, bool, int, float, str, bytes, list, tuple, dict, set, those of `collections`, dataclasses, named tuples and enums"
 )
-# A field with this name holds those attributes of a dataclass that are no fields.
+# A field with this name holds those attributes of a dataclass that are not fields.
 _MORE = "(more)"
 # The functions with which a `defaultdict` can be sent.
 _FACTORIES: dict[str, Any] = {cls.__name__: cls for cls in (bool, int, float, str, bytes, list, tuple, dict, set, Counter, deque)}
@@ -143,7 +143,7 @@ class Classes:
                 flags |= cls[flag] if flag in cls.__members__ else cls(int(flag, 0))
             return flags
         if not issubclass(cls, enum.Enum):
-            raise ValueError(f"`{name}` is no enum")
+            raise ValueError(f"`{name}` is not an enum")
         return cls[member]
 
     def _class(self, name: str) -> type:

@@ -1,4 +1,4 @@
-//! The ready checks compare numbers. This turns values into such numbers, and back into words for a violation.
+//! The built-in checks compare numbers. This turns values into such numbers, and back into words for a violation.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -12,7 +12,7 @@ use crate::values::{encode_for_comparison, in_words};
 
 /// A number with this bit is the hash of a value.
 const HASHED: u64 = 1 << 63;
-/// So many texts are kept, which saves making them again for each node.
+/// This many texts are kept, which saves making them again for each node.
 const TEXTS_MAX: usize = 100_000;
 
 /// The texts of the present run's values, by their hashes.
@@ -26,7 +26,7 @@ pub(crate) fn forget_claimed() {
     texts().clear();
 }
 
-/// A value in a statement for a ready check.
+/// A value in a statement for a built-in check.
 pub(crate) struct Claimed {
     pub(crate) number: u64,
     /// `None` for a small whole number, which stands for itself.

@@ -147,7 +147,7 @@ impl Declared {
     fn checks(&self) -> Result<Vec<Check>, String> {
         let ready = self.ready_checks.iter().map(|name| {
             READY_CHECKS.into_iter().find(|check| check.name == name).ok_or_else(|| {
-                Problem::unknown(Span::default(), "ready check", name, READY_CHECKS.map(|it| it.name))
+                Problem::unknown(Span::default(), "built-in check", name, READY_CHECKS.map(|it| it.name))
                     .to_string()
             })
         });

@@ -60,7 +60,7 @@ fn send(to: i64, bytes: Vec<u8>, waits: bool, Extras { size, blob }: Extras<'_>)
     })?
 }
 
-/// Without a duration, the timer runs out when the records so far are on the disk.
+/// Without a duration, the timer fires when the records so far are on the disk.
 fn set(name: &Bound<'_, PyAny>, after: Option<Duration>) -> PyResult<()> {
     let TimerName { timer, hashed } = TimerName::of(name)?;
     with_step(|step| {
@@ -75,7 +75,7 @@ fn records(all: &Bound<'_, PyAny>) -> PyResult<Vec<Vec<u8>>> {
     all.try_iter()?.map(|record| encode(&record?, "record")).collect()
 }
 
-/// Makes a statement for a ready check. No report would list a check that the class does not name.
+/// Makes a statement for a built-in check. No report would list a check that the class does not name.
 fn claim(py: Python<'_>, check: Check, state: impl FnOnce(&mut Io)) -> PyResult<()> {
     with_step(|_| ())?;
     let named = SOURCE.with(|source| source.bind(py).getattr(pyo3::intern!(py, "ready_checks")))?;
@@ -149,7 +149,7 @@ impl Context {
         with_step(|_| ()).and_then(|()| Ok(ask(Question::IsNewcomer)? == 1))
     }
 
-    /// The number of nodes that are no newcomers. Only a simulated run knows it.
+    /// The number of nodes that are not newcomers. Only a simulated run knows it.
     #[getter]
     fn founders(&self) -> PyResult<u64> {
         ask(Question::Founders)
@@ -175,7 +175,7 @@ impl Context {
         })
     }
 
-    /// The blob beside the message of this step, or None.
+    /// The blob attached to the message of this step, or None.
     #[getter]
     fn blob<'py>(&self, py: Python<'py>) -> PyResult<Option<Bound<'py, PyBytes>>> {
         let blob = with_step(|step| step.rare.as_ref()?.blob.clone())?;
@@ -194,7 +194,7 @@ impl Context {
         send(to, Envelope::Plain.seal(message)?, true, Extras { size, blob })
     }
 
-    /// Like `send`, without waiting for the disk. Use it for messages that promise nothing.
+    /// Like `send`, without waiting for the disk. Use it for messages that do not depend on durable state.
     #[pyo3(signature = (to, message, *, size = None, blob = None))]
     fn send_now(
         &self,
@@ -313,7 +313,7 @@ impl Context {
         set(name, Some(within(low, high)?))
     }
 
-    /// Syncs all records so far, and sets a timer that runs out when they are on the disk.
+    /// Syncs all records so far, and sets a timer that fires when they are on the disk.
     fn set_after_sync(&self, name: &Bound<'_, PyAny>) -> PyResult<()> {
         set(name, None)
     }
@@ -363,18 +363,18 @@ impl Context {
         request(Request::Run { job: encode(job, "job")?, cost })
     }
 
-    /// States that this node leads in a term, for the ready check `one-leader-per-term`.
+    /// States that this node leads in a term, for the built-in check `one-leader-per-term`.
     fn lead(&self, py: Python<'_>, term: u64) -> PyResult<()> {
         claim(py, ONE_LEADER_PER_TERM, |io| io.lead(term))
     }
 
-    /// States that the entry at a position of the log is decided for good, for the ready check `same-entries`.
+    /// States that the entry at a position of the log is permanently decided, for the built-in check `same-entries`.
     fn decide(&self, position: u64, entry: &Bound<'_, PyAny>) -> PyResult<()> {
         let value = Claimed::of(entry)?;
         claim(entry.py(), SAME_ENTRIES, |io| value.state(io, |io, value| io.decide(position, value)))
     }
 
-    /// States that a key of a topic has this value at all nodes and for good, for the ready check `agreement`.
+    /// States that a key of a topic permanently has this value at all nodes, for the built-in check `agreement`.
     fn agree(&self, topic: &str, key: &Bound<'_, PyAny>, value: &Bound<'_, PyAny>) -> PyResult<()> {
         let py = key.py();
         let value = Claimed::of(value)?;
@@ -382,7 +382,7 @@ impl Context {
         claim(py, AGREEMENT, |io| value.state(io, |io, value| io.agree(interned(topic), key, value)))
     }
 
-    /// States that a reader gets the item at a position of a feed, for the ready check `no-gaps`.
+    /// States that a reader gets the item at a position of a feed, for the built-in check `no-gaps`.
     fn feed(&self, py: Python<'_>, reader: u64, position: u64) -> PyResult<()> {
         claim(py, NO_GAPS, |io| io.feed(reader, position))
     }

@@ -23,17 +23,18 @@ pub(crate) fn duration(value: &Bound<'_, PyAny>) -> PyResult<Duration> {
         float.value()
     } else if let Ok(text) = value.cast::<PyString>() {
         return settings::read(&Node::unwritten(Value::Text(text.to_str()?.into())))
-            .map_err(|_| PyValueError::new_err(format!("{text:?} is no duration: {EXPECTED}")));
+            .map_err(|_| PyValueError::new_err(format!("{text:?} is not a duration: {EXPECTED}")));
     } else if value.is_instance_of::<Distribution>() {
-        return Err(PyTypeError::new_err("a distribution is no duration: draw one with `cx.dice.draw`"));
+        return Err(PyTypeError::new_err("a distribution is not a duration: draw one with `cx.dice.draw`"));
     } else {
         let seconds = value.extract().or_else(|_| value.call_method0("total_seconds")?.extract());
-        seconds.map_err(|_: PyErr| PyTypeError::new_err(format!("{value:?} is no duration: {EXPECTED}")))?
+        seconds
+            .map_err(|_: PyErr| PyTypeError::new_err(format!("{value:?} is not a duration: {EXPECTED}")))?
     };
     let nanos = (seconds * NANOS_PER_SECOND).round();
     if nanos.is_nan() || nanos > DURATION_MAX.as_nanos() as f64 {
         return Err(PyValueError::new_err(format!(
-            "{seconds} seconds are no duration: expected at most {DURATION_MAX}"
+            "{seconds} seconds is not a valid duration: expected at most {DURATION_MAX}"
         )));
     }
     // A loop that waits for the rest of a deadline would otherwise stop the clock.

@@ -146,7 +146,7 @@ pub(crate) fn describe_hang() -> Option<String> {
     })
 }
 
-/// Takes one look. Returns the threads that have been in one and the same call for the time of so many looks.
+/// Takes one look. Returns the threads that have been in one and the same call for the time of this many looks.
 /// The wait for a core does not count.
 #[pyfunction]
 pub(crate) fn stuck_threads(py: Python<'_>, looks_max: u32) -> Vec<u64> {

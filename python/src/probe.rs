@@ -26,7 +26,7 @@ use crate::values::{Envelope, decode, decode_data, encode_for_comparison, encode
 /// Where `replay --pdb` stops.
 pub(crate) static DEBUGGER_STOP: OnceLock<DebuggerStop> = OnceLock::new();
 
-const MEMORY_IS_NO_DATA: &str = "the probe's memory has parts that are no data, such as a closure, so the search may take \
+const MEMORY_IS_NO_DATA: &str = "the probe's memory has parts that are not data, such as a closure, so the search may take \
                                  different states for the same and miss a violation: let its method `memory` return plain values";
 
 /// The methods that a probe has. Other events cost nothing.
@@ -255,7 +255,7 @@ impl Onlooker for PythonProbe {
                 }
             }
         }
-        // The ready checks have just judged such a notice.
+        // The built-in checks have just judged such a notice.
         if let Observation::Notice { notice, .. } = what
             && let Some(key) = agreed_key(notice)
             && let Some(violation) = findings.violations.last_mut()

@@ -55,7 +55,7 @@ pub(crate) struct Rare {
     pub(crate) serial: u64,
     /// The scheduler of the node's tasks, a `seedbed._tasks.Tasks`.
     pub(crate) tasks: Option<Py<PyAny>>,
-    /// The blob beside the message of this step.
+    /// The blob attached to the message of this step.
     pub(crate) blob: Option<Blob>,
 }
 

@@ -59,7 +59,7 @@ impl TimerName {
     }
 }
 
-/// The name under which Python has set a timer that runs out now.
+/// The name under which Python has set a timer that fires now.
 pub(crate) fn name_in_python<'py>(
     py: Python<'py>,
     text: &str,

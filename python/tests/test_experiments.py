@@ -74,7 +74,7 @@ def test_wrong_input_raises_the_words_of_the_command(folder):
         seedbed.run({"protocol": "raft", "run.durration": "1s"})
     with pytest.raises(seedbed.SeedbedError, match="nowhere"):
         seedbed.check("nowhere.toml")
-    with pytest.raises(seedbed.SeedbedError, match="no result folder"):
+    with pytest.raises(seedbed.SeedbedError, match="not a result folder"):
         seedbed.load(REPOSITORY)
 
 

@@ -134,8 +134,8 @@ def test_check_list_report_diff_and_merge_execute_nothing(folder):
     ("source", "command", "words"),
     [
         ("class Other(seedbed.Node): pass", "check", "mine.py has no class `Mine`"),
-        ("class Mine: pass", "run", "`Mine` is no subclass of `seedbed.Node`"),
-        ("class Mine(", "check", "mine.py is no valid Python"),
+        ("class Mine: pass", "run", "`Mine` is not a subclass of `seedbed.Node`"),
+        ("class Mine(", "check", "mine.py is not valid Python"),
         ("import nowhere", "run", "No module named 'nowhere'"),
         ("class Mine(seedbed.Node):\n    sent = seedbed.Counter()", "check", "Seedbed itself measures `sent`"),
         (

@@ -141,7 +141,7 @@ fn replay<P: Subject>(
     changes: Option<&Node>,
     watch: &mut dyn Watch<P>,
 ) -> Result<(u64, Earlier), String> {
-    // A recording does not say when its node was killed. That was before its next timer ran out.
+    // A recording does not say when its node was killed. That was before its next timer fired.
     let mut killed: BTreeMap<NodeId, Time> = BTreeMap::new();
     let (mut steps, mut commands) = (0, Earlier::default());
     loop {

@@ -1,4 +1,4 @@
-//! What to run: the scenario format, both engines, all built-in protocols, and the library of scenarios.
+//! What to run: the scenario format, both engines, all built-in protocols, and the built-in scenarios.
 //!
 //! This crate joins the packages `seedbed-runner` and `seedbed-real`, which know no protocol, with all built-in systems.
 

@@ -1,4 +1,4 @@
-//! The library of scenarios and clusters as part of the program, which needs no checkout to run them.
+//! The built-in scenarios and clusters. They are part of the program, which needs no checkout to run them.
 
 pub use seedbed_runner::library::{Builtin, Library, find};
 
@@ -8,7 +8,7 @@ macro_rules! texts {
     };
 }
 
-/// Every scenario of the library, in the order of their names.
+/// Every built-in scenario, in the order of their names.
 pub const SCENARIOS: &[Builtin] = texts![
     "../":
     "cache-faults"
@@ -55,7 +55,7 @@ pub const SCENARIOS: &[Builtin] = texts![
     "trust-whitewash"
 ];
 
-/// Every cluster of the library, in the order of their names.
+/// Every built-in cluster, in the order of their names.
 pub const CLUSTERS: &[Builtin] =
     texts!["../clusters/": "cloud" "compute" "documents" "elections" "files" "kv"];
 

@@ -108,7 +108,7 @@ fn wrong_input_is_refused_with_its_cause() {
         ("", "shrink kv-flaws", "--set flaw="),
         ("", "hunt a.toml --out a.toml", "is not a folder"),
         ("", "explain a.toml --out ./a.toml", "is the scenario"),
-        ("", "shrink a.toml", "violates no promise"),
+        ("", "shrink a.toml", "violates no safety property"),
         ("", "why a.toml", "violates no check"),
         ("", "score a.toml", "no bug to find"),
         ("", "diverge a.toml other.json", "is not a file of"),

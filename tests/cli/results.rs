@@ -57,7 +57,7 @@ fn an_interrupted_experiment_goes_on_where_it_stopped() {
     let ended = child.wait_with_output().expect("it ends");
     let told = String::from_utf8_lossy(&ended.stderr).into_owned();
     assert_eq!(ended.status.code(), Some(130), "{told}");
-    assert!(told.contains("The same command goes on."), "{told}");
+    assert!(told.contains("Repeat the command to continue."), "{told}");
     let told = fixture.seedbed(["report", "results/long/latest"]);
     assert!(told.err.contains("is not finished"), "{}", told.err);
 

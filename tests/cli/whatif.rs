@@ -140,7 +140,7 @@ fn wrong_input_is_refused_with_its_cause() {
         ("whatif tape --at 1s --set params.heartbeet=1s", "heartbeat"),
         ("replay whole.toml --seed 0 --record tape", "is not an empty folder"),
         ("hunt past/scenario.toml", "takes no `[past]`"),
-        ("run past/scenario.toml --engine real", "cannot go on from recordings"),
+        ("run past/scenario.toml --engine real", "cannot continue from recordings"),
     ] {
         let said = printed(&fixture, 2, line);
         assert!(said.contains(cause), "{line}: {said}");

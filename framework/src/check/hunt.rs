@@ -15,7 +15,7 @@ impl Check {
         self
     }
 
-    /// Searches so many runs of every point for a violation, with faults of its own choice. The same
+    /// Searches this many runs of every point for a violation, with faults of its own choice. The same
     /// [seed](Self::hunt_seed) gives the same search.
     ///
     /// # Panics

@@ -56,7 +56,7 @@ impl Check {
     }
 }
 
-/// Tells of the keys that a scenario ignores, for commands that write no report.
+/// Warns about the keys that a scenario ignores, for commands that write no report.
 pub(super) fn warn(experiment: &Experiment) {
     for warning in experiment.warnings() {
         let warning = format!("{}: {warning}", experiment.path.display());

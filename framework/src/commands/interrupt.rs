@@ -60,7 +60,7 @@ impl Running {
                 // Nobody may be listening.
                 let _ = writeln!(
                     std::io::stderr(),
-                    "\n{name}: interrupted after {done} of {all} runs, which are kept in {}. The same command goes on.",
+                    "\n{name}: interrupted after {done} of {all} runs, which are kept in {}. Repeat the command to continue.",
                     folder.display()
                 );
             }

@@ -1,4 +1,4 @@
-//! `seedbed judge`: does a history keep the promise of its model?
+//! `seedbed judge`: does a history satisfy its consistency model?
 
 use std::fs::File;
 use std::io::{ErrorKind, Read};
@@ -17,10 +17,10 @@ use serde_json::json;
 
 use super::{Done, Verdict, print};
 
-/// Check whether a history of operations is linearizable, or keeps the promise of a set, a counter, a log or transactions.
+/// Check whether a history of operations is linearizable, or satisfies the consistency model of a set, a counter, a log or transactions.
 ///
 /// Seedbed reads histories of Jepsen (EDN, or the lines of a log) and Porcupine, and JSON. docs/simulate/linearizability.md
-/// describes the formats, and docs/simulate/consistency.md the other promises.
+/// describes the formats, and docs/simulate/consistency.md the other models.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed judge store/latest/history.edn
@@ -32,23 +32,23 @@ Exit codes:
   0  the history has no violation
   1  it has one: the output shows the operations that contradict each other
   2  the history cannot be read, or its verdict depends on how it is read
-  3  undecided: there are too many possible orders, or the operations tell too little")]
+  3  undecided: there are too many possible orders, or the operations carry too little information")]
 pub(super) struct Judge {
-    /// The history, also packed by gzip, xz or zstd; `-` for standard input.
+    /// The history, optionally compressed with gzip, xz or zstd; `-` for standard input.
     history: PathBuf,
-    /// What the operations are about. By default, the history tells.
+    /// The data model of the operations. By default, inferred from the history.
     #[arg(long, value_enum)]
     model: Option<Kind>,
     /// The level at which transactions are judged. Default: strict-serializable.
     #[arg(long, value_name = "LEVEL", visible_alias = "consistency-models", alias = "level", value_parser = isolation())]
     isolation: Option<Isolation>,
-    /// What a list of two is, in operations without a `key`. By default, the history tells.
+    /// How to read a two-element list in operations without a `key`. By default, inferred from the history.
     #[arg(long, value_enum)]
     pairs: Option<PairsAre>,
-    /// What a key holds that nobody has written, in EDN or JSON. By default nil, an empty text or 0.
+    /// The initial value of each key, in EDN or JSON. By default nil, an empty text or 0.
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
     initial: Option<String>,
-    /// Leave these fields aside.
+    /// Ignore these fields.
     #[arg(long, value_name = "FIELD", value_delimiter = ',')]
     ignore: Vec<String>,
     /// Print JSON.

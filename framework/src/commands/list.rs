@@ -18,7 +18,7 @@ use super::columns::aligned;
 use super::{Done, Verdict, print};
 
 /// List the built-in scenarios and clusters, and everything that scenarios can use: protocols with their
-/// parameters, commands, metrics and checks; kinds of faults; distributions; workloads.
+/// parameters, commands, metrics and checks; fault kinds; distributions; workloads.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed list

@@ -252,7 +252,7 @@ pub fn marked(text: &str) -> String {
     text.split_inclusive('\n').map(mark).collect()
 }
 
-/// Prints to standard output; a reader that has gone away is no error.
+/// Prints to standard output; a reader that has gone away is not an error.
 ///
 /// # Errors
 /// If the system cannot write.

@@ -35,7 +35,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Of so many units, such as runs; `bytes` are shown as such. Without an expected time the bar tells from
+    /// Of this many units, such as runs; `bytes` are shown as such. Without an expected time the bar tells from
     /// the first unit on how much is left.
     pub fn new(name: &str, total: usize, unit: &'static str, expected: Option<Duration>) -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
@@ -65,7 +65,7 @@ impl Progress {
         Self { name: name.into(), unit, total, bar, began: Instant::now(), lines: AtomicU64::new(0) }
     }
 
-    /// So many are done.
+    /// This many are done.
     pub fn at(&self, done: usize) {
         match &self.bar {
             Some(bar) => bar.set_position(done as u64),

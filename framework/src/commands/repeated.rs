@@ -35,7 +35,7 @@ pub(super) fn experiment_name(experiment: &Experiment) -> String {
     format!("{} {:016x}", experiment.identity(), hasher.finish())
 }
 
-/// Names all that decides what the runs of an experiment come to, beside point and seed: the program, the
+/// Names all that decides what the runs of an experiment come to, apart from point and seed: the program, the
 /// scenario file and what was set beside it. None where the system does not tell.
 pub(super) fn inputs(experiment: &Experiment) -> Option<String> {
     let mut hasher = DefaultHasher::new();

@@ -58,7 +58,7 @@ pub(super) struct Replay {
     /// Write all events, one per line, to this file, or to standard output (`-`).
     #[arg(long, value_name = "-|PATH")]
     log: Option<PathBuf>,
-    /// Draw a Gantt chart of the jobs on each core to this file: PNG or PDF if its name ends so, otherwise SVG.
+    /// Draw a Gantt chart of the jobs on each core to this file: PNG or PDF if its name has that extension, otherwise SVG.
     #[arg(long, value_name = "PATH")]
     gantt: Option<PathBuf>,
     /// Include the contents of messages in the digest, which then differs from that in runs.csv.

@@ -99,7 +99,7 @@ impl Filling {
                 bail!("another process runs this experiment in {}: wait for it, or use --out", dir.display());
             }
             let (journal, runs) = Journal::resume(&journal)
-                .with_context(|| format!("cannot go on with the runs in {}", journal.display()))?;
+                .with_context(|| format!("cannot resume the runs in {}", journal.display()))?;
             self.journal = Some(journal);
             self.add(runs)?;
             return self.join_seeds(experiment);
@@ -281,7 +281,7 @@ fn is_shard(path: &Path) -> bool {
 pub(super) fn check_whole(dir: &Path) -> Result<()> {
     if dir.join(JOURNAL).is_file() {
         bail!(
-            "the experiment in {} is not finished: repeat its `seedbed run` with the same options, which goes on where it \
+            "the experiment in {} is not finished: repeat its `seedbed run` with the same options, which continues where it \
              stopped",
             dir.display()
         );

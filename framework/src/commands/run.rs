@@ -44,7 +44,7 @@ pub struct Run {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Add seeds, in rounds of 30, 45, 68, ..., until the 95 % interval of a metric is narrow enough at every point:
-    /// at most so wide on each side of its mean, .p50, .p95 or .p99.
+    /// at most this wide on each side of its mean, .p50, .p95 or .p99.
     #[arg(long, value_name = "METRIC=WIDTH", conflicts_with = "shard")]
     until: Option<Precision>,
     /// Run one of N parts, for `seedbed merge`: I is 0 to N-1, or 1 to N. `N` alone takes I from SLURM_ARRAY_TASK_ID or
@@ -151,7 +151,7 @@ impl Run {
         }
         let mut filling = Filling::open(experiment, self.out.as_deref(), shard)?;
         if self.until.is_some() {
-            // An interrupted experiment goes on with the round in which it was.
+            // An interrupted experiment continues with the round in which it was.
             let done = experiment.seeds.end - experiment.seeds.start;
             experiment.seeds.end = experiment.seeds.start + Precision::round(seeds, done);
         }
@@ -227,7 +227,7 @@ impl Run {
         }
         let _ = writeln!(
             stderr(),
-            "{}: after {seeds} seeds the interval is too wide{at}; going on to {next}",
+            "{}: after {seeds} seeds the interval is too wide{at}; continuing to {next}",
             experiment.name()
         );
         experiment.seeds.end = experiment.seeds.start + next;

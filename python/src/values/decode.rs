@@ -17,7 +17,7 @@ pub(crate) fn decode<'py>(py: Python<'py>, bytes: &[u8]) -> PyResult<Bound<'py, 
 
 #[inline]
 fn valid<T>(read: Option<T>) -> PyResult<T> {
-    read.ok_or_else(|| PyValueError::new_err("these bytes are no value of Python"))
+    read.ok_or_else(|| PyValueError::new_err("these bytes are not a Python value"))
 }
 
 fn value<'py>(py: Python<'py>, reader: &mut Reader<'_>, depth: usize) -> PyResult<Bound<'py, PyAny>> {

@@ -104,7 +104,7 @@ impl Refusal {
     #[cold]
     fn into_error(self, py: Python<'_>, what: &str) -> PyErr {
         const STEPS_SHOWN: usize = 10;
-        // Anything else is no verdict on the value, such as the exception with which the watchdog ends a step.
+        // Anything else is not a verdict on the value, such as the exception with which the watchdog ends a step.
         if !self.cause.is_instance_of::<PyTypeError>(py) {
             return self.cause;
         }

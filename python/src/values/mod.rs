@@ -52,7 +52,7 @@ enum Tag {
     Object,
     /// The names of an enum and of its member.
     Member,
-    /// Only in states: a text in the place of something that is no data.
+    /// Only in states: a text in the place of something that is not data.
     Label,
     /// Before a message: the number of the call that waits for an answer to it.
     Call,
@@ -145,7 +145,7 @@ fn write_float(bytes: &mut Vec<u8>, float: f64) {
     bytes.extend(float.to_le_bytes());
 }
 
-/// Writes a length, and so many bytes.
+/// Writes a length, and this many bytes.
 #[inline]
 fn write_slice(bytes: &mut Vec<u8>, content: &[u8]) {
     write_varint(bytes, content.len() as u64);

@@ -61,7 +61,7 @@ pub(super) fn protocol<'a>(
     })
 }
 
-/// Lives all recorded lives of a node again, and tells of each whether it did the same.
+/// Replays all recorded lives of a node, and reports for each whether it did the same.
 fn replay_node(
     dir: &Path,
     node: NodeId,

@@ -17,7 +17,7 @@ use seedbed_runtime::recording::Recordings;
 
 use super::{Done, assignment, program};
 
-/// Go on from a moment of a recorded cluster in the simulator, with other seeds, faults or parameters.
+/// Continue from a moment of a recorded cluster in the simulator, with other seeds, faults or parameters.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed whatif .seedbed/elections --at 12s --seeds 100
@@ -43,7 +43,7 @@ pub(super) struct Whatif {
     /// one with the recorded delays and commands.
     #[arg(long, value_name = "FILE")]
     scenario: Option<PathBuf>,
-    /// The service whose recordings count, in the folder of a cloud.
+    /// The service whose recordings are used, in the folder of a cloud.
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
     /// Number of runs at the same time. Default: one per core.
@@ -127,7 +127,7 @@ fn describe(past: &Past) -> String {
     let mut text = format!("{} recorded steps lead to {}\n", past.steps, past.at.since(Default::default()));
     let notes = [
         past.is_repeated
-            .then(|| "the scenario gives the same steps, so its faults and clients go on".to_owned()),
+            .then(|| "the scenario gives the same steps, so its faults and clients continue".to_owned()),
         (past.is_simulated && !past.is_repeated).then(|| "the scenario gives another past, so the world is built from the recordings".to_owned()),
         (past.has_earlier_faults && !past.is_repeated).then(|| "faults that begin before that moment are left out: times count from the start of the recordings".to_owned()),
         (!past.unrecorded.is_empty()).then(|| format!("without recordings: {}", list(&past.unrecorded))),

@@ -12,13 +12,13 @@ pub struct Address {
     port: u16,
 }
 
-/// Why a text is no address.
+/// Why a text is not an address.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum AddressError {
     /// No colon, or nothing before it.
     #[error("`{0}` is not of the form HOST:PORT")]
     Incomplete(String),
-    /// What follows the last colon is no port.
+    /// What follows the last colon is not a port.
     #[error("`{0}` is not a valid port")]
     Port(String),
     /// Spaces, slashes and the like.

@@ -58,7 +58,7 @@ impl NodePlan {
     /// A token that lets one machine join through this node, which need not run now, but when it is used.
     ///
     /// # Errors
-    /// If the node's key cannot be read or is revoked, or the lifetime is no second or longer than [`LIFETIME_MAX`].
+    /// If the node's key cannot be read or is revoked, or the lifetime is shorter than a second or longer than [`LIFETIME_MAX`].
     pub fn issue_token(&self, lifetime: Duration) -> Result<Token, AdmissionError> {
         let refused = |error| AdmissionError::Failed { what: "cannot create a token".into(), error };
         if !(Duration::from_secs(1)..=LIFETIME_MAX).contains(&lifetime) {
@@ -66,7 +66,7 @@ impl NodePlan {
             return Err(refused(io::Error::new(io::ErrorKind::InvalidInput, why)));
         }
         let key = SecretKey::load(&self.path(&self.file.key))?;
-        // The node checks that again when the token is used, so data that this user cannot read are no obstacle.
+        // The node checks that again when the token is used, so data that this user cannot read are not an obstacle.
         if self.stored_roster().is_ok_and(|roster| roster.is_revoked(&key.public())) {
             let why = "this node is retired, and its key is revoked: run the command on another member";
             return Err(refused(io::Error::other(why)));

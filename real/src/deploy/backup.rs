@@ -378,12 +378,12 @@ pub struct Restored {
 /// not mix with the original ones.
 ///
 /// # Errors
-/// If the file is no backup, the folder is in use, or something cannot be written.
+/// If the file is not a backup, the folder is in use, or something cannot be written.
 pub fn restore(archive: &Path, folder: &Path, new_keys: bool) -> Result<Restored, BackupError> {
     restore_above(archive, folder, new_keys, 0)
 }
 
-/// Like [`restore`]. If all voters are restored, their versions go on above the time in microseconds since 1970, and above
+/// Like [`restore`]. If all voters are restored, their versions continue above the time in microseconds since 1970, and above
 /// `version_floor`, which counts up to [`Restore::FLOOR_MAX`].
 ///
 /// # Errors
@@ -519,7 +519,7 @@ fn mark_restored(folder: &Path, info: &BackupInfo, version_floor: u64) -> Result
     Ok(())
 }
 
-/// Marks the store in the folder of one service as restored now, so that its versions go on above all earlier ones.
+/// Marks the store in the folder of one service as restored now, so that its versions continue above all earlier ones.
 ///
 /// # Errors
 /// If the mark cannot be written.

@@ -16,7 +16,7 @@ use super::operations::operations_of;
 use super::service::Run;
 use super::{ClusterPlan, NodeFile, StoredService, StoredVoters};
 
-/// A cluster's file beside what its folder holds.
+/// A cluster's file compared with what its folder holds.
 #[derive(Debug)]
 pub struct Change<'a> {
     /// What the file says now.

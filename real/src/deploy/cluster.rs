@@ -132,7 +132,7 @@ fn name(file: &ClusterFile, stem: &str) -> Result<String, Problem> {
 }
 
 impl ClusterPlan {
-    /// Reads a file, or the cluster of the library that is called so where no such file exists, with some
+    /// Reads a file, or the built-in cluster of this name where no such file exists, with some
     /// keys set otherwise.
     ///
     /// # Errors

@@ -92,7 +92,7 @@ struct Inner {
 }
 
 impl Keyring {
-    /// Of a node that has started with the first of its keys, and goes on to `next` if that was begun before.
+    /// Of a node that has started with the first of its keys, and continues to `next` if that was begun before.
     pub(super) fn new(
         files: KeyFiles,
         roster_service: RosterService,
@@ -108,7 +108,7 @@ impl Keyring {
         keyring
     }
 
-    /// Goes on with this key as soon as all have heard of it, or the old one has ended and somebody has.
+    /// Continues with this key as soon as all have heard of it, or the old one has ended and somebody has.
     fn change_to(&self, next: SecretKey) {
         let keyring = self.clone();
         tokio::spawn(async move {
@@ -124,7 +124,7 @@ impl Keyring {
                 () = roster_service.until_told(|behind| behind.is_empty()) => {}
                 () = ended => {}
             }
-            // If it cannot be kept, the next start finds both and goes on from here.
+            // If it cannot be kept, the next start finds both and continues from here.
             if let Err(error) = files.replace() {
                 log.warn(format_args!(
                     "the node uses its new key, but cannot replace the file of the old key: {error}"

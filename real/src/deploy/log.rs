@@ -24,7 +24,7 @@ struct Flood {
     left_out: u64,
 }
 
-/// In [`PERIOD`], at most so many lines are written, and then one that counts the others.
+/// In [`PERIOD`], at most this many lines are written, and then one that counts the others.
 const LINES_MAX: u32 = 200;
 const PERIOD: Duration = Duration::from_secs(1);
 

@@ -74,7 +74,7 @@ impl Process {
     }
 }
 
-/// Between two looks at a process that is no child of this one.
+/// Between two looks at a process that is not a child of this one.
 const LOOK: Duration = Duration::from_millis(5);
 
 impl fmt::Display for Process {

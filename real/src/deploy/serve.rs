@@ -76,7 +76,7 @@ impl NodeRunner {
         }
     }
 
-    /// Runs it, until SIGINT or SIGTERM stops it in good order. A second signal ends the process at once.
+    /// Runs it, until SIGINT or SIGTERM stops it gracefully. A second signal ends the process at once.
     ///
     /// # Errors
     /// What kept it from starting, or how its life ended otherwise.
@@ -293,7 +293,7 @@ struct Running {
 struct Lives(Vec<LifeHandle>);
 
 impl Lives {
-    /// Waits until all have ended. Returns the first reason that is no orderly stop.
+    /// Waits until all have ended. Returns the first reason that is not a graceful stop.
     async fn ended(&self) -> ExitReason {
         let mut reason = ExitReason::Stopped;
         for life in &self.0 {
@@ -417,7 +417,7 @@ async fn start(node: NodeRunner, on_old_copy: OnOldCopy, log: &Log) -> Result<Ru
     note_this_process(&plan.path(""));
     if plan.alone {
         log.warn(
-            "--alone: if this node has lost its data, it goes on without the members that do not answer. Acknowledged \
+            "--alone: if this node has lost its data, it continues without the members that do not answer. Acknowledged \
              writes that only they hold are then lost. Leave the option out at the next start",
         );
     }

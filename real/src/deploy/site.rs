@@ -76,7 +76,7 @@ pub trait CloudExtension: Send + Sync {
     /// Extends the API of a node whose services run.
     ///
     /// # Errors
-    /// Why the node cannot go on, for the operator.
+    /// Why the node cannot continue, for the operator.
     fn attach(&self, site: &Site, inside: &Inside) -> Result<Extension, String>;
 }
 

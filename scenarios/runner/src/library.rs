@@ -29,7 +29,7 @@ impl Default for Library {
 }
 
 impl Library {
-    /// The advice for an unknown name. The whole of Seedbed, which alone has clusters, has none to give.
+    /// The advice for an unknown name. The full build, which alone has clusters, has none to give.
     #[must_use]
     pub fn elsewhere(&self) -> Option<&'static str> {
         self.clusters.is_empty().then_some(self.larger_program)
@@ -50,7 +50,7 @@ pub struct Builtin {
 const DATA: &[Builtin] =
     &[Builtin { name: "data/aws-one-way-ms.csv", text: include_str!("aws-one-way-ms.csv") }];
 
-/// The problem with an unknown name, and with this advice behind its own help.
+/// The problem with an unknown name, and with this advice after its own help.
 pub(crate) fn with_advice(problem: Problem, advice: Option<&str>) -> Problem {
     let help = match (&problem.help, advice) {
         (Some(help), Some(advice)) => format!("{help} Otherwise, {advice}"),
@@ -97,7 +97,7 @@ pub fn document(
     Err(Document::parse(&shown, "")?.report(problem.into()))
 }
 
-/// The file that scenarios of the library call so.
+/// The file that built-in scenarios know by this name.
 pub(crate) fn data(name: &str) -> Option<&'static str> {
     find(DATA, name).map(|file| file.text)
 }

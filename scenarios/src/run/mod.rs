@@ -10,7 +10,7 @@ pub use seedbed_real::Entry;
 use seedbed_runner::run;
 pub use seedbed_runner::run::*;
 
-/// The protocols that scenarios can name, with the library of scenarios. One registration makes a protocol known to every
+/// The protocols that scenarios can name, with the built-in scenarios. One registration makes a protocol known to every
 /// engine of the program. All functions that take the registry of the runner take a reference to this one, too.
 #[derive(Debug)]
 pub struct Registry(run::Registry);

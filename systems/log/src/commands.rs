@@ -62,7 +62,7 @@ enum Verb {
         #[arg(value_parser = node)]
         node: u32,
     },
-    /// Let a voter lead, for example before the machine of the leader is stopped.
+    /// Transfer leadership to a voter, for example before the machine of the leader is stopped.
     Lead {
         #[command(flatten)]
         endpoint: Endpoint,

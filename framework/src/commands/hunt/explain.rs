@@ -21,7 +21,7 @@ const TRACE_MAX: u64 = 512 << 20;
 pub(in crate::commands) struct Explain {
     #[command(flatten)]
     chosen: Chosen,
-    /// Write the page. Default without any other output: incident.html
+    /// Write the HTML page to this file. Default without any other output: incident.html
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Print a sequence diagram for Mermaid
@@ -128,7 +128,7 @@ fn side<'a>(chosen: &Chosen, cli: &'a Cli) -> anyhow::Result<(Side<'a>, String)>
 pub(in crate::commands) struct Why {
     #[command(flatten)]
     chosen: Chosen,
-    /// The runs that go on from each moment
+    /// The number of runs that continue from each moment
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u64).range(10..=100_000))]
     branches: u64,
 }

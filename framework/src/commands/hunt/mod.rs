@@ -27,7 +27,7 @@ pub(super) enum Command {
     Shrink(search::Shrink),
     /// Repeat one run with a crash after each of its effects
     Crashpoints(search::Crashpoints),
-    /// Try all orders of the events in a small world
+    /// Model-check a small scenario: try all orders of its events
     Explore(explore::Explore),
     /// Draw one run, with the causes of its violation
     Explain(explain::Explain),

@@ -25,13 +25,13 @@ pub(in crate::commands) struct Score {
     /// Searches for each bug
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=1000))]
     tries: u64,
-    /// When a search gives up
+    /// The timeout of each search
     #[arg(long = "for", value_name = "TIME", default_value = "10s", value_parser = duration)]
     time: Duration,
     /// Also search without branches
     #[arg(long)]
     unguided: bool,
-    /// Leave out the shrinking
+    /// Do not shrink failing runs
     #[arg(long)]
     no_shrink: bool,
     /// How long plain seeds run for each bug

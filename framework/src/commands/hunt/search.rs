@@ -24,10 +24,10 @@ use crate::commands::{Done, Verdict, print, program};
 pub(in crate::commands) struct Hunt {
     #[command(flatten)]
     chosen: Chosen,
-    /// Search for this long, in all points of a sweep together. Shrinking takes its own time
+    /// Search for this long, in all points of a sweep together. Shrinking takes extra time
     #[arg(long = "for", value_name = "TIME", default_value = "30s", value_parser = duration)]
     time: Duration,
-    /// Do so many runs of each point instead: the output is then the same on any machine
+    /// Do this many runs of each point instead: the output is then the same on any machine
     #[arg(long, value_name = "N", conflicts_with = "time", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
     /// Stop at the first failure
@@ -87,7 +87,7 @@ impl Hunt {
         conclude(ending)
     }
 
-    /// Searches one of so many points.
+    /// Searches one of this many points.
     fn search(
         &self,
         target: &Target<'_>,
@@ -149,7 +149,7 @@ impl Shrink {
         let (seed, case) = (self.chosen.seed, target.seed(self.chosen.seed));
         let failure = case.failure().with_context(|| {
             format!(
-                "seed {seed} violates no promise and no condition: `{} hunt` searches for a run that does",
+                "seed {seed} violates no safety property and no condition: `{} hunt` searches for a run that does",
                 program()
             )
         })?;
@@ -179,7 +179,7 @@ pub(in crate::commands) struct Crashpoints {
     /// How long the node stays down, unless the fault model is crash-stop
     #[arg(long, value_name = "TIME", default_value = "1ms", value_parser = duration)]
     down: Duration,
-    /// How long the run goes on after the crash, before it heals or ends
+    /// How long the run continues after the crash, before it heals or ends
     #[arg(long = "for", value_name = "TIME", default_value = "2s", value_parser = duration)]
     length: Duration,
     /// Keep each failing run as it is

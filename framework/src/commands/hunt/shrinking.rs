@@ -20,7 +20,7 @@ pub(super) fn shrink(target: &Target<'_>, case: &Case, failure: &Failure, interr
     let written = AtomicU64::new(0);
     let shrunk = shrink_watched(target, case, failure, interrupt.flag(), &|lines| {
         let run = runs.fetch_add(1, Ordering::Relaxed) + 1;
-        let text = format!("shrinking: run {run}, lines left: {lines}");
+        let text = format!("shrinking: run {run}, faults and commands left: {lines}");
         let due = began.elapsed().div_duration_f64(LINES_APART) as u64;
         if let Some(spinner) = &spinner {
             spinner.set_message(text);

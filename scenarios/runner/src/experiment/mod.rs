@@ -63,7 +63,7 @@ impl FromStr for Seeds {
     }
 }
 
-/// What a user asks beside the file.
+/// What a user asks in addition to the file.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
     /// `--set key=value`, in order.
@@ -86,9 +86,9 @@ pub struct Experiment {
     pub path: PathBuf,
     /// What it says, as it was written.
     pub text: Arc<str>,
-    /// What was asked beside it.
+    /// What was asked in addition to it.
     pub request: Request,
-    /// What was set beside the axes of its sweep.
+    /// What was set in addition to the axes of its sweep.
     pub plain_sets: Vec<Set>,
     /// The names of the axes of its sweep.
     pub axes: Vec<String>,

@@ -10,11 +10,11 @@ use crate::registry::Registry;
 /// A key and its value, as `--set` takes them.
 pub(crate) type Set = (String, String);
 
-/// What a command asks beside the file, laid over the file's document.
+/// What a command asks in addition to the file, laid over the file's document.
 pub(super) struct Assigned {
     /// The axes of the sweep. One that `--set` names has only that value.
     pub(crate) axes: Vec<Axis>,
-    /// What was set beside the axes, as it was typed.
+    /// What was set in addition to the axes, as it was typed.
     pub(crate) plain: Vec<Set>,
     /// The keys that are set at every point, in order.
     pub(crate) arguments: Vec<(String, Node)>,

@@ -22,7 +22,7 @@ pub trait Entry: Any + Send + Sync {
     fn load(&self) -> Shape;
     /// What it measures.
     fn metrics(&self) -> Vec<Metric>;
-    /// What it promises.
+    /// Its safety properties.
     fn checks(&self) -> Vec<Check>;
     /// Whether its usual commands are operations, which the check `linearizable` can judge.
     fn names_operations(&self) -> bool {
@@ -30,7 +30,7 @@ pub trait Entry: Any + Send + Sync {
     }
     /// What can be asked to hold.
     fn conditions(&self) -> Vec<Check>;
-    /// Those conditions that it promises to keep after every event.
+    /// Those conditions that must hold after every event.
     fn invariants(&self) -> Vec<Check> {
         Vec::new()
     }
@@ -58,7 +58,7 @@ pub trait Entry: Any + Send + Sync {
         params: &Node,
         files: &dyn Files,
     ) -> Result<Box<dyn Ready>, Problems>;
-    /// Whether it can run with these parameters among so many nodes.
+    /// Whether it can run with these parameters among this many nodes.
     ///
     /// # Errors
     /// What is wrong with them.

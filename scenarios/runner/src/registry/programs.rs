@@ -1,4 +1,4 @@
-//! The programs that a scenario names. A program is too large to copy, and is no text. So a scenario reads a short description of
+//! The programs that a scenario names. A program is too large to copy, and is not text. So a scenario reads a short description of
 //! it, as it would read a file: its absolute path, and the hash of its content. Results thus know which program has made them.
 
 use std::fs::File;

@@ -46,13 +46,13 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
         }
     }
     if scenario.past.is_some() {
-        cannot(&["past"], "cannot go on from recordings", "run the scenario with `--engine sim`");
+        cannot(&["past"], "cannot continue from recordings", "run the scenario with `--engine sim`");
     }
     if scenario.maelstrom.is_some() {
         cannot(&["maelstrom"], "has no clients for `[maelstrom]`", "run the scenario with `--engine sim`");
     }
     if scenario.clocks.slack.is_some() {
-        cannot(&["clocks", "slack"], "cannot set how late timers run out", MEASURED);
+        cannot(&["clocks", "slack"], "cannot set how late timers fire", MEASURED);
     }
     if scenario.network.overhead.is_some() {
         cannot(&["network", "overhead"], "cannot set the time that this machine adds to a message", MEASURED);

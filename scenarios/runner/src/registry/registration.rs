@@ -173,7 +173,7 @@ impl<P: Subject> Entry for Registration<P> {
             || scenario.has_liars()
             || scenario.counts_traffic()
         {
-            let message = "recordings have no overlay, classes, newcomers, leavers, liars, uplinks, downlinks or counts of traffic";
+            let message = "recordings have no overlay, classes, newcomers, leavers, Byzantine nodes, uplinks, downlinks or counts of traffic";
             return Err(Problem::new(past.recordings.span, message).help("remove these keys").into());
         }
         let driver =

@@ -18,7 +18,7 @@ use seedbed_runtime::identity::{ADDRESS_MAX, AddressBook, Member};
 use super::machine::{FOLDER, recertify};
 use crate::files::NODE_FILE;
 
-/// How far the ports for S3 and for the other nodes lie behind `--port`.
+/// How far the ports for S3 and for the other nodes lie above `--port`.
 const S3_OFFSET: u16 = 1;
 const PEERS_OFFSET: u16 = 2;
 const PORT_MAX: u16 = u16::MAX - PEERS_OFFSET;

@@ -35,7 +35,7 @@ pub(super) struct Backup {
     with_cluster_key: bool,
 }
 
-/// Check a backup without a cluster: that it is whole, and that it has each chunk of each file.
+/// Check a backup without a cluster: that it is complete, and that it has each chunk of each file.
 #[derive(Args, Debug)]
 pub(super) struct Verify {
     #[command(flatten)]

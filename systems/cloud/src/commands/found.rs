@@ -33,7 +33,7 @@ const STAY_OFF: &str = "warning: the old machines must stay off. This cloud has 
 pub(super) struct Found {
     #[command(flatten)]
     first: FirstMachine,
-    /// A cluster file, from which the cloud takes its name, its services and its limits. Default: the built-in `cloud`.
+    /// A cluster file, from which the cloud takes its name, its services and its limits.
     #[arg(long, value_name = "FILE", default_value = "cloud", hide_default_value = true)]
     from: PathBuf,
     /// Set a key of that file, such as `name=home`. Repeat it for more.
@@ -48,7 +48,7 @@ pub(super) struct Restore {
     source: Source,
     #[command(flatten)]
     first: FirstMachine,
-    /// Let versions go on above this number, too. Use it if the clock is behind that of an earlier restore.
+    /// Let versions continue above this number, too. Use it if the clock is behind that of an earlier restore.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=seedbed_contract::Restore::FLOOR_MAX))]
     version_floor: Option<u64>,
 }
@@ -74,7 +74,7 @@ impl Found {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         let addresses = self.first.prepare()?;
         let ClusterPlan { name, file, .. } = ClusterPlan::load(&self.from, &self.set, registry)?;
-        ensure!(!file.service.is_empty(), "{} has no services, so it is no cloud", self.from.display());
+        ensure!(!file.service.is_empty(), "{} has no services, so it is not a cloud", self.from.display());
         let (dir, mut services) = (&self.first.machine.dir, file.service);
         make_folder(dir)?;
         for service in services.values_mut() {

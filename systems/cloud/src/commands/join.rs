@@ -1,6 +1,6 @@
 //! `seedbed cloud invite` and `seedbed cloud join`.
 //!
-//! An invitation is a join token. Behind a dot, it may say how the cloud protects its API: with the word `plain`, or with the
+//! An invitation is a join token. After a dot, it may say how the cloud protects its API: with the word `plain`, or with the
 //! sealed key of its certificate authority and a checksum.
 
 use std::io::{ErrorKind, Read};
@@ -25,7 +25,7 @@ const USED_INVITATION: &str = "invitation";
 const PLAIN: &str = "plain";
 /// The hexadecimal digits of the checksum, which shows a line that was not copied whole.
 const CHECKSUM: usize = 8;
-/// A longer line is no invitation.
+/// A longer line is not an invitation.
 const LINE_MAX: u64 = 4096;
 
 /// Print an invitation, with which one more machine can join. Run it on a machine of the cloud.

@@ -22,7 +22,7 @@ const NAME_MAX: usize = 63;
 
 #[derive(Args, Debug)]
 pub(super) struct Machine {
-    /// What people call this node: letters, digits, `-`, `_` and `.`.
+    /// The name of this node: letters, digits, `-`, `_` and `.`.
     #[arg(long, value_parser = name)]
     pub(super) name: String,
     /// Folder for the keys, the file and the data of the node.
@@ -173,7 +173,7 @@ impl Machine {
         Ok(write(NODE_FILE, &format!("# Written by `seedbed cloud`.\n{}", file.document()))?)
     }
 
-    /// Says how to go on, and runs the node unless the operator does that.
+    /// Prints the next steps, and runs the node unless the operator does that.
     pub(super) fn run(&self, registry: &Registry) -> Done {
         let shown = |name: &str| quoted(&self.dir.join(name).to_string_lossy()).to_string();
         print(&format!(

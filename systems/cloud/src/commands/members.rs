@@ -42,7 +42,9 @@ pub(super) fn change(endpoints: &Endpoints, change: &Change) -> Done {
             }
             ChangeState::Waiting if answered.elapsed() < PATIENCE => format!("waiting: {text}"),
             ChangeState::Waiting => {
-                return Err(ClientError::timed_out(plain(&text)).help("repeat the command to go on").into());
+                return Err(ClientError::timed_out(plain(&text))
+                    .help("repeat the command to continue")
+                    .into());
             }
         };
         let is_counting = text.starts_with(|first: char| first.is_ascii_digit());

@@ -46,11 +46,11 @@ enum Verb {
     Status(show::Status),
     /// Make a node a voter in all services, and a hub of tasks.
     Promote(Node),
-    /// Take a node's votes in all services. It stays in the cloud.
+    /// Make a node a non-voter in all services. It stays in the cloud.
     Demote {
         #[command(flatten)]
         node: Node,
-        /// Go on although the next failure would stop the cloud.
+        /// Continue although the next failure would stop the cloud.
         #[arg(long)]
         force: bool,
     },
@@ -58,7 +58,7 @@ enum Verb {
     Retire {
         #[command(flatten)]
         node: Node,
-        /// Go on although the next failure would stop the cloud, or chunks would have too few copies.
+        /// Continue although the next failure would stop the cloud, or chunks would have too few copies.
         #[arg(long)]
         force: bool,
     },

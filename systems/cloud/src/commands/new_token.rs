@@ -30,10 +30,10 @@ const PAUSE: Duration = Duration::from_millis(300);
 pub(super) struct NewToken {
     #[command(flatten)]
     endpoints: Endpoints,
-    /// Also replace the secret from which the keys of users follow. This ends the keys of all users.
+    /// Also replace the secret from which the keys of users are derived. This invalidates the keys of all users.
     #[arg(long)]
     secret: bool,
-    /// Do not ask before the keys of all users end.
+    /// Do not ask before invalidating the keys of all users.
     #[arg(long, requires = "secret")]
     yes: bool,
 }

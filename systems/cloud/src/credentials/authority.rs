@@ -81,5 +81,5 @@ impl Authority {
     }
 }
 
-/// Of the name of a cloud, so many bytes fit into the name of a certificate.
+/// Of the name of a cloud, this many bytes fit into the name of a certificate.
 const NAME_MAX: usize = 56;

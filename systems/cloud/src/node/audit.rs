@@ -17,10 +17,10 @@ use seedbed_contract::NodeId;
 use seedbed_runtime::http::AuditRecord;
 use serde::{Deserialize, Serialize};
 
-/// The log keeps files for so long, and at most so many bytes of them. The oldest go first.
+/// The log keeps files for so long, and at most this many bytes of them. The oldest go first.
 const KEPT_TIME: Duration = Duration::from_hours(400 * 24);
 const KEPT_BYTES: u64 = 1 << 30;
-/// A writer begins another file after so many bytes.
+/// A writer begins another file after this many bytes.
 const FILE_MAX: u64 = 16 << 20;
 /// The most bytes of a file in one answer to another node.
 const PIECE: u64 = 1 << 20;

@@ -130,7 +130,7 @@ pub(super) async fn run(node: Arc<CloudNode>) {
     }
 }
 
-/// Records each machine that joins through this node. That is no request to its API.
+/// Records each machine that joins through this node. That is not a request to its API.
 pub(super) async fn record_admissions(node: Arc<CloudNode>) {
     let roster_service = &node.site.roster_service;
     let (mut changes, mut seen) = (roster_service.roster().changes(), roster_service.statements().len());

@@ -206,7 +206,7 @@ impl CloudNode {
         }
     }
 
-    /// Lets another node go on with the retirement of this one, which cannot revoke its own key.
+    /// Lets another node continue with the retirement of this one, which cannot revoke its own key.
     async fn hand_over(&self, overview: &Overview, force: bool) -> Result<Progress, Problem> {
         let other =
             overview.nodes.iter().filter(|it| it.up && it.node != self.me()).max_by_key(|it| it.votes.len());

@@ -22,9 +22,9 @@ use crate::logs::{LogView, NO_HOOK, log_in, unmanaged};
 
 /// Pages ask each second. All of them share one overview for so long.
 const FRESH: Duration = Duration::from_millis(500);
-/// A member has caught up if it lacks at most so many entries. The views of a busy log are not from the same instant.
+/// A member has caught up if it lacks at most this many entries. The views of a busy log are not from the same instant.
 const LAG_MAX: u64 = 1024;
-/// Nodes of earlier versions cut the reason in their summary after so many characters.
+/// Nodes of earlier versions cut the reason in their summary after this many characters.
 const REASON_CUT: usize = 200;
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -111,7 +111,7 @@ impl OwnHealth {
 #[derive(Default)]
 pub(super) struct LastOverview(Mutex<Option<(Instant, Arc<Overview>)>>);
 
-/// How many more of so many voters may fail, if so many of them work. It is negative without a majority.
+/// How many more of this many voters may fail, if this many of them work. It is negative without a majority.
 pub(crate) const fn spare_voters(working: usize, voters: usize) -> isize {
     working as isize - (voters / 2 + 1) as isize
 }

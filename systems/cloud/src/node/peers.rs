@@ -71,7 +71,7 @@ impl CloudNode {
             let problem: Value = serde_json::from_slice(&bytes).unwrap_or_default();
             Err(Problem::new(
                 head.status,
-                problem["detail"].as_str().unwrap_or("the answer is no problem in JSON"),
+                problem["detail"].as_str().unwrap_or("the response is not a JSON error"),
             ))
         };
         let late = |_| {

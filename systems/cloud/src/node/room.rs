@@ -14,13 +14,13 @@ use super::peers::GLANCE;
 use crate::files::AUDIT;
 
 const MIB: u64 = 1 << 20;
-/// A disk should have one in so many of its bytes free, within the bounds below. The console has the same rule.
+/// A disk should have one in this many of its bytes free, within the bounds below. The console has the same rule.
 const FREE_SHARE: u64 = 20;
 const FREE_MIN: u64 = 16 * MIB;
 const FREE_MAX: u64 = 2048 * MIB;
 /// Checkpoints and segments of chunks are new files.
 const FREE_INODES_MIN: u64 = 32;
-/// A store of keys should have room for the largest entry, with its overhead. A tiny one needs one in so many bytes free.
+/// A store of keys should have room for the largest entry, with its overhead. A tiny one needs one in this many bytes free.
 const KV_FREE: u64 = (VALUE_MAX + 2 * KEY_MAX) as u64;
 const KV_FREE_SHARE: u64 = 4;
 

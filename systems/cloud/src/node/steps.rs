@@ -117,7 +117,7 @@ impl<'a> Steps<'a> {
             let body = json!({ "modules": true });
             try_join_all(others.map(|voter| self.cloud.post(*voter, SETTLE, &body))).await?;
         }
-        // A removed node may never learn of that, and would wait for a leader. As a learner, it goes on serving its clients.
+        // A removed node may never learn of that, and would wait for a leader. As a learner, it continues serving its clients.
         self.change_log(service, LogChange::AddLearner(node.node)).await?;
         Ok(Some(format!("{} no longer votes in {}", node.name, service.name)))
     }

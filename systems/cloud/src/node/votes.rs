@@ -60,7 +60,7 @@ pub(super) fn check_removal(overview: &Overview, node: &NodeState, margin: Margi
         match spare_voters(working, voters) {
             ..0 => {
                 return Err(refused(format!(
-                    "{left}, which is no majority: start or promote another node first"
+                    "{left}, which is not a majority: start or promote another node first"
                 )));
             }
             0 if works && margin == Margin::Needed => {

@@ -203,7 +203,7 @@ impl Source<'_> {
         Ok(Contents { records, damage: damage.map(|error| error.to_string()), note })
     }
 
-    /// Takes the result of a check of its file `format`. A damaged file is no obstacle: the records have their own checksums.
+    /// Takes the result of a check of its file `format`. A damaged file is not an obstacle: the records have their own checksums.
     pub(super) fn accept_format(&self, checked: Result<(), FormatError>) -> Result<()> {
         match checked {
             Err(FormatError::Later(_)) => Err(self.of_later_version()),

@@ -61,7 +61,7 @@ enum Verb {
     },
     /// Remove a user with all keys. The user's data stay.
     Remove(User),
-    /// Add a grant, in the place of one for the same service and prefix.
+    /// Add a grant, replacing any for the same service and prefix.
     Grant {
         #[command(flatten)]
         user: User,

@@ -39,7 +39,7 @@ pub(super) fn register(user: &User, file: &Path) -> Result<()> {
     print(&format!("{public}\n"))
 }
 
-/// Writes a new file for its owner alone. It is there before the secret is made, so that none is made in vain.
+/// Writes a new file for its owner alone. It is there before the secret is made, so that no secret is made that cannot be saved.
 fn create(path: &Path, secret: impl FnOnce() -> Result<String>) -> Result<()> {
     let failed = || format!("cannot create {}", path.display());
     let mut file =

@@ -34,6 +34,7 @@ use crate::batch::workers::{SentExperiment, Workers};
 use crate::common::engine::Engine;
 use crate::execution::ready::Ready;
 use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
+use crate::plan::WorkloadKind;
 use crate::plan::checks;
 use crate::plan::metrics::{self, Column, Measured};
 use crate::registry::Registry;
@@ -363,8 +364,7 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
     let root = |key| document.root().table().and_then(|root| root.find(key));
     let of_network = |key: &&str| root("network").and_then(|network| network.table()?.find(key)).is_some();
     let measured = Measured {
-        has_clients: root("workload").or(root("maelstrom")).is_some(),
-        has_maelstrom: root("maelstrom").is_some(),
+        workload: WorkloadKind::of_tables(|key| root(key).is_some()),
         has_traffic: ["uplink", "downlink", "traffic"].iter().any(of_network),
         has_overlay: root("overlay").is_some(),
         has_turnover: false,
@@ -383,7 +383,7 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
 /// The columns that say what the verdict of a run rests on. They come last, so that older columns keep their places.
 fn columns_of_verdicts(points: &[Point], others: &[Column]) -> Vec<Column> {
     let has_history = |point: &Point| {
-        point.scenario.maelstrom.is_none()
+        !point.scenario.workload_spec().kind().has_own_history()
             && point.ready.rules().iter().any(crate::workload::recorder::is_asked)
     };
     let list = |metric| Column::Word(Metric { name: metrics::free_name(metric, others), ..metric });

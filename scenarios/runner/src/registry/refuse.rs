@@ -48,8 +48,8 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
     if scenario.past.is_some() {
         cannot(&["past"], "cannot continue from recordings", "run the scenario with `--engine sim`");
     }
-    if scenario.maelstrom.is_some() {
-        cannot(&["maelstrom"], "has no clients for `[maelstrom]`", "run the scenario with `--engine sim`");
+    if let Some(table) = scenario.workload_spec().kind().simulation_only_table() {
+        cannot(&[table], &format!("has no clients for `[{table}]`"), "run the scenario with `--engine sim`");
     }
     if scenario.clocks.slack.is_some() {
         cannot(&["clocks", "slack"], "cannot set how late timers fire", MEASURED);

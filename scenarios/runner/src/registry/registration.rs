@@ -11,7 +11,7 @@ use seedbed_sim::{Classes, CpuModel};
 
 use super::entry::{Entry, declarations};
 use super::guests::GuestName;
-use crate::common::description::{Description, Nature};
+use crate::common::description::Description;
 use crate::execution::driver::Driver;
 use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun};
 use crate::execution::ready::Ready;
@@ -44,17 +44,7 @@ impl<P: Subject> Registration<P> {
         loads.iter_mut().for_each(|load| P::fit(load, &config));
         let declared = declarations(self);
         let mut plan = prepare(scenario, &declared, files)?;
-        match &plan.maelstrom {
-            Some(workload) => workload.fits::<P>()?,
-            None if self.description.nature(&config) == Nature::Values => {}
-            None => {
-                let problem = Problem::new(
-                    scenario.protocol.span,
-                    "a program gets its requests and services from `[maelstrom]`",
-                );
-                return Err(problem.help("add that table, with a key such as `workload = \"echo\"`").into());
-            }
-        }
+        plan.workload.fits::<P>(self.description.nature(&config), scenario.protocol.span)?;
         for spec in &scenario.script.command {
             let accepted = self.description.accepts(&crate::workload::agenda::command::<P>(spec)?);
             accepted.map_err(|why| crate::workload::agenda::unknown_command(spec, &why))?;

@@ -147,7 +147,7 @@ operations! {
         self.send(Method::DELETE, &format!("files/{}", escaped(name)), None).await.map(drop)
     }
 
-    /// All files whose names begin so.
+    /// All files whose names have this prefix.
     fn list_files(&self, prefix: &str) -> Vec<File> {
         self.pages(&format!("files?prefix={}", escaped(prefix)), "files", "from").await
     }

@@ -39,7 +39,7 @@ pub(super) struct Import {
     /// Name of the collection.
     collection: String,
     /// A file with JSON objects one after another, a JSON array, or the output of `_all_docs?include_docs=true` of CouchDB,
-    /// also packed by gzip, xz or zstd; `-` for standard input.
+    /// optionally compressed with gzip, xz or zstd; `-` for standard input.
     file: PathBuf,
     /// Create the collection if it does not exist.
     #[arg(long)]

@@ -25,7 +25,7 @@ use seedbed_runtime::clock::since_boot;
 
 #[derive(Args, Debug)]
 #[command(
-    after_help = "The command finds a number in the variable SEEDBED_LOCK. Each new holder of the lock has a higher number than
+    after_help = "The command finds a fencing token in the variable SEEDBED_LOCK. Each new holder of the lock has a higher number than
 all before it. Whatever the lock protects must refuse requests with a lower number than the highest that it has
 seen: a paused process may believe that it still holds the lock.
 

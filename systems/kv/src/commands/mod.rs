@@ -102,7 +102,7 @@ struct Delete {
 struct List {
     #[command(flatten)]
     endpoints: Endpoints,
-    /// Only keys that begin so.
+    /// Only keys with this prefix.
     #[arg(long, default_value = "")]
     prefix: String,
     /// Print JSON, one key per line, with versions.
@@ -114,7 +114,7 @@ struct List {
 struct Watch {
     #[command(flatten)]
     endpoints: Endpoints,
-    /// Only keys that begin so.
+    /// Only keys with this prefix.
     #[arg(long, default_value = "")]
     prefix: String,
     /// Begin after this version. Default: from now on.

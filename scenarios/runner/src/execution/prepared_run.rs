@@ -76,7 +76,7 @@ pub(super) enum Copies {
 }
 
 /// A configuration as the run with this seed has it.
-pub(crate) fn of_run<P: Subject>(config: &Arc<P::Config>, seed: u64, copies: Copies) -> Arc<P::Config> {
+pub(super) fn of_run<P: Subject>(config: &Arc<P::Config>, seed: u64, copies: Copies) -> Arc<P::Config> {
     let config = P::config_of_run(config, seed).map_or_else(|| config.clone(), Arc::new);
     let for_copies = if copies == Copies::Some { P::config_for_copies(&config) } else { None };
     for_copies.map_or(config, Arc::new)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::history::{Operation, Outcome};
+use super::operation::{Operation, Outcome};
 use super::requests::{ASSIGNED_MAX, advance};
 
 /// A client gives up after so many failures in a row.

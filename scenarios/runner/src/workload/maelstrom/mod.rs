@@ -3,15 +3,15 @@
 //! All of it speaks JSON, so it is compiled once for all protocols, and `json` translates. The names of the messages and the codes
 //! of the errors are those of Maelstrom's `doc/workloads.md` and `doc/protocol.md`.
 
-mod clients;
 mod export;
 mod final_polls;
-mod history;
-mod id;
 mod json;
 mod judge;
+mod maelstrom_run;
 mod observe;
 mod opening;
+mod operation;
+mod request_id;
 mod requests;
 mod services;
 #[cfg(test)]
@@ -23,10 +23,10 @@ use seedbed_contract::settings::Problem;
 
 use crate::plan::maelstrom::MaelstromPlan;
 
-pub(crate) use self::clients::Test;
 pub use self::export::with_history;
-pub use self::history::is_definite;
-pub use self::id::{Purpose, RequestId};
+pub(crate) use self::maelstrom_run::Test;
+pub use self::operation::is_definite;
+pub use self::request_id::{Purpose, RequestId};
 pub use self::services::{SENDER_FIELD, SERVICE_FIELD, SERVICES};
 
 impl MaelstromPlan {

@@ -3,9 +3,9 @@
 use seedbed_contract::ready::Claim;
 use seedbed_contract::{CommandId, Findings, Observation, Subject, Time};
 
-use super::clients::{Outgoing, Test};
-use super::id::Purpose;
 use super::json;
+use super::maelstrom_run::{Outgoing, Test};
+use super::request_id::Purpose;
 use crate::workload::agenda::FIRST_ID;
 use crate::workload::client_target::ClientTarget;
 

@@ -6,7 +6,7 @@ use seedbed_contract::Dice;
 use serde_json::{Value, json};
 
 use super::final_polls::FinalPolls;
-use super::history::{Operation, Outcome};
+use super::operation::{Operation, Outcome};
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
 
 /// The values of `lin-kv` are below this bound, and so are the deltas of counters.

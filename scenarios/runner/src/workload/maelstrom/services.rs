@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use seedbed_contract::{Dice, NodeId};
 use serde_json::{Value, json};
 
-use super::history::{KEY_DOES_NOT_EXIST, NOT_SUPPORTED, PRECONDITION_FAILED};
+use super::operation::{KEY_DOES_NOT_EXIST, NOT_SUPPORTED, PRECONDITION_FAILED};
 
 /// The names of the services.
 pub const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];

@@ -7,7 +7,7 @@ use seedbed_contract::{CommandId, Dice, Duration, Findings, Keys, Life, NodeId, 
 use seedbed_sim::fault::{Kind, Selector};
 use serde_json::{Value, json};
 
-use super::clients::{Outgoing, Test};
+use super::maelstrom_run::{Outgoing, Test};
 use super::services::Services;
 use super::{Purpose, RequestId, json, topology};
 use crate::common::description::Nature;

@@ -3,7 +3,7 @@
 use seedbed_contract::history::{Hints, Isolation, Judged, Model, Object, ObjectReader, Reader};
 use serde_json::{Value, json};
 
-use crate::workload::maelstrom::history::{Moment, Operation, Outcome};
+use crate::workload::maelstrom::operation::{Moment, Operation, Outcome};
 
 /// An operation whose result the reader refuses.
 pub(super) struct Malformed<'a> {

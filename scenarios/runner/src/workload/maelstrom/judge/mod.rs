@@ -10,9 +10,9 @@ use seedbed_contract::{Check, Duration, Findings, Time};
 use serde_json::Value;
 
 use super::export;
-use super::history::{Moment, Operation, Outcome, shortened};
-use super::id::Purpose;
 use super::json::Body;
+use super::operation::{Moment, Operation, Outcome, shortened};
+use super::request_id::Purpose;
 use crate::common::description::Nature;
 use crate::common::remarks::{unjudged, warn};
 use crate::common::run_failure::{RunFailure, RunGuarantee};

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{Judge, Maelstrom, SHORTEN, cut_off};
 use crate::plan::maelstrom::checks::TRUE_ERRORS;
-use crate::workload::maelstrom::history::{KEY_DOES_NOT_EXIST, Operation, Outcome, PRECONDITION_FAILED};
+use crate::workload::maelstrom::operation::{KEY_DOES_NOT_EXIST, Operation, Outcome, PRECONDITION_FAILED};
 
 /// # Errors
 /// Why there is no verdict.

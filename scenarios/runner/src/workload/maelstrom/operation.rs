@@ -5,8 +5,8 @@ use std::fmt;
 use seedbed_contract::{NodeId, Time};
 use serde_json::Value;
 
-use super::id::{Purpose, RequestId};
 use super::json::Body;
+use super::request_id::{Purpose, RequestId};
 use crate::scenario::MaelstromWorkload as Workload;
 
 pub(super) const NOT_SUPPORTED: i64 = 10;

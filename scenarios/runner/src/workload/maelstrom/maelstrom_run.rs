@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_contract::{CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Time};
 use serde_json::Value;
 
-use super::history::{Moment, Operation, Outcome, TEMPORARILY_UNAVAILABLE};
-use super::id::{Purpose, RequestId};
 use super::json::Body;
 use super::judge::Judge;
 use super::opening::Opening;
+use super::operation::{Moment, Operation, Outcome, TEMPORARILY_UNAVAILABLE};
+use super::request_id::{Purpose, RequestId};
 use super::requests::Requests;
 use super::services::Services;
 use super::topology;

@@ -21,7 +21,7 @@ use seedbed_contract::{CommandId, Findings, Keys, NodeId, Observation, Subject, 
 use self::agenda::FIRST_ID;
 use self::client_target::ClientTarget;
 use self::clients::Clients;
-use self::maelstrom::{Purpose, RequestId, Test};
+use self::maelstrom::{MaelstromRun, Purpose, RequestId};
 use self::recorder::Recorder;
 use self::sessions::{News, Sessions};
 use crate::common::description::Nature;
@@ -33,7 +33,7 @@ use crate::plan::{WorkloadKind, WorkloadPlan};
 pub(crate) enum Workload<P: Subject> {
     /// Any number of `[workload]` groups, with the operations of their stateful clients.
     Clients(Sessions<P>),
-    Maelstrom(Box<Test>),
+    Maelstrom(Box<MaelstromRun>),
 }
 
 /// What a run lends to its workload for one hook.
@@ -51,7 +51,7 @@ impl<P: Subject> Workload<P> {
     pub(crate) fn new(plan: &WorkloadPlan, keys: &Keys, nature: Nature) -> Self {
         match plan {
             WorkloadPlan::Clients(_) => Self::Clients(Sessions::new()),
-            WorkloadPlan::Maelstrom(plan) => Self::Maelstrom(Test::new(plan, keys, nature).into()),
+            WorkloadPlan::Maelstrom(plan) => Self::Maelstrom(MaelstromRun::new(plan, keys, nature).into()),
         }
     }
 
@@ -59,7 +59,7 @@ impl<P: Subject> Workload<P> {
     pub(crate) fn excuse_failures(&mut self) {
         match self {
             Self::Clients(_) => {}
-            Self::Maelstrom(test) => test.excuse_failures(),
+            Self::Maelstrom(run) => run.excuse_failures(),
         }
     }
 
@@ -68,7 +68,7 @@ impl<P: Subject> Workload<P> {
     pub(crate) fn next(&self, clients: Option<&Clients>) -> Option<Time> {
         match self {
             Self::Clients(sessions) => Some(clients?.next().min(sessions.next())),
-            Self::Maelstrom(test) => Some(test.next()),
+            Self::Maelstrom(run) => Some(run.next()),
         }
     }
 
@@ -76,7 +76,7 @@ impl<P: Subject> Workload<P> {
     pub(crate) fn must_set_up(&self, now: Time) -> bool {
         match self {
             Self::Clients(_) => false,
-            Self::Maelstrom(test) => test.must_set_up(now),
+            Self::Maelstrom(run) => run.must_set_up(now),
         }
     }
 
@@ -85,7 +85,7 @@ impl<P: Subject> Workload<P> {
     pub(crate) fn is_over(&self) -> bool {
         match self {
             Self::Clients(_) => false,
-            Self::Maelstrom(test) => test.is_over(),
+            Self::Maelstrom(run) => run.is_over(),
         }
     }
 
@@ -105,7 +105,7 @@ impl<P: Subject> Workload<P> {
                     }
                 }
             }
-            Self::Maelstrom(test) => test.act_on(system, cx.findings),
+            Self::Maelstrom(run) => run.act_on(system, cx.findings),
         }
     }
 
@@ -141,7 +141,7 @@ impl<P: Subject> Workload<P> {
                     recorder.answered(id, at, reply);
                 }
             }
-            (Self::Maelstrom(test), _) => test.hear_reply::<P>(id, reply, now, cx.findings),
+            (Self::Maelstrom(run), _) => run.hear_reply::<P>(id, reply, now, cx.findings),
         }
     }
 
@@ -161,7 +161,7 @@ impl<P: Subject> Workload<P> {
                     recorder.refused(id, at);
                 }
             }
-            (Self::Maelstrom(test), _) => test.refused(id, now, cx.findings),
+            (Self::Maelstrom(run), _) => run.refused(id, now, cx.findings),
         }
     }
 
@@ -185,7 +185,7 @@ impl<P: Subject> Workload<P> {
     pub(crate) fn observe(&mut self, what: &Observation<'_, P>, view: &dyn View<P>) {
         match self {
             Self::Clients(_) => {}
-            Self::Maelstrom(test) => test.observe(what, view.now()),
+            Self::Maelstrom(run) => run.observe(what, view.now()),
         }
     }
 
@@ -193,7 +193,7 @@ impl<P: Subject> Workload<P> {
     pub(crate) fn set_paused(&mut self, node: NodeId, is_paused: bool) {
         match self {
             Self::Clients(_) => {}
-            Self::Maelstrom(test) => test.set_paused(node, is_paused),
+            Self::Maelstrom(run) => run.set_paused(node, is_paused),
         }
     }
 
@@ -202,7 +202,7 @@ impl<P: Subject> Workload<P> {
         match (self, clients) {
             (Self::Clients(_), Some(clients)) => clients.warm_up(),
             (Self::Clients(_), None) => {}
-            (Self::Maelstrom(test), _) => test.warm_up(now),
+            (Self::Maelstrom(run), _) => run.warm_up(now),
         }
     }
 
@@ -215,7 +215,7 @@ impl<P: Subject> Workload<P> {
                 }
                 cx.recorder.take()?.finish(cx.findings)
             }
-            Self::Maelstrom(test) => test.finish(end, open, cx.findings),
+            Self::Maelstrom(run) => run.finish(end, open, cx.findings),
         }
     }
 }

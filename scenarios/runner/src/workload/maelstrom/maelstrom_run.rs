@@ -65,7 +65,7 @@ enum Phase {
 
 /// The workload of one run.
 #[derive(Clone, Debug)]
-pub(crate) struct Test {
+pub(crate) struct MaelstromRun {
     plan: MaelstromPlan,
     phase: Phase,
     pub(super) opening: Opening,
@@ -87,9 +87,9 @@ pub(crate) struct Test {
     turns: u64,
 }
 
-impl Test {
+impl MaelstromRun {
     pub(crate) fn new(plan: &MaelstromPlan, keys: &Keys, nature: Nature) -> Self {
-        let mut test = Self {
+        let mut run = Self {
             plan: plan.clone(),
             phase: Phase::Requests,
             opening: Opening::new(nature),
@@ -106,8 +106,8 @@ impl Test {
             serial: 0,
             turns: 0,
         };
-        test.plan_request(Time::ZERO, &mut Dice::new(&keys.of_clients(), WORKLOAD, OF_CLIENTS, 0));
-        test
+        run.plan_request(Time::ZERO, &mut Dice::new(&keys.of_clients(), WORKLOAD, OF_CLIENTS, 0));
+        run
     }
 
     /// A hunt has added faults to the run, under which a kind of request need not succeed.

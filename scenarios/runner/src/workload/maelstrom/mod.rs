@@ -24,7 +24,7 @@ use seedbed_contract::settings::Problem;
 use crate::plan::maelstrom::MaelstromPlan;
 
 pub use self::export::with_history;
-pub(crate) use self::maelstrom_run::Test;
+pub(crate) use self::maelstrom_run::MaelstromRun;
 pub use self::operation::is_definite;
 pub use self::request_id::{Purpose, RequestId};
 pub use self::services::{SENDER_FIELD, SERVICE_FIELD, SERVICES};

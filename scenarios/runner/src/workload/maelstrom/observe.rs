@@ -4,7 +4,7 @@ use seedbed_contract::ready::Claim;
 use seedbed_contract::{CommandId, Findings, Observation, Subject, Time};
 
 use super::json;
-use super::maelstrom_run::{Outgoing, Test};
+use super::maelstrom_run::{MaelstromRun, Outgoing};
 use super::request_id::Purpose;
 use crate::workload::agenda::FIRST_ID;
 use crate::workload::client_target::ClientTarget;
@@ -13,7 +13,7 @@ fn body(value: &impl serde::Serialize) -> json::Body {
     json::body(serde_json::to_value(value).unwrap_or_else(|error| format!("no JSON: {error}").into()))
 }
 
-impl Test {
+impl MaelstromRun {
     #[inline(never)]
     pub(crate) fn observe<P: Subject>(&mut self, what: &Observation<'_, P>, now: Time) {
         match *what {

@@ -7,7 +7,7 @@ use seedbed_contract::{CommandId, Dice, Duration, Findings, Keys, Life, NodeId, 
 use seedbed_sim::fault::{Kind, Selector};
 use serde_json::{Value, json};
 
-use super::maelstrom_run::{Outgoing, Test};
+use super::maelstrom_run::{MaelstromRun, Outgoing};
 use super::services::Services;
 use super::{Purpose, RequestId, json, topology};
 use crate::common::description::Nature;
@@ -189,25 +189,25 @@ fn plan_for_some_nodes() -> MaelstromPlan {
 /// The commands with this purpose in a run of that plan. All nodes are programs, and only the `initialised` answer `init`.
 fn sent_to_some_nodes(purpose: Purpose, initialised: &[u32]) -> Vec<Outgoing> {
     let keys = Keys::from_seed(1);
-    let mut test = Test::new(&plan_for_some_nodes(), &keys, Nature::Processes);
-    (0..5).for_each(|node| test.up(NodeId(node), Time::ZERO));
-    initialised.iter().for_each(|node| test.opening.initialised(NodeId(*node)));
+    let mut run = MaelstromRun::new(&plan_for_some_nodes(), &keys, Nature::Processes);
+    (0..5).for_each(|node| run.up(NodeId(node), Time::ZERO));
+    initialised.iter().for_each(|node| run.opening.initialised(NodeId(*node)));
     let mut findings = Findings::default();
     let mut sent = Vec::new();
-    let mut run_until = |test: &mut Test, end: Time| {
-        while test.next() < end {
-            let now = test.next();
-            if let Some(request) = test.act(now, &keys, &mut findings) {
+    let mut run_until = |run: &mut MaelstromRun, end: Time| {
+        while run.next() < end {
+            let now = run.next();
+            if let Some(request) = run.act(now, &keys, &mut findings) {
                 // This frees its client for the next request.
-                test.refused(request.id.command(), now, &mut findings);
+                run.refused(request.id.command(), now, &mut findings);
                 sent.push(request);
             }
         }
     };
     let healing = Time::ZERO + Duration::from_secs(10);
-    run_until(&mut test, healing);
-    test.heal(healing);
-    run_until(&mut test, Time::MAX);
+    run_until(&mut run, healing);
+    run.heal(healing);
+    run_until(&mut run, Time::MAX);
     sent.retain(|request| request.id.purpose == purpose);
     sent
 }

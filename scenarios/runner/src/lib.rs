@@ -1,24 +1,39 @@
-//! What to run: the scenario format, workloads and sweeps, and the simulation of a scenario. Nothing here knows a protocol.
+//! Reads scenario files, runs them, and hunts for bugs with them. Nothing here knows a protocol.
+//!
+//! Each module imports only earlier ones, which `module_order.rs` tests. The private ones have their public paths in [`run`].
 
-mod batch;
-mod common;
-#[allow(missing_debug_implementations, reason = "the parts of a run hold protocols, which have none")]
-mod execution;
-mod experiment;
-pub mod explain;
-pub mod explore;
+#![allow(missing_debug_implementations, reason = "the parts of a run hold protocols, which have none")]
+
+// Reading a scenario.
 pub mod format;
-pub mod hunt;
 pub mod input;
 pub mod library;
-#[allow(missing_debug_implementations, reason = "the parts of a run hold protocols, which have none")]
-mod plan;
-#[allow(missing_debug_implementations, reason = "the parts of a run hold protocols, which have none")]
-mod registry;
-pub mod run;
 pub mod scenario;
 pub mod signals;
+
+// Running it, in the order of imports.
+mod common;
+
+mod plan;
+
+mod workload;
+
+mod execution;
+
+mod registry;
+
+mod experiment;
+
+mod batch;
+
+// Finding and explaining bugs.
+pub mod explain;
+pub mod explore;
+pub mod hunt;
+
+pub mod run;
+
+#[cfg(test)]
+mod module_order;
 #[cfg(test)]
 mod testing;
-#[allow(missing_debug_implementations, reason = "the parts of a run hold protocols, which have none")]
-mod workload;

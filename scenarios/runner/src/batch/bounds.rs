@@ -51,7 +51,7 @@ impl Kept {
 }
 
 /// Judges a bound by one run alone.
-pub(crate) fn judge(experiment: &Experiment, point: &Point, outcome: &RunOutcome, bound: &Threshold) -> Kept {
+pub(super) fn judge(experiment: &Experiment, point: &Point, outcome: &RunOutcome, bound: &Threshold) -> Kept {
     let of_run = |name: &str| Figure::named(&experiment.columns, name)?.of_run(outcome);
     match of_run(&bound.metric) {
         Some(seen) if bound.formula.is_none() => {

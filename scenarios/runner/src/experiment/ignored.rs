@@ -33,7 +33,7 @@ enum Fate {
 }
 
 impl Ignored {
-    pub(crate) fn new(assigned: &Assigned, sets: usize, is_quick: bool) -> Self {
+    pub(super) fn new(assigned: &Assigned, sets: usize, is_quick: bool) -> Self {
         let chooses = |key: &str| key == "protocol" || is_within(key, "sweep");
         let is_narrowed = assigned.plain.len() < sets
             || assigned.plain.iter().any(|(key, _)| chooses(key))

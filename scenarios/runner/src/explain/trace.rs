@@ -14,7 +14,7 @@ use super::tracer::{Exchange, Tracer};
 use super::twins::Twins;
 use crate::execution::prepared_run::Encoding;
 use crate::hunt::{Case, Failure};
-use crate::workload::maelstrom::{Purpose, RequestId};
+use crate::plan::WorkloadKind;
 
 /// A trace holds so many events in full: those up to the violation.
 pub const EVENTS_MAX: usize = 10_000;
@@ -119,9 +119,7 @@ impl Trace {
             gaps: case.gaps(&ran.reach),
             ..tracer.trace
         };
-        if case.scenario.maelstrom.is_some() {
-            trace.mark_setup(&tracer.exchanges);
-        }
+        trace.mark_setup(case.scenario.workload_spec().kind(), &tracer.exchanges);
         for timer in trace.events.iter_mut().filter(|event| event.sort == Sort::Timer) {
             timer.is_internal = trace.has_programs;
         }
@@ -136,14 +134,13 @@ impl Trace {
         Ok(trace)
     }
 
-    /// Marks the requests with which `[maelstrom]` sets up its nodes.
-    fn mark_setup(&mut self, exchanges: &BTreeMap<CommandId, Exchange>) {
+    /// Marks the requests with which the workload sets up the nodes.
+    fn mark_setup(&mut self, workload: WorkloadKind, exchanges: &BTreeMap<CommandId, Exchange>) {
         for (&id, exchange) in exchanges {
             if let Some(event) =
                 exchange.arrival.checked_sub(self.first).and_then(|index| self.events.get_mut(index))
             {
-                event.is_internal =
-                    RequestId::is_automatic(id) && RequestId::of(id).purpose == Purpose::Setup;
+                event.is_internal |= workload.is_setup(id);
             }
         }
     }

@@ -39,7 +39,7 @@ pub use chart::Drawing;
 pub use compare::{Center, Comparison, Difference, Row as Compared, compare};
 pub use error::{Error, Result};
 pub use folder::{Experiment, sample_columns, sample_values};
-pub use formula::{Extent, Formula, Place, Relation, Sign, Unit};
+pub use formula::{ExactFormula, ExactValue, Extent, Formula, Place, Relation, Sign, Unit};
 pub use quantity::{Dimension, Quantity, natural_order};
 pub use render::{Rendered, draw, render};
 pub use rows::*;

@@ -1,6 +1,7 @@
 //! Interval arithmetic, for formulas over figures of which only a lower bound is known.
 
-use super::{Formula, Operator, Place, Sign, Term};
+use super::term::{Function, Operator};
+use super::{Formula, Place, Sign, Term, Unit};
 
 /// The least and the greatest value that a figure can have.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -47,8 +48,20 @@ impl Extent {
         self.low <= 0.0 && 0.0 <= self.high
     }
 
+    fn apply(self, operator: Operator, right: Self) -> Option<Self> {
+        match operator {
+            Operator::Over if right.has_zero() && !right.is_exact() => Some(Self::ANY),
+            Operator::Remainder if right == Self::exactly(0.0) => None,
+            // A remainder is not monotonic: it may be anything up to the divisor.
+            Operator::Remainder if !self.is_exact() || !right.is_exact() => {
+                Some(Self { low: 0.0, high: right.low.abs().max(right.high.abs()) })
+            }
+            _ => self.combine(right, |left, right| operator.apply(left, right).unwrap_or(f64::NAN)),
+        }
+    }
+
     /// Applies a function that is monotonic in each argument, so that its extremes lie at the corners.
-    fn combine(self, other: Self, function: fn(f64, f64) -> f64) -> Option<Self> {
+    fn combine(self, other: Self, function: impl Fn(f64, f64) -> f64) -> Option<Self> {
         let corners =
             [self.low, self.high].map(|left| [other.low, other.high].map(|right| function(left, right)));
         let corners = corners.as_flattened().iter().copied();
@@ -69,30 +82,26 @@ impl Formula {
 impl Term {
     fn extent(&self, of: &dyn Fn(&str, &[Place]) -> Option<Extent>) -> Option<Extent> {
         match self {
-            Term::Number(value, _) => Some(Extent::exactly(*value)),
+            Term::Number(number) => Some(Extent::exactly(Unit::base(number))),
             Term::Name(name, places) => of(name, places),
             Term::Negative(term) => term.extent(of).map(|it| Extent { low: -it.high, high: -it.low }),
-            Term::Pair(operator, left, right) => {
-                let left = left.extent(of)?;
-                let right = right.extent(of)?;
-                match operator {
-                    Operator::Over if right.has_zero() && !right.is_exact() => Some(Extent::ANY),
-                    Operator::Power if left.low < 0.0 && !(left.is_exact() && right.is_exact()) => {
-                        Some(Extent::ANY)
-                    }
-                    Operator::Plus => left.combine(right, |left, right| left + right),
-                    Operator::Minus => left.combine(right, |left, right| left - right),
-                    Operator::Times => left.combine(right, |left, right| left * right),
-                    Operator::Over => left.combine(right, |left, right| left / right),
-                    Operator::Power => left.combine(right, libm::pow),
+            Term::Chain(first, rest) => rest.iter().try_fold(first.extent(of)?, |left, (operator, term)| {
+                left.apply(*operator, term.extent(of)?)
+            }),
+            Term::Power(base, exponent) => {
+                let base = base.extent(of)?;
+                let exponent = exponent.extent(of)?;
+                if base.low < 0.0 && !(base.is_exact() && exponent.is_exact()) {
+                    return Some(Extent::ANY);
                 }
+                base.combine(exponent, libm::pow)
             }
             Term::Call(function, terms) => {
                 let first = terms.first()?.extent(of)?;
                 let second = terms.get(1).map_or(Some(Extent::exactly(0.0)), |term| term.extent(of))?;
-                let extent = first.combine(second, function.of)?;
+                let extent = first.combine(second, |first, second| function.apply(first, second))?;
                 // All other functions are monotonic.
-                let turns = function.name == "abs" && first.has_zero();
+                let turns = *function == Function::Abs && first.has_zero();
                 Some(if turns { Extent { low: 0.0, ..extent } } else { extent })
             }
         }
@@ -124,6 +133,9 @@ mod tests {
             ("1 / (x - 100) > 1", None),
             ("min(x, 7) == 7", Some(true)),
             ("x < x + 1", None),
+            ("x % 10 == 0", None),
+            ("x % 10 < 11", Some(true)),
+            ("min(x, 7) % 4 == 3", Some(true)),
         ] {
             let relation = Relation::split(text).unwrap();
             let side =

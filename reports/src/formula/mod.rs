@@ -2,15 +2,27 @@
 //!
 //! Values are computed in base units (seconds, bytes), so `1 s + 5 ms` is what it says. What cannot be added is
 //! refused. Transcendental functions come from `libm`, so every machine draws the same curve.
+//!
+//! There is one parser, and two ways to compute: [`Formula`] in floating point for measurements, and [`ExactFormula`] for
+//! the settings of a sweep.
 
+mod exact;
 mod extent;
 mod parse;
 mod relation;
+mod term;
 mod unit;
 
+pub use exact::{ExactFormula, ExactValue};
 pub use extent::Extent;
 pub use relation::{Relation, Sign};
 pub use unit::Unit;
+
+use crate::quantity::{Quantity, UNITS};
+use parse::Vocabulary;
+use term::Operator;
+
+const LENGTH_MAX: usize = 4_096;
 
 /// A formula that could be read.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,15 +31,7 @@ pub struct Formula {
     root: Term,
 }
 
-#[derive(Clone, Debug, PartialEq)]
-enum Term {
-    /// In the base unit.
-    Number(f64, Unit),
-    Name(String, Vec<Place>),
-    Negative(Box<Term>),
-    Pair(Operator, Box<Term>, Box<Term>),
-    Call(Function, Vec<Term>),
-}
+type Term = term::Term<Quantity>;
 
 /// In `sent[loss = 0.1]`, where the run stands that has this value: the same seed, with another value of a swept key.
 #[derive(Clone, Debug, PartialEq)]
@@ -38,61 +42,16 @@ pub struct Place {
     pub value: String,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Operator {
-    Plus,
-    Minus,
-    Times,
-    Over,
-    Power,
-}
-
-/// A function by its name, the number of its arguments, and what it computes.
-#[derive(Clone, Copy, Debug)]
-struct Function {
-    name: &'static str,
-    arguments: usize,
-    of: fn(f64, f64) -> f64,
-    /// Whether it takes any unit and keeps it; others take plain numbers.
-    keeps_unit: bool,
-}
-
-impl PartialEq for Function {
-    fn eq(&self, other: &Function) -> bool {
-        self.name == other.name
-    }
-}
-
-const fn plain(name: &'static str, of: fn(f64, f64) -> f64) -> Function {
-    Function { name, arguments: 1, of, keeps_unit: false }
-}
-
-const fn keeping(name: &'static str, arguments: usize, of: fn(f64, f64) -> f64) -> Function {
-    Function { name, arguments, of, keeps_unit: true }
-}
-
-const FUNCTIONS: [Function; 12] = [
-    plain("ln", |x, _| libm::log(x)),
-    plain("log", |x, _| libm::log(x)),
-    plain("log2", |x, _| libm::log2(x)),
-    plain("log10", |x, _| libm::log10(x)),
-    plain("exp", |x, _| libm::exp(x)),
-    plain("sqrt", |x, _| x.sqrt()),
-    plain("floor", |x, _| x.floor()),
-    plain("ceil", |x, _| x.ceil()),
-    plain("round", |x, _| x.round()),
-    keeping("abs", 1, |x, _| x.abs()),
-    keeping("min", 2, f64::min),
-    keeping("max", 2, f64::max),
-];
-
 impl Formula {
     /// Reads a formula.
     ///
     /// # Errors
     /// What is wrong, and where in the text.
     pub fn parse(text: &str) -> Result<Formula, String> {
-        Ok(Formula { text: text.trim().to_owned(), root: parse::parse(text)? })
+        if text.len() > LENGTH_MAX {
+            return Err(format!("the formula is longer than {LENGTH_MAX} bytes"));
+        }
+        Ok(Formula { text: text.trim().to_owned(), root: parse::parse(text, &Measurements)? })
     }
 
     /// The formula as it was written.
@@ -107,15 +66,14 @@ impl Formula {
 
     /// The metrics, keys and parameters in it, each once.
     pub fn names(&self) -> Vec<&str> {
-        let mut names = Vec::new();
-        self.root.visit(&mut |term| {
-            if let Term::Name(name, _) = term
-                && !names.contains(&name.as_str())
-            {
-                names.push(name.as_str());
-            }
-        });
-        names
+        self.root.names()
+    }
+
+    /// Whether a number in it is a percentage: `10 %`, but not `10 % 3`.
+    pub fn has_percentage(&self) -> bool {
+        let mut found = false;
+        self.root.visit(&mut |term| found |= matches!(term, Term::Number(number) if number.unit == "%"));
+        found
     }
 
     /// For each use of a name, its places.
@@ -133,13 +91,7 @@ impl Formula {
 
     /// All places in it.
     pub fn places(&self) -> Vec<&Place> {
-        let mut all = Vec::new();
-        self.root.visit(&mut |term| {
-            if let Term::Name(_, places) = term {
-                all.extend(places);
-            }
-        });
-        all
+        self.root.places()
     }
 
     /// The unit of its values, from those of its names.
@@ -180,10 +132,10 @@ impl Formula {
     pub(crate) fn can_be_negative(&self) -> bool {
         let mut found = false;
         self.root.visit(&mut |term| {
-            let is_logarithm = |function: &Function| function.name.starts_with('l');
             found |= match term {
-                Term::Negative(_) | Term::Pair(Operator::Minus, ..) => true,
-                Term::Call(function, _) => is_logarithm(function),
+                Term::Negative(_) => true,
+                Term::Chain(_, rest) => rest.iter().any(|(operator, _)| *operator == Operator::Minus),
+                Term::Call(function, _) => function.is_logarithm(),
                 _ => false,
             };
         });
@@ -191,42 +143,57 @@ impl Formula {
     }
 }
 
-impl Term {
-    fn visit<'t>(&'t self, to: &mut dyn FnMut(&'t Term)) {
-        to(self);
-        match self {
-            Term::Number(..) | Term::Name(..) => {}
-            Term::Negative(term) => term.visit(to),
-            Term::Pair(_, left, right) => {
-                left.visit(to);
-                right.visit(to);
-            }
-            Term::Call(_, terms) => terms.iter().for_each(|term| term.visit(to)),
-        }
+/// The units of result tables. Their names are not known yet when a formula is read.
+struct Measurements;
+
+impl Vocabulary for Measurements {
+    type Number = Quantity;
+
+    const TERMS_MAX: usize = 200;
+    // Existing checks and charts may have `100%-lost`.
+    const REFUSES_AMBIGUOUS_PERCENT: bool = false;
+
+    fn names(&self) -> &[&str] {
+        &[]
     }
 
+    fn is_unit(&self, name: &str) -> bool {
+        UNITS.iter().any(|(unit, ..)| *unit == name)
+    }
+
+    fn number(&self, _text: &str, digits: &str, unit: &str) -> Option<Quantity> {
+        Quantity::parse(&format!("{digits}{unit}"))
+    }
+}
+
+impl Term {
     fn unit(&self, of: &dyn Fn(&str) -> Option<Unit>) -> Result<Unit, String> {
         match self {
-            Term::Number(_, unit) => Ok(unit.clone()),
+            Term::Number(number) => Ok(Unit::of(number)),
             Term::Name(name, _) => of(name).ok_or_else(|| format!("`{name}` has no number here")),
             Term::Negative(term) => term.unit(of),
-            Term::Pair(Operator::Power, base, exponent) => power(&base.unit(of)?, exponent, of),
-            Term::Pair(operator, left, right) => {
-                let (left, right) = (left.unit(of)?, right.unit(of)?);
+            Term::Power(base, exponent) => power(&base.unit(of)?, exponent, of),
+            Term::Chain(first, rest) => rest.iter().try_fold(first.unit(of)?, |left, (operator, term)| {
+                let right = term.unit(of)?;
                 match operator {
                     Operator::Times => Ok(left.times(&right)),
                     Operator::Over => Ok(left.over(&right)),
-                    _ => left.common(&right),
+                    Operator::Remainder if !left.is_like(&right) => Err(format!(
+                        "`%` takes two values of the same kind, not {} and {}",
+                        left.kind(),
+                        right.kind()
+                    )),
+                    Operator::Plus | Operator::Minus | Operator::Remainder => left.common(&right),
                 }
-            }
+            }),
             Term::Call(function, terms) => {
                 let units = terms.iter().map(|term| term.unit(of)).collect::<Result<Vec<_>, _>>()?;
-                match (units.as_slice(), function.keeps_unit) {
+                match (units.as_slice(), function.keeps_unit()) {
                     ([only], true) => Ok(only.clone()),
                     ([left, right], true) => left.common(right),
                     ([only], false) if !only.is_plain() => Err(format!(
                         "`{}` takes a plain number, not {}: divide by a value of the same kind first",
-                        function.name,
+                        function.name(),
                         only.kind()
                     )),
                     _ => Ok(Unit::default()),
@@ -237,23 +204,17 @@ impl Term {
 
     fn value(&self, of: &dyn Fn(&str, &[Place]) -> Option<f64>) -> Option<f64> {
         Some(match self {
-            Term::Number(value, _) => *value,
+            Term::Number(number) => Unit::base(number),
             Term::Name(name, places) => of(name, places)?,
             Term::Negative(term) => -term.value(of)?,
-            Term::Pair(operator, left, right) => {
-                let (left, right) = (left.value(of)?, right.value(of)?);
-                match operator {
-                    Operator::Plus => left + right,
-                    Operator::Minus => left - right,
-                    Operator::Times => left * right,
-                    Operator::Over => left / right,
-                    Operator::Power => libm::pow(left, right),
-                }
-            }
+            Term::Chain(first, rest) => rest
+                .iter()
+                .try_fold(first.value(of)?, |left, (operator, term)| operator.apply(left, term.value(of)?))?,
+            Term::Power(base, exponent) => libm::pow(base.value(of)?, exponent.value(of)?),
             Term::Call(function, terms) => {
                 let first = terms.first()?.value(of)?;
                 let second = terms.get(1).map_or(Some(0.0), |term| term.value(of))?;
-                (function.of)(first, second)
+                function.apply(first, second)
             }
         })
     }
@@ -266,7 +227,7 @@ fn power(base: &Unit, exponent: &Term, of: &dyn Fn(&str) -> Option<Unit>) -> Res
     }
     match exponent {
         _ if base.is_plain() => Ok(Unit::default()),
-        Term::Number(power, _) if power.fract() == 0.0 && (1.0..=4.0).contains(power) => {
+        Term::Number(Quantity { base: power, .. }) if power.fract() == 0.0 && (1.0..=4.0).contains(power) => {
             Ok((1..*power as usize).fold(base.clone(), |unit, _| unit.times(base)))
         }
         _ => Err(format!("only a plain number can have any exponent: {} can be raised to 1..4", base.kind())),
@@ -335,6 +296,30 @@ mod tests {
     }
 
     #[test]
+    fn a_percent_sign_before_an_operand_is_a_remainder() {
+        for (text, expected) in [
+            ("N % 2", 1.0),
+            ("10%3", 1.0),
+            ("100 % N", 19.0),
+            ("10 % (1 + 3)", 2.0),
+            ("11 % `one way`", 2.0),
+            ("1 + 2 * 7 % 4", 3.0),
+            ("-7 % 3", 2.0),
+            ("N % -2", 1.0),
+            ("0.3 % 0.1", 0.0),
+            ("300 ms % 100 ms", 0.0),
+            ("100001 ms % 100 ms", 0.001),
+            ("50 % - 3", -2.5),
+            ("50%-3", -2.5),
+            ("75 % % 50 %", 0.25),
+        ] {
+            assert_eq!(Formula::parse(text).unwrap().value(&value_of), Some(expected), "{text}");
+        }
+        assert!(Formula::parse("2 * 10 %").unwrap().has_percentage());
+        assert!(!Formula::parse("10 % 3").unwrap().has_percentage());
+    }
+
+    #[test]
     fn units_are_converted_and_cancel() {
         for (text, expected, unit) in [
             ("a_ms - 50 ms", 200.0, "ms"),
@@ -373,6 +358,9 @@ mod tests {
             ("N ^ a_ms", "an exponent must be a plain number"),
             ("unknown + 1", "`unknown` has no number here"),
             ("1 / 0", "no value"),
+            ("min(N % 0, 1)", "no value"),
+            ("(2^62 + 1) % 2", "no value"),
+            ("a_ms % 2", "`%` takes two values of the same kind"),
             ("N[a", "expected `]`"),
             ("N[a]", "expected `[AXIS = VALUE]`, found `[a]`"),
         ] {

@@ -1,18 +1,41 @@
-//! From text to a formula: the usual operators, `ln(x)`, numbers with units, and names; names with other characters than
-//! letters, digits, `_` and `.` stand in backticks.
+//! The parser of all formulas: those of sweeps, checks, charts, tables and answers.
+//!
+//! ```text
+//! sum     = product { ("+" | "-") product }
+//! product = signed { ("*" | "/" | "%") signed }
+//! signed  = "-" signed | atom [ "^" signed ]
+//! atom    = "(" sum ")" | number [ unit ] | name [ "[" places "]" ] | function "(" sum { "," sum } ")"
+//! ```
+//!
+//! A name with other characters than letters, digits, `_` and `.` needs backticks, unless the [`Vocabulary`] lists it.
 
-use super::{FUNCTIONS, Operator, Place, Term, Unit};
-use crate::quantity::{Quantity, UNITS};
+use super::Place;
+use super::term::{Function, Operator, Term};
 
-const LENGTH_MAX: usize = 4_096;
 const DEPTH_MAX: usize = 50;
-const TERMS_MAX: usize = 200;
 
-pub(super) fn parse(text: &str) -> Result<Term, String> {
-    if text.len() > LENGTH_MAX {
-        return Err(format!("the formula is longer than {LENGTH_MAX} bytes"));
-    }
-    let mut parser = Parser { rest: text, depth: 0, terms: 0 };
+/// The names, units and numbers of the place where a formula is used.
+pub(super) trait Vocabulary {
+    type Number;
+
+    /// The most numbers and names in a formula.
+    const TERMS_MAX: usize;
+    /// Whether `7 % -2` is refused. Otherwise it is seven percent minus two.
+    const REFUSES_AMBIGUOUS_PERCENT: bool;
+
+    /// Names that need no backticks, such as `time-out`. They win over any other reading.
+    fn names(&self) -> &[&str];
+
+    fn is_unit(&self, name: &str) -> bool;
+
+    /// Reads `text`, which consists of `digits` and a `unit` that may be empty.
+    fn number(&self, text: &str, digits: &str, unit: &str) -> Option<Self::Number>;
+}
+
+type Parsed<V> = Result<Term<<V as Vocabulary>::Number>, String>;
+
+pub(super) fn parse<V: Vocabulary>(text: &str, vocabulary: &V) -> Parsed<V> {
+    let mut parser = Parser { vocabulary, rest: text, depth: 0, terms: 0 };
     let term = parser.sum()?;
     parser.skip();
     match parser.rest {
@@ -21,13 +44,14 @@ pub(super) fn parse(text: &str) -> Result<Term, String> {
     }
 }
 
-struct Parser<'t> {
+struct Parser<'t, V> {
+    vocabulary: &'t V,
     rest: &'t str,
     depth: usize,
     terms: usize,
 }
 
-impl<'t> Parser<'t> {
+impl<'t, V: Vocabulary> Parser<'t, V> {
     fn skip(&mut self) {
         self.rest = self.rest.trim_start();
     }
@@ -48,7 +72,7 @@ impl<'t> Parser<'t> {
     }
 
     /// One level deeper, as far as that goes.
-    fn nested(&mut self, inner: fn(&mut Self) -> Result<Term, String>) -> Result<Term, String> {
+    fn nested(&mut self, inner: fn(&mut Self) -> Parsed<V>) -> Parsed<V> {
         if self.depth == DEPTH_MAX {
             return Err(format!("the formula is nested more than {DEPTH_MAX} times"));
         }
@@ -58,53 +82,56 @@ impl<'t> Parser<'t> {
         term
     }
 
-    fn sum(&mut self) -> Result<Term, String> {
-        let mut left = self.product()?;
-        loop {
-            let operator = match () {
-                () if self.take('+') => Operator::Plus,
-                () if self.take('-') => Operator::Minus,
-                () => return Ok(left),
-            };
-            left = Term::Pair(operator, left.into(), self.product()?.into());
-        }
+    /// The longest name of the vocabulary that a text begins with.
+    fn listed_name(&self, text: &str) -> Option<&'t str> {
+        let names = self.vocabulary.names().iter().copied();
+        names.filter(|name| starts_with_word(text, name)).max_by_key(|name| name.len())
     }
 
-    fn product(&mut self) -> Result<Term, String> {
-        let mut left = self.signed()?;
-        loop {
-            let operator = match () {
-                () if self.take('*') => Operator::Times,
-                () if self.take('/') => Operator::Over,
-                () => return Ok(left),
-            };
-            left = Term::Pair(operator, left.into(), self.signed()?.into());
-        }
+    fn sum(&mut self) -> Parsed<V> {
+        self.chain(&[Operator::Plus, Operator::Minus], Self::product)
     }
 
-    fn signed(&mut self) -> Result<Term, String> {
-        match self.take('-') {
+    fn product(&mut self) -> Parsed<V> {
+        self.chain(&[Operator::Times, Operator::Over, Operator::Remainder], Self::signed)
+    }
+
+    fn chain(&mut self, operators: &[Operator], operand: fn(&mut Self) -> Parsed<V>) -> Parsed<V> {
+        let first = operand(self)?;
+        let mut rest = Vec::new();
+        while let Some(operator) = operators.iter().find(|operator| self.take(operator.symbol())) {
+            rest.push((*operator, operand(self)?));
+        }
+        Ok(if rest.is_empty() { first } else { Term::Chain(first.into(), rest) })
+    }
+
+    fn signed(&mut self) -> Parsed<V> {
+        self.skip();
+        match self.listed_name(self.rest).is_none() && self.take('-') {
             true => Ok(Term::Negative(self.nested(Self::signed)?.into())),
             false => self.power(),
         }
     }
 
-    fn power(&mut self) -> Result<Term, String> {
+    fn power(&mut self) -> Parsed<V> {
         let base = self.atom()?;
         match self.take('^') {
-            true => Ok(Term::Pair(Operator::Power, base.into(), self.nested(Self::signed)?.into())),
+            true => Ok(Term::Power(base.into(), self.nested(Self::signed)?.into())),
             false => Ok(base),
         }
     }
 
-    fn atom(&mut self) -> Result<Term, String> {
+    fn atom(&mut self) -> Parsed<V> {
         self.terms += 1;
-        if self.terms > TERMS_MAX {
-            return Err(format!("the formula has more than {TERMS_MAX} numbers and names"));
+        if self.terms > V::TERMS_MAX {
+            return Err(format!("the formula has more than {} numbers and names", V::TERMS_MAX));
         }
         if self.take('(') {
             let inner = self.nested(Self::sum)?;
             return if self.take(')') { Ok(inner) } else { Err(self.expected("`)`")) };
+        }
+        if let Some(name) = self.listed_name(self.rest) {
+            return self.name_or_call(name.len());
         }
         if self.take('`') {
             let (name, rest) = self.rest.split_once('`').ok_or("expected a second \"`\" after a name")?;
@@ -113,43 +140,67 @@ impl<'t> Parser<'t> {
         }
         match self.rest.chars().next() {
             Some(c) if c.is_ascii_digit() || c == '.' => self.number(),
-            Some(c) if c.is_alphabetic() || c == '_' => self.word(),
+            Some(c) if c.is_alphabetic() || c == '_' => {
+                let end = self.rest.find(|c| !is_word(c) && c != '.').unwrap_or(self.rest.len());
+                self.name_or_call(end)
+            }
             _ => Err(self.expected("a number, a name or `(`")),
         }
     }
 
-    fn number(&mut self) -> Result<Term, String> {
-        let end = number_end(self.rest);
-        let (digits, rest) = self.rest.split_at(end);
+    fn number(&mut self) -> Parsed<V> {
+        let start = self.rest;
+        let (digits, rest) = start.split_at(number_end(start));
         if digits.parse::<f64>().is_err() {
             return Err(self.expected("a number"));
         }
         self.rest = rest;
         let unit = self.unit()?;
-        let quantity =
-            Quantity::parse(&format!("{digits}{unit}")).ok_or_else(|| self.expected("a number"))?;
-        Ok(Term::Number(Unit::base(&quantity), Unit::of(&quantity)))
+        if !unit.is_empty() {
+            self.rest = &self.rest.trim_start()[unit.len()..];
+        }
+        let text = &start[..start.len() - self.rest.len()];
+        let number = self.vocabulary.number(text, digits, unit);
+        number.map(Term::Number).ok_or_else(|| format!("`{text}` is not a valid number or quantity"))
     }
 
-    /// The longest unit that follows a number; a word that is none is an error.
-    fn unit(&mut self) -> Result<&'static str, String> {
+    /// The unit that follows a number, or an empty text. Any other word is an error.
+    fn unit(&self) -> Result<&'t str, String> {
         let rest = self.rest.trim_start();
-        let is_word = |c: char| c.is_alphanumeric() || c == '_';
-        let is_whole = |name: &str| !rest[name.len()..].starts_with(is_word);
-        let units = UNITS.iter().map(|(name, ..)| *name).filter(|name| !name.is_empty());
-        let found =
-            units.filter(|name| rest.starts_with(name) && is_whole(name)).max_by_key(|name| name.len());
-        match found {
-            Some(name) => {
-                self.rest = &rest[name.len()..];
-                Ok(name)
-            }
-            None if rest.starts_with(char::is_alphabetic) => {
-                let word = rest.split(|c| !is_word(c)).next().unwrap_or_default();
-                Err(format!("unknown unit `{word}`: expected one such as `ms`, `s`, `MiB` or `%`"))
-            }
-            None => Ok(""),
+        if let Some(after) = rest.strip_prefix('%') {
+            return Ok(if self.is_divisor(after.trim_start())? { "" } else { "%" });
         }
+        if !rest.starts_with(char::is_alphabetic) {
+            return Ok("");
+        }
+        let (word, after) = rest.split_at(rest.find(|c| !is_word(c)).unwrap_or(rest.len()));
+        let is_unit = self.vocabulary.is_unit(word);
+        if starts_with_word(after, "/s") {
+            // With an axis named `s`, `10MB/s` is a quotient.
+            let is_quotient = is_unit && self.listed_name(&after[1..]).is_some();
+            let rate = &rest[..word.len() + "/s".len()];
+            if !is_quotient && self.vocabulary.is_unit(rate) {
+                return Ok(rate);
+            }
+        }
+        match is_unit {
+            true => Ok(word),
+            false => Err(format!("unknown unit `{word}`: expected one such as `ms`, `s`, `MiB` or `%`")),
+        }
+    }
+
+    /// Whether the text after a number and `%` is an operand. That makes `10 % 3` a remainder, and `10 % * 3` a percentage.
+    fn is_divisor(&self, text: &str) -> Result<bool, String> {
+        if text.starts_with(is_word) || text.starts_with(['.', '(', '`']) || self.listed_name(text).is_some()
+        {
+            return Ok(true);
+        }
+        let looks_negative =
+            text.strip_prefix('-').is_some_and(|rest| !rest.starts_with(char::is_whitespace));
+        if looks_negative && V::REFUSES_AMBIGUOUS_PERCENT {
+            return Err("`%` before `-` is ambiguous: write `7 % (-2)` or `(7 %) - 2`".into());
+        }
+        Ok(false)
     }
 
     /// Where the run stands that a name belongs to, if not at the point itself.
@@ -163,18 +214,18 @@ impl<'t> Parser<'t> {
         places.ok_or_else(|| format!("expected `[AXIS = VALUE]`, found `[{inner}]`"))
     }
 
-    fn word(&mut self) -> Result<Term, String> {
-        let is_name = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
-        let end = self.rest.find(|c| !is_name(c)).unwrap_or(self.rest.len());
+    /// Takes the word up to `end`. Only a parenthesis makes it a function, so an axis may be called `max`.
+    fn name_or_call(&mut self, end: usize) -> Parsed<V> {
         let (name, rest) = self.rest.split_at(end);
         self.rest = rest;
         if !self.take('(') {
             return Ok(Term::Name(name.into(), self.places()?));
         }
-        let function = FUNCTIONS.iter().find(|function| function.name == name).ok_or_else(|| {
-            let known: Vec<&str> = FUNCTIONS.iter().map(|function| function.name).collect();
-            format!("unknown function `{name}`: expected one of {}", known.join(", "))
-        })?;
+        let function =
+            Function::ALL.into_iter().find(|function| function.name() == name).ok_or_else(|| {
+                let known = Function::ALL.map(Function::name);
+                format!("unknown function `{name}`: expected one of {}", known.join(", "))
+            })?;
         let mut terms = vec![self.nested(Self::sum)?];
         while self.take(',') {
             terms.push(self.nested(Self::sum)?);
@@ -182,16 +233,25 @@ impl<'t> Parser<'t> {
         if !self.take(')') {
             return Err(self.expected("`)`"));
         }
-        if terms.len() != function.arguments {
-            let plural = if function.arguments == 1 { "" } else { "s" };
+        if terms.len() != function.arguments() {
+            let plural = if function.arguments() == 1 { "" } else { "s" };
             return Err(format!(
                 "`{name}` takes {} value{plural}, found {}",
-                function.arguments,
+                function.arguments(),
                 terms.len()
             ));
         }
-        Ok(Term::Call(*function, terms))
+        Ok(Term::Call(function, terms))
     }
+}
+
+fn is_word(letter: char) -> bool {
+    letter.is_alphanumeric() || letter == '_'
+}
+
+/// Whether a text begins with `word`, and not with a longer word.
+fn starts_with_word(text: &str, word: &str) -> bool {
+    text.strip_prefix(word).is_some_and(|rest| !rest.starts_with(is_word))
 }
 
 /// The parts of a text between those commas that are neither in quotes nor in backticks.

@@ -173,7 +173,7 @@ impl Names<'_> {
         });
         let is_bare = match &bound.formula {
             None => left.as_ref().is_some_and(|unit| !is_percent(unit)),
-            Some(side) => !side.contains('%') && Formula::parse(side).is_ok_and(|it| it.names().is_empty()),
+            Some(side) => Formula::parse(side).is_ok_and(|it| !it.has_percentage() && it.names().is_empty()),
         };
         if has_percent && is_bare {
             let problem = Problem::new(bound.span, "the bound of a formula with percentages needs a unit");

@@ -1,11 +1,14 @@
 //! Values of a sweep that follow from others: in a text, `{N - 2}` stands for a result.
 //!
-//! An expression has whole numbers, numbers and quantities, the operators `+ - * / %` and parentheses. A name
-//! stands for the value of an axis at the same point of the sweep, or for a key that the sweep sets.
+//! The braces hold an [`ExactFormula`]. A name stands for the value of an axis at the same point of the sweep, or for a key
+//! that the sweep sets.
+
+use std::collections::BTreeMap;
 
 use seedbed_contract::settings::{Entry, Node, Problem, Span, TEXT_MAX, Table, Value};
+use seedbed_reports::{Dimension, ExactFormula, ExactValue};
 
-use super::range::{Amount, Unit, rounded};
+use super::range::{Amount, Unit};
 
 /// The values that expressions can use at one point of a sweep.
 #[derive(Default)]
@@ -23,7 +26,7 @@ enum Known<'a> {
     Computed(Value),
 }
 
-/// More values that follow from each other, or parentheses in each other, are not written by a person.
+/// The longest chain of values that follow from each other.
 const DEPTH_MAX: usize = 32;
 
 /// Whether a value holds an expression.
@@ -101,8 +104,8 @@ impl<'a> Names<'a> {
             let Some((expression, after)) = after.split_once('}') else {
                 return Err(format!("the brace of `{{{after}` is not closed"));
             };
-            let value = Reader { names: self, rest: expression, depth }
-                .whole()
+            let value = self
+                .formula(expression, depth)
                 .map_err(|problem| format!("`{{{expression}}}` cannot be computed: {problem}"))?;
             if after.is_empty() && text.len() == expression.len() + 2 {
                 return Ok(value);
@@ -119,14 +122,36 @@ impl<'a> Names<'a> {
         Ok(Value::Text(written + rest))
     }
 
-    /// The name that a text begins with, the longest if there are several, and the index of its value.
-    fn at_start_of(&self, text: &str) -> Option<(&'a str, usize)> {
-        let is_whole = |name: &str| {
-            let next = text[name.len()..].chars().next();
-            !next.is_some_and(|next| next.is_alphanumeric() || next == '_')
+    /// The result of the formula between two braces.
+    fn formula(&mut self, text: &str, depth: usize) -> Result<Value, String> {
+        let names: Vec<&str> = self.names.iter().map(|(name, _)| *name).collect();
+        let formula = ExactFormula::parse(text, &names, |text| operand(&Value::Text(text.into())))?;
+        // A single value is passed on as it is written, and need not be a number.
+        if let Some(name) = formula.only_name() {
+            return self.named(name, depth);
+        }
+        if let Some(quantity) = formula.only_quantity() {
+            return Ok(Value::Text(quantity.into()));
+        }
+        // Names are resolved first, so that the stack never holds the terms of several formulas.
+        let mut values = BTreeMap::new();
+        for name in formula.names() {
+            values.insert(name, self.named(name, depth)?);
+        }
+        let result = formula.value(&|name| {
+            let value = &values[name];
+            operand(value).ok_or_else(|| format!("{} is not a number", value.describe()))
+        })?;
+        setting(result).ok_or_else(|| format!("`{result}` is out of range"))
+    }
+
+    /// A value by its name. Axes are added last, and win over keys of the same name.
+    fn named(&mut self, name: &str, depth: usize) -> Result<Value, String> {
+        let Some(&(_, index)) = self.names.iter().rfind(|(known, _)| *known == name) else {
+            let names = self.names.iter().map(|(name, _)| *name);
+            return Err(Problem::unknown(Span::default(), "name", name, names).to_string());
         };
-        let known = self.names.iter().filter(|(name, _)| text.starts_with(name) && is_whole(name));
-        known.max_by_key(|(name, _)| name.len()).copied()
+        self.value(index, depth)
     }
 
     /// A value by its index. It may be an expression itself.
@@ -140,7 +165,7 @@ impl<'a> Names<'a> {
             Known::Written(value) => value,
         };
         let value = match written {
-            Value::List(_) | Value::Table(_) => Err(format!("{} is no single value", written.describe())),
+            Value::List(_) | Value::Table(_) => Err(format!("{} is not a single value", written.describe())),
             _ if depth >= DEPTH_MAX => Err("too many values follow from each other".into()),
             written => self.nested(written, depth + 1),
         }?;
@@ -149,130 +174,34 @@ impl<'a> Names<'a> {
     }
 }
 
-/// Reads an expression from left to right.
-struct Reader<'n, 'a, 't> {
-    names: &'n mut Names<'a>,
-    rest: &'t str,
-    /// The number of values and parentheses around it.
-    depth: usize,
-}
-
-impl Reader<'_, '_, '_> {
-    fn whole(mut self) -> Result<Value, String> {
-        let value = self.sum()?;
-        match self.rest.trim() {
-            "" => Ok(value),
-            rest => Err(format!("`{rest}` is left over")),
-        }
-    }
-
-    /// Skips one of these characters.
-    fn skip(&mut self, wanted: &[char]) -> Option<char> {
-        self.rest = self.rest.trim_start();
-        let found = self.rest.chars().next().filter(|next| wanted.contains(next))?;
-        self.rest = &self.rest[found.len_utf8()..];
-        Some(found)
-    }
-
-    fn sum(&mut self) -> Result<Value, String> {
-        let mut left = self.product()?;
-        while let Some(operator) = self.skip(&['+', '-']) {
-            left = combined(operator, &left, &self.product()?)?;
-        }
-        Ok(left)
-    }
-
-    fn product(&mut self) -> Result<Value, String> {
-        let mut left = self.operand()?;
-        while let Some(operator) = self.skip(&['*', '/', '%']) {
-            left = combined(operator, &left, &self.operand()?)?;
-        }
-        Ok(left)
-    }
-
-    fn operand(&mut self) -> Result<Value, String> {
-        if self.skip(&['(']).is_some() {
-            self.depth += 1;
-            if self.depth > DEPTH_MAX {
-                return Err("it has too many parentheses".into());
-            }
-            let value = self.sum()?;
-            self.depth -= 1;
-            return self.skip(&[')']).map(|_| value).ok_or_else(|| "a parenthesis is not closed".into());
-        }
-        if let Some((name, value)) = self.names.at_start_of(self.rest) {
-            self.rest = &self.rest[name.len()..];
-            return self.names.value(value, self.depth);
-        }
-        let end = self.rest.find(|next: char| " +-*/%()".contains(next)).unwrap_or(self.rest.len());
-        let (word, rest) = self.rest.split_at(end);
-        self.rest = rest;
-        if word.starts_with(|first: char| first.is_ascii_digit()) {
-            let number = word.parse().map(Value::Integer).or_else(|_| word.parse().map(Value::Number));
-            let value = number.unwrap_or_else(|_| Value::Text(word.into()));
-            return Amount::read(&value).map(|_| value).ok_or_else(|| format!("`{word}` is not a number"));
-        }
-        if word.is_empty() {
-            return Err("a name or a number is missing".into());
-        }
-        let names = self.names.names.iter().map(|(name, _)| *name);
-        Err(Problem::unknown(Span::default(), "name", word, names).to_string())
+/// A setting as an operand, if it is a number or a quantity.
+fn operand(value: &Value) -> Option<ExactValue> {
+    match Amount::read(value)? {
+        Amount::Real(value) => ExactValue::decimal(value),
+        Amount::Whole(value, Unit::One) => Some(ExactValue::whole(value, Dimension::Number)),
+        Amount::Whole(value, Unit::Nanosecond) => Some(ExactValue::whole(value, Dimension::Time)),
+        Amount::Whole(value, Unit::Byte) => Some(ExactValue::whole(value, Dimension::Size)),
+        Amount::Whole(value, Unit::BitPerSecond) => Some(ExactValue::whole(value, Dimension::Rate)),
     }
 }
 
-fn combined(operator: char, left: &Value, right: &Value) -> Result<Value, String> {
-    let amount =
-        |value: &Value| Amount::read(value).ok_or_else(|| format!("{} is not a number", value.describe()));
-    let result = match (amount(left)?, amount(right)?) {
-        (Amount::Whole(a, one), Amount::Whole(b, other)) => whole(operator, (a, one), (b, other)),
-        (a, b) => real(operator, a, b),
+/// A result as it would be written, unless no setting can be so small or so large.
+fn setting(result: ExactValue) -> Option<Value> {
+    let unit = match result.dimension() {
+        Dimension::Number => Unit::One,
+        Dimension::Time => Unit::Nanosecond,
+        Dimension::Size => Unit::Byte,
+        Dimension::Rate => Unit::BitPerSecond,
     };
-    result.and_then(Amount::checked).ok_or_else(|| {
-        let is_zero = matches!(operator, '/' | '%') && amount(right).is_ok_and(|right| right.value() == 0.0);
-        let why = if is_zero { "a division by zero" } else { "out of range, or units that do not fit" };
-        format!("`{left} {operator} {right}` is {why}")
-    })
-}
-
-/// Whole numbers of units; a quotient is rounded down.
-fn whole(operator: char, (a, one): (i128, Unit), (b, other): (i128, Unit)) -> Option<Amount> {
-    let (value, unit) = match operator {
-        '+' if one == other => (a.checked_add(b)?, one),
-        '-' if one == other => (a.checked_sub(b)?, one),
-        '*' if other == Unit::One => (a.checked_mul(b)?, one),
-        '*' if one == Unit::One => (a.checked_mul(b)?, other),
-        '/' if one == other => (a.checked_div_euclid(b)?, Unit::One),
-        '/' if other == Unit::One => (a.checked_div_euclid(b)?, one),
-        '%' if one == other => (a.checked_rem_euclid(b)?, one),
-        _ => return None,
-    };
-    Some(Amount::Whole(value, unit))
-}
-
-/// Numbers with fractions, or a quantity and a factor.
-fn real(operator: char, a: Amount, b: Amount) -> Option<Amount> {
-    let (x, y) = (a.value(), b.value());
-    let value = match operator {
-        '+' => x + y,
-        '-' => x - y,
-        '*' => x * y,
-        '/' if y != 0.0 => x / y,
-        _ => return None,
-    };
-    let unit = |amount| match amount {
-        Amount::Whole(_, unit) => unit,
-        Amount::Real(_) => Unit::One,
-    };
-    match (operator, unit(a), unit(b)) {
-        (_, Unit::One, Unit::One) => Some(Amount::Real(rounded(value, 12))),
-        ('*' | '/', _, Unit::One) => Some(a.nearest(value)),
-        ('*', Unit::One, _) => Some(b.nearest(value)),
-        _ => None,
-    }
+    result.to_whole().map_or(Amount::Real(result.to_f64()), |value| Amount::Whole(value, unit)).checked()
 }
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+    use seedbed_reports::Formula;
+
     use super::*;
 
     fn compute(text: &str) -> Result<String, String> {
@@ -285,6 +214,11 @@ mod tests {
             ("protocol", value("raft")),
             ("half", value("{time-out / 2}")),
             ("loop", value("{loop + 1}")),
+            ("max", Value::Integer(3)),
+            ("s", Value::Integer(2)),
+            ("2f", Value::Integer(4)),
+            ("-x", Value::Integer(5)),
+            ("params.k", Value::Integer(6)),
             ("list", Value::List(Vec::new())),
         ];
         let mut names = Names::default();
@@ -318,11 +252,110 @@ mod tests {
     }
 
     #[test]
+    fn released_formulas_keep_their_values() {
+        for (text, result) in [
+            ("{9007199254740993 + 2}", "9007199254740995"),
+            ("{N / 2 * 2}", "6"),
+            ("{(0 - N) / 2}", "-4"),
+            ("{(0 - N) % 3}", "2"),
+            ("{10%N}", "3"),
+            ("{2.0 * 2}", "4.0"),
+            ("{1e3}", "1000.0"),
+            ("{1.0 / 3 * 3}", "0.999999999999"),
+            ("{1000ms}", "\"1000ms\""),
+            ("{1PiB / 1TiB}", "1024"),
+            ("{10MB/s}", "\"5MB\""),
+            ("{max + 2f + params.k}", "13"),
+            ("{12 % -x}", "2"),
+        ] {
+            assert_eq!(compute(text).as_deref(), Ok(result), "{text}");
+        }
+    }
+
+    #[test]
+    fn functions_and_powers_are_exact() {
+        for (text, result) in [
+            ("{ceil(log2(N))}", "3"),
+            ("{log2(8)}", "3"),
+            ("{log10(1000)}", "3"),
+            ("{log10(0.001)}", "-3"),
+            ("{sqrt(49)}", "7"),
+            ("{sqrt(49) / 2}", "3.5"),
+            ("{2^62}", "4611686018427387904"),
+            ("{2^63 - 1}", "9223372036854775807"),
+            ("{3^39}", "4052555153018976267"),
+            ("{-2^2}", "-4"),
+            ("{2^-2}", "0.25"),
+            ("{1000^(1/3)}", "10"),
+            ("{ceil(N / 2)}", "4"),
+            ("{round(-N / 2)}", "-4"),
+            ("{ceil(5 / 3 * 3)}", "5"),
+            ("{ceil(0.07 * 100)}", "7"),
+            ("{ceil(0 * ln(N))}", "0"),
+            ("{ceil((2^62 + 1) / 2)}", "2305843009213693953"),
+            ("{ceil(log2(2^62 + 1))}", "63"),
+            ("{floor(log10(10^18 - 1))}", "17"),
+            ("{floor(sqrt(2^62 - 1))}", "2147483647"),
+            ("{ceil(log(125) / log(5))}", "3"),
+            ("{max(1, N / 2)}", "3"),
+            ("{max(max, 2)}", "3"),
+            ("{min(2^62 + 1, 2^62)}", "4611686018427387904"),
+            ("{ceil(time-out / 40 ms)}", "4"),
+            ("{abs(`time-out` - 1s)}", "\"850ms\""),
+            ("{time-out * 10 %}", "\"15ms\""),
+            ("{2 * 5Mbit/s}", "\"10Mbit/s\""),
+            ("{0.3 % loss}", "0"),
+            ("{1e-3 * N}", "0.007"),
+        ] {
+            assert_eq!(compute(text).as_deref(), Ok(result), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_long_sum_needs_no_deep_stack() {
+        assert_eq!(compute(&format!("{{0{}}}", "+1".repeat(20_000))).as_deref(), Ok("20000"));
+    }
+
+    /// Formulas over integers that are small enough for floating point to be exact.
+    fn small_formulas() -> impl Strategy<Value = String> {
+        let leaf = prop_oneof![Just("N".to_owned()), (0..10u8).prop_map(|number| number.to_string())];
+        leaf.prop_recursive(3, 16, 2, |inner| {
+            let forms = vec![
+                "A + B",
+                "A - B",
+                "A * B",
+                "(-A)",
+                "(A)^2",
+                "A % (abs(B) + 1)",
+                "min(A, B)",
+                "max(A, B)",
+                "ceil((A) / (abs(B) + 1))",
+                "round((A) / 4)",
+                "floor(sqrt(abs(A)))",
+                "ceil(log2(abs(A) + 1))",
+            ];
+            (proptest::sample::select(forms), inner.clone(), inner)
+                .prop_map(|(form, first, second)| form.replace('A', &first).replace('B', &second))
+        })
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_sweep_and_a_check_agree(text in small_formulas()) {
+            let in_check = Formula::parse(&text).unwrap().value(&|_, _| Some(7.0)).unwrap();
+            let in_sweep: i64 = compute(&format!("{{{text}}}")).unwrap().parse().unwrap();
+            prop_assert_eq!(in_sweep as f64, in_check);
+        }
+    }
+
+    #[test]
     fn what_cannot_be_computed_is_explained() {
         for (text, reason) in [
             ("{M - 2}", "unknown name `M`: expected one of `N`, `N max`,"),
             ("{tme-out}", "unknown name `tme`"),
-            ("{list}", "a list of length 0 is no single value"),
+            ("{list}", "a list of length 0 is not a single value"),
             ("{N / 0}", "a division by zero"),
             ("{N % 0}", "a division by zero"),
             ("{N + time-out}", "units that do not fit"),
@@ -331,17 +364,30 @@ mod tests {
             ("{N * 9223372036854775807}", "out of range"),
             ("{protocol + 1}", "text \"raft\" is not a number"),
             ("{loop}", "refers to itself"),
-            ("{N - }", "a name or a number is missing"),
-            ("{N 2}", "`2` is left over"),
-            ("{(N}", "a parenthesis is not closed"),
+            ("{N - }", "expected a number, a name or `(` at the end"),
+            ("{N 2}", "expected an operator such as `+` before `2`"),
+            ("{(N}", "expected `)` at the end"),
             ("{N", "the brace of `{N` is not closed"),
-            ("{3x}", "`3x` is not a number"),
+            ("{3x}", "unknown unit `x`"),
+            ("{2^63}", "`9223372036854775808` is out of range"),
+            ("{2^200}", "2 to the power of 200 is out of range"),
+            ("{exp(1000)}", "`exp(1000)` is out of range"),
+            ("{min(1, sqrt(-1))}", "`sqrt(-1)` is undefined"),
+            ("{log2(N - 7)}", "`log2(0)` is undefined"),
+            ("{min(1, N / 0)}", "`7 / 0` is a division by zero"),
+            ("{0^-1}", "a division by zero"),
+            ("{floor(exp(40))}", "needs more digits than are known"),
+            ("{9223372036854775809 % 2}", "needs more digits than are known"),
+            ("{ceil(time-out)}", "`ceil(150ms)` needs plain numbers"),
+            ("{max(time-out, 1)}", "units that do not fit"),
+            ("{7 % -2}", "ambiguous"),
+            ("{N[loss = 0]}", "cannot refer to another point"),
         ] {
             let problem = compute(text).unwrap_err();
             assert!(problem.contains(reason), "{text}: {problem}");
         }
         let deep = format!("{{{}1{}}}", "(".repeat(100), ")".repeat(100));
-        assert!(compute(&deep).unwrap_err().contains("too many parentheses"));
+        assert!(compute(&deep).unwrap_err().contains("nested more than 50 times"));
     }
 
     /// Each value doubles the one before: computed anew for each use, the last would take for ever.

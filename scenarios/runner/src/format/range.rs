@@ -56,7 +56,7 @@ impl Amount {
         }
     }
 
-    pub(super) fn value(self) -> f64 {
+    fn value(self) -> f64 {
         match self {
             Self::Whole(value, _) => value as f64,
             Self::Real(value) => value,
@@ -64,7 +64,7 @@ impl Amount {
     }
 
     /// Nearest to `value`, of the same kind as this one.
-    pub(super) fn nearest(self, value: f64) -> Self {
+    fn nearest(self, value: f64) -> Self {
         match self {
             Self::Whole(_, unit) => Self::Whole(libm::round(value) as i128, unit),
             Self::Real(_) => Self::Real(value),
@@ -95,7 +95,7 @@ impl Amount {
 }
 
 /// The nearest number of so many significant decimal digits.
-pub(super) fn rounded(value: f64, digits: usize) -> f64 {
+fn rounded(value: f64, digits: usize) -> f64 {
     format!("{value:.*e}", digits - 1).parse().unwrap_or(value)
 }
 

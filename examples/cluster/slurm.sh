@@ -4,7 +4,7 @@
 #   job=$(sbatch --parsable --array=0-9 slurm.sh 10 scenario.toml --seeds 1000)
 #   sbatch --dependency="afterany:$job" --wrap 'seedbed merge results/scenario/shard-*-of-10'
 #
-# The first argument is the number of parts. Submit it in a folder that all machines see. A part that ended early goes on
+# The first argument is the number of parts. Submit it in a folder that all machines see. A part that ended early continues
 # where it stopped when it is submitted again, such as with --array=3.
 #SBATCH --job-name=seedbed
 #SBATCH --cpus-per-task=2

@@ -64,7 +64,7 @@ struct Computed {
     notes: Vec<String>,
 }
 
-/// The parts of an answer that the results bear out.
+/// The parts of an answer that the results support.
 #[derive(Default)]
 pub(crate) struct Said {
     pub(crate) parts: Vec<String>,

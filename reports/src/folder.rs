@@ -19,7 +19,7 @@ const RECORDS_MAX: usize = 10_000_000;
 const COLUMNS_MAX: usize = 2_000;
 const FIELD_BYTES_MAX: usize = 1 << 20;
 
-/// The columns that every `runs.csv` has, beside the experiment's own.
+/// The columns that every `runs.csv` has, besides the experiment's own.
 const META: [(&str, &str); 5] = [
     ("point", "index of the point in the sweep"),
     ("seed", "seed of the run; point and seed determine the run"),

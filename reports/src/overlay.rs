@@ -77,7 +77,7 @@ fn keys<'e>(data: &Data<'e>, runs: &[&'e Run]) -> Vec<&'e str> {
     keys
 }
 
-/// The cells of a row, behind its keys.
+/// The cells of a row, after its keys.
 fn figures<'e>(data: &Data<'e>, runs: &[&'e Run]) -> Vec<String> {
     let figure = |metric: &str| {
         let pool = data.pool(metric, runs);

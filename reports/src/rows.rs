@@ -523,7 +523,7 @@ pub struct Chart {
     /// Where y ends.
     #[serde(default)]
     pub y_max: String,
-    /// Whether bars bear their values; by default they do.
+    /// Whether bars show their values; by default they do.
     #[serde(default)]
     pub values: Option<bool>,
 }

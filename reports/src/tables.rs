@@ -1,4 +1,4 @@
-//! The tables of a report: results by point, and matrices of outcomes beside what was expected.
+//! The tables of a report: results by point, and matrices of outcomes compared with what was expected.
 
 use crate::baseline;
 use crate::censored::{self, Censored, MARK};
@@ -138,7 +138,7 @@ fn intervals(runs: usize, is_sampled: bool) -> String {
     }
 }
 
-/// A matrix of one metric over two keys, beside what was expected.
+/// A matrix of one metric over two keys, compared with what was expected.
 pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Grid> {
     let wrong = |problem: String| Error::record("tables.csv", index, problem);
     for key in [&table.rows, &table.columns].into_iter().filter(|key| !key.is_empty()) {

@@ -68,7 +68,7 @@ impl Protocol for Gossip {
                 cx.persist(self.latest);
                 cx.reply(id, self.latest); // sent once the record is on disk
             }
-            // The node already knows a rumour that its disk has refused, and must not go on as if it were stored.
+            // The node already knows a rumour that its disk has refused, and must not continue as if it were stored.
             Input::Full { .. } => cx.halt("the disk is full"),
             Input::Members(_) | Input::Link { .. } | Input::Blob(_) => {}
         }

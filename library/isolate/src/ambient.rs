@@ -19,7 +19,7 @@ pub(crate) struct Ambient {
 /// An executor has found no task that can run.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Idle {
-    /// Its next timer runs out after this time.
+    /// Its next timer fires after this time.
     For(Duration),
     /// It has no timer.
     ForEver,

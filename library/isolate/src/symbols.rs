@@ -89,7 +89,7 @@ unsafe extern "C" fn syscall(
     let (bytes, length) = (a as *mut u8, b as usize);
     for start in (0..length).step_by(size_of::<u64>()) {
         let word = ambient::random_word();
-        // SAFETY: the caller passes room for `length` bytes, and this writes none behind them.
+        // SAFETY: the caller passes room for `length` bytes, and this writes none after them.
         unsafe { bytes.add(start).copy_from_nonoverlapping(word.as_ptr(), word.len().min(length - start)) };
     }
     b

@@ -55,7 +55,7 @@ impl Launch {
         let wrong = |message| Problem::new(params.bin.span, message);
         let missing = |why| match params.bin.contains(' ') {
             true => wrong(why)
-                .help("name only the program here, and its arguments behind it, without quotes around all"),
+                .help("name only the program here, and its arguments after it, without quotes around all"),
             false => wrong(why),
         };
         let bin =
@@ -74,8 +74,9 @@ impl Launch {
         let mut env = Vec::new();
         for variable in &params.env {
             let pair = variable.split_once('=').filter(|(name, _)| !name.is_empty());
-            let (name, value) = pair
-                .ok_or_else(|| Problem::new(variable.span, "this is no variable").expected("NAME=VALUE"))?;
+            let (name, value) = pair.ok_or_else(|| {
+                Problem::new(variable.span, "this is not a variable").expected("NAME=VALUE")
+            })?;
             env.push((name.into(), value.into()));
         }
         Ok(Self { bin, args, env, pace: params.pace, start_gap: params.start_gap.unwrap_or(Duration::ZERO) })

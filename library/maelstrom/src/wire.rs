@@ -69,7 +69,7 @@ impl<'a> Envelope<'a> {
         let Written { src, dest, body } = match serde_json::from_slice(line) {
             Ok(written) if is_object => written,
             Err(error) if is_object && error.is_data() => {
-                return Err(format!("has printed JSON that is no message ({error})"));
+                return Err(format!("has printed JSON that is not a message ({error})"));
             }
             _ => {
                 return Err(
@@ -85,7 +85,7 @@ impl<'a> Envelope<'a> {
             })
         };
         if !body.get().starts_with('{') {
-            return Err("has printed a message whose `body` is no object".into());
+            return Err("has printed a message whose `body` is not an object".into());
         }
         Ok(Self { src: party("src", &src)?, dest: party("dest", &dest)?, body: body.get() })
     }
@@ -198,7 +198,7 @@ mod tests {
             (r#"{"src":"n0","body":{}}"#, "missing field `dest`"),
             (r#"{"src":"n0","dest":"n3","body":{}}"#, "unknown node as `dest`"),
             (r#"{"src":"n00","dest":"n1","body":{}}"#, "unknown node as `src`"),
-            (r#"{"src":"n0","dest":"n1","body":5}"#, "is no object"),
+            (r#"{"src":"n0","dest":"n1","body":5}"#, "is not an object"),
         ] {
             assert!(read(line).is_err_and(|told| told.contains(why)), "{line}");
         }

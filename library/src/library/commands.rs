@@ -89,7 +89,7 @@ impl Command {
         self.operation(None).is_none_or(|operation| operation.action == Action::Read)
     }
 
-    /// Says why JSON that has become [`Data`](Self::Data) is no command of a library.
+    /// Says why JSON that has become [`Data`](Self::Data) is not a command of a library.
     pub(crate) fn check_for_library(&self) -> Result<(), String> {
         let Self::Data(data) = self else { return Ok(()) };
         Err(Self::deserialize(data.value())

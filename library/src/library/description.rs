@@ -42,7 +42,7 @@ impl Description {
         Self { roles, ..self }
     }
 
-    /// The [ready](super::ready) checks that apply, and one for each name that [`Io::assert`](super::Io::assert) gets.
+    /// The [built-in](super::ready) checks that apply, and one for each name that [`Io::assert`](super::Io::assert) gets.
     pub const fn checks(self, checks: &'static [Check]) -> Self {
         Self { checks, ..self }
     }
@@ -52,7 +52,7 @@ impl Description {
         Self { acts, ..self }
     }
 
-    /// The faults that the library claims to bear, which `seedbed hunt` adds. By default, all but full and lost disks.
+    /// The faults that the library tolerates, which `seedbed hunt` adds. By default, all but full and lost disks.
     pub const fn bears(self, faults: &'static [FaultKind]) -> Self {
         Self { faults, ..self }
     }

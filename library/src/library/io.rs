@@ -174,12 +174,12 @@ impl Io {
         self.requests.push(Request::Checkpoint(records));
     }
 
-    /// Sets a timer, which runs out after this time by the node's clock.
+    /// Sets a timer, which fires after this time by the node's clock.
     pub fn set(&mut self, timer: impl Into<Timer>, after: Duration) {
         self.requests.push(Request::Set(timer.into(), after));
     }
 
-    /// Begins a sync of all records so far, and sets a timer that runs out when they are on disk.
+    /// Begins a sync of all records so far, and sets a timer that fires when they are on disk.
     pub fn set_after_sync(&mut self, timer: impl Into<Timer>) {
         self.requests.push(Request::SetAfterSync(timer.into()));
     }
@@ -224,7 +224,7 @@ impl Io {
 
 /// Statements for the checks and the tools. A check sees a statement at once, whatever the disk has.
 impl Io {
-    /// The entry at a position of the log is decided for good. [`decide_value`](Self::decide_value) takes any entry.
+    /// The entry at a position of the log is decided permanently. [`decide_value`](Self::decide_value) takes any entry.
     ///
     /// # Panics
     /// Unless the library's checks include [`SAME_ENTRIES`].

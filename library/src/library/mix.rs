@@ -15,7 +15,7 @@ const ACT_NUMBERS: u64 = 1000;
 const RECENT_VALUES: u64 = 4;
 
 seedbed_contract::settings! {
-    /// The commands of the clients. Those that are no acts, reads or swaps are writes.
+    /// The commands of the clients. Those that are not acts, reads or swaps are writes.
     pub struct MixSettings {
         /// The number of keys.
         keys: u64 = 1, in 1..=1_000_000;

@@ -57,7 +57,7 @@ use serde::de::DeserializeOwned;
 pub trait Library: Sized + 'static {
     /// The parameters that a scenario sets in `[params]`. Declare them with [`settings!`](crate::settings!), or use `()`.
     type Settings: Setting + Send + Sync + 'static;
-    /// Its roles, its checks, and the faults that it claims to bear.
+    /// Its roles, its checks, and the faults that it tolerates.
     const DESCRIPTION: Description;
 
     /// Begins a life. `log` has the records that have survived the earlier lives, oldest first.
@@ -78,7 +78,7 @@ pub trait Library: Sized + 'static {
     }
 }
 
-/// What happens to a node after its start. A full disk halts the node, so it is no event.
+/// What happens to a node after its start. A full disk halts the node, so it is not an event.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub enum Event {
     /// A message has arrived.
@@ -88,7 +88,7 @@ pub enum Event {
         /// Its content.
         bytes: Vec<u8>,
     },
-    /// A [`Timer`] has run out.
+    /// A [`Timer`] has fired.
     Timer {
         /// Its name.
         name: &'static str,

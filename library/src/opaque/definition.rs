@@ -12,7 +12,7 @@ use crate::library::{Command, Description};
 
 /// A kind of opaque node. The methods with a default are for guests.
 pub trait Definition: Send + Sync + 'static {
-    /// Its roles, its checks, and the faults that it claims to bear.
+    /// Its roles, its checks, and the faults that it tolerates.
     fn description(&self) -> Description;
 
     /// What `[params]` may hold.
@@ -45,7 +45,7 @@ pub trait Definition: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Those of them that it promises to keep after every event.
+    /// Those of them that must hold after every event.
     fn invariants(&self) -> Vec<Check> {
         Vec::new()
     }

@@ -64,7 +64,7 @@ pub trait Instance {
         Vec::new()
     }
 
-    /// A copy that takes no steps. On the real engine, a probe looks at these while the node goes on.
+    /// A copy that takes no steps. On the real engine, a probe looks at these while the node continues.
     fn snapshot(&self) -> Option<Box<dyn Instance + Send>> {
         None
     }

@@ -17,7 +17,7 @@ use super::questions::{Asking, Recalling};
 use super::{Bytes, Call, Instance, Job, Notice, Occurrence, Oracle};
 use crate::library::{Command, Entropy, Event, Io, Mix, Reply, Shown, Timer};
 
-/// The name of the timer that runs out when a guest must leave in good order.
+/// The name of the timer that fires when a guest must leave gracefully.
 pub const LEAVE_TIMER: &str = "(leave)";
 
 /// What all nodes of a run share.

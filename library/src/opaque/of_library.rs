@@ -97,7 +97,7 @@ impl<L: Library> Instance for Life<L> {
     fn call(&mut self, call: Call, mut io: Box<Io>, _: &mut dyn Oracle) -> Box<Io> {
         match call {
             Call::Start(log) => self.library = Some(L::start(&self.settings, log, &mut io)),
-            // Somebody has sent a real node JSON that is no command of a library.
+            // Somebody has sent a real node JSON that is not a command of a library.
             Call::Step(Event::Command { id, command: Command::Data(_) }) => io.reply_now(id, Reply::Failed),
             Call::Step(event) => {
                 self.library.as_mut().expect("each life begins with its start").step(event, &mut io)

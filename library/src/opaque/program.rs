@@ -132,7 +132,7 @@ impl run::Description<Opaque> for Registered {
         self.definition.metrics()
     }
     fn checks(&self) -> Vec<Check> {
-        // A condition among the checks would count as a promise that nothing judges.
+        // A condition among the checks would count as a safety property that nothing judges.
         let checks = self.definition.description().checks.iter().copied();
         checks.filter(|check| !READY_CONDITIONS.contains(check)).collect()
     }

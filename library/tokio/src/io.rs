@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use seedbed_library::library::{Io, NodeId, decode, encode};
 use tokio::sync::oneshot;
 
-/// The timers that run out when a sync has ended.
+/// The timers that fire when a sync has ended.
 pub(crate) const SYNCED: &str = "synced";
 
 /// A message between two nodes.

@@ -1,7 +1,7 @@
 //! Async libraries on unchanged tokio, on Linux with glibc. The manual is `docs/simulate/libraries.md`.
 //!
 //! A library fits if it takes its network and its disk as traits. Its glue implements those with an [`AsyncIo`], and implements
-//! [`AsyncLibrary`]. Each life of a node has a `current_thread` runtime, which runs in each step until no task can go on. Tokio's
+//! [`AsyncLibrary`]. Each life of a node has a `current_thread` runtime, which runs in each step until no task can continue. Tokio's
 //! clock is the node's, so `sleep` and `timeout` take simulated time. Sockets, files and `spawn_blocking` are not simulated.
 //!
 //! An unbiased `select!` draws from a generator that only `--cfg tokio_unstable` lets anybody seed. Build with that flag if the
@@ -25,7 +25,7 @@ use seedbed_library::opaque::Program;
 pub trait AsyncLibrary: Sized + 'static {
     /// The parameters that a scenario sets in `[params]`.
     type Settings: Setting + Clone + Send + Sync + 'static;
-    /// Its roles, its checks, and the faults that it claims to bear.
+    /// Its roles, its checks, and the faults that it tolerates.
     const DESCRIPTION: Description;
 
     /// Begins a life. `log` has the records that have survived the earlier lives. Calls and commands wait until this returns.
@@ -37,7 +37,7 @@ pub trait AsyncLibrary: Sized + 'static {
     /// Answers the command of a client.
     async fn on_command(&self, command: Command) -> Reply;
 
-    /// No task can go on. This is the place to state the node's role and view.
+    /// No task can continue. This is the place to state the node's role and view.
     fn on_idle(&self, io: &mut Io) {
         let _ = io;
     }

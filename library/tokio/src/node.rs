@@ -12,7 +12,7 @@ use tokio::task::LocalSet;
 use crate::io::{Packet, SYNCED};
 use crate::{AsyncIo, AsyncLibrary};
 
-/// The timer that runs out when the next of tokio's own timers does.
+/// The timer that fires when the next of tokio's own timers does.
 const WAKE: &str = "wake";
 
 /// The tasks are dropped before their runtime.
@@ -34,7 +34,7 @@ impl<L: AsyncLibrary> Library for OnTokio<L> {
         let mut builder = Builder::new_current_thread();
         #[cfg(tokio_unstable)]
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&io.below(u64::MAX).to_le_bytes()));
-        // With I/O, an idle runtime waits in `epoll_wait`, which tells when it wants to go on.
+        // With I/O, an idle runtime waits in `epoll_wait`, which tells when it wants to continue.
         let runtime =
             builder.enable_all().build().expect("the system has files for the runtime of each node");
         let mut node = Self {
@@ -96,7 +96,7 @@ impl<L: AsyncLibrary> OnTokio<L> {
         }
     }
 
-    /// Runs the tasks until none can go on, and carries out what they have asked for.
+    /// Runs the tasks until none can continue, and carries out what they have asked for.
     fn settle(&mut self, io: &mut Io) {
         let mut idle = self.run_until_idle();
         if self.library.get().is_some() && !self.early.is_empty() {

@@ -1,10 +1,10 @@
-//! Why a program cannot go on.
+//! Why a program cannot continue.
 
 use std::process::ExitStatus;
 use std::time::Duration;
 use std::{fmt, io};
 
-/// Why a program cannot go on. Its words complete a sentence that begins with the name of the program.
+/// Why a program cannot continue. Its words complete a sentence that begins with the name of the program.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Failure {

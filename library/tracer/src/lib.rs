@@ -15,7 +15,7 @@
 //!
 //! A seccomp filter stops the program at each system call that waits, or that depends on time or chance, and ptrace lets the
 //! tracer answer it. One thread runs at a time, until it waits. Computing takes no time, and nothing preempts a thread, so data
-//! races stay hidden. **The tracer is no sandbox**: the program can use all files of its user. Its packets reach only its own
+//! races stay hidden. **The tracer is not a sandbox**: the program can use all files of its user. Its packets reach only its own
 //! sockets, and the Unix sockets in the working folder of its command.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
@@ -102,7 +102,7 @@ impl Traced {
     /// Lets it run until all its threads wait. Each reading of a clock adds 100 ns, so its clocks may be a little ahead of these.
     ///
     /// # Errors
-    /// Why it cannot go on. Its output so far is still there.
+    /// Why it cannot continue. Its output so far is still there.
     pub fn run(&mut self, clocks: Clocks) -> Result<(), Failure> {
         self.0.run(clocks)
     }

@@ -300,7 +300,7 @@ impl Tracer {
         lenders.for_each(|lender| lender.state = State::Ready);
     }
 
-    /// Takes in the thread or the process that a thread has made. Returns whether that thread goes on.
+    /// Takes in the thread or the process that a thread has made. Returns whether that thread continues.
     fn adopt(&mut self, parent: Id, process: Id, event: i32) -> Result<bool, Failure> {
         let child = system::new_child(parent)?;
         while !self.newborn.contains(&child) {
@@ -324,7 +324,7 @@ impl Tracer {
         Ok(event != libc::PTRACE_EVENT_VFORK)
     }
 
-    /// Handles the system call at which a thread has stopped. Returns whether the thread goes on.
+    /// Handles the system call at which a thread has stopped. Returns whether the thread continues.
     fn take_call(&mut self, thread: Id, process: Id) -> Result<bool, Failure> {
         let registers = system::registers(thread)?;
         // Runtimes try calls that are newer than this list, and do without them on an older kernel.

@@ -28,7 +28,7 @@ impl Call {
     }
 }
 
-/// How a stopped thread goes on.
+/// How a stopped thread continues.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Resume {
     /// The kernel carries out its call, which will not wait.
@@ -65,7 +65,7 @@ pub(crate) struct Thread {
     pub(crate) id: Id,
     pub(crate) process: Id,
     pub(crate) state: State,
-    /// How often it has asked for something in vain, without waiting and without writing in between.
+    /// How often it has asked for something unsuccessfully, without waiting and without writing in between.
     pub(crate) vain_calls: u32,
     /// Whether a signal may be pending that it has not got yet.
     pub(crate) may_have_signal: bool,

@@ -104,7 +104,7 @@ fn version_definition() -> Vec<u8> {
     const REVISION: u16 = 1;
     const FLAGS: u16 = 0;
     const NAME_COUNT: u16 = 1;
-    /// The entry of the name begins right behind the definition.
+    /// The entry of the name begins right after the definition.
     const DEFINITION_SIZE: u32 = 20;
     const NO_NEXT: u32 = 0;
     [

@@ -51,7 +51,7 @@ const EMPTY_MAX: f64 = 1.0 / 6.0;
 const BEYOND_MAX: f64 = 1_000.0;
 /// An axis over more swept values than this has round ticks instead of these values.
 const LEVEL_TICKS_MAX: usize = 10;
-/// The share of an axis that stays free before the first swept value and behind the last.
+/// The share of an axis that stays free before the first swept value and after the last.
 const LEVEL_MARGIN: f64 = 0.04;
 
 impl Axis {

@@ -10,7 +10,7 @@ use crate::stats::Pool;
 /// The space between the middle of a point and its mark.
 const GAP: f64 = 4.0;
 
-/// How censored values bear on what a chart shows at one place.
+/// How censored values affect what a chart shows at one place.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Censoring {
     None,

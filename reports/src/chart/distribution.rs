@@ -206,7 +206,7 @@ fn share(pool: &Pool, rank: usize) -> f64 {
 }
 
 /// The corners of a distribution function, raised by `lift` and cut to 0..1. Values left of the axis lift its
-/// beginning; a lifted one goes on to both ends of the axis, because what it bounds does.
+/// beginning; a lifted one continues to both ends of the axis, because what it bounds does.
 fn steps(frame: &Frame, pool: &Pool, lift: f64) -> Vec<Point> {
     let values = pool.ascending();
     let total = values.len();

@@ -65,7 +65,7 @@ pub(super) fn over_key(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     frame.finish(legend, Counts::of("point", pools), notes)
 }
 
-/// Marks a point that rests on censored values. A lower bound is no part of its line, which would suggest a trend.
+/// Marks a point that rests on censored values. A lower bound is not part of its line, which would suggest a trend.
 pub(super) fn mark_censored(frame: &mut Frame, series: usize, (x, y): (f64, f64), censoring: Censoring) {
     let is_on = |axis: &Axis, value: f64| axis.shows(value) && (0.0..=1.0).contains(&axis.at(value));
     if !is_on(&frame.x, x) || !is_on(&frame.y, y) {

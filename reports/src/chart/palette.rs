@@ -42,7 +42,7 @@ pub(super) fn ink(series: usize) -> Ink {
     INKS.get(series).copied().unwrap_or_else(|| MORE_INKS[series - INKS.len()])
 }
 
-/// The colours of large areas that bear text: all but black.
+/// The colours of large areas that carry text: all but black.
 pub(super) fn bar_inks() -> impl Iterator<Item = Ink> {
     const BLACK: usize = 3;
     INKS.into_iter().enumerate().filter(|(at, _)| *at != BLACK).map(|(_, ink)| ink)

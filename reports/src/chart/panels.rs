@@ -28,7 +28,7 @@ const HEADING_LINES_MAX: usize = 4;
 const HEIGHT_MIN: f64 = 50.0;
 /// The height of a panel to its width.
 const ASPECT: f64 = 0.8;
-/// What a row of panels needs beside its plot areas: headings and ticks.
+/// What a row of panels needs besides its plot areas: headings and ticks.
 const AROUND_ROW: f64 = 50.0;
 /// What a chart needs below its panels: the label of x and the legend.
 const BELOW_PANELS: f64 = 90.0;
@@ -107,7 +107,7 @@ fn grid<'e>(
     pictures
 }
 
-/// The lines of a panel's name. It breaks between a key and its value, or behind a comma, if that is enough.
+/// The lines of a panel's name. It breaks between a key and its value, or after a comma, if that is enough.
 fn heading_lines(name: &str, size: f64, width: f64) -> Vec<String> {
     let fits = |line: &&str| text_width(line, size, true) <= width;
     let breaks =

@@ -1,6 +1,6 @@
 //! The faults above the lanes of a timeline or a Gantt chart.
 //!
-//! Each fault bears its kind and its target if all have room for that. Otherwise each kind has a row with its name.
+//! Each fault shows its kind and its target if all have room for that. Otherwise each kind has a row with its name.
 
 use super::font::text_width;
 use super::frame::shorten;
@@ -10,11 +10,11 @@ use super::timeline::{Across, Field, fault_edge};
 use crate::rows::Fault;
 use seedbed_sort::ColdSort;
 
-/// The most rows of faults that bear their whole names, and of faults by their kinds.
+/// The most rows of faults that show their whole names, and of faults by their kinds.
 const NAMED_ROWS_MAX: usize = 3;
 const KIND_ROWS_MAX: usize = 5;
 const ROW: f64 = 15.0;
-/// The space behind a name.
+/// The space after a name.
 const GAP: f64 = 6.0;
 
 /// The faults, in rows.
@@ -55,7 +55,7 @@ impl<'e> Strip<'e> {
         Some(Strip { rows: (0..count).map(|row| if row == 0 { "faults" } else { "" }).collect(), faults })
     }
 
-    /// A row for each kind. A fault bears its target if that ends before the next fault of the row.
+    /// A row for each kind. A fault shows its target if that ends before the next fault of the row.
     fn by_kind(sorted: &[&'e Fault], across: Across<'_>) -> Strip<'e> {
         let mut rows: Vec<&str> = sorted.iter().map(|fault| fault.kind.as_str()).collect();
         rows.cold_sort();

@@ -21,7 +21,7 @@ pub(super) const FAULTS_MAX: usize = 200;
 const BAR: f64 = 12.0;
 /// The share of a thin lane that its bars fill.
 const BAR_SHARE: f64 = 0.8;
-/// What a panel needs beside its lanes and faults: its heading and its axis.
+/// What a panel needs besides its lanes and faults: its heading and its axis.
 const AROUND_PANEL: f64 = 50.0;
 /// What a chart over time needs below its panels: the label of the axis and the legend.
 pub(super) const BELOW_PANELS: f64 = 80.0;

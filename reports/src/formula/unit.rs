@@ -48,7 +48,7 @@ impl Unit {
         if dimension == Dimension::Rate { 8.0 } else { 1.0 }
     }
 
-    /// What stands behind a number, such as `ms`.
+    /// What follows a number, such as `ms`.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -90,7 +90,7 @@ impl Unit {
     /// The end of an axis of this unit. A number without a unit is in this one.
     ///
     /// # Errors
-    /// If the text is no number of this kind, or has no place on a logarithmic axis.
+    /// If the text is not a number of this kind, or has no place on a logarithmic axis.
     pub fn limit(&self, text: &str, is_log: bool) -> Result<f64, String> {
         let quantity = Quantity::parse(text);
         let quantity =

@@ -87,7 +87,7 @@ impl Ran {
         self
     }
 
-    /// The word behind these words.
+    /// The word after these words.
     fn word_after(&self, words: &str) -> &str {
         self.text.split_once(words).unwrap().1.split_whitespace().next().unwrap()
     }

@@ -30,7 +30,7 @@ fn a_broadcast_without_retries_shrinks_to_one_fault_and_one_command() {
     assert!(shrunk.matches("[[command]]").count() == 1 && shrunk.contains("bin = \"../node\""), "{shrunk}");
     folder
         .run("explain found/broadcast-nothing-lost.toml")
-        .expect(0, &["gets the command broadcast", "in vain"]);
+        .expect(0, &["gets the command broadcast", "which is dropped"]);
     assert!(folder.read("incident.html").contains("has started"));
     folder
         .run("replay found/broadcast-nothing-lost.toml --seed 0 --set params.args=[\"broadcast\"]")

@@ -2,12 +2,12 @@
 
 use super::messages::{Assignment, Message, ViewChange};
 
-/// In all three phases, the liar names the null request to its victims, and the true request to the others.
+/// In all three phases, the Byzantine replica names the null request to its victims, and the true request to the others.
 pub const EQUIVOCATE: &str = "equivocate";
-/// In a view change, the liar denies that any request has prepared.
+/// In a view change, the Byzantine replica denies that any request has prepared.
 pub const DENY_PREPARED: &str = "deny-prepared";
 
-/// Returns what a liar sends instead of a message.
+/// Returns what a Byzantine replica sends instead of a message.
 pub fn tell(lie: &str, message: Message, is_to_victim: bool) -> Message {
     let null = |assignment| Assignment { request: None, ..assignment };
     match (lie, message) {

@@ -42,7 +42,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// The most faulty replicas that the protocol bears, which the paper calls f.
+    /// The most faulty replicas that the protocol tolerates, which the paper calls f.
     fn faulty_max(&self) -> usize {
         (self.replicas as usize - 1) / 3
     }
@@ -399,7 +399,7 @@ impl Pbft {
         let mut views: Vec<u64> = self.view_changes.values().map(|change| change.view).collect();
         views.sort_unstable_by(|one, other| other.cmp(one));
         let reached_by = |replicas: usize| views.get(replicas - 1).copied().unwrap_or(0);
-        // One of any f + 1 replicas is correct, so liars alone cannot force a view change.
+        // One of any f + 1 replicas is correct, so Byzantine replicas alone cannot force a view change.
         let later = reached_by(self.config.faulty_max() + 1);
         if later > self.view {
             return self.change_view(later, cx);

@@ -1,4 +1,4 @@
-//! What Seedbed needs to measure PBFT: the requests of clients, the metrics, and the claims for the ready checks.
+//! What Seedbed needs to measure PBFT: the requests of clients, the metrics, and the claims for the built-in checks.
 
 use seedbed::contract::ready::Claim;
 use seedbed::contract::*;

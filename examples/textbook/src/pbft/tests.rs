@@ -1,4 +1,4 @@
-//! Tests of PBFT: its costs, its view changes, and the bound of f liars from both sides.
+//! Tests of PBFT: its costs, its view changes, and the bound of f Byzantine nodes from both sides.
 
 use std::panic::catch_unwind;
 
@@ -54,8 +54,10 @@ fn a_hunt_finds_nothing_with_f_liars_of_any_kind_in_a_bad_network() {
 #[test]
 fn a_hunt_breaks_it_with_one_more_twin() {
     let hunt = || seedbed::check::<Pbft>("pbft-twins.toml").set("hunt.liars", 2).hunt(300);
-    let said =
-        catch_unwind(hunt).expect_err("two liars are too many").downcast::<String>().expect("a message");
+    let said = catch_unwind(hunt)
+        .expect_err("two Byzantine replicas are too many")
+        .downcast::<String>()
+        .expect("a message");
     let (verdict, shrunk) = said.split_once("\n\n").expect("a verdict and a scenario");
     assert!(verdict.contains("violates same-entries") && shrunk.contains("twins"), "{said}");
     seedbed::check_str::<Pbft>(shrunk).set("check.0.expect", "violated").seeds(0..1);

@@ -26,7 +26,7 @@ Exit codes:
   2  the flags are wrong, the program cannot run, or the machine is too busy
   3  undecided: no check is violated, and in each test some check was not judged")]
 pub struct Test {
-    /// What the clients ask.
+    /// The workload.
     #[arg(short, long, default_value = "lin-kv", value_parser = choice::<MaelstromWorkload>())]
     pub(super) workload: MaelstromWorkload,
     /// The program of each node.
@@ -38,7 +38,7 @@ pub struct Test {
     /// The number of nodes.
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = value_parser!(u32).range(1..=1000))]
     node_count: u32,
-    /// As many nodes as these names. They are called n0, n1, ... all the same.
+    /// As many nodes as these names. They are called n0, n1, ... regardless.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', conflicts_with = "node_count")]
     nodes: Vec<String>,
     /// The seconds in which clients send requests.
@@ -68,20 +68,20 @@ pub struct Test {
     /// The share of the requests that must succeed: `total`, or a number from 0 to 1.
     #[arg(long, value_name = "total|SHARE", value_parser = availability)]
     pub(super) availability: Option<f64>,
-    /// For transactions: the levels that they must keep, separated by commas.
+    /// For transactions: the isolation levels to check, separated by commas.
     #[arg(long, value_name = "MODELS", value_delimiter = ',', default_value = "strict-serializable")]
     #[arg(value_parser = choice::<Isolation>())]
     pub(super) consistency_models: Vec<Isolation>,
     /// For transactions and `kafka`: the number of keys in use at one time.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u32).range(1..=10_000))]
     pub(super) key_count: u32,
-    /// For transactions: the most steps of each.
+    /// For transactions: the maximum number of operations in each.
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = value_parser!(u32).range(1..=1000))]
     pub(super) max_txn_length: u32,
     /// For transactions and `kafka`: the writes after which a new key takes the place of the old one.
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = value_parser!(u32).range(1..=1_000_000))]
     pub(super) max_writes_per_key: u32,
-    /// Run so many tests, each with the next seed, until one fails.
+    /// Run this many tests, each with the next seed, until one fails.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1_000_000))]
     pub(super) test_count: u32,
     /// Show the standard error of the nodes.

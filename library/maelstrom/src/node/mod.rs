@@ -57,7 +57,7 @@ pub(crate) struct ProgramNode {
     /// The number of lines that it has got.
     given: u64,
     lines: Lines,
-    /// When the timer [`WAKE`] runs out, by the node's clock.
+    /// When the timer [`WAKE`] fires, by the node's clock.
     wakes_at: Option<Time>,
     /// The standard error of the last step.
     errors: Vec<u8>,
@@ -160,7 +160,7 @@ impl ProgramNode {
         self.give(io, &Party::Client(INIT_CLIENT), &init.to_string())
     }
 
-    /// The timer [`SETUP`] has run out.
+    /// The timer [`SETUP`] has fired.
     fn wait_for_setup(&mut self, io: &mut Io) -> Result<(), Fault> {
         let Some(setup) = &mut self.setup else { return Ok(()) };
         let freed = if setup.has_waited() {

@@ -34,7 +34,7 @@ pub(crate) struct Ran {
     pub(crate) fault: Option<Fault>,
 }
 
-/// Why a program cannot go on.
+/// Why a program cannot continue.
 #[derive(Debug)]
 pub(crate) struct Fault {
     pub(crate) kind: FaultKind,
@@ -102,7 +102,7 @@ fn lacks_open_files(error: &std::io::Error) -> bool {
     error.raw_os_error() == Some(TOO_MANY_OPEN_FILES)
 }
 
-/// What may be behind the refusal to start a file that exists.
+/// What may cause the refusal to start a file that exists.
 fn advice(error: &std::io::Error) -> &'static str {
     /// `ENOEXEC` on Linux and macOS.
     const NO_EXECUTABLE_FORMAT: i32 = 8;

@@ -23,7 +23,7 @@ use crate::scheduler::Tracer;
 use crate::system::{self, Id};
 use crate::threads::{Call, Resume, Wait};
 
-/// After so many calls in vain, a thread is in a busy loop.
+/// After so many calls without progress, a thread is in a busy loop.
 const VAIN_CALLS_MAX: u32 = 20;
 /// Each further one takes so many nanoseconds, or time would stand still.
 const BUSY_PAUSE: u64 = 1_000_000;

@@ -95,7 +95,7 @@ impl Tracer {
         })
     }
 
-    /// The signal with which a thread goes on that has stopped before this one, or 0 for none.
+    /// The signal with which a thread continues after it has stopped before this one, or 0 for none.
     pub(crate) fn signal_to_deliver(&mut self, thread: Id, signal: i32) -> io::Result<i32> {
         if signal != libc::SIGSEGV {
             return Ok(if STOPPING.contains(&signal) { 0 } else { signal });

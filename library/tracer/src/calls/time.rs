@@ -11,7 +11,7 @@ use crate::scheduler::Tracer;
 use crate::system::{self, Id, Memory};
 use crate::threads::{Call, Resume};
 
-/// The kernel lets a timer whose time has passed run out in an interrupt, which takes far less.
+/// The kernel lets a timer whose time has passed fire in an interrupt, which takes far less.
 const TIMER_FILE_WAIT_MS: i32 = 1000;
 /// The size of a `timespec` and of a `timeval`.
 const TIME_BYTES: u64 = 16;
@@ -44,7 +44,7 @@ pub(super) fn write_time(memory: Memory, address: u64, nanos: u64, unit: Unit) -
     }
 }
 
-/// What happens when a timer runs out.
+/// What happens when a timer fires.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum Alarm {
     /// The process gets `SIGALRM`.
@@ -58,7 +58,7 @@ enum Alarm {
 pub(crate) struct Timer {
     alarm: Alarm,
     pub(crate) deadline: u64,
-    /// 0 if it runs out only once.
+    /// 0 if it fires only once.
     interval: u64,
 }
 
@@ -100,7 +100,7 @@ impl Tracer {
         Ok(Answer::Later { awaited: Awaited::Sleep, deadline: self.deadline_or_pause(call, Some(deadline)) })
     }
 
-    /// The deadline of a call that waits. If that has passed, the call is in vain, and in a busy loop it gets a later one.
+    /// The deadline of a call that waits. If that has passed, the call makes no progress, and in a busy loop it gets a later one.
     pub(super) fn deadline_or_pause(&mut self, call: &Call, deadline: Option<u64>) -> Option<u64> {
         if deadline.is_some_and(|deadline| deadline <= self.clock.steady) {
             return self.note_vain_call(call).or(deadline);
@@ -120,7 +120,7 @@ impl Tracer {
 
     pub(super) fn set_timer(&mut self, call: &Call) -> Result<Answer, Failure> {
         let ([first, second, third, fourth, ..], memory) = (call.arguments(), call.memory());
-        // A setting is the interval, and then the time until the timer runs out first.
+        // A setting is the interval, and then the time until the timer fires first.
         let setting = |address: u64, unit| -> io::Result<[u64; 2]> {
             let time = |offset| read_time(memory, if address == 0 { 0 } else { address + offset }, unit);
             Ok([time(0)?, time(TIME_BYTES)?].map(Option::unwrap_or_default))
@@ -151,7 +151,7 @@ impl Tracer {
         Ok(Answer::value(if call.name == Sysno::alarm { left.div_ceil(NANOS_PER_SECOND) as i64 } else { 0 }))
     }
 
-    /// Lets all timers run out whose time has come. No thread runs in between, so their order does not matter.
+    /// Lets all timers fire whose time has come. No thread runs in between, so their order does not matter.
     pub(crate) fn fire_timers(&mut self) -> io::Result<()> {
         let (now, mut signalled) = (self.clock.steady, Vec::new());
         for (id, process) in &mut self.processes {

@@ -279,7 +279,7 @@ pub(crate) fn set_nonblocking(file: &impl AsRawFd) -> io::Result<()> {
     checked(unsafe { libc::fcntl(file.as_raw_fd(), libc::F_SETFL, libc::O_NONBLOCK) }).map(drop)
 }
 
-/// Lets the timer of `timerfd_create` run out at once, or stops it.
+/// Lets the timer of `timerfd_create` fire at once, or stops it.
 pub(crate) fn set_timer_file(timer: &File, runs_out: bool) -> io::Result<()> {
     let time = |tv_nsec| libc::timespec { tv_sec: 0, tv_nsec };
     let setting = libc::itimerspec { it_interval: time(0), it_value: time(runs_out.into()) };

@@ -12,7 +12,7 @@ use crate::stats::{Interval, Pool};
 
 /// The share of its room that a bar fills.
 const FILL: f64 = 0.84;
-/// The space between a value and what it stands behind.
+/// The space between a value and what it follows.
 const VALUE_GAP: f64 = 4.0;
 /// How far the mark of a reference reaches from its middle.
 const REFERENCE_REACH: f64 = 4.0;
@@ -70,7 +70,7 @@ pub(in crate::chart) fn bars(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     layout.finish(plot, frame, notes)
 }
 
-/// Writes the value of a bar behind the bar, its error bar, and the references that would cover the text.
+/// Writes the value of a bar after the bar, its error bar, and the references that would cover the text.
 fn write_value(frame: &mut Frame, edges: Edges, estimate: &Estimate, censoring: Censoring) {
     let (look, has_rows) = (frame.scene.sheet.tick(), frame.y.is_banded());
     let text = censoring.marked(estimate.center.map_or_else(|| "–".into(), brief));

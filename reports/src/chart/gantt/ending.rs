@@ -6,7 +6,7 @@ use crate::chart::palette::{BLACK, WHITE};
 use crate::chart::texture::{Texture, strokes};
 use crate::rows::Ending;
 
-/// A cross for what failed, a ring for what was lost, a square for what was stopped, an arrow for what goes on.
+/// A cross for what failed, a ring for what was lost, a square for what was stopped, an arrow for what continues.
 pub(in crate::chart) fn mark(scene: &mut Scene, ending: Ending, (x, y): Point, radius: f64) {
     let r = radius;
     let corners = |r: f64| [(x - r, y - r), (x + r, y + r), (x - r, y + r), (x + r, y - r)];

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 const NODES_MAX: usize = 200;
 const LANE_MAX: f64 = 17.0;
 const NODE_MIN: f64 = 4.5;
-/// What a chart needs beside its rows: the heading, the faults, the axis and two legends.
+/// What a chart needs besides its rows: the heading, the faults, the axis and two legends.
 const AROUND_ROWS: f64 = 260.0;
 /// Lanes that are thinner than this are not set apart.
 const LANE_APART: f64 = 5.0;

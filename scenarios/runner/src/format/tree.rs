@@ -95,7 +95,7 @@ impl Reader {
                     return self.refuse(problem.expected(format!("{} to {}", i64::MIN, i64::MAX)));
                 }
             },
-            // What is no finite number is refused where a number is asked for.
+            // What is not a finite number is refused where a number is asked for.
             DeValue::Float(digits) => Value::Number(digits.as_str().parse().unwrap_or(f64::NAN)),
             DeValue::Datetime(_) => {
                 let problem = Problem::new(span, "wrong type: found a date or time of day");

@@ -90,7 +90,7 @@ pub(super) fn text(bytes: Vec<u8>) -> Result<String, String> {
     };
     let (valid, bytes) = (error.utf8_error().valid_up_to(), error.into_bytes());
     if bytes.contains(&0) {
-        return Err("is no text".into());
+        return Err("is not text".into());
     }
     // These stand for the same signs in all Western code pages of Windows: a space, a degree, plus-minus, and micro.
     let is_plain = |byte: &u8| byte.is_ascii() || matches!(byte, 0xA0 | 0xB0 | 0xB1 | 0xB5);

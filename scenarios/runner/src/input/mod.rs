@@ -17,7 +17,7 @@ pub type Bytes = Box<dyn Read + Send>;
 /// trace becomes a text with one key on each line.
 ///
 /// # Errors
-/// The reason why the file is no text, as the end of a sentence that begins with its name.
+/// The reason why the file is not text, as the end of a sentence that begins with its name.
 pub fn text(file: impl Read + Send + 'static, limit: u64) -> Result<String, String> {
     let unreadable = |error: io::Error| format!("cannot be read: {error}");
     let (_, mut file) = unpacked(Box::new(file)).map_err(unreadable)?;
@@ -45,7 +45,7 @@ pub fn text(file: impl Read + Send + 'static, limit: u64) -> Result<String, Stri
 /// as they are.
 ///
 /// # Errors
-/// If the file cannot be read, or if it is of a known format that is no text, such as a spreadsheet's own.
+/// If the file cannot be read, or if it is of a known format that is not text, such as a spreadsheet's own.
 pub fn open(file: impl Read + Send + 'static) -> io::Result<Bytes> {
     let (start, file) = unpacked(Box::new(file))?;
     decoded(&start, file)
@@ -70,7 +70,7 @@ fn decoded(start: &[u8], file: Bytes) -> io::Result<Bytes> {
 }
 
 /// The first bytes of a stream, up to `most`, and the whole stream. The end of a line is enough, so that nobody waits
-/// for more of a stream that goes on slowly.
+/// for more of a stream that continues slowly.
 fn peek(mut file: Bytes, most: usize) -> io::Result<(Vec<u8>, Bytes)> {
     let (mut start, mut read) = (vec![0; most], 0);
     while read < most && (read < unpack::MAGIC_MAX || !start[..read].contains(&b'\n')) {

@@ -90,7 +90,7 @@ fn older_encodings_are_read_where_they_are_certain() {
     assert!(read(xml.to_vec()).unwrap().ends_with("<a>São Paulo €</a>"));
     let problem = read(b"from,to\nS\xE3o Paulo,x\n").unwrap_err();
     assert!(problem.contains("not UTF-8 in line 2") && problem.contains("CSV UTF-8"), "{problem}");
-    assert_eq!(read(b"\x7FELF\x02\0\0\0\xFF").unwrap_err(), "is no text");
+    assert_eq!(read(b"\x7FELF\x02\0\0\0\xFF").unwrap_err(), "is not text");
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn other_binary_files_are_no_traces() {
         (whole[..whole.len() - 1].to_vec(), "ends within record 6: cut it to a multiple of 24 bytes"),
         (lcs(9, 24), "version 9 of lcs: expected 1 to 8"),
         (lcs(1, 24)[..100].to_vec(), "ends within its header"),
-        (records(time_and_key), "is no text"),
+        (records(time_and_key), "is not text"),
     ] {
         let error = read(bytes).expect_err(expected);
         assert!(error.contains(expected), "{error}");

@@ -38,7 +38,7 @@ pub(super) fn unpacked(start: &[u8], file: Bytes) -> io::Result<Content> {
     Ok(Content::Packed(Box::new(Unpacking { format, file })))
 }
 
-/// What is wrong with a file that begins so: a format that is no text, of those that people take for it.
+/// What is wrong with a file that begins so: a format that is not text, of those that people take for it.
 pub(super) fn other_format(start: &[u8]) -> Option<&'static str> {
     const SPREADSHEET: &str = "this is a workbook or another zip archive: save the table as CSV";
     Some(match start {
@@ -71,7 +71,7 @@ impl Read for Unpacking {
     }
 }
 
-/// The members of a gzip file, one behind the other. Zeros may follow a member, as tapes and `dd` add them to fill a block.
+/// The members of a gzip file, one after the other. Zeros may follow a member, as tapes and `dd` add them to fill a block.
 struct Gzip(Option<GzDecoder<BufReader<Bytes>>>);
 
 impl Read for Gzip {
@@ -100,7 +100,7 @@ fn skip_zeros(file: &mut impl BufRead) -> io::Result<bool> {
     }
 }
 
-/// The frames of a Zstandard file, one behind the other.
+/// The frames of a Zstandard file, one after the other.
 struct Zstandard {
     file: Bytes,
     decoder: FrameDecoder,

@@ -16,7 +16,7 @@ pub struct Additions {
     pub strict: bool,
     /// The safety checks that are left out.
     pub unchecked: Vec<String>,
-    /// The most nodes that a hunt crashes, if the scenario names the fault model crash-stop.
+    /// The maximum number of nodes that a hunt crashes, if the scenario names the fault model crash-stop.
     pub crash_stop: Option<u32>,
 }
 
@@ -75,7 +75,7 @@ settings! {
     struct HuntKeys {
         /// The keys of the frozen type.
         hunt: HuntSpec, flat;
-        /// Names the fault model crash-stop: at most so many nodes crash, and none restarts.
+        /// Names the fault model crash-stop: at most this many nodes crash, and none restarts.
         crash_stop: Option<u32> = None, in 0..=NODES_MAX;
     }
 }

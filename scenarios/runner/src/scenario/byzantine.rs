@@ -14,7 +14,7 @@ choice! {
         Delay,
         /// Its messages to these peers arrive a second time, `by` later.
         Replay,
-        /// It loses its memory and its disk, and goes on at once.
+        /// It loses its memory and its disk, and continues at once.
         Forget,
         /// A second instance runs under its identity, with its own state, disk, timers, draws and commands.
         Twins,

@@ -51,7 +51,7 @@ choice! {
 /// What a check asks.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Rule {
-    /// A promise is never broken.
+    /// A safety property is never violated.
     Promise(String),
     /// A condition holds after every event from this time on.
     Always(String, Duration),

@@ -6,7 +6,7 @@ use seedbed_contract::settings::Spanned;
 use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::{CpuModel, Discipline};
 
-/// The most cores of a node.
+/// The maximum number of cores of a node.
 const CORES_MAX: u32 = 65_536;
 /// The least speed, which is also what all are multiples of, and the greatest.
 const SPEED_MIN: f64 = 1e-6;

@@ -19,7 +19,7 @@ settings! {
     pub struct Fault {
         /// The name for sweeps and `--set`, as in `fault.NAME.every`.
         pub name: Option<Spanned<String>> = None, in 1..=100;
-        /// The kind of fault.
+        /// The fault kind.
         pub what: What, flat;
         /// The time or times at which the fault occurs.
         pub at: Option<Spanned<Times>> = None;
@@ -43,7 +43,7 @@ settings! {
 }
 
 variants! {
-    /// The kind of fault.
+    /// The fault kind.
     pub enum What by "kind" {
         /// Nodes stop and lose their memory. They start again when the fault ends.
         Crash {
@@ -174,12 +174,12 @@ variants! {
             target: Spanned<Selector>;
         }
         /// Newcomers start for the first time, in the order of their numbers: one at a time with `every`, or in equal groups
-        /// at the times of `at`. With `lasts`, each of them leaves in good order after that time.
+        /// at the times of `at`. With `lasts`, each of them leaves gracefully after that time.
         Join {
             /// The newcomers. They are absent until they join.
             target: Spanned<Selector>;
         }
-        /// Nodes leave in good order, and never come back.
+        /// Nodes leave gracefully, and never come back.
         Leave {
             /// The nodes that leave.
             target: Spanned<Selector>;
@@ -187,7 +187,7 @@ variants! {
             grace: Duration = Duration::ZERO;
         }
         /// Nodes are Byzantine for the rest of the run, and checks judge only the others. Without `at` and `every`, that
-        /// begins before they start. Without `lasts`, their behaviour goes on after healing.
+        /// begins before they start. Without `lasts`, their behaviour continues after healing.
         Byzantine {
             /// The nodes that the fault affects.
             target: Spanned<Selector>;
@@ -287,7 +287,7 @@ impl Fault {
                 Err(("start", "cannot be combined with `first`".into()))
             }
             _ if self.each && self.target().is_none() => {
-                Err(("each", "works only with kinds of faults that have a `target`".into()))
+                Err(("each", "works only with fault kinds that have a `target`".into()))
             }
             (.., What::DiskStall { .. }) if self.lasts.is_none() => {
                 Err(("kind", "needs `lasts`: for a disk that never works again, use a crash".into()))
@@ -460,7 +460,7 @@ impl Fault {
 }
 
 impl What {
-    /// `newcomers` join in so many `groups`.
+    /// `newcomers` join in this many `groups`.
     fn kind(&self, newcomers: &[NodeId], groups: usize) -> Kind {
         match self {
             Self::Join { .. } => Kind::Join { nodes: newcomers.into(), groups },

@@ -10,7 +10,7 @@ settings! {
     /// A workload of Maelstrom, in the place of `[workload]`. It brings its own checks.
     #[non_exhaustive]
     pub struct MaelstromSpec {
-        /// What the clients ask.
+        /// The workload.
         pub workload: Spanned<MaelstromWorkload>;
         /// The requests of all clients per second. With 0, there are only those of `[[command]]`, and the final reads.
         pub rate: f64 = 5.0, in 0.0..=100_000.0;
@@ -30,9 +30,9 @@ settings! {
         pub availability: Option<f64> = None, in 0.0..=1.0;
         /// For transactions and `kafka`: the number of keys in use at one time.
         pub key_count: u32 = 10, in 1..=10_000;
-        /// For transactions: the most steps of each.
+        /// For transactions: the maximum number of operations in each.
         pub max_txn_length: u32 = 4, in 1..=1000;
-        /// For transactions and `kafka`: after so many writes, a new key takes the place of the old one.
+        /// For transactions and `kafka`: after this many writes, a new key takes the place of the old one.
         pub max_writes_per_key: u32 = 16, in 1..=1_000_000;
         /// The faults that come and go at random.
         pub nemesis: Vec<Nemesis> = Vec::new(), in 0..=3;

@@ -48,9 +48,9 @@ pub use workload::{Arrivals, Workload, Workloads};
 
 use crate::format::{Assignments, Axis};
 
-/// The most nodes a scenario may have.
+/// The maximum number of nodes a scenario may have.
 pub const NODES_MAX: u32 = 10_000_000;
-/// The most seeds a run may have.
+/// The maximum number of seeds a run may have.
 pub const SEEDS_MAX: u64 = 1_000_000;
 
 settings! {
@@ -299,7 +299,7 @@ settings! {
         pub skew: Option<Spanned<DistributionSpec>> = None;
         /// The greatest deviation of a clock's rate, faster or slower, in parts per million.
         pub drift_ppm: u32 = 0, in 0..=100_000;
-        /// How late timers run out. `seedbed calibrate` measures it.
+        /// How late timers fire. `seedbed calibrate` measures it.
         pub slack: Option<Spanned<DistributionSpec>> = None;
     }
 }

@@ -81,7 +81,7 @@ settings! {
         pub y_min: Option<Spanned<AxisEnd>> = None;
         /// Where y ends.
         pub y_max: Option<Spanned<AxisEnd>> = None;
-        /// Whether bars bear their values. Default: they do.
+        /// Whether bars show their values. Default: they do.
         pub values: Option<bool> = None;
         /// Whether x is logarithmic.
         pub log_x: bool = false;

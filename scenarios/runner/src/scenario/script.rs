@@ -79,7 +79,7 @@ settings! {
         pub at: Duration = Duration::ZERO;
         /// The number of the step.
         pub step: u64 = 1, in 1..=u64::MAX >> 1;
-        /// So many effects of that step still happen.
+        /// This many effects of that step still happen.
         pub effects: u32;
         /// What the disk loses.
         pub disk: DiskLoss = DiskLoss::Unsynced;
@@ -105,7 +105,7 @@ settings! {
     pub struct PastSpec {
         /// Their folder, or one above it. It is relative to the working folder.
         pub recordings: Spanned<String>;
-        /// The moment from which the simulator goes on. All times of the scenario count from the start of the recordings.
+        /// The moment from which the simulator continues. All times of the scenario count from the start of the recordings.
         pub at: Spanned<Duration>;
         /// The service, if they are those of a cloud.
         pub service: Option<String> = None;
@@ -115,18 +115,18 @@ settings! {
 settings! {
     /// What `seedbed hunt` may vary.
     pub struct HuntSpec {
-        /// The kinds of faults that it adds to those of the file.
+        /// The fault kinds that it adds to those of the file.
         pub faults: Vec<AddedFault> = vec![FaultKind::Claimed];
         /// Whether it varies length, size, latencies, and the durations among the parameters that the file does not set.
         pub params: bool = true;
-        /// The most Byzantine nodes of a run, including those of the file's faults.
+        /// The maximum number of Byzantine nodes of a run, including those of the file's faults.
         pub liars: u32 = 0, in 0..=64;
-        /// What the liars that it adds may do.
+        /// What the Byzantine nodes that it adds may do.
         pub behaviours: Vec<Behaviour> = Behaviour::ALL.into(), in 1..=100;
     }
 }
 
-/// A kind of fault that `seedbed hunt` can add to a run.
+/// A fault kind that `seedbed hunt` can add to a run.
 pub use seedbed_contract::FaultKind as AddedFault;
 
 /// A value of JSON.
@@ -147,9 +147,9 @@ fn json(node: &Node) -> serde_json::Value {
 settings! {
     /// The bounds of `seedbed explore`.
     pub struct ExploreSpec {
-        /// The most timeouts in a run, of all nodes together. Default: any number.
+        /// The maximum number of timeouts in a run, of all nodes together. Default: any number.
         pub timers: Option<u32> = None, in 0..=1_000_000;
-        /// The most crashes in a run. A node loses its unsynced writes, and starts again.
+        /// The maximum number of crashes in a run. A node loses its unsynced writes, and starts again.
         pub crashes: u32 = 0, in 0..=1000;
         /// If true, the network may lose any message. That adds states, and no violations: a message may also be late.
         pub lossy: bool = false;
@@ -157,9 +157,9 @@ settings! {
         pub duplicates: bool = false;
         /// The number of random draws with which each step is tried.
         pub draws: u32 = 8, in 1..=10_000;
-        /// The most events in a run. Default: any number.
+        /// The maximum number of events in a run. Default: any number.
         pub depth: Option<u32> = None, in 1..=100_000;
-        /// The search ends after about so many states.
+        /// The search ends after about this many states.
         pub states: u32 = 1_000_000, in 1..=2_000_000_000;
     }
 }

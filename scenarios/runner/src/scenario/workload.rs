@@ -23,13 +23,13 @@ settings! {
         pub loss: Probability = Probability::NEVER;
         /// How long a client waits for a reply, with all its attempts.
         pub timeout: Duration = Duration::from_secs(10), in Duration::from_nanos(1)..=Duration::from_secs(86_400);
-        /// The most times that a client sends a command. It tries again after a failure, a redirect, or `patience`.
+        /// The maximum number of times that a client sends a command. It tries again after a failure, a redirect, or `patience`.
         pub attempts: u32 = 1, in 1..=10_000;
         /// With `attempts`: how long a client waits for a reply before it tries again.
         pub patience: Duration = Duration::from_secs(1), in Duration::from_nanos(1)..=Duration::from_secs(86_400);
         /// With `attempts`: how long a client waits after a failure before it tries again.
         pub backoff: Duration = Duration::from_millis(50), in Duration::from_nanos(1)..=Duration::from_secs(86_400);
-        /// Above 1, a client sends its command to all nodes of `to`, and waits for so many equal replies.
+        /// Above 1, a client sends its command to all nodes of `to`, and waits for this many equal replies.
         pub quorum: u32 = 1, in 1..=10_000;
         /// The time at which the clients start.
         pub start: Duration = Duration::ZERO;
@@ -43,7 +43,7 @@ settings! {
     verify = Workload::consistent;
 }
 
-/// The most workloads of a scenario.
+/// The maximum number of workloads of a scenario.
 const WORKLOADS_MAX: usize = 16;
 
 /// One workload, or several.
@@ -94,7 +94,7 @@ impl Workload {
         }
     }
 
-    /// The most nodes that `to` can select in any cluster.
+    /// The maximum number of nodes that `to` can select in any cluster.
     fn most_targets(&self) -> u32 {
         match self.to.value {
             Selector::Index(_) | Selector::Any => 1,

@@ -126,11 +126,6 @@ impl Scenario {
         self.network.traffic || self.limits_bandwidth()
     }
 
-    /// Whether `[maelstrom]` makes requests, besides its final reads.
-    pub(crate) fn has_maelstrom_clients(&self) -> bool {
-        self.maelstrom.as_ref().is_some_and(|spec| spec.rate > 0.0)
-    }
-
     /// Whether nodes join or leave.
     pub(crate) fn has_turnover(&self) -> bool {
         self.fault.iter().any(|fault| matches!(fault.what, What::Join { .. } | What::Leave { .. }))

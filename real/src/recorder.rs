@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
 
-use seedbed_contract::{CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Tag, Time};
+use seedbed_contract::reserved::Decoded::{self, Ordinary};
+use seedbed_contract::{CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time};
 use seedbed_runner::run::driver::{Encoding, PreparedRun};
 use seedbed_runner::run::{Engine, Options, RunOutcome, Scratch};
 use seedbed_runtime::host::JobRunner;
@@ -142,13 +143,17 @@ impl<P: Subject> Watch<P> for Recording<'_> {
         let (mut writes, mut cached) = (0, world.cached_records(node));
         let mut has_lazy = world.has_lazy_records(node);
         for effect in effects {
-            match effect {
-                Effect::Persist { record, .. } if P::is_lazy(record) => has_lazy = true,
-                Effect::Persist { tag, .. } if tag.unsynced_part().is_some() => cached += 1,
-                Effect::Checkpoint { tag: Tag::SYNC, .. } => {
+            match effect.decode() {
+                Decoded::Write { record, .. } | Ordinary(Effect::Persist { record, .. })
+                    if P::is_lazy(record) =>
+                {
+                    has_lazy = true
+                }
+                Decoded::Write { .. } => cached += 1,
+                Decoded::Sync => {
                     writes += std::mem::take(&mut cached) + u64::from(std::mem::take(&mut has_lazy));
                 }
-                Effect::Persist { .. } | Effect::Checkpoint { .. } => {
+                Ordinary(Effect::Persist { .. } | Effect::Checkpoint { .. }) => {
                     has_lazy = false;
                     writes += std::mem::take(&mut cached) + 1
                 }

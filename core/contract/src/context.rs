@@ -158,13 +158,13 @@ impl<'a, P: Protocol> Context<'a, P> {
     /// until the node calls [`sync`](Self::sync) or writes a later record with [`persist`](Self::persist).
     #[inline]
     pub fn write(&mut self, record: P::Record) {
-        self.reserve_one().push_back(Effect::Persist { tag: Tag(0).unsynced(), record });
+        self.reserve_one().push_back(Effect::write(Tag(0), record));
     }
 
     /// Syncs all records that the node has written so far. [`send`](Self::send) and [`reply`](Self::reply) wait for that.
     #[inline]
     pub fn sync(&mut self) {
-        self.reserve_one().push_back(Effect::Checkpoint { tag: Tag::SYNC, records: Vec::new() });
+        self.reserve_one().push_back(Effect::sync());
     }
 
     /// Appends a record to one part of the log. Each part has checkpoints of its own. Parts that embedded protocols use must
@@ -222,15 +222,14 @@ impl<'a, P: Protocol> Context<'a, P> {
     #[inline]
     pub fn set_after_sync(&mut self, timer: P::Timer) {
         self.sync();
-        self.set(timer, Duration::AFTER_SYNC);
+        self.reserve_one().push_back(Effect::set_after_sync(timer));
     }
 
     /// Ends the node's process, because the node cannot go on safely. Later effects of the step do not happen, and nothing
     /// leaves that still waits for the disk. The node stays down until a fault restarts it or the run heals.
     #[cold]
     pub fn halt(&mut self, reason: &str) {
-        self.reserve_one()
-            .push_back(Effect::StoreBlob { tag: Tag::HALT, blob: Blob::new(reason.as_bytes()) });
+        self.reserve_one().push_back(Effect::halt(reason));
     }
 
     /// Cancels a timer. Does nothing if it is not set.

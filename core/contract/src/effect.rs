@@ -10,7 +10,8 @@ use super::{Blob, BlobId, CommandId, Duration, NodeId, Protocol, Tag};
 /// Effects are carried out in order. A message or reply marked `durable` waits until all earlier records of
 /// the node are on disk, so that the node promises nothing that it could forget in a crash.
 ///
-/// Some tags and durations are [reserved](super::reserved) for further effects.
+/// Some tags and durations are [reserved](super::reserved) for `write`, `sync`, `set_after_sync` and `halt`. Call
+/// [`decode`](Self::decode) before you match an effect on a timer or on the disk.
 ///
 /// The type parameters are the protocol's message, timer, reply, record, notice and job: see [`EffectOf`].
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]

@@ -6,6 +6,20 @@ use std::sync::Arc;
 use super::{Context, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life, NodeId, Protocol, Time};
 
 /// One node, its clock and its random numbers.
+///
+/// The bench returns the effects of a step, and carries out none. So it also returns those after a halt, which an engine drops.
+///
+/// `write`, `sync`, `set_after_sync` and `halt` have [no variant of their own](super::reserved) in [`Effect`]. To find them, use
+/// [`Effect::decode`]:
+///
+/// ```
+/// # use seedbed_contract::{Protocol, reserved::Decoded, testing::Bench};
+/// # fn test<P: Protocol>(mut bench: Bench<P>, message: P::Message) {
+/// let effects = bench.hear(1, message);
+/// assert!(matches!(effects[0].decode(), Decoded::Write { .. }));
+/// assert_eq!(effects[1].decode(), Decoded::Sync);
+/// # }
+/// ```
 #[derive(Debug)]
 pub struct Bench<P: Protocol> {
     /// The state of the node.

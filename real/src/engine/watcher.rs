@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 use std::sync::mpsc::Sender;
 
+use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{
-    BlobInput, CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Protocol, Tag, Time,
+    BlobInput, CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Protocol, Time,
 };
 use seedbed_runtime::host::{Moment, Watch};
 
@@ -93,26 +94,30 @@ impl<P: Protocol> Watch<P> for Watcher<P> {
         // As the host numbers its messages.
         let mut ordinal = moment.step << 24;
         for effect in effects {
-            match effect {
-                Effect::Send { to, durable, message, .. } => {
+            match effect.decode() {
+                Ordinary(Effect::Send { to, durable, message, .. }) => {
                     self.network.with(|network| {
                         network.count((self.node, *to), (self.life.0 as u16, ordinal), message)
                     });
                     ordinal += 1;
                     self.promise(*durable, ObservedEvent::Sent(*to, message.clone()), &mut told);
                 }
-                Effect::Reply { id, durable, reply } => {
+                Ordinary(Effect::Reply { id, durable, reply }) => {
                     self.promise(*durable, ObservedEvent::Reply(*id, reply.clone()), &mut told);
                 }
-                Effect::Notify { notice } => told.push(ObservedEvent::Notice(notice.clone())),
-                Effect::Persist { tag, record } if P::is_lazy(record) || tag.unsynced_part().is_some() => {}
-                Effect::StoreBlob { tag: Tag::HALT, .. } => {
+                Ordinary(Effect::Notify { notice }) => told.push(ObservedEvent::Notice(notice.clone())),
+                Ordinary(Effect::Persist { record, .. }) if P::is_lazy(record) => {}
+                Decoded::Halt { .. } => {
                     self.gated.clear();
                     break;
                 }
-                Effect::StoreBlob { blob, .. } => self.blobs.push(BlobChange::Written(blob.clone())),
-                Effect::DropBlob { id } => self.blobs.push(BlobChange::Gone(*id)),
-                Effect::Persist { .. } | Effect::Checkpoint { .. } => self.written = Some(moment.step),
+                Ordinary(Effect::StoreBlob { blob, .. }) => {
+                    self.blobs.push(BlobChange::Written(blob.clone()))
+                }
+                Ordinary(Effect::DropBlob { id }) => self.blobs.push(BlobChange::Gone(*id)),
+                Decoded::Sync | Ordinary(Effect::Persist { .. } | Effect::Checkpoint { .. }) => {
+                    self.written = Some(moment.step)
+                }
                 _ => {}
             }
         }

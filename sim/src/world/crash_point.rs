@@ -1,5 +1,6 @@
 //! A crash in the middle of a step.
 
+use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{Duration, Effect, EffectOf, NodeId, Protocol, Time};
 
 use super::World;
@@ -26,7 +27,10 @@ pub struct CrashPoint {
 impl CrashPoint {
     /// Whether an effect counts for [`effects`](Self::effects).
     pub fn counts<P: Protocol>(effect: &EffectOf<P>) -> bool {
-        !matches!(effect, Effect::Persist { record, .. } if P::is_lazy(record))
+        match effect.decode() {
+            Decoded::Write { record, .. } | Ordinary(Effect::Persist { record, .. }) => !P::is_lazy(record),
+            _ => true,
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! Carries out the effects of a step, in order. Messages and replies that promise something wait for the
 //! disk.
 
+use seedbed_contract::reserved::Decoded;
 use seedbed_contract::{
-    Blob, BlobId, BlobInput, CommandId, Duration, Effect, Life, NodeId, Protocol, Purpose, Tag, Wire, frame,
+    Blob, BlobId, BlobInput, CommandId, Effect, EffectOf, Life, NodeId, Protocol, Purpose, Tag, Wire, frame,
 };
 
 use super::outgoing::Parcel;
@@ -26,6 +27,13 @@ enum Log {
     Refused,
 }
 
+/// When the disk syncs a record.
+#[derive(Clone, Copy)]
+enum Syncing {
+    AtOnce,
+    OnRequest,
+}
+
 impl<P: Protocol> World<P> {
     #[inline]
     pub(super) fn carry_out(&mut self, node: NodeId, step: u64, watch: &mut impl Watch<P>) {
@@ -44,6 +52,8 @@ impl<P: Protocol> World<P> {
         let mut timers_set = 0;
         let mut log = self.log(node);
         while let Some(effect) = self.effects.pop_front() {
+            // Within an arm, the variant is known, and decoding is one comparison. Decoding before the match, or moving the
+            // effect as a whole, makes the compiler copy every effect, which costs 2 % of an event's instructions.
             match effect {
                 Effect::Send { to, durable, message, blob } => {
                     match if durable { log } else { Log::Durable } {
@@ -53,7 +63,7 @@ impl<P: Protocol> World<P> {
                     }
                     ordinal += 1;
                 }
-                Effect::SetTimer { timer, after: Duration::AFTER_SYNC } => {
+                Effect::SetTimer { timer, .. } if matches!(effect.decode(), Decoded::SetAfterSync { .. }) => {
                     self.set_after_sync(node, timer, log)
                 }
                 Effect::SetTimer { timer, after } => {
@@ -84,13 +94,21 @@ impl<P: Protocol> World<P> {
                     Log::Refused => {}
                 },
                 Effect::Persist { .. } | Effect::Checkpoint { .. } if log == Log::Refused => {}
-                Effect::Persist { tag, record } if P::is_lazy(&record) => {
-                    self.persist_lazily(node, tag, record)
+                Effect::Persist { tag, .. } => {
+                    let (part, syncing) = match effect.decode() {
+                        Decoded::Write { part, .. } => (part, Syncing::OnRequest),
+                        _ => (tag, Syncing::AtOnce),
+                    };
+                    let Effect::Persist { record, .. } = effect else { unreachable!() };
+                    if P::is_lazy(&record) {
+                        self.persist_lazily(node, part, record);
+                    } else if self.persist(node, part, record, syncing) {
+                        log = self.log(node);
+                    } else {
+                        log = Log::Refused;
+                    }
                 }
-                Effect::Persist { tag, record } => {
-                    log = if self.persist(node, tag, record) { self.log(node) } else { Log::Refused };
-                }
-                Effect::Checkpoint { tag: Tag::SYNC, .. } => {
+                Effect::Checkpoint { .. } if matches!(effect.decode(), Decoded::Sync) => {
                     self.disk(node).sync_all();
                     self.commit_if_instant(node);
                     log = self.log(node);
@@ -103,8 +121,14 @@ impl<P: Protocol> World<P> {
                     self.commit_if_instant(node);
                     log = self.log(node);
                 }
-                Effect::StoreBlob { tag: Tag::HALT, blob } => return self.halt(node, &blob, watch),
-                Effect::StoreBlob { tag, blob } => self.store_blob(node, tag, blob),
+                Effect::StoreBlob { tag, blob } => {
+                    // The reason borrows from an effect of its own, so that the one of the loop can stay in registers.
+                    let effect = EffectOf::<P>::StoreBlob { tag, blob: blob.clone() };
+                    if let Decoded::Halt { reason } = effect.decode() {
+                        return self.halt(node, reason, watch);
+                    }
+                    self.store_blob(node, tag, blob);
+                }
                 Effect::LoadBlob { tag, id } => self.load_blob(node, tag, id),
                 Effect::DropBlob { id } => self.disk(node).drop_blob(id),
                 Effect::Run { job } => self.run_job(node, job),
@@ -323,7 +347,7 @@ impl<P: Protocol> World<P> {
     }
 
     /// Appends to the log. False if the disk refused it; the node is told before it takes anything else.
-    fn persist(&mut self, node: NodeId, tag: Tag, record: P::Record) -> bool {
+    fn persist(&mut self, node: NodeId, tag: Tag, record: P::Record, syncing: Syncing) -> bool {
         self.usage.note_disk();
         let setup = self.setup.clone();
         let measures = setup.disk.capacity.is_some() || setup.disk.throughput.is_some();
@@ -336,9 +360,9 @@ impl<P: Protocol> World<P> {
             return false;
         }
         disk.write_back(now);
-        match tag.unsynced_part() {
-            Some(part) => disk.append_unsynced(part, record, bytes),
-            None => disk.append(tag, record, bytes),
+        match syncing {
+            Syncing::OnRequest => disk.append_unsynced(tag, record, bytes),
+            Syncing::AtOnce => disk.append(tag, record, bytes),
         }
         disk.busy_until = disk.free_at(now).saturating_add(setup.disk.transfer(bytes));
         self.commit_if_instant(node);
@@ -349,7 +373,7 @@ impl<P: Protocol> World<P> {
         self.usage.note_disk();
         let bytes = if self.setup.disk.capacity.is_some() { record_size(&record) } else { 0 };
         let now = self.now;
-        self.disk(node).append_lazily(tag.unsynced_part().unwrap_or(tag), record, bytes, now);
+        self.disk(node).append_lazily(tag, record, bytes, now);
     }
 
     fn commit_if_instant(&mut self, node: NodeId) {

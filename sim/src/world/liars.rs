@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use seedbed_contract::{Blob, Dice, Effect, EffectOf, InputOf, Life, NodeId, Protocol};
+use seedbed_contract::{Dice, Effect, EffectOf, InputOf, Life, NodeId, Protocol};
 
 use super::World;
 use crate::disk::Loss;
@@ -165,7 +165,7 @@ impl<P: Protocol> World<P> {
                 self.effects.clear();
                 watch.stepped(self, node, &self.effects);
                 let reason = format!("a panic: {}", words.unwrap_or_default());
-                self.halt(node, &Blob::new(reason.as_bytes()), watch);
+                self.halt(node, &reason, watch);
             }
         }
     }

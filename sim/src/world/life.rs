@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use seedbed_contract::{Blob, Duration, Input, Life, NodeId, Occasion, Protocol, Purpose, Time, View};
+use seedbed_contract::{Duration, Input, Life, NodeId, Occasion, Protocol, Purpose, Time, View};
 
 use super::view::BeforeStart;
 use super::{Body, Event, NOBODY, Other, World, number};
@@ -104,9 +104,9 @@ impl<P: Protocol> World<P> {
 
     /// A node ends its own process in the middle of its effects.
     #[cold]
-    pub(super) fn halt(&mut self, node: NodeId, reason: &Blob, watch: &mut impl Watch<P>) {
+    pub(super) fn halt(&mut self, node: NodeId, reason: &str, watch: &mut impl Watch<P>) {
         self.effects.clear();
-        watch.halts(self, node, &String::from_utf8_lossy(reason.bytes().unwrap_or_default()));
+        watch.halts(self, node, reason);
         self.end_life(node, Loss::Nothing, Down::Crash, watch);
         // For observers it is the crash of a process, but no fault has caused it.
         self.tally.crashes -= 1;

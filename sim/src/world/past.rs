@@ -9,9 +9,10 @@ use std::sync::Arc;
 
 use foldhash::quality::FixedState;
 use hashbrown::HashMap;
+use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{
-    Blob, BlobInput, Context, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life, Members, NodeId,
-    Protocol, Tag, Time,
+    Blob, BlobInput, Context, Dice, Effect, EffectOf, Input, InputOf, Keys, Life, Members, NodeId, Protocol,
+    Tag, Time,
 };
 
 use super::effects::SENDS_BITS;
@@ -196,9 +197,11 @@ impl<P: Protocol> Replaying<P> {
         }
         run(&mut slot.state, input, effects);
         open.is_twin_alike &= others.len() == effects.len()
-            && others.iter().zip(&*effects).all(|pair| match pair {
-                (Effect::SetTimer { timer, .. }, Effect::SetTimer { timer: own, .. }) => timer == own,
-                (other, own) => other == own,
+            && others.iter().zip(&*effects).all(|(other, own)| match (other.decode(), own.decode()) {
+                (Ordinary(Effect::SetTimer { timer, .. }), Ordinary(Effect::SetTimer { timer: own, .. })) => {
+                    timer == own
+                }
+                _ => other == own,
             });
         watch.stepped(&self.world, node, &self.world.effects);
         &self.world.effects
@@ -269,55 +272,70 @@ impl<P: Protocol> Replaying<P> {
         let mut ordinal = step << SENDS_BITS;
         for (nth, effect) in std::mem::take(&mut self.world.effects).into_iter().enumerate() {
             let open = &mut self.nodes[node.0 as usize];
-            match effect {
-                Effect::Send { to, durable, message, blob } => {
-                    self.promise(node, durable, DurableEffect::Send { to, ordinal, message, blob }, watch);
-                    ordinal += 1;
+            match effect.decode() {
+                Decoded::Write { part, record } => {
+                    self.note_part(part, record);
+                    if P::is_lazy(record) {
+                        self.world.persist_lazily(node, part, record.clone());
+                    } else {
+                        self.world.disk(node).append_unsynced(part, record.clone(), 0);
+                    }
                 }
-                Effect::Reply { id, durable, reply } => {
-                    self.promise(node, durable, DurableEffect::Reply { id, reply }, watch);
-                }
-                Effect::SetTimer { timer, after: Duration::AFTER_SYNC } => {
+                Decoded::Sync => self.world.disk(node).sync_all(),
+                Decoded::SetAfterSync { timer } => {
                     open.timers.remove(&timer);
                     self.world.cancel_after_sync(node, timer);
                     self.world.gate_timer(node, timer);
                 }
-                Effect::SetTimer { timer, after } => {
-                    open.timers.insert(timer, (self.world.now.saturating_add(after.as_nanos()), (step, nth)));
-                    self.world.cancel_after_sync(node, timer);
-                }
-                Effect::CancelTimer { timer } => {
-                    open.timers.remove(&timer);
-                    self.world.cancel_after_sync(node, timer);
-                }
-                Effect::Checkpoint { tag: Tag::SYNC, .. } => self.world.disk(node).sync_all(),
                 // The recording has the end of the life, too.
-                Effect::StoreBlob { tag: Tag::HALT, .. } => break,
-                Effect::Notify { notice } => watch.notice(&self.world, node, &notice),
-                Effect::Persist { tag, record } => {
-                    let unsynced_part = tag.unsynced_part();
-                    self.tags.insert(FixedState::default().hash_one(&record), unsynced_part.unwrap_or(tag));
-                    match unsynced_part {
-                        _ if P::is_lazy(&record) => self.world.persist_lazily(node, tag, record),
-                        Some(part) => self.world.disk(node).append_unsynced(part, record, 0),
-                        None => self.world.disk(node).append(tag, record, 0),
+                Decoded::Halt { .. } => break,
+                _ => match effect {
+                    Effect::Send { to, durable, message, blob } => {
+                        let send = DurableEffect::Send { to, ordinal, message, blob };
+                        self.promise(node, durable, send, watch);
+                        ordinal += 1;
                     }
-                }
-                Effect::Checkpoint { tag, records } => {
-                    self.tags
-                        .extend(records.iter().map(|record| (FixedState::default().hash_one(record), tag)));
-                    self.world.disk(node).replace(tag, records);
-                }
-                Effect::DropBlob { id } => self.world.disk(node).drop_blob(id),
-                Effect::StoreBlob { .. } | Effect::LoadBlob { .. } | Effect::Run { .. } => {
-                    open.work.push_back(effect)
-                }
+                    Effect::Reply { id, durable, reply } => {
+                        self.promise(node, durable, DurableEffect::Reply { id, reply }, watch);
+                    }
+                    Effect::SetTimer { timer, after } => {
+                        let deadline = self.world.now.saturating_add(after.as_nanos());
+                        open.timers.insert(timer, (deadline, (step, nth)));
+                        self.world.cancel_after_sync(node, timer);
+                    }
+                    Effect::CancelTimer { timer } => {
+                        open.timers.remove(&timer);
+                        self.world.cancel_after_sync(node, timer);
+                    }
+                    Effect::Notify { notice } => watch.notice(&self.world, node, &notice),
+                    Effect::Persist { tag, record } => {
+                        self.note_part(tag, &record);
+                        if P::is_lazy(&record) {
+                            self.world.persist_lazily(node, tag, record);
+                        } else {
+                            self.world.disk(node).append(tag, record, 0);
+                        }
+                    }
+                    Effect::Checkpoint { tag, records } => {
+                        records.iter().for_each(|record| self.note_part(tag, record));
+                        self.world.disk(node).replace(tag, records);
+                    }
+                    Effect::DropBlob { id } => self.world.disk(node).drop_blob(id),
+                    Effect::StoreBlob { .. } | Effect::LoadBlob { .. } | Effect::Run { .. } => {
+                        open.work.push_back(effect)
+                    }
+                },
             }
         }
         let (writes, _) = self.world.writes(node);
         if writes > writes_before {
             self.nodes[node.0 as usize].unsynced.push_back(UnsyncedStep { step, writes });
         }
+    }
+
+    /// A later life gets its records without their tags.
+    fn note_part(&mut self, part: Tag, record: &P::Record) {
+        self.tags.insert(FixedState::default().hash_one(record), part);
     }
 
     fn promise(

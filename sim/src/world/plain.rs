@@ -6,9 +6,8 @@
 
 use std::mem::{forget, needs_drop};
 
-use seedbed_contract::{
-    Context, Dice, Duration, Effect, Input, InputOf, Life, NodeId, Protocol, Purpose, Time,
-};
+use seedbed_contract::reserved::Decoded;
+use seedbed_contract::{Context, Dice, Effect, Input, InputOf, Life, NodeId, Protocol, Purpose, Time};
 
 use super::effects::SENDS_BITS;
 use super::handle::TIMER;
@@ -96,7 +95,7 @@ impl<P: Protocol> World<P> {
                     self.send_plainly(Route::new(to, node.0), life, ordinal, message, watch);
                     ordinal += 1;
                 }
-                Effect::SetTimer { timer, after } if after != Duration::AFTER_SYNC => {
+                Effect::SetTimer { timer, after } if matches!(effect.decode(), Decoded::Ordinary(_)) => {
                     self.effects.pop_front();
                     self.set_timer(node, timer, now.saturating_add(after.as_nanos()));
                 }

@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 use std::fmt::Debug;
 
-use seedbed_contract::{Effect, EffectOf, NodeId, Subject, Tag, Time, View};
+use seedbed_contract::reserved::Decoded::{self, Ordinary};
+use seedbed_contract::{Effect, EffectOf, NodeId, Subject, Time, View};
 use seedbed_sim::{CrashPoint, Down, Watch, World};
 
 use super::trial::{Happening, Listener, Risk, RiskKind};
@@ -99,21 +100,33 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_> {
         for (effect, before) in effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(0..) {
             let write = if has_written { RiskKind::FurtherWrite } else { RiskKind::FirstWrite };
             let is_early = |is_durable: bool| has_cached || has_unsynced && !is_durable;
-            let (kind, what): (RiskKind, &dyn Debug) = match effect {
-                Effect::Send { durable, message, .. } if is_early(*durable) => (RiskKind::Unsynced, message),
-                Effect::Reply { durable, reply, .. } if is_early(*durable) => (RiskKind::Unsynced, reply),
-                Effect::Persist { tag, record } => {
-                    has_cached = tag.unsynced_part().is_some();
+            let (kind, what): (RiskKind, &dyn Debug) = match effect.decode() {
+                Ordinary(Effect::Send { durable, message, .. }) if is_early(*durable) => {
+                    (RiskKind::Unsynced, message)
+                }
+                Ordinary(Effect::Reply { durable, reply, .. }) if is_early(*durable) => {
+                    (RiskKind::Unsynced, reply)
+                }
+                Decoded::Write { record, .. } => {
+                    has_cached = true;
                     (write, record)
                 }
-                Effect::Checkpoint { tag: Tag::SYNC, .. } => {
+                Ordinary(Effect::Persist { record, .. }) => {
+                    has_cached = false;
+                    (write, record)
+                }
+                Decoded::Sync => {
                     has_cached = false;
                     continue;
                 }
-                Effect::Checkpoint { records, .. } if records.is_empty() => (write, &Change::Removal),
-                Effect::Checkpoint { .. } => (write, &Change::Checkpoint),
-                Effect::StoreBlob { .. } => (write, &Change::StoreBlob),
-                Effect::DropBlob { .. } => (write, &Change::DropBlob),
+                Ordinary(Effect::Checkpoint { records, .. }) if records.is_empty() => {
+                    (write, &Change::Removal)
+                }
+                Ordinary(Effect::Checkpoint { .. }) => (write, &Change::Checkpoint),
+                Ordinary(Effect::StoreBlob { .. }) => (write, &Change::StoreBlob),
+                Ordinary(Effect::DropBlob { .. }) => (write, &Change::DropBlob),
+                // A halt keeps what the node has written, and a crash just before it may not. So it counts like a write.
+                Decoded::Halt { .. } => (write, &Change::StoreBlob),
                 _ => continue,
             };
             if kind != RiskKind::Unsynced {

@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::{self, Debug};
 
+use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{
-    CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Tag, Time, View,
+    CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time, View,
 };
 use seedbed_sim::fault::{Action, Generator, Selector};
 use seedbed_sim::{CrashPoint, Digest, Down, Drop, Watch, World};
@@ -164,41 +165,34 @@ pub enum StepEffect {
 
 /// What an effect writes to the log.
 fn written<P: Subject>(effect: &EffectOf<P>) -> Option<String> {
-    match effect {
-        Effect::Persist { tag, record } if tag.unsynced_part().is_some() => {
-            Some(format!("without a sync {record:?}"))
-        }
-        Effect::Persist { record, .. } => Some(format!("{record:?}")),
-        Effect::Checkpoint { tag, .. } if *tag != Tag::SYNC => Some(format!("{effect:?}")),
+    match effect.decode() {
+        Decoded::Write { record, .. } => Some(format!("without a sync {record:?}")),
+        Ordinary(Effect::Persist { record, .. }) => Some(format!("{record:?}")),
+        Ordinary(Effect::Checkpoint { .. }) => Some(format!("{effect:?}")),
         _ => None,
     }
 }
 
 impl StepEffect {
     fn of<P: Subject>(effect: &EffectOf<P>) -> Self {
-        match effect {
-            Effect::Send { to, durable, message, .. } => {
+        match effect.decode() {
+            Ordinary(Effect::Send { to, durable, message, .. }) => {
                 Self::Send { to: *to, is_durable: *durable, message: format!("{message:?}") }
             }
-            Effect::Reply { durable, reply, .. } => {
+            Ordinary(Effect::Reply { durable, reply, .. }) => {
                 Self::Reply { is_durable: *durable, reply: format!("{reply:?}") }
             }
-            Effect::Notify { notice } => Self::Notice(format!("{notice:?}")),
-            Effect::SetTimer { timer, after: Duration::AFTER_SYNC } => {
-                Self::Other(format!("set {timer:?} to after the sync"))
-            }
-            Effect::SetTimer { timer, after } => Self::Other(format!("set {timer:?} to {after}")),
-            Effect::CancelTimer { timer } => Self::Other(format!("cancel {timer:?}")),
-            Effect::Persist { .. } => {
+            Ordinary(Effect::Notify { notice }) => Self::Notice(format!("{notice:?}")),
+            Decoded::SetAfterSync { timer } => Self::Other(format!("set {timer:?} to after the sync")),
+            Ordinary(Effect::SetTimer { timer, after }) => Self::Other(format!("set {timer:?} to {after}")),
+            Ordinary(Effect::CancelTimer { timer }) => Self::Other(format!("cancel {timer:?}")),
+            Decoded::Write { .. } | Ordinary(Effect::Persist { .. }) => {
                 Self::Write(format!("write {}", written::<P>(effect).unwrap_or_default()))
             }
-            Effect::Checkpoint { .. } => {
-                written::<P>(effect).map_or_else(|| Self::Other("sync".into()), Self::Write)
-            }
-            Effect::StoreBlob { tag: Tag::HALT, .. } => {
-                Self::Other(format!("halt: {}", effect.halt_reason().unwrap_or_default()))
-            }
-            other => Self::Other(format!("{other:?}")),
+            Ordinary(Effect::Checkpoint { .. }) => Self::Write(format!("{effect:?}")),
+            Decoded::Sync => Self::Other("sync".into()),
+            Decoded::Halt { reason } => Self::Other(format!("halt: {reason}")),
+            _ => Self::Other(format!("{effect:?}")),
         }
     }
 }
@@ -358,12 +352,18 @@ impl<P: Subject> Stepped for After<'_, P> {
         let mut is_unsynced = self.has_unsynced;
         let mut points = vec![(0, is_unsynced)];
         for (effect, count) in self.effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(1..) {
+            // A sync gives the disk the lazy records, which do not count by themselves.
             is_unsynced |= matches!(
-                effect,
-                Effect::Persist { .. } | Effect::Checkpoint { .. } | Effect::StoreBlob { .. }
+                effect.decode(),
+                Decoded::Write { .. }
+                    | Decoded::Sync
+                    | Ordinary(Effect::Persist { .. } | Effect::Checkpoint { .. } | Effect::StoreBlob { .. })
             );
             // Timers end with the node.
-            if !matches!(effect, Effect::SetTimer { .. } | Effect::CancelTimer { .. }) {
+            if !matches!(
+                effect.decode(),
+                Decoded::SetAfterSync { .. } | Ordinary(Effect::SetTimer { .. } | Effect::CancelTimer { .. })
+            ) {
                 points.push((count, is_unsynced));
             }
         }

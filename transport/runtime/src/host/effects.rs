@@ -1,7 +1,8 @@
 //! The effects of a step are carried out, in order; what promises something waits for the disk.
 
 use seedbed_contract::frame::{self, Header};
-use seedbed_contract::{Blob, CommandId, Data, Duration, Effect, Lane, NodeId, Protocol, Tag, Wire};
+use seedbed_contract::reserved::Decoded::{self, Ordinary};
+use seedbed_contract::{Blob, CommandId, Data, Effect, Lane, NodeId, Protocol, Tag, Wire};
 
 use super::disk::{BlobTask, Change, Write};
 use super::gate::Promise;
@@ -22,61 +23,63 @@ impl<P: Protocol> Node<P> {
         let mut ordinal = step << SENDS_BITS;
         let mut has_asked_for_sync = false;
         while let Some(effect) = self.effects.pop_front() {
-            match effect {
-                Effect::Send { to, durable, message, blob } => {
-                    if durable && !self.gate.is_open() {
-                        self.gate.hold(Promise::Send { to, ordinal, message, blob });
-                    } else {
-                        self.transmit(to, ordinal, message, blob);
-                    }
-                    ordinal += 1;
+            match effect.decode() {
+                Decoded::Write { part: tag, record } | Ordinary(&Effect::Persist { tag, ref record })
+                    if P::is_lazy(record) =>
+                {
+                    self.lazy.push(LazyRecord { tag, bytes: encoded(record) }, self.now);
                 }
-                Effect::SetTimer { timer, after } => {
-                    self.gate.cancel_timer(timer);
-                    match after {
-                        Duration::AFTER_SYNC if self.gate.is_open() => self.timers.set(timer, self.now),
-                        Duration::AFTER_SYNC => {
-                            self.timers.cancel(timer);
-                            self.gate.hold_timer(timer);
-                        }
-                        _ => self.timers.set(timer, self.now + after),
-                    }
+                Decoded::Write { part, record } => {
+                    self.write_unsynced(step, part, Change::Append(encoded(record)))
                 }
-                Effect::CancelTimer { timer } => {
-                    self.gate.cancel_timer(timer);
-                    self.timers.cancel(timer);
-                }
-                // For those who look on, who have seen it.
-                Effect::Notify { .. } => {}
-                Effect::Reply { id, durable, reply } => {
-                    if durable && !self.gate.is_open() {
-                        self.gate.hold(Promise::Reply { id, reply });
-                    } else {
-                        self.answer(id, reply);
-                    }
-                }
-                Effect::Persist { tag, record } if P::is_lazy(&record) => {
-                    let tag = tag.unsynced_part().unwrap_or(tag);
-                    self.lazy.push(LazyRecord { tag, bytes: encoded(&record) }, self.now);
-                }
-                Effect::Persist { tag, record } => self.write(step, tag, Change::Append(encoded(&record))),
-                Effect::Checkpoint { tag: Tag::SYNC, .. } => {
+                Decoded::Sync => {
                     self.write_lazy_records(step);
                     self.gate.ask_for_sync();
                     has_asked_for_sync = true;
                 }
-                Effect::StoreBlob { tag: Tag::HALT, .. } => {
-                    self.halted = Some(effect.halt_reason().unwrap_or_default().into());
+                Decoded::SetAfterSync { timer } => self.set_after_sync(timer),
+                Decoded::Halt { reason } => {
+                    self.halted = Some(reason.into());
                     self.gate.drop_promises();
                     return self.effects.clear();
                 }
-                Effect::Checkpoint { tag, records } => {
-                    self.write(step, tag, Change::Replace(records.iter().map(encoded).collect()));
-                }
-                Effect::StoreBlob { tag, blob } => self.disk.blob(BlobTask::Store { tag, blob, caching }),
-                Effect::LoadBlob { tag, id } => self.disk.blob(BlobTask::Load { tag, id }),
-                Effect::DropBlob { id } => self.disk.blob(BlobTask::Drop { id }),
-                Effect::Run { job } => self.run(job),
+                _ => match effect {
+                    Effect::Send { to, durable, message, blob } => {
+                        if durable && !self.gate.is_open() {
+                            self.gate.hold(Promise::Send { to, ordinal, message, blob });
+                        } else {
+                            self.transmit(to, ordinal, message, blob);
+                        }
+                        ordinal += 1;
+                    }
+                    Effect::SetTimer { timer, after } => {
+                        self.gate.cancel_timer(timer);
+                        self.timers.set(timer, self.now + after);
+                    }
+                    Effect::CancelTimer { timer } => {
+                        self.gate.cancel_timer(timer);
+                        self.timers.cancel(timer);
+                    }
+                    // For those who look on, who have seen it.
+                    Effect::Notify { .. } => {}
+                    Effect::Reply { id, durable, reply } => {
+                        if durable && !self.gate.is_open() {
+                            self.gate.hold(Promise::Reply { id, reply });
+                        } else {
+                            self.answer(id, reply);
+                        }
+                    }
+                    Effect::Persist { tag, record } => {
+                        self.write(step, tag, Change::Append(encoded(&record)))
+                    }
+                    Effect::Checkpoint { tag, records } => {
+                        self.write(step, tag, Change::Replace(records.iter().map(encoded).collect()));
+                    }
+                    Effect::StoreBlob { tag, blob } => self.disk.blob(BlobTask::Store { tag, blob, caching }),
+                    Effect::LoadBlob { tag, id } => self.disk.blob(BlobTask::Load { tag, id }),
+                    Effect::DropBlob { id } => self.disk.blob(BlobTask::Drop { id }),
+                    Effect::Run { job } => self.run(job),
+                },
             }
         }
         // The disk was faster than the node's request, so it will report nothing more.
@@ -85,25 +88,35 @@ impl<P: Protocol> Node<P> {
         }
     }
 
+    fn set_after_sync(&mut self, timer: P::Timer) {
+        self.gate.cancel_timer(timer);
+        if self.gate.is_open() {
+            self.timers.set(timer, self.now);
+        } else {
+            self.timers.cancel(timer);
+            self.gate.hold_timer(timer);
+        }
+    }
+
     fn write(&mut self, step: u64, tag: Tag, change: Change) {
+        self.write_unsynced(step, tag, change);
+        self.gate.ask_for_sync();
+    }
+
+    /// Gives the disk a change for which no message or reply waits.
+    fn write_unsynced(&mut self, step: u64, tag: Tag, change: Change) {
         self.write_lazy_records(step);
         self.counters.written += 1;
-        self.stage(step, tag, change);
+        let number = self.gate.write_unsynced(step);
+        self.disk.write(Write { number, step, tag, change });
     }
 
     /// Gives the disk the lazy records that wait, as writes of this step.
     pub(super) fn write_lazy_records(&mut self, step: u64) {
         for LazyRecord { tag, bytes } in self.lazy.take() {
-            self.stage(step, tag, Change::AppendLazy(bytes));
+            let number = self.gate.write(step);
+            self.disk.write(Write { number, step, tag, change: Change::AppendLazy(bytes) });
         }
-    }
-
-    fn stage(&mut self, step: u64, tag: Tag, change: Change) {
-        let (number, tag) = match tag.unsynced_part() {
-            Some(part) => (self.gate.write_unsynced(step), part),
-            None => (self.gate.write(step), tag),
-        };
-        self.disk.write(Write { number, step, tag, change });
     }
 
     /// What waited for writes that are durable now leaves the node.

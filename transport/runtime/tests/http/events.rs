@@ -6,7 +6,9 @@ use std::io::Write as _;
 use std::path::PathBuf;
 
 use proptest::prelude::*;
-use seedbed_contract::{Effect, EffectOf, Input, Life, Members, NodeId, Protocol, Tag, Time};
+use seedbed_contract::{
+    Context, Dice, Effect, EffectOf, Input, Keys, Life, Members, NodeId, Protocol, Tag, Time,
+};
 use seedbed_core_elections::Notice;
 use seedbed_core_elections::raft::{Config, Parameters, Raft, Record};
 use seedbed_runtime::host::{Moment, Watch};
@@ -331,6 +333,23 @@ fn an_observer_tells_of_lives_notices_links_and_members() {
     let notice = &log.last(99)[3].details;
     assert_eq!((notice.step, notice.steady_ns, notice.life), (1, 1_000, Life(2)));
     assert_eq!(notice.wall, "2026-11-18T11:06:40.000000000Z");
+}
+
+#[test]
+fn a_notice_after_a_halt_is_not_published() {
+    let keys = Keys::from_seed(1);
+    let mut effects = VecDeque::new();
+    let dice = Dice::new(&keys, NodeId(0), Life(2), 0);
+    let mut cx = Context::<Raft>::new(Time::ZERO, Time::ZERO, NodeId(0), dice, &mut effects);
+    cx.notify(Notice::Leading { term: 1 });
+    cx.halt("as planned");
+    cx.notify(Notice::Leading { term: 2 });
+
+    let log = EventLog::new();
+    let (observer, _) = Observer::new(log.clone());
+    stage(observer).step(&Input::Start { log: Vec::new() }, effects.into());
+    let notices: Vec<_> = told(&log).into_iter().filter(|(kind, _)| *kind == Kind::Notice).collect();
+    assert_eq!(notices, [(Kind::Notice, json!({ "Leading": { "term": 1 } }))]);
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
+use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{Effect, EffectOf, Gauge, Input, InputOf, Life, Members, NodeId, Subject, Time};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -256,18 +257,22 @@ impl<P: Subject> Watch<P> for Observer {
         let mut routine = 0;
         let mut told = Vec::new();
         for effect in effects {
-            match effect {
-                Effect::Notify { notice } if P::is_routine(notice) => routine += 1,
-                Effect::Notify { notice } => told.push(self.details(moment, Kind::Notice, encoded(notice))),
-                Effect::Persist { record, .. } if P::is_lazy(record) => {}
-                Effect::Persist { record, .. } => {
+            match effect.decode() {
+                Ordinary(Effect::Notify { notice }) if P::is_routine(notice) => routine += 1,
+                Ordinary(Effect::Notify { notice }) => {
+                    told.push(self.details(moment, Kind::Notice, encoded(notice)))
+                }
+                Decoded::Write { record, .. } | Ordinary(Effect::Persist { record, .. })
+                    if P::is_lazy(record) => {}
+                Decoded::Write { record, .. } | Ordinary(Effect::Persist { record, .. }) => {
                     written += 1;
                     if P::TELLS_RECORDS {
                         self.tell_when_durable(moment, Kind::Record, value(record));
                     }
                 }
-                Effect::Checkpoint { tag: seedbed_contract::Tag::SYNC, .. } => {}
-                Effect::Checkpoint { records, .. } => {
+                Decoded::Sync => {}
+                Decoded::Halt { .. } => break,
+                Ordinary(Effect::Checkpoint { records, .. }) => {
                     checkpoints += 1;
                     let records = if P::TELLS_RECORDS { value(records) } else { records.len().into() };
                     self.tell_when_durable(moment, Kind::Checkpoint, json!({ "records": records }));

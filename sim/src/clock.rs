@@ -18,7 +18,7 @@ pub struct Clocks {
     pub skew: Option<Distribution>,
     /// The largest error of a clock's rate, in parts per billion. Each node has a random error up to this.
     pub drift_ppb: u64,
-    /// The time by which timers run out too late. `None` means that they are exact.
+    /// The time by which timers fire too late. `None` means that they are exact.
     pub slack: Option<Distribution>,
 }
 
@@ -38,7 +38,7 @@ pub struct Clock {
 }
 
 impl Clocks {
-    /// Draws the time by which a timer runs out too late, in nanoseconds. It is the `nth` timer that the node
+    /// Draws the time by which a timer fires too late, in nanoseconds. It is the `nth` timer that the node
     /// sets in this step of this life.
     #[must_use]
     pub fn lateness(&self, keys: &Keys, node: NodeId, life: u16, step: u64, nth: u64) -> u64 {

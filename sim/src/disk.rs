@@ -502,7 +502,7 @@ pub(crate) struct GatedEffect<P: Protocol> {
     pub(crate) effect: DurableEffect<P>,
 }
 
-/// A timer that runs out when `needs` writes are durable.
+/// A timer that fires when `needs` writes are durable.
 #[derive(Clone)]
 pub(crate) struct GatedTimer<T> {
     pub(crate) needs: u64,

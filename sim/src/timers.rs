@@ -43,7 +43,7 @@ const CROWD: usize = 16;
 #[derive(Clone)]
 struct TimerState<T> {
     key: Option<T>,
-    /// When it runs out; [`NEVER`] if it is not set.
+    /// When it fires; [`NEVER`] if it is not set.
     deadline: u64,
     /// When its queue entry comes up; [`NEVER`] if it has none.
     queued: u64,

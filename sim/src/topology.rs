@@ -316,7 +316,7 @@ impl Matrix {
     ///
     /// The name of a region is the node's `label`, `name` or text in yEd, followed by the id in parentheses if
     /// several nodes have it, or else the id. A node whose `hyperedge` is 1 is a junction, and so is a group:
-    /// paths lead through it, but it is no region.
+    /// paths lead through it, but it is not a region.
     ///
     /// # Errors
     /// If the text is not such a map, two regions have no path between them, or the length of a link is not

@@ -37,7 +37,7 @@ pub trait Watch<P: Protocol> {
     /// A message got lost, for the reason `why`.
     #[inline]
     fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: Drop) {}
-    /// A timer ran out, and its node is about to handle it.
+    /// A timer fired, and its node is about to handle it.
     #[inline]
     fn timer(&mut self, world: &World<P>, node: NodeId, timer: &P::Timer) {}
     /// A command arrived, and the node is about to handle it.
@@ -58,7 +58,7 @@ pub trait Watch<P: Protocol> {
     /// A node halts itself. [`down`](Self::down) follows, with [`Down::Crash`].
     #[inline]
     fn halts(&mut self, world: &World<P>, node: NodeId, reason: &str) {}
-    /// A node that has left in good order stops. [`down`](Self::down) follows, with [`Down::Crash`].
+    /// A node that has left gracefully stops. [`down`](Self::down) follows, with [`Down::Crash`].
     #[inline]
     fn departs(&mut self, world: &World<P>, node: NodeId) {}
     /// A node stopped, or could not start, for the reason `why`.

@@ -1,4 +1,4 @@
-//! Blobs: large pieces of data, stored under their hash and sent beside messages.
+//! Blobs: large pieces of data, stored under their hash and sent with messages.
 
 use std::cmp::Ordering;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! Clients with memory: they see their replies, and may send several commands for one operation.
+//! Stateful clients: they see their replies, and may send several commands for one operation.
 
 use super::ready::Claim;
 use super::{Dice, Duration, NodeId, Protocol, Time, Turn};
@@ -73,7 +73,7 @@ pub enum ClientInput<R> {
         /// The node.
         by: NodeId,
     },
-    /// The client's timer has run out.
+    /// The client's timer has fired.
     Timer,
 }
 
@@ -135,7 +135,7 @@ impl<'a, P: Protocol> ClientContext<'a, P> {
         self.effects.push(ClientEffect::SetTimer(after));
     }
 
-    /// Tells the [ready checks](super::ready) what the client has seen, such as the next position of a feed.
+    /// Tells the [built-in checks](super::ready) what the client has seen, such as the next position of a feed.
     pub fn claim(&mut self, claim: Claim) {
         self.effects.push(ClientEffect::Claim(claim));
     }

@@ -80,7 +80,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.population.is_some_and(|population| population.is_newcomer(self.me))
     }
 
-    /// The number of nodes that are no newcomers.
+    /// The number of nodes that are not newcomers.
     ///
     /// # Panics
     /// Outside a simulated run.
@@ -129,7 +129,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.reserve_one().push_back(Effect::Send { to, durable: true, message, blob: None });
     }
 
-    /// Like [`send`](Self::send), with a blob beside the message.
+    /// Like [`send`](Self::send), with a blob attached.
     #[inline]
     pub fn send_blob(&mut self, to: NodeId, message: P::Message, blob: Blob) {
         self.reserve_one().push_back(Effect::Send { to, durable: true, message, blob: Some(blob) });
@@ -142,7 +142,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.reserve_one().push_back(Effect::Send { to, durable: false, message, blob: None });
     }
 
-    /// Like [`send_now`](Self::send_now), with a blob beside the message.
+    /// Like [`send_now`](Self::send_now), with a blob attached.
     #[inline]
     pub fn send_blob_now(&mut self, to: NodeId, message: P::Message, blob: Blob) {
         self.reserve_one().push_back(Effect::Send { to, durable: false, message, blob: Some(blob) });
@@ -202,7 +202,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.reserve_one().push_back(Effect::Reply { id, durable: false, reply });
     }
 
-    /// Sets a timer, which runs out after this time by the node's own clock. If the timer is set already,
+    /// Sets a timer, which fires after this time by the node's own clock. If the timer is set already,
     /// this replaces it.
     #[inline]
     pub fn set(&mut self, timer: P::Timer, after: Duration) {
@@ -217,15 +217,15 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.set(timer, after);
     }
 
-    /// Syncs all records that the node has written so far, and sets a timer that runs out when they are on disk. It never
-    /// runs out if a full disk refuses one of them. If the timer is set already, this replaces it.
+    /// Syncs all records that the node has written so far, and sets a timer that fires when they are on disk. It never
+    /// fires if a full disk refuses one of them. If the timer is set already, this replaces it.
     #[inline]
     pub fn set_after_sync(&mut self, timer: P::Timer) {
         self.sync();
         self.reserve_one().push_back(Effect::set_after_sync(timer));
     }
 
-    /// Ends the node's process, because the node cannot go on safely. Later effects of the step do not happen, and nothing
+    /// Ends the node's process, because the node cannot continue safely. Later effects of the step do not happen, and nothing
     /// leaves that still waits for the disk. The node stays down until a fault restarts it or the run heals.
     #[cold]
     pub fn halt(&mut self, reason: &str) {
@@ -315,7 +315,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.len()
     }
 
-    /// The messages among the effects after the first `count`, each with the place for a blob beside it.
+    /// The messages among the effects after the first `count`, each with the place for a blob attached.
     pub fn messages_since(&mut self, count: usize) -> impl Iterator<Item = (&P::Message, &mut Option<Blob>)> {
         self.effects.range_mut(count..).filter_map(|effect| match effect {
             Effect::Send { message, blob, .. } => Some((&*message, blob)),

@@ -16,7 +16,7 @@ use super::{Blob, BlobId, CommandId, Duration, NodeId, Protocol, Tag};
 /// The type parameters are the protocol's message, timer, reply, record, notice and job: see [`EffectOf`].
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Effect<M, T, A, R, N, J> {
-    /// Sends a message, and perhaps a blob beside it.
+    /// Sends a message, and perhaps a blob attached.
     Send {
         /// The receiver. A node may send to itself.
         to: NodeId,
@@ -24,14 +24,14 @@ pub enum Effect<M, T, A, R, N, J> {
         durable: bool,
         /// The message.
         message: M,
-        /// The blob to send beside the message.
+        /// The blob to send with the message.
         blob: Option<Blob>,
     },
     /// Sets a timer, in place of an earlier one with the same name.
     SetTimer {
         /// The name of the timer.
         timer: T,
-        /// The time until it runs out, by the node's own clock.
+        /// The time until it fires, by the node's own clock.
         after: Duration,
     },
     /// Cancels a timer, if it is set.

@@ -3,7 +3,7 @@
 use super::NodeId;
 
 crate::choice! {
-    /// A kind of fault that `seedbed hunt` can add to a run.
+    /// A fault kind that `seedbed hunt` can add to a run.
     pub enum FaultKind {
         /// Power failures, which lose all unsynced data.
         Crash,
@@ -35,13 +35,13 @@ crate::choice! {
         LostDisk,
         /// A minority of the nodes stays down when the run heals.
         MinorityDown,
-        /// All kinds that the protocol claims to bear.
+        /// All kinds that the protocol tolerates.
         Claimed,
     }
 }
 
 impl FaultKind {
-    /// The faults that a protocol claims to bear, unless it names others: all but lost disks, and nodes that stay down.
+    /// The faults that a protocol tolerates, unless it names others: all but lost disks, and nodes that stay down.
     pub const USUAL: &'static [Self] = &[
         Self::Crash,
         Self::Pause,

@@ -11,7 +11,7 @@
 //! unknown kind. `life` and `ordinal` identify the message at its sender. So a whole system can be replayed
 //! exactly, and both engines lose the same messages.
 //!
-//! A message with a blob beside it has a kind of its own, with this body:
+//! A message with a blob attached has a kind of its own, with this body:
 //!
 //! ```text
 //! is_real u8 | blob id [u8; 32] | blob length u64 | message | bytes of the blob
@@ -62,7 +62,7 @@ pub struct Frame<M> {
     pub header: Header,
     /// The message.
     pub message: M,
-    /// The blob that was sent beside the message. Its hash is not checked yet: see [`Blob::is_intact`].
+    /// The blob that was sent with the message. Its hash is not checked yet: see [`Blob::is_intact`].
     pub blob: Option<Blob>,
     /// The size of the frame in bytes.
     pub size: usize,
@@ -115,7 +115,7 @@ pub fn encode<M: Wire>(header: Header, message: &M, out: &mut Vec<u8>) -> Result
     encode_with(header, message, None, out)
 }
 
-/// Encodes a message, and perhaps a blob beside it, as a frame, and appends it to `out`.
+/// Encodes a message, and perhaps a blob attached, as a frame, and appends it to `out`.
 ///
 /// # Errors
 /// The same as for [`encode`].

@@ -42,7 +42,7 @@ pub enum Ending {
     Lost,
     /// The work was cancelled or revoked.
     Stopped,
-    /// The work was still going on when the run ended.
+    /// The work was still running when the run ended.
     Running,
 }
 

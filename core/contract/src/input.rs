@@ -61,10 +61,10 @@ pub enum Input<M, T, C, R, J, O> {
         from: NodeId,
         /// The message.
         message: M,
-        /// The blob that was sent beside it, if there was one.
+        /// The blob that was sent with it, if there was one.
         blob: Option<Blob>,
     },
-    /// A timer ran out. A timer that was cancelled or replaced never causes this input.
+    /// A timer fired. A timer that was cancelled or replaced never causes this input.
     Timer {
         /// The name of the timer. It is not set any more: set it again if it should repeat.
         timer: T,

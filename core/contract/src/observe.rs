@@ -151,7 +151,7 @@ pub enum Observation<'a, P: Protocol> {
 /// A probe is cloned with the simulated world, so keep all that it remembers in its fields.
 pub trait Probe<P: Protocol>: Clone + Send {
     /// By default, a Byzantine node looks like one that has crashed and is left down, so that checks judge only the others.
-    /// The probe then sees nothing of it but the commands that it gets. A probe that measures liars sets this to true, and asks
+    /// The probe then sees nothing of it but the commands that it gets. A probe that measures Byzantine nodes sets this to true, and asks
     /// [`View::is_byzantine`] before it judges a node.
     const SEES_LIARS: bool = false;
 

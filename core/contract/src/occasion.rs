@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 pub struct Occasion {
     /// The latest restore of the node's disk from a backup. The driver names it at each later start, too.
     pub restore: Option<Restore>,
-    /// Whether the operator lets the node go on without the members that do not answer: `seedbed node --alone`.
+    /// Whether the operator lets the node continue without the members that do not answer: `seedbed node --alone`.
     pub is_alone: bool,
 }
 

@@ -96,7 +96,7 @@ impl fmt::Debug for Overlay {
     }
 }
 
-/// Ends a run whose protocol asks for neighbours in vain. An empty list would give results that look right and are not.
+/// Ends a run whose protocol asks for neighbours without an overlay. An empty list would give results that look right and are not.
 #[doc(hidden)]
 #[cold]
 #[track_caller]

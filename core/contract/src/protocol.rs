@@ -28,7 +28,7 @@ pub trait Wire: Data {
         Lane::Control
     }
 
-    /// The size of this message in bytes, without a blob beside it. Simulated bandwidths use it.
+    /// The size of this message in bytes, without a blob attached. Simulated bandwidths use it.
     /// By default, the length of the message's encoding.
     fn size(&self) -> u64 {
         postcard::experimental::serialized_size(self).map_or(0, |size| size as u64)
@@ -165,7 +165,7 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
     }
 
     /// Whether a record is *lazy*: no message or reply waits for it, and it needs no sync of its own. It goes to the disk in
-    /// its order with the next other record, after [`LAZY_DELAY`], or when the node stops in good order. A crash before
+    /// its order with the next other record, after [`LAZY_DELAY`], or when the node stops gracefully. A crash before
     /// that loses it. A full disk delays it, and causes no [`Input::Full`](super::Input::Full). By default, no record is lazy.
     fn is_lazy(record: &Self::Record) -> bool {
         let _ = record;
@@ -180,7 +180,7 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
         None
     }
 
-    /// The timer that runs out when the node must leave in good order. In that step, the node can say goodbye and hand over its
+    /// The timer that fires when the node must leave gracefully. In that step, the node can say goodbye and hand over its
     /// data. By default, a node leaves without a word.
     fn leave_timer() -> Option<Self::Timer> {
         None

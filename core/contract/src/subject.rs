@@ -104,7 +104,7 @@ pub trait Subject: Protocol {
         Vec::new()
     }
 
-    /// Declares the promises that no run may break, for example
+    /// Declares the safety properties that no run may violate, for example
     /// `Check { name: "one-leader", about: "no term has two leaders" }`. The probe looks for violations and
     /// reports them with [`Findings::violation`](super::Findings::violation).
     fn checks() -> Vec<Check> {
@@ -118,14 +118,14 @@ pub trait Subject: Protocol {
         Vec::new()
     }
 
-    /// What a notice states for the [ready checks](super::ready), such as `Claim::Leader { term }` for `Elected { term }`.
+    /// What a notice states for the [built-in checks](super::ready), such as `Claim::Leader { term }` for `Elected { term }`.
     /// By default, notices state nothing.
     fn claim(notice: &Self::Notice) -> Option<Claim> {
         let _ = notice;
         None
     }
 
-    /// The kinds of faults that the protocol claims to bear in this configuration. `seedbed hunt` adds these to its runs. By default,
+    /// The fault kinds that the protocol tolerates in this configuration. `seedbed hunt` adds these to its runs. By default,
     /// [`FaultKind::USUAL`].
     fn bears(config: &Self::Config) -> Vec<FaultKind> {
         let _ = config;
@@ -145,7 +145,7 @@ pub trait Subject: Protocol {
         &[]
     }
 
-    /// Names and values that the status of a real node shows beside its role, such as the leader and the
+    /// Names and values that the status of a real node shows with its role, such as the leader and the
     /// term. Always return them in the same order.
     fn facts(&self) -> Vec<(&'static str, String)> {
         Vec::new()
@@ -182,7 +182,7 @@ pub trait Subject: Protocol {
         None
     }
 
-    /// Makes a client with memory, which decides where commands go and what their replies mean. By default, clients do what
+    /// Makes a stateful client, which decides where commands go and what their replies mean. By default, clients do what
     /// the keys of `[workload]` say.
     fn client(load: &Self::Load) -> Option<Box<dyn Client<Self>>> {
         let _ = load;
@@ -269,7 +269,7 @@ pub trait Subject: Protocol {
     }
 
     /// Names the operation that a command is, such as a write to a key, and with a reply what came of it. A scenario can
-    /// then ask for the check `linearizable`. `None` stands for a command that is no such operation; by default, no
+    /// then ask for the check `linearizable`. `None` stands for a command that is not such an operation; by default, no
     /// command is one.
     ///
     /// Without a reply, the outcome is [`Outcome::Unknown`](crate::history::Outcome::Unknown).
@@ -278,8 +278,8 @@ pub trait Subject: Protocol {
         None
     }
 
-    /// Whether the protocol promises that these commands are linearizable in this configuration. Each run then judges the
-    /// check `linearizable`. A protocol that always promises it can list it in [`checks`](Self::checks) instead.
+    /// Whether the protocol guarantees that these commands are linearizable in this configuration. Each run then judges the
+    /// check `linearizable`. A protocol that always guarantees it can list it in [`checks`](Self::checks) instead.
     fn promises_linearizability(config: &Self::Config, load: &Self::Load) -> bool {
         let _ = (config, load);
         false

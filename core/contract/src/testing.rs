@@ -58,12 +58,12 @@ impl<P: Protocol> Bench<P> {
         self.step(Input::Message { from: NodeId(from), message, blob: None })
     }
 
-    /// Lets a timer run out.
+    /// Fires a timer.
     pub fn timer(&mut self, timer: P::Timer) -> Vec<EffectOf<P>> {
         self.step(Input::Timer { timer })
     }
 
-    /// Moves the clock on. No timer runs out by itself.
+    /// Moves the clock on. No timer fires by itself.
     pub fn pass(&mut self, time: Duration) {
         self.now += time;
     }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::client::{Client, Endpoints, plain, words};
 use super::{Done, Verdict, print};
 
-/// Show the state of nodes: role, life, links and latest events. One node tells of the whole cluster.
+/// Show the state of nodes: role, life, links and latest events. One node reports on the whole cluster.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed status --api http://127.0.0.1:7200

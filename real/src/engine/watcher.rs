@@ -22,7 +22,7 @@ pub(super) enum ObservedEvent<P: Protocol> {
     Reply(CommandId, P::Reply),
 }
 
-/// Looks on at one life of one node.
+/// Observes one life of one node.
 pub(super) struct Watcher<P: Protocol> {
     network: SimulatedNetwork,
     node: NodeId,

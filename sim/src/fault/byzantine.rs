@@ -13,7 +13,7 @@ use super::{Action, Selector};
 pub enum Conduct {
     /// Nothing: they follow the protocol.
     Marked,
-    /// They lose their memory and their disk, and go on at once.
+    /// They lose their memory and their disk, and continue at once.
     Forget,
     /// Each gets a twin.
     Twins,

@@ -56,14 +56,14 @@ pub enum Kind {
     ClockDrift(Selector, i64),
     /// Like [`Restore`](Self::Restore), but the node is not told.
     OldCopy(Selector),
-    /// [Newcomers](crate::World::expect_newcomers) join, and leave in good order when the fault ends.
+    /// [Newcomers](crate::World::expect_newcomers) join, and leave gracefully when the fault ends.
     Join {
         /// The newcomers, in the order of their joining.
         nodes: Arc<[NodeId]>,
         /// The number of faults among which they are divided equally.
         groups: usize,
     },
-    /// Nodes leave in good order. The second value says how long they still run after they have been asked.
+    /// Nodes leave gracefully. The second value says how long they still run after they have been asked.
     Leave(Selector, Duration),
     /// Nodes are Byzantine from now on.
     Byzantine(Selector, Conduct),
@@ -135,7 +135,7 @@ pub enum When {
         count: u64,
     },
     /// Repeated faults of single nodes, independent of each other (an alternating renewal process): each node
-    /// is up for a random time, then has a fault, is up again, and so on. Only for kinds of faults that
+    /// is up for a random time, then has a fault, is up again, and so on. Only for fault kinds that
     /// affect nodes.
     Alternating {
         /// The nodes that have such faults.
@@ -144,7 +144,7 @@ pub enum When {
         up: Distribution,
     },
     /// Faults from a recording, in the order in which they begin. Each affects one node, and lasts as long as
-    /// recorded. Only for kinds of faults that affect nodes.
+    /// recorded. Only for fault kinds that affect nodes.
     Recorded(Arc<[Outage]>),
     /// The same faults, as if the run began at this time.
     From(Time, Box<When>),

@@ -5,8 +5,8 @@ use seedbed_contract::NodeId;
 use super::Action;
 use crate::Loss;
 
-/// A system whose faults can be ended: a simulated world, or nodes with real sockets and disks. A new kind of
-/// fault needs a method here that ends it, so that no engine can forget to do so.
+/// A system whose faults can be ended: a simulated world, or nodes with real sockets and disks. A new fault
+/// kind needs a method here that ends it, so that no engine can forget to do so.
 pub trait Heal {
     /// The number of nodes.
     fn nodes(&self) -> u32;

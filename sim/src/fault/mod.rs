@@ -1,4 +1,4 @@
-//! Fault injection: crashes, partitions, faults of disks and clocks, nodes that come and go, and liars.
+//! Fault injection: crashes, partitions, faults of disks and clocks, nodes that come and go, and Byzantine nodes.
 //!
 //! A [`Schedule`] says which faults come when. When a fault begins, its random parts are drawn, and it
 //! becomes a list of [`Action`]s with times and nodes. That list is plain data, which can be replayed, edited
@@ -133,7 +133,7 @@ pub enum Action {
         /// The node that joins.
         node: NodeId,
     },
-    /// Asks a node to leave in good order. It never starts again.
+    /// Asks a node to leave gracefully. It never starts again.
     Leave {
         /// The node that leaves.
         node: NodeId,

@@ -135,7 +135,7 @@ impl Schedule {
     }
 
     /// Takes the Byzantine faults of the very first moment, and returns their actions. They come before the nodes start, so
-    /// that a liar lies from its first step on.
+    /// that a Byzantine node lies from its first step on.
     pub(crate) fn pop_first_liars(&mut self, scene: &dyn Scene, keys: &Keys) -> Vec<Action> {
         let generators = &self.generators;
         let is_byzantine = |_: &(Time, u64), due: &mut DueFault| match due {

@@ -65,7 +65,7 @@ impl ser::Error for Variant {
 
 type Never = Impossible<(), Variant>;
 
-/// Implements the methods of [`Serializer`] for values that are no variant.
+/// Implements the methods of [`Serializer`] for values that are not variants.
 macro_rules! no_variant {
     ($($method:ident $(<$value:ident>)? ($($argument:ty),*) -> $done:ty;)*) => {$(
         fn $method $(<$value: ?Sized + Serialize>)? (self, $(_: $argument),*) -> Result<$done, Variant> {

@@ -192,7 +192,7 @@ impl<T> Queue<T> {
         true
     }
 
-    /// Makes the next run of the first slot and of short ones behind it.
+    /// Makes the next run of the first slot and of short ones after it.
     fn gather(&mut self, first: Slot) {
         self.run.start(&mut self.pool, first.start);
         self.wheel.advance(first);

@@ -2,7 +2,7 @@
 
 use crate::table::{self, Cell, Table};
 
-/// Words for a missing latency, beside those that all tables know.
+/// Words for a missing latency, in addition to those that all tables know.
 const MISSING_WORDS: [&str; 11] = [
     "inf",
     "infinity",
@@ -18,7 +18,7 @@ const MISSING_WORDS: [&str; 11] = [
 ];
 /// Numbers for a missing latency. The King data have -1.
 const MISSING_NUMBERS: [f64; 6] = [-1.0, -9.0, -99.0, -999.0, -9_999.0, -99_999.0];
-/// What stands before and behind emphasized text in Markdown and HTML.
+/// What stands before and after emphasized text in Markdown and HTML.
 const MARKUP: [(&str, &str); 10] = [
     ("**", "**"),
     ("__", "__"),

@@ -64,7 +64,11 @@ fn parse<T>(
     let options =
         ParsingOptions { allow_dtd: false, nodes_limit: XML_NODES_MAX, ..ParsingOptions::default() };
     if !has_plain_tags(text) {
-        return Err(malformed(1, 1, "this is no map: a tag is too long, or there are too many namespaces"));
+        return Err(malformed(
+            1,
+            1,
+            "this is not a map: a tag is too long, or there are too many namespaces",
+        ));
     }
     let plain = without_doctype(text);
     let document = Document::parse_with_options(&plain, options)
@@ -318,7 +322,7 @@ impl<'a> Source<'a> {
     }
 }
 
-/// The place that `lat` and `lon` name, unless they are no degrees: some collections put the pixels of a drawing there.
+/// The place that `lat` and `lon` name, unless they are not degrees: some collections put the pixels of a drawing there.
 fn position_by_short_names(attributes: &Attributes<'_>) -> Option<Position> {
     let degrees = |names: &[&str], most: f64| {
         let number: f64 = names.iter().find_map(|name| text(attributes, name))?.parse().ok()?;

@@ -112,7 +112,7 @@ fn has_latencies(table: &Table<'_>, column: usize, row: usize) -> bool {
     let has_titles = || (0..row).any(|above| table.len(above) + 1 >= table.width() && table.len(above) > 2);
     let has_names = |other: usize| (row..remarks(table, row)).all(|below| is_text(table, below, other));
     let is_named = || !is_text(table, row, column) && (0..table.width()).any(has_names);
-    // Beside the numbers, a row may have a name and a code.
+    // Besides the numbers, a row may have a name and a code.
     let are_all_numbers = || (0..table.len(row)).filter(|other| is_text(table, row, *other)).count() <= 2;
     has_numbers && are_all_numbers() && (is_named() || has_titles())
 }

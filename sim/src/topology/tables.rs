@@ -63,7 +63,7 @@ pub(super) fn read(source: &str, keys: &MapKeys) -> Result<Latencies, TopologyEr
 fn take_detours(Latencies { ways, unusable, .. }: &mut Latencies) {
     /// Longer than any way, and so short that a sum of two does not overflow.
     const NO_WAY: u64 = u64::MAX / 2;
-    // A zero is no link, as in an adjacency matrix.
+    // A zero means no link, as in an adjacency matrix.
     let link = |way: &Option<Duration>| way.filter(|way| !way.is_zero()).map_or(NO_WAY, Duration::as_nanos);
     let mut shortest: Vec<Vec<u64>> = ways.iter().map(|row| row.iter().map(link).collect()).collect();
     for via in (0..ways.len()).filter(|via| !unusable.contains_key(via)) {
@@ -122,7 +122,7 @@ fn matrix(table: &Table<'_>, layout: Layout, keys: &MapKeys) -> Result<Latencies
     let wrong = |problem| table.wrong(header, column, problem);
     if let Some(title) = std::iter::once(corner).chain(titles()).find(|title| is_no_time(title)) {
         return Err(
-            wrong(format!("{:?} is no latency, expected a table of latencies", excerpt(title))).into()
+            wrong(format!("{:?} is not a latency, expected a table of latencies", excerpt(title))).into()
         );
     }
     let scale = Scale {
@@ -141,7 +141,7 @@ fn matrix(table: &Table<'_>, layout: Layout, keys: &MapKeys) -> Result<Latencies
                 (Some(way), _) => ways[from][to] = way,
                 (None, None) => return Err(scale.no_latency(table, row, column).into()),
                 (None, Some(region)) => {
-                    let problem = || format!("{:?} is no latency", excerpt(table.text(row, column)));
+                    let problem = || format!("{:?} is not a latency", excerpt(table.text(row, column)));
                     unusable.entry(region).or_insert_with(|| in_line(table, row, problem()));
                 }
             }

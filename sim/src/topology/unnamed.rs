@@ -68,7 +68,7 @@ pub(super) fn beside_names(table: &Table<'_>, first: usize) -> Result<Option<Lay
 /// A matrix of numbers alone, from the row `first` on. Its regions are numbered, by the table or else from 0.
 ///
 /// # Errors
-/// If the table is square, but may be something else than a matrix, and is no plain list of pairs.
+/// If the table is square, but may be something else than a matrix, and is not a plain list of pairs.
 pub(super) fn bare(table: &Table<'_>, first: usize) -> Result<Option<Layout>, TableError> {
     let (rows, columns) = (table.rows() - first, table.width());
     let top = |from: usize| (from..columns).map(|column| text(table, first, column)).collect::<Vec<_>>();

@@ -163,7 +163,7 @@ impl<P: Protocol> World<P> {
         self.rare(node).gated_timers.push_back(GatedTimer { needs, timer });
     }
 
-    /// Lets the timers run out whose writes are durable.
+    /// Fires the timers whose writes are durable.
     pub(super) fn release_timers(&mut self, node: NodeId) {
         let (_, durable) = self.writes(node);
         while let Some(gated) = self.rare(node).gated_timers.pop_front_if(|gated| gated.needs <= durable) {

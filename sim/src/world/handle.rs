@@ -163,7 +163,7 @@ impl<P: Protocol> World<P> {
         self.other(done, node, Other::Idle { life });
     }
 
-    /// The CPU has done a step. If its node is paused, that shows when it goes on.
+    /// The CPU has done a step. If its node is paused, that shows when it continues.
     #[cold]
     pub(super) fn finish_step(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
         let (now, step) = (self.now, self.slots[node.0 as usize].steps.wrapping_sub(1));

@@ -1,7 +1,7 @@
 //! Byzantine nodes: their marks, their twins, and what they do to their messages.
 //!
 //! Twins follow Bano et al., "Twins: BFT Systems Made Robust" (OPODIS 2021): two correct instances with one identity make a
-//! liar. The second instance of node k has a slot of its own, with the number `nodes + k`. Faults, watches and random draws know
+//! Byzantine node. The second instance of node k has a slot of its own, with the number `nodes + k`. Faults, watches and random draws know
 //! it by that number. The protocol knows only identities.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -41,7 +41,7 @@ impl Misdeed {
     }
 }
 
-/// How a liar shifts one message in time, in nanoseconds.
+/// How a Byzantine node shifts one message in time, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Tampering {
     delay: u64,
@@ -147,8 +147,8 @@ impl<P: Protocol> World<P> {
         self.liars.entry(node).or_default().misdeeds.retain(|misdeed| misdeed.number != number);
     }
 
-    /// One step of a liar. It meets states that no correct node does, such as messages from its own identity. So its panic is
-    /// no finding, and only halts it.
+    /// One step of a Byzantine node. It meets states that no correct node does, such as messages from its own identity. So its panic is
+    /// not a finding, and only halts it.
     #[cold]
     #[inline(never)]
     pub(super) fn step_of_liar(&mut self, node: NodeId, input: InputOf<P>, watch: &mut impl Watch<P>) {

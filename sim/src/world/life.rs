@@ -286,8 +286,8 @@ impl<P: Protocol> World<P> {
 
     /// Ends all faults: no further ones begin, links and disks work, syncs do not fail any more, clocks run
     /// at the true rate, and all nodes are up. Lost data stays lost. From now on, the protocol must make
-    /// progress. It must do so without the nodes that have not joined or have left, and beside the liars: a misbehaviour that has
-    /// no end of its own goes on.
+    /// progress. It must do so without the nodes that have not joined or have left, and despite the Byzantine nodes: a misbehaviour that has
+    /// no end of its own continues.
     pub fn heal(&mut self, watch: &mut impl Watch<P>) {
         self.heal_except(&[], watch);
     }

@@ -55,7 +55,7 @@ struct Open<P: Protocol> {
     twin: Option<P>,
     /// Whether that state has had the same effects so far, apart from the durations of timers.
     is_twin_alike: bool,
-    /// When each timer runs out, and the number of the step and effect that set it.
+    /// When each timer fires, and the number of the step and effect that set it.
     timers: HashMap<P::Timer, (u64, (u64, usize)), FixedState>,
     /// Messages to itself that have left.
     own: VecDeque<(P::Message, Option<Blob>)>,
@@ -166,7 +166,7 @@ impl<P: Protocol> Replaying<P> {
         watch.down(&self.world, node, Down::Crash);
     }
 
-    /// When the first timer of a node runs out.
+    /// When the first timer of a node fires.
     #[must_use]
     pub fn next_timer(&self, node: NodeId) -> Option<Time> {
         self.nodes[node.0 as usize].timers.values().map(|(deadline, _)| Time(*deadline)).min()
@@ -397,7 +397,7 @@ impl<P: Protocol> Replaying<P> {
         self.world.push(at.max(self.world.now), to, from.0, body);
     }
 
-    /// Returns a world that can go on by itself. Also returns the nodes whose past does not fit their changed
+    /// Returns a world that can continue by itself. Also returns the nodes whose past does not fit their changed
     /// configuration: those get it only when they start again.
     #[must_use]
     pub fn finish(mut self) -> (World<P>, Vec<NodeId>) {

@@ -114,7 +114,7 @@ impl<P: Protocol> World<P> {
         }
         watch.departs(self, node);
         self.end_life(node, Loss::Nothing, Down::Crash, watch);
-        // For observers it is the end of a process, but it is no crash.
+        // For observers it is the end of a process, but it is not a crash.
         self.tally.crashes -= 1;
     }
 }

@@ -13,7 +13,7 @@ const KEYS_MAX: usize = 5_000_000;
 /// So many of them keep the text of their first value.
 const TEXTS_MAX: usize = 500_000;
 
-/// What the ready checks remember of a run. Seedbed keeps one beside each probe.
+/// What the built-in checks remember of a run. Seedbed keeps one beside each probe.
 #[derive(Clone, Debug, Default)]
 pub struct Judge {
     /// Which of the ready conditions the protocol declares.
@@ -31,7 +31,7 @@ pub struct Judge {
     has_progressed: bool,
 }
 
-/// Something that has one value for good.
+/// Something that has one permanent value.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 enum Key {
     Position(u64),
@@ -127,7 +127,7 @@ impl Judge {
     fn decide(&mut self, key: Key, new: Decided, now: Time, findings: &mut Findings) {
         assert!(
             self.decided.len() < KEYS_MAX,
-            "the ready checks compare at most {KEYS_MAX} keys: shorten the run"
+            "the built-in checks compare at most {KEYS_MAX} keys: shorten the run"
         );
         let keeps_text = self.decided.len() < TEXTS_MAX;
         let first = &*self.decided.entry(key).or_insert_with(|| {
@@ -155,7 +155,7 @@ impl Judge {
         }
     }
 
-    /// Why a ready check of claims has had nothing to judge so far. `None` for any other check.
+    /// Why a built-in check of claims has had nothing to judge so far. `None` for any other check.
     #[must_use]
     pub fn not_judged(&self, check: &Check) -> Option<&'static str> {
         let lacks = |is_its: fn(&Key) -> bool| !self.decided.keys().any(is_its);

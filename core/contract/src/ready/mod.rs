@@ -1,4 +1,4 @@
-//! Ready checks, which need no probe.
+//! Built-in checks, which need no probe.
 //!
 //! A protocol lists the checks that it wants in [`Subject::checks`](crate::Subject::checks), and the conditions in
 //! [`Subject::conditions`](crate::Subject::conditions). [`Subject::claim`](crate::Subject::claim) says which [`Claim`] each of
@@ -42,7 +42,7 @@ pub const CONVERGED: Check =
 /// A condition that needs no claims. A command counts until its node stops.
 pub const ANSWERED: Check =
     Check { name: "answered", about: "every command that has reached a node before the healing has a reply" };
-/// A condition that needs no claims. The clients must go on after the healing.
+/// A condition that needs no claims. The clients must continue after the healing.
 pub const PROGRESS: Check =
     Check { name: "progress", about: "a command that has reached a node after the healing has succeeded" };
 
@@ -51,7 +51,7 @@ pub const PROGRESS: Check =
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
 #[non_exhaustive]
 pub enum Claim {
-    /// The entry at a position of the log is decided for good. See [`SAME_ENTRIES`].
+    /// The entry at a position of the log is decided permanently. See [`SAME_ENTRIES`].
     Entry {
         /// The position.
         position: u64,
@@ -63,7 +63,7 @@ pub enum Claim {
         /// The term in which it leads.
         term: u64,
     },
-    /// A key has a value, at all nodes and for good. See [`AGREEMENT`].
+    /// A key has a value, at all nodes and permanently. See [`AGREEMENT`].
     Agree {
         /// What the keys are, such as `state after entry`.
         topic: &'static str,

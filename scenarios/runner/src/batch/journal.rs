@@ -53,7 +53,7 @@ impl Journal {
         Self::write_to(file, kept)
     }
 
-    /// Reads the runs of an interrupted experiment, and goes on. A run whose record is damaged is done again.
+    /// Reads the runs of an interrupted experiment, and continues. A run whose record is damaged is done again.
     ///
     /// # Errors
     /// If the file cannot be read or written.

@@ -56,7 +56,7 @@ pub(super) fn has_given_up() -> bool {
     HAS_GIVEN_UP.load(Ordering::Relaxed)
 }
 
-/// The end of a run that a guest does not let go on.
+/// The end of a run that a guest does not let continue.
 fn hang_of_guest() -> Option<RunOutcome> {
     let message = DESCRIBE_HANG.get()?()?;
     let failure = Some(RunFailure { owed: RunGuarantee::NoHang, at: None, message });

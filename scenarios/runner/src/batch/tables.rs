@@ -83,7 +83,7 @@ fn columns(experiment: &Experiment) -> Vec<reports::Column> {
     keys(experiment).into_iter().chain(measured).collect()
 }
 
-/// A Gantt chart of one run, beside all others.
+/// A Gantt chart of one run, in addition to all others.
 pub(super) fn gantt(experiment: &Experiment) -> reports::Chart {
     let scenario = experiment.scenario();
     let title = if scenario.title.is_empty() { experiment.name() } else { scenario.title.clone() };

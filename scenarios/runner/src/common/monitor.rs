@@ -23,9 +23,9 @@ const RESTS: u64 = 1 << 63;
 /// What a run does after its first part.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum FirstPart {
-    /// It goes on.
+    /// It continues.
     Ignored,
-    /// It tells its digest, and goes on.
+    /// It tells its digest, and continues.
     Told,
     /// It tells its digest, and ends.
     Alone,

@@ -1,6 +1,6 @@
 //! What a run says besides its metrics and violations: which checks it could not judge, and its warnings.
 //!
-//! `Findings` and `RunOutcome` are frozen, so the remarks travel in the findings as one word, which is no column of the results.
+//! `Findings` and `RunOutcome` are frozen, so the remarks travel in the findings as one word, which is not a column of the results.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

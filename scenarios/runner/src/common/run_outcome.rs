@@ -10,7 +10,7 @@ use super::run_failure::RunFailure;
 pub struct RunOutcome {
     /// The fingerprint of all that happened; none where the same cannot happen again.
     pub digest: Option<u64>,
-    /// Metrics, samples, timeline and broken promises.
+    /// Metrics, samples, timeline and violations.
     pub findings: Findings,
     /// Broken rules: the index of the rule, when, and what was seen.
     pub broken: Vec<RuleViolation>,

@@ -300,7 +300,7 @@ pub trait Listener {
         let _ = (node, reason);
     }
 
-    /// A node that has left in good order stops. [`Happening::Down`] follows.
+    /// A node that has left gracefully stops. [`Happening::Down`] follows.
     fn departs(&mut self, node: NodeId) {
         let _ = node;
     }

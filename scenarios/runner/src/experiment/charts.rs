@@ -100,7 +100,7 @@ impl Names<'_> {
             }
             (_, false) if self.numbers.contains(&x.as_str()) => {
                 let problem =
-                    Problem::new(x.span, format!("`{}` is a metric, and no axis of the sweep", x.value));
+                    Problem::new(x.span, format!("`{}` is a metric, not an axis of the sweep", x.value));
                 self.problems
                     .push(problem.help("a chart of the kind `line` or `scatter` can have a metric along x"));
             }
@@ -166,7 +166,7 @@ impl Names<'_> {
             self.formula(&Spanned { span: bound.span, value: side.clone() })
         };
         let (left, right) = (unit(&bound.metric), bound.formula.as_ref().and_then(unit));
-        // In a formula, 40 % is 0.4. Beside a bare number, a reader would take it for 40.
+        // In a formula, 40 % is 0.4. Next to a bare number, a reader would take it for 40.
         let is_percent = |unit: &Unit| unit.name() == "%";
         let has_percent = Formula::parse(&bound.metric).is_ok_and(|formula| {
             formula.names().iter().any(|name| self.unit(name).as_ref().is_some_and(is_percent))
@@ -196,7 +196,7 @@ impl Names<'_> {
         let values: Vec<&Spanned<String>> = reference.value.iter().chain(reference.points.values()).collect();
         if let Some(first) = values.first().filter(|_| chart.is_over_time()) {
             let problem = Problem::new(first.span, "a chart over time cannot have a reference");
-            return self.problems.push(problem.expected("no `reference` beside `x = \"t_s\"`"));
+            return self.problems.push(problem.expected("no `reference` with `x = \"t_s\"`"));
         }
         match (&reference.group, &chart.group) {
             (None, _) => {}
@@ -235,7 +235,7 @@ impl Names<'_> {
         if chart.kind == Kind::Cdf || is_over_metric {
             let unit = if chart.kind == Kind::Cdf { unit } else { along };
             if let Some(unit) = unit.filter(|unit| !quantity.is_some_and(|own| own.is_like(unit))) {
-                let message = format!("`{}` is no place along x, which shows {}", x.value, unit.kind());
+                let message = format!("`{}` is not a position along x, which shows {}", x.value, unit.kind());
                 self.problems.push(Problem::new(x.span, message));
             }
             return;
@@ -283,7 +283,7 @@ impl Names<'_> {
         }
     }
 
-    /// Says why a name is no number in a formula.
+    /// Says why a name is not a number in a formula.
     fn unknown(&mut self, name: &str, text: &Spanned<String>, is_alone: bool) {
         let values = parameter(self.points, name);
         let message = match (self.labels.contains_key(name), values) {

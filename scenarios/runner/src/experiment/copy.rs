@@ -1,5 +1,5 @@
 //! The copy of a scenario that `seedbed run` leaves with the results: its text, the files that it names, and what the
-//! command asked beside it. Whoever runs the copy gets the same digests.
+//! command asked in addition to it. Whoever runs the copy gets the same digests.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -15,7 +15,7 @@ use super::readings::Readings;
 use super::{Experiment, Request};
 
 settings! {
-    /// What the command asked beside the scenario file.
+    /// What the command asked in addition to the scenario file.
     pub struct Asked {
         /// The scenario file, as the command named it.
         pub file: String = String::new();
@@ -48,7 +48,7 @@ pub(super) const KEY: &str = "request";
 pub const COPY: &str = "scenario.toml";
 /// The folder of the files that the scenario names.
 const FOLDER: &str = "files";
-/// Stands between the scenario and what was asked beside it.
+/// Stands between the scenario and what was asked in addition to it.
 const MARK: &str =
     "\n\n# `seedbed run` has added the rest: what the command asked beside the file.\n[request]\n";
 /// So many hexadecimal digits of a file's hash are part of its copy's name.
@@ -151,7 +151,7 @@ fn hash(text: &str) -> String {
 }
 
 impl Experiment {
-    /// A name for all that decides what its runs come to, beside point, seed and program.
+    /// A name for all that decides what its runs come to, besides point, seed and program.
     #[must_use]
     pub fn identity(&self) -> String {
         let mut hasher = blake3::Hasher::new();

@@ -1,4 +1,4 @@
-//! Keys that are written and ignored beside others, which is known before anything runs.
+//! Keys that are written and ignored because of others, which is known before anything runs.
 //!
 //! A key gives a warning only if it is ignored at every point of the sweep that has it.
 

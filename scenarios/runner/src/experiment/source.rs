@@ -1,4 +1,4 @@
-//! Where a scenario comes from: a file, standard input, or the library in this program.
+//! Where a scenario comes from: a file, standard input, or the built-in scenarios of this program.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ pub struct Source {
 
 impl Source {
     /// Reads a file or standard input (`-`). Where no such file exists, the path stands for a built-in scenario, which
-    /// [`Experiment::read`](crate::run::Experiment::read) looks up in the library of its registry.
+    /// [`Experiment::read`](crate::run::Experiment::read) looks up in the built-in scenarios of its registry.
     ///
     /// # Errors
     /// If the file cannot be read, or is not TOML.

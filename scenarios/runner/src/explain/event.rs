@@ -101,7 +101,11 @@ pub(super) struct LostMessage {
 impl LostMessage {
     /// The clause for its loss, with at most `max` bytes of the message.
     pub(super) fn told(&self, receivers: &str, max: usize) -> String {
-        format!("sends {} to {receivers} in vain: {}", super::cut(self.message.clone(), max), self.why)
+        format!(
+            "sends {} to {receivers}, which is dropped: {}",
+            super::cut(self.message.clone(), max),
+            self.why
+        )
     }
 }
 

@@ -162,8 +162,8 @@ fn a_lost_message_stays_with_the_step_that_has_sent_it() {
     let lost =
         |event: &Event| Some((at_ms(event), event.deeds.iter().find(|deed| deed.to.is_some())?.text.clone()));
     let expected = [
-        (2, "sends Mark(1) to n2 in vain: that node is down"),
-        (4, "sends Mark(3) to n1 in vain: the link is cut"),
+        (2, "sends Mark(1) to n2, which is dropped: that node is down"),
+        (4, "sends Mark(3) to n1, which is dropped: the link is cut"),
     ];
     assert_eq!(
         trace.events.iter().filter_map(lost).collect::<Vec<_>>(),

@@ -55,7 +55,7 @@ pub struct Trace {
     gaps: Vec<String>,
 }
 
-/// The moment at which a run heals. It is no event, so that the marks of older traces stay comparable.
+/// The moment at which a run heals. It is not an event, so that the marks of older traces stay comparable.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(super) struct Healing {
     /// In nanoseconds.

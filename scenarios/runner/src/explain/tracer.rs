@@ -66,7 +66,7 @@ struct LastingFault {
     origin: usize,
 }
 
-/// The end of a life that is no crash.
+/// The end of a life that is not a crash.
 struct OwnStop {
     /// What its row shows.
     name: &'static str,
@@ -155,7 +155,7 @@ impl Tracer {
             }
         }
         if is_recording {
-            // The first role of a life is no news.
+            // The first role of a life is not news.
             let new_role = Some(own.role)
                 .filter(|role| *role != earlier_role && !role.is_empty() && !earlier_role.is_empty());
             event.deeds = deeds(new_role, &effects, after.written());
@@ -215,7 +215,7 @@ impl Tracer {
         (stop.fault == FaultShape::UnexplainedStop).then_some(index)
     }
 
-    /// A fault has stopped a node and started it again at once. That is no crash, so the stop takes over the fault's clause.
+    /// A fault has stopped a node and started it again at once. That is not a crash, so the stop takes over the fault's clause.
     fn tell_restart(&mut self, node: NodeId, fault: &mut Event) {
         let Some(index) = self.unexplained_stop(fault.at, node) else { return };
         let [stop, later @ ..] = &mut self.trace.events[index..] else { return };

@@ -31,7 +31,7 @@ pub struct Likelihood {
     pub failed: u64,
 }
 
-/// Repeats the run up to some moments, and lets it go on with other draws. Bisection finds the moments at which failure
+/// Repeats the run up to some moments, and lets it continue with other draws. Bisection finds the moments at which failure
 /// becomes more likely. Returns the start, and the moments before and after each such jump.
 ///
 /// # Errors

@@ -90,7 +90,7 @@ pub(super) struct Kept {
     pub(super) chunks: Vec<(Chunk, Vec<Edge>)>,
     /// The new states in which all nodes have started.
     pub(super) states: u64,
-    /// The promises that the probe would report as broken if the run ended in one of these states.
+    /// The safety properties that the probe would report as broken if the run ended in one of these states.
     pub(super) decided_at_end: Vec<&'static str>,
 }
 

@@ -48,11 +48,11 @@ pub(crate) struct TypedModel<'a, P: Subject> {
     /// One list for each thread.
     copies: Vec<Mutex<Vec<StateCopy<P>>>>,
     pub(super) promises: Vec<&'static str>,
-    /// The promises that the probe would report as broken if the run ended in some state.
+    /// The safety properties that the probe would report as broken if the run ended in some state.
     decided_at_end: Vec<&'static str>,
-    /// For each promise, whether the probe could judge it in some state.
+    /// For each safety property, whether the probe could judge it in some state.
     was_judged: Vec<AtomicBool>,
-    /// The promises whose verdict has depended on the clocks of the nodes.
+    /// The safety properties whose verdict has depended on the clocks of the nodes.
     need_clock: Mutex<BTreeSet<&'static str>>,
     declared: Arc<Declared>,
 }
@@ -139,7 +139,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
         self.promises.iter().copied().filter(|name| !self.decided_at_end.contains(name))
     }
 
-    /// Notes the promises that a probe can judge, which has just seen the end of a run.
+    /// Notes the safety properties that a probe can judge, which has just seen the end of a run.
     pub(super) fn note_judged(&self, probe: &mut Probes<P>, view: &dyn View<P>) {
         for (name, was_judged) in self.promises.iter().zip(&self.was_judged) {
             if !was_judged.load(Ordering::Relaxed) {

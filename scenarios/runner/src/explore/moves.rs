@@ -29,9 +29,9 @@ pub(super) struct Move {
 pub(super) enum MoveKind {
     /// The node takes a message or a command that is under way.
     Delivery,
-    /// The network loses the message. That is no step.
+    /// The network loses the message. That is not a step.
     Loss,
-    /// A timer runs out, and counts as one of the run's timeouts.
+    /// A timer fires, and counts as one of the run's timeouts.
     Timeout,
     /// A start, a sync or a crash, or a timer that has waited for a sync.
     #[default]

@@ -160,7 +160,7 @@ fn is_write<P: Protocol>(effect: &EffectOf<P>) -> bool {
     )
 }
 
-/// A hash of the effects of a step. Timers may run out at any time, so their durations do not count.
+/// A hash of the effects of a step. Timers may fire at any time, so their durations do not count.
 pub(super) fn fingerprint<P: Protocol>(effects: &mut VecDeque<EffectOf<P>>) -> u64 {
     let mut hasher = FixedState::default().build_hasher();
     for effect in effects {

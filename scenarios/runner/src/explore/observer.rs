@@ -148,8 +148,8 @@ impl<P: Subject> TypedObserver<'_, P> {
         findings
     }
 
-    /// Finds the promises that the probe decides when a run ends. A state of the search is no such end, because messages
-    /// are still under way. So a violation there proves nothing, but the search must not say that the promise holds.
+    /// Finds the safety properties that the probe decides when a run ends. A state of the search is not such an end, because messages
+    /// are still under way. So a violation there proves nothing, but the search must not say that the safety property holds.
     fn try_end(&self, probe: &Probes<P>, scene: &Scene<'_, P>) -> Vec<&'static str> {
         let open = self.model.judged_promises().filter(|name| !self.decided_at_end.contains(name));
         if open.clone().next().is_none() {
@@ -161,7 +161,7 @@ impl<P: Subject> TypedObserver<'_, P> {
             probe.observe(Observation::End, scene, &mut findings);
             self.model.note_judged(&mut probe, scene);
         });
-        // If the probe cannot end in this state, nobody knows which promises it would have decided.
+        // If the probe cannot end in this state, nobody knows which safety properties it would have decided.
         open.filter(|name| ended.is_err() || findings.violated.contains_key(name)).collect()
     }
 }

@@ -27,7 +27,7 @@ pub struct Outcome {
     pub(super) seen: Option<usize>,
 }
 
-/// Why a search cannot go on.
+/// Why a search cannot continue.
 #[derive(Debug)]
 pub enum Stop {
     /// A check, and what its probe has seen.
@@ -65,7 +65,7 @@ pub trait Model: Sync {
     fn number(&mut self, outcomes: Unnumbered) -> Vec<Outcome>;
     /// Shows the steps that lead to this depth to copies of these probes.
     fn observer<'a>(&'a self, probes: &'a mut ProbeList, depth: u32) -> Box<dyn Observer + 'a>;
-    /// Stops judging promises that the probe decides when a run ends.
+    /// Stops judging safety properties that the probe decides when a run ends.
     fn leave_unjudged(&mut self, promises: &[&'static str]);
     /// An event in words.
     fn describe(&self, event: u32) -> String;
@@ -91,7 +91,7 @@ pub trait Observer {
     ) -> Result<(), Stop>;
     /// The copies that it has kept since the last call.
     fn take_kept(&mut self) -> ProbeList;
-    /// The promises that a kept copy would report as broken if the run ended.
+    /// The safety properties that a kept copy would report as broken if the run ended.
     fn decided_at_end(&self) -> &[&'static str];
 }
 

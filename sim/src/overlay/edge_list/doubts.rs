@@ -241,7 +241,7 @@ pub(super) fn check_stray_lines(
     let mut worded = rows.iter().filter(has_word);
     match (worded.next(), worded.next()) {
         (Some(row), None) if rows.len() > 3 && !is_number(row.cell(ends[0])) => Err(row.wrong(format!(
-            "{} is no number, unlike all other nodes: remove the line, or give the node a number",
+            "{} is not a number, unlike all other nodes: remove the line, or give the node a number",
             excerpt(row.cell(ends[0]))
         ))),
         _ => Ok(()),

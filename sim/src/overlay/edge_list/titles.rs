@@ -132,7 +132,7 @@ fn named_ends(titles: &[&str], below: &[Row<'_>]) -> Option<[usize; 2]> {
     let [from, to] =
         ENDS.map(|known| known.iter().find_map(|known| titles.iter().position(|title| names(title, known))));
     let ends = [from?, to?];
-    // `start` and `end` behind other columns are rather times.
+    // `start` and `end` after other columns are rather times.
     let may_be_times = titles[ends[0]].eq_ignore_ascii_case("start") && ends[0] > 1;
     let is_usual =
         titles[ends[0]].eq_ignore_ascii_case("source") && titles[ends[1]].eq_ignore_ascii_case("target");

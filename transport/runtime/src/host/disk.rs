@@ -105,7 +105,7 @@ struct State {
 }
 
 impl Disk {
-    /// Starts the thread. What it gives beside is resolved once the thread has ended and the store is closed.
+    /// Starts the thread. The second value is resolved once the thread has ended and the store is closed.
     pub(super) fn new(mut store: Box<dyn Store>) -> io::Result<(Self, oneshot::Receiver<()>)> {
         let (sender, reports) = unbounded_channel();
         let shared = Arc::new(Shared {
@@ -179,7 +179,7 @@ impl Disk {
         self.reports.try_recv().ok()
     }
 
-    /// After a refusal: takes back all writes that were to follow, and lets the disk go on.
+    /// After a refusal: takes back all writes that were to follow, and lets the disk continue.
     pub(super) fn accept(&mut self) -> Vec<Write> {
         let mut state = self.shared.lock();
         let mut refused = std::mem::take(&mut state.writes);
@@ -215,7 +215,7 @@ impl Write {
     }
 }
 
-/// What a write that waits takes beside its bytes.
+/// What a write that waits takes in addition to its bytes.
 const WRITE_OVERHEAD: usize = 64;
 
 impl BlobTask {

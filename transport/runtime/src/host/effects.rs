@@ -60,7 +60,7 @@ impl<P: Protocol> Node<P> {
                         self.gate.cancel_timer(timer);
                         self.timers.cancel(timer);
                     }
-                    // For those who look on, who have seen it.
+                    // Notices are for observers, which have seen them.
                     Effect::Notify { .. } => {}
                     Effect::Reply { id, durable, reply } => {
                         if durable && !self.gate.is_open() {

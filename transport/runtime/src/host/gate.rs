@@ -1,10 +1,10 @@
-//! What may not leave before the disk has what stands behind it.
+//! What may not leave before the writes that it depends on are durable.
 
 use std::collections::VecDeque;
 
 use seedbed_contract::{Blob, CommandId, NodeId, Protocol};
 
-/// What may not leave before the disk has what stands behind it.
+/// What may not leave before the writes that it depends on are durable.
 pub(super) enum Promise<P: Protocol> {
     Send { to: NodeId, ordinal: u64, message: P::Message, blob: Option<Blob> },
     Reply { id: CommandId, reply: P::Reply },
@@ -19,7 +19,7 @@ pub(super) struct Gate<P: Protocol> {
     /// Of all writes, how many are durable.
     durable: u64,
     waiting: VecDeque<(u64, Promise<P>)>,
-    /// The timers that run out when so many writes are durable.
+    /// The timers that fire when so many writes are durable.
     timers: VecDeque<(u64, P::Timer)>,
     /// The last write of each step that is not durable yet.
     steps: VecDeque<(u64, u64)>,
@@ -83,7 +83,7 @@ impl<P: Protocol> Gate<P> {
         self.timers.retain(|(_, other)| *other != timer);
     }
 
-    /// The next timer that may run out now.
+    /// The next timer that may fire now.
     pub(super) fn release_timer(&mut self) -> Option<P::Timer> {
         self.timers.pop_front_if(|(needs, _)| *needs <= self.durable).map(|(_, timer)| timer)
     }

@@ -141,7 +141,7 @@ pub enum ExitReason {
     Equipment(Arc<std::io::Error>),
 }
 
-/// The reason that a protocol has given for its halt. Programs match [`ExitReason`] exhaustively, so it is no variant of that.
+/// The reason that a protocol has given for its halt. Programs match [`ExitReason`] exhaustively, so it is not a variant of that.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct Halt(String);
@@ -261,7 +261,7 @@ impl LifeHandle {
         self.control(Control::Pause);
     }
 
-    /// Lets a paused node go on.
+    /// Lets a paused node continue.
     pub fn resume(&self) {
         self.control(Control::Resume);
     }
@@ -293,7 +293,7 @@ impl LifeHandle {
         }
     }
 
-    /// Ends the life in good order: the node takes nothing in any more, what waits for the disk leaves,
+    /// Ends the life gracefully: the node takes nothing in any more, what waits for the disk leaves,
     /// outboxes empty, all within the knob `stop`. A paused node stops, too.
     pub async fn stop(&self) -> ExitReason {
         self.control(Control::Stop);

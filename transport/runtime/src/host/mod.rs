@@ -31,7 +31,7 @@ use std::collections::VecDeque;
 
 use seedbed_contract::{EffectOf, InputOf, Life, NodeId, Protocol, Time};
 
-/// Looks on while a node runs: recordings, event streams and experiments are made from it. Called in the node's own
+/// Observes a running node: recordings, event streams and experiments are made from it. Called in the node's own
 /// task, so it must be quick.
 pub trait Watch<P: Protocol>: Send + 'static {
     /// A life begins, with this run key.
@@ -61,7 +61,7 @@ pub trait Watch<P: Protocol>: Send + 'static {
 /// Looks at nothing.
 impl<P: Protocol> Watch<P> for () {}
 
-/// Both look on.
+/// Both observe.
 impl<P: Protocol, A: Watch<P>, B: Watch<P>> Watch<P> for (A, B) {
     fn up(&mut self, node: NodeId, life: Life, key: &[u8; 32]) {
         self.0.up(node, life, key);
@@ -89,7 +89,7 @@ impl<P: Protocol, A: Watch<P>, B: Watch<P>> Watch<P> for (A, B) {
     }
 }
 
-/// This one looks on, if there is one.
+/// This one observes, if there is one.
 impl<P: Protocol, W: Watch<P>> Watch<P> for Option<W> {
     fn up(&mut self, node: NodeId, life: Life, key: &[u8; 32]) {
         self.iter_mut().for_each(|watch| watch.up(node, life, key));

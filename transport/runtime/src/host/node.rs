@@ -47,7 +47,7 @@ pub(super) struct Node<P: Protocol> {
     pub(super) timers: Timers<P::Timer>,
     /// When this turn began.
     pub(super) turned: Time,
-    /// When the turn before it began: what has run out by then waits for nothing any more.
+    /// When the turn before it began: what is due by then waits for nothing any more.
     pub(super) overdue: Time,
     pub(super) alarm: Alarm,
     pub(super) gate: Gate<P>,
@@ -84,7 +84,7 @@ pub(super) struct Inbox<P: Protocol> {
     pub(super) _ask: mpsc::Sender<Ask<P>>,
 }
 
-/// Tells the one who looks on when the life is over, whatever ends it.
+/// Tells the observer when the life is over, whatever ends it.
 pub(super) struct Watcher<P: Protocol> {
     pub(super) watch: Box<dyn Watch<P>>,
     node: NodeId,

@@ -37,12 +37,12 @@ impl<T: Data + Copy> Timers<T> {
         }
     }
 
-    /// When the next one runs out.
+    /// When the next one fires.
     pub(super) fn next(&self) -> Option<Time> {
         self.queue.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// A timer that has run out by `now`: it is no longer set.
+    /// A timer that is due by `now`: it is no longer set.
     pub(super) fn due(&mut self, now: Time) -> Option<T> {
         let entry = self.queue.first_entry().filter(|entry| entry.key().0 <= now)?;
         let timer = entry.remove();

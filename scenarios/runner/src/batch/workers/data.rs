@@ -204,7 +204,7 @@ impl DataStore {
                 file.copy_to(&self.results, &source)
             };
             self.problem = self.problem.take().or(copied.err());
-            // A second version is listed, too. No file matches both, so no command goes on with the mixed runs.
+            // A second version is listed, too. No file matches both, so no command continues with the mixed runs.
             self.files.insert(file);
         }
         if self.files.len() > count

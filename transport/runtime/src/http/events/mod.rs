@@ -1,7 +1,7 @@
 //! What has happened to a node: a bounded, numbered log that can be followed while it grows.
 //!
 //! The newest events are held in memory. With a file beside it, each one is also written as a line of JSON before anyone
-//! can read it, so that it survives `kill -9`, and numbers go on counting over the lives of a node.
+//! can read it, so that it survives `kill -9`, and numbers continue over the lives of a node.
 
 mod file;
 mod observer;

@@ -1,4 +1,4 @@
-//! Looks on while a node runs: keeps what is seen of it for whoever asks, and tells its log what has happened.
+//! Observes a running node: keeps what is seen of it for whoever asks, and tells its log what has happened.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -10,3 +10,4 @@ pub(crate) mod remarks;
 pub(crate) mod run_failure;
 pub(crate) mod run_outcome;
 pub(crate) mod scratch;
+pub(crate) mod text;

@@ -103,7 +103,7 @@ impl LostMessage {
     pub(super) fn told(&self, receivers: &str, max: usize) -> String {
         format!(
             "sends {} to {receivers}, which is dropped: {}",
-            super::cut(self.message.clone(), max),
+            crate::common::text::cut(self.message.clone(), max),
             self.why
         )
     }

@@ -7,7 +7,8 @@ use seedbed_contract::Time;
 use serde_json::json;
 
 use super::event::{Event, Sort};
-use super::trace::{Trace, cut};
+use super::trace::Trace;
+use crate::common::text::cut;
 
 /// Mermaid refuses more than 50,000 characters.
 const MERMAID_LINES: usize = 100;

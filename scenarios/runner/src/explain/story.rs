@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::causes::Reason;
 use super::event::{Deed, DeedKind, Event, FaultShape, Sort};
-use super::trace::{Trace, cut};
+use super::trace::Trace;
+use crate::common::text::cut;
 use crate::hunt::Failure;
 
 /// With the sentence on the violation, that makes ten.

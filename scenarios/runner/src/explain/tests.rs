@@ -144,13 +144,6 @@ fn an_old_copy_of_a_disk_is_no_crash() {
 }
 
 #[test]
-fn a_long_text_is_cut_after_a_whole_word() {
-    assert_eq!(super::cut("Vote { term: 12345 }".into(), 15), "Vote { term:\u{2026}");
-    assert_eq!(super::cut("Vote { term: 12345 }".into(), 18), "Vote { term: 12345\u{2026}");
-    assert_eq!(super::cut("0123456789".into(), 4), "0123\u{2026}");
-}
-
-#[test]
 fn a_lost_message_stays_with_the_step_that_has_sent_it() {
     let faults = r#"fault = [{ kind = "crash", target = "n2", at = "1ms" }, { kind = "cut", from = "n0", to = "n1", at = "5ms" }]"#;
     let commands = [

@@ -72,19 +72,6 @@ pub(super) struct Gist {
     pub(super) hash: u32,
 }
 
-/// At most `max` bytes of a text. It ends after a whole word or number, unless that would lose more than half of it.
-pub(crate) fn cut(mut text: String, max: usize) -> String {
-    if text.len() > max {
-        let is_of_word = |c: char| c.is_alphanumeric() || c == '_';
-        let (head, rest) = text.split_at(text.floor_char_boundary(max));
-        let words = if rest.starts_with(is_of_word) { head.trim_end_matches(is_of_word) } else { head };
-        let end = if words.len() < max / 2 { head.len() } else { words.trim_end().len() };
-        text.truncate(end);
-        text.push('\u{2026}');
-    }
-    text
-}
-
 impl Trace {
     /// Runs the case up to the violation that [`Case::failure`] returns.
     pub(super) fn window(case: &Case, window: Range<usize>) -> Result<Self, String> {

@@ -10,7 +10,8 @@ use seedbed_sim::network::{Disturbance, names};
 use seedbed_sim::{Digest, Down, Drop, Loss};
 
 use super::event::{Deed, DeedKind, Event, FaultShape, LostMessage, Sort};
-use super::trace::{Gist, Healing, MARKS_MAX, Trace, cut};
+use super::trace::{Gist, Healing, MARKS_MAX, Trace};
+use crate::common::text::cut;
 use crate::execution::trial::{Happening, Listener, StepEffect, Stepped};
 
 const TEXT_MAX: usize = 400;

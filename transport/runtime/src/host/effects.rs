@@ -1,7 +1,7 @@
 //! The effects of a step are carried out, in order; what promises something waits for the disk.
 
 use seedbed_contract::frame::{self, Header};
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
+use seedbed_contract::reserved::Decoded;
 use seedbed_contract::{Blob, CommandId, Data, Effect, Lane, NodeId, Protocol, Tag, Wire};
 
 use super::disk::{BlobTask, Change, Write};
@@ -24,11 +24,7 @@ impl<P: Protocol> Node<P> {
         let mut has_asked_for_sync = false;
         while let Some(effect) = self.effects.pop_front() {
             match effect.decode() {
-                Decoded::Write { part: tag, record } | Ordinary(&Effect::Persist { tag, ref record })
-                    if P::is_lazy(record) =>
-                {
-                    self.lazy.push(LazyRecord { tag, bytes: encoded(record) }, self.now);
-                }
+                Decoded::Write { part, record } if P::is_lazy(record) => self.write_lazily(part, record),
                 Decoded::Write { part, record } => {
                     self.write_unsynced(step, part, Change::Append(encoded(record)))
                 }
@@ -69,6 +65,7 @@ impl<P: Protocol> Node<P> {
                             self.answer(id, reply);
                         }
                     }
+                    Effect::Persist { tag, record } if P::is_lazy(&record) => self.write_lazily(tag, &record),
                     Effect::Persist { tag, record } => {
                         self.write(step, tag, Change::Append(encoded(&record)))
                     }
@@ -109,6 +106,10 @@ impl<P: Protocol> Node<P> {
         self.counters.written += 1;
         let number = self.gate.write_unsynced(step);
         self.disk.write(Write { number, step, tag, change });
+    }
+
+    fn write_lazily(&mut self, tag: Tag, record: &P::Record) {
+        self.lazy.push(LazyRecord { tag, bytes: encoded(record) }, self.now);
     }
 
     /// Gives the disk the lazy records that wait, as writes of this step.

@@ -13,7 +13,6 @@ mod tracer;
 mod twins;
 mod why;
 
-pub(crate) use crate::common::text::cut;
 pub use diverge::{RecordedRun, Side, diverge};
 pub use trace::{EVENTS_MAX, Trace};
 pub use why::{Likelihood, why};

@@ -150,7 +150,7 @@ impl Failure {
             }
             line += &part.replace(char::is_control, " ");
         }
-        let line = crate::explain::cut(line, LINE_MAX);
+        let line = crate::common::text::cut(line, LINE_MAX);
         match self.place() {
             Some(place) if !line.contains(place) && !place.contains(char::is_control) => {
                 format!("{line}, at {place}")

@@ -3,7 +3,7 @@
 //! The name of a service is stored, too: in its folder, its frames and its grants. A service that is named after its protocol
 //! answers to both of the protocol's names, and keeps the one that its data have.
 
-use seedbed_contract::settings::{Node, Spanned};
+use seedbed_contract::settings::{Node, Problem, Problems, Spanned};
 use seedbed_contract::users;
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::Registry;
@@ -37,6 +37,27 @@ pub(super) fn keep_names(
         let protocol = registry.stored_name(name);
         !has_data(name, protocol) && has_data(other, protocol)
     });
+}
+
+/// Refuses the services that [`keep_names`] would rename. A single node must not decide that by its own disk: another node with
+/// the same file and an empty disk would use the other name, and their frames would not match.
+pub(super) fn check_names(
+    services: &ServiceTable,
+    registry: &Registry,
+    has_data: impl Fn(&str, &str) -> bool,
+) -> Problems {
+    let mut stored = services.clone();
+    keep_names(&mut stored, registry, has_data);
+    let mut problems = Problems::default();
+    for (name, service) in stored.iter().filter(|(name, _)| !services.contains_key(*name)) {
+        let message = format!("this node stores the service under the name `{name}`");
+        let help = format!(
+            "on all nodes, name its table `[service.{name}]`, with `protocol = \"{}\"`",
+            service.protocol.value
+        );
+        problems.push(Problem::new(service.protocol.span, message).help(help));
+    }
+    problems
 }
 
 /// Gives each service that is named after its protocol the other name, if `is_wanted(name, other)`.

@@ -181,10 +181,9 @@ impl NodePlan {
         let mut file: NodeFile = document.read()?;
         super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
         let data = home.join(&file.data);
-        super::aliases::keep_names(&mut file.service, registry, |name, protocol| {
+        let mut problems = super::aliases::check_names(&file.service, registry, |name, protocol| {
             super::format::DataFormat::is_of(&service::folder(&data, name), protocol)
         });
-        let mut problems = Problems::default();
         check_members(&file, &mut problems);
         super::api::check_pair(file.api.cert.as_ref(), file.api.key.as_ref(), &mut problems);
         check_names(&file.api.hosts, &file.api.origins, &mut problems);

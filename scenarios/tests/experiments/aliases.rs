@@ -159,9 +159,11 @@ fn a_service_keeps_the_name_that_its_data_have() {
     }
     let data = folder.join("n0/data/services/functions");
     std::fs::create_dir_all(&data).unwrap();
-    for (protocol, expected) in [("services", "functions: services"), ("kv", "services: services")] {
+    let load_with_data_of = |protocol: &str| {
         std::fs::write(data.join("format"), format!("seedbed data 1\n{protocol} 1\n")).unwrap();
-        let node = NodePlan::load(&folder.join("n0/NODE.toml"), &registry).unwrap();
-        assert_eq!(names(&node.file.service), [expected]);
-    }
+        NodePlan::load(&folder.join("n0/NODE.toml"), &registry).map(|node| names(&node.file.service))
+    };
+    assert_eq!(load_with_data_of("kv").unwrap(), ["services: services"]);
+    let refusal = load_with_data_of("services").unwrap_err().to_string();
+    assert!(refusal.contains("[service.functions]"), "{refusal}");
 }

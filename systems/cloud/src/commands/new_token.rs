@@ -155,7 +155,11 @@ impl Attempts {
         let start = Instant::now();
         loop {
             match self.round(request) {
-                Err(error) if matches!(error.status, Some(503 | 504)) && start.elapsed() < RETRY_TIME => {
+                Err(error)
+                    if error.status.is_some()
+                        && error.fails_over_if_idempotent()
+                        && start.elapsed() < RETRY_TIME =>
+                {
                     std::thread::sleep(PAUSE);
                 }
                 Err(error) if error.status == Some(401) => {
@@ -173,7 +177,8 @@ impl Attempts {
         }
     }
 
-    /// Tries each client. Of their errors, it returns the one that says most.
+    /// Tries each client, and returns the error that says most. This is a search and not a failover: the clients have different
+    /// tokens, so the next one may succeed after any error.
     fn round(&mut self, request: &Value) -> Result<Value, ClientError> {
         let mut errors = Vec::new();
         for client in &self.clients {

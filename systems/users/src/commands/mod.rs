@@ -154,7 +154,7 @@ impl User {
         };
         let service = self.resolved(grant, registry)?.service;
         match remove(&service) {
-            // The REST API stores a grant under any name.
+            // The grant may be from a time when the service had this name.
             Err(error) if service != grant.service && status_of(&error) == Some(NOT_FOUND) => {
                 remove(&grant.service)
             }

@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Error, Result};
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
-use seedbed_real::commands::client::{ClientError, status_of};
+use seedbed_real::commands::client::ClientError;
 use seedbed_real::commands::{Done, Verdict, print, tell};
 
 use super::remote::Remote;
@@ -118,5 +118,5 @@ impl Transfer {
 
 /// Whether an error may be about all requests: no node answers, the key is wrong, or the store has no majority.
 fn may_be_of_the_store(error: &Error) -> bool {
-    error.is::<ClientError>() && matches!(status_of(error), None | Some(401 | 500..))
+    error.downcast_ref::<ClientError>().is_some_and(|error| error.is_transient() || error.status == Some(401))
 }

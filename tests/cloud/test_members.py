@@ -31,7 +31,7 @@ def test_every_machine_is_exchanged_while_a_client_writes(tmp_path):
             # The first machine dies, and one with the same name takes its place.
             cloud["alpha"].kill()
             wait_for("the warning", lambda: "next failure stops the cloud" in cloud.status()["verdict"]["text"])
-            assert "no majority" in cloud.seedbed("cloud", "retire", "beta", "--force", status=1).err
+            assert "not a majority" in cloud.seedbed("cloud", "retire", "beta", "--force", status=1).err
             assert "a voter already" in cloud.seedbed("cloud", "replace", "alpha", "beta", status=1).err
             new = cloud.join("alpha")
             wait_for("the new node", lambda: sum(node["up"] for node in cloud.status(new).get("nodes", [])) == 3)

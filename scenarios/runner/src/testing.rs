@@ -63,7 +63,7 @@ pub(crate) enum Command {
     Take(u32),
     /// The node takes the mark without a notice.
     Hide(u32),
-    /// The node takes the mark when a timer runs out.
+    /// The node takes the mark when a timer fires.
     TakeLater(u32),
     /// The node only writes the mark to its log. It takes it when it starts again.
     Write(u32),

@@ -1,5 +1,5 @@
 //! The short way of an event: a message or a timer for a node that is up and has no disk, CPU or clock of its own, in a world
-//! without faults of links, liars or special modes.
+//! without faults of links, Byzantine nodes or special modes.
 //!
 //! One test of the world and one of the node stand for all that does not apply. Everything else takes the general way in
 //! `handle.rs` and `effects.rs`, also in the middle of a step. Both ways give the same events and the same digest.

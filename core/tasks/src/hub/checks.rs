@@ -1,6 +1,6 @@
 //! Spot-checks: tasks whose answers the hub knows, because it has computed them itself (Sarmenta 2001).
 //!
-//! The accepted answers of workers are no substitute. An accepted answer may be wrong, and an honest worker
+//! The accepted answers of workers are not a substitute. An accepted answer may be wrong, and an honest worker
 //! would then fail the check. Also, no answer could be accepted before any worker is credible, and no worker
 //! could become credible. So the hub computes an undecided task now and then, one at a time, as a *reference
 //! run*. Its answer decides the task, and then serves as a spot-check.

@@ -258,7 +258,7 @@ pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<
     })
 }
 
-/// A log that two threads can reach. Its reader may take its time, which is no step's fault.
+/// A log that two threads can reach. Its reader may take its time, which is not the fault of a step.
 #[derive(Clone)]
 struct Shared {
     out: Arc<Mutex<Box<dyn Write + Send>>>,

@@ -153,7 +153,7 @@ fn wrong_services_are_refused_with_the_reason() {
         ("", "missing key `protocol`"),
         ("protocol = 'kv'\nservice.kv.protocol = 'kv'", "no protocol or parameters of its own"),
         ("service.'../a'.protocol = 'kv'", "cannot be called"),
-        ("service.users.protocol = 'access'", "both the name and the protocol"),
+        ("service.people.protocol = 'access'", "both the name and the protocol"),
         ("service.a.protocol = 'kv'\nservice.b.protocol = 'kv'", "the same routes"),
         ("service.kv = { protocol = 'kv', params.sise = 1 }", "sise"),
         ("service.access = { protocol = 'access', params.secret = 'short' }", "at least 32"),

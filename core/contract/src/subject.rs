@@ -196,7 +196,7 @@ pub trait Subject: Protocol {
         true
     }
 
-    /// Whether the success of this command shows that the system works, for the ready condition `progress`. A command that each
+    /// Whether the success of this command shows that the system works, for the built-in condition `progress`. A command that each
     /// node can carry out alone does not. By default, all commands do.
     fn shows_progress(command: &Self::Command) -> bool {
         let _ = command;

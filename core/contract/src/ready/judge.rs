@@ -16,7 +16,7 @@ const TEXTS_MAX: usize = 500_000;
 /// What the built-in checks remember of a run. Seedbed keeps one beside each probe.
 #[derive(Clone, Debug, Default)]
 pub struct Judge {
-    /// Which of the ready conditions the protocol declares.
+    /// Which of the built-in conditions the protocol declares.
     has_converged: bool,
     has_answered: bool,
     has_progress: bool,
@@ -210,7 +210,7 @@ impl Judge {
         self.is_healed = true;
     }
 
-    /// Whether a condition holds for the nodes that are `judged`. `None` if it is not a ready condition of the protocol.
+    /// Whether a condition holds for the nodes that are `judged`. `None` if it is not a built-in condition of the protocol.
     pub fn holds(&self, condition: &str, judged: &mut dyn Iterator<Item = NodeId>) -> Option<bool> {
         if self.has_converged && condition == CONVERGED.name {
             let mut views = judged.map(|node| self.views.get(&node));
@@ -223,7 +223,7 @@ impl Judge {
         }
     }
 
-    /// Says why a ready condition does not hold, and notes the command that shows it.
+    /// Says why a built-in condition does not hold, and notes the command that shows it.
     pub fn why_not(
         &self,
         condition: &str,

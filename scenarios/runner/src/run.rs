@@ -60,7 +60,7 @@ pub mod guests {
     //! The runner knows no other language. A program that does gives its [`Registry`](super::Registry) a [`Loader`].
 
     pub use crate::batch::supervise::{describe_hangs_with, wait_for_debugger};
-    pub use crate::batch::workers::data::DataFile;
+    pub use crate::batch::workers::data_file::DataFile;
     pub use crate::batch::workers::seeds::note_generator_seed;
     pub use crate::batch::workers::{Parent, serve};
     pub use crate::common::event_log::print_to_log;

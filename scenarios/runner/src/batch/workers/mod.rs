@@ -6,7 +6,7 @@
 //! Each worker reads the experiment again, from the texts that its parent has read. Then it gets one [`Order`] at a time on its
 //! standard input, and answers on its standard output. It ends as soon as its input ends, so it never outlives its parent.
 
-pub(crate) mod data;
+pub(crate) mod data_file;
 mod pipe;
 pub(crate) mod seeds;
 mod serve;
@@ -20,7 +20,7 @@ use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use data::{DataFile, DataStore};
+use data_file::{DataFile, DataStore};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 pub use serve::{Parent, serve};

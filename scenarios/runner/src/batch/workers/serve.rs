@@ -8,7 +8,7 @@ use std::sync::mpsc::channel;
 use serde::Serialize;
 
 use super::transcript::{Extent, Scribe, Transcript};
-use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data, pipe, seeds};
+use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data_file, pipe, seeds};
 use crate::batch::runs::FinishedRun;
 use crate::batch::{self, Job, supervise};
 use crate::experiment::source::Source;
@@ -130,7 +130,7 @@ fn answer<T: Serialize>(to: &mut File, result: Result<T, String>) -> io::Result<
         &Answer {
             result,
             warnings: guests::take_warnings(),
-            data_files: data::take_read(),
+            data_files: data_file::take_read(),
             is_spoilt: supervise::has_given_up(),
         },
     )

@@ -136,7 +136,9 @@ fn the_real_engine_counts_open_commands_and_warns_too() {
         fixture.table("out/runs.csv")[0].get("failed") == "3"
     });
     // So short a run may elect no leader, which adds a warning about checks that were not judged.
-    assert_eq!(told.out.matches("had no effect in any run").count(), 2, "{}", told.out);
+    let mut others = warnings(&told.out);
+    others.retain(|warning| !warning.ends_with("no node became leader"));
+    assert_eq!(others.len(), 2, "{}", told.out);
     let run = &fixture.table("out/runs.csv")[0];
     assert_eq!(
         ["commands", "failed", "open", "latency_ms.n"].map(|name| run.get(name)),

@@ -96,7 +96,8 @@ impl<P: Subject> PreparedRun<P> {
         options: &mut Options<'_>,
         trial: Option<&'a Trial>,
     ) -> Run<'a, P> {
-        let (plan, script) = (&self.plan, trial.map_or(&self.plan.script, |trial| &trial.script));
+        let plan = &self.plan;
+        let script = trial.map_or(&plan.script, |trial| &trial.script);
         let (own_seed, own_keys) = plan.first_keys(script, seed);
         let recorded = self.past.as_ref().and_then(Prefix::seed);
         let (seed, keys) = match recorded {
@@ -111,7 +112,9 @@ impl<P: Subject> PreparedRun<P> {
             setup.network = setup.network.with_overlay(graph.overlay.clone());
         }
         // Nobody reads the metrics of a trial.
-        if let Some(kinds) = plan.counted_kinds.filter(|_| trial.is_none()) {
+        if trial.is_none()
+            && let Some(kinds) = plan.counted_kinds
+        {
             setup.network = setup.network.with_meter(Meter::new(setup.nodes, kinds));
         }
         let copies = match trial.map(|trial| &trial.branches) {

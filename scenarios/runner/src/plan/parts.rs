@@ -39,7 +39,8 @@ fn unused_links(scenario: &Scenario, network: &Network) -> Vec<usize> {
     let nodes = |selector: &Selector| selector.fixed_in(&layout).unwrap_or_default();
     let mut taken: BTreeSet<(NodeId, NodeId)> = BTreeSet::new();
     let mut takes_a_link = |entry: &Exception| {
-        let (before, receivers) = (taken.len(), nodes(&entry.to));
+        let before = taken.len();
+        let receivers = nodes(&entry.to);
         for from in nodes(&entry.from) {
             for to in receivers.iter().copied().filter(|to| *to != from) {
                 taken.insert((from, to));

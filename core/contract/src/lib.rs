@@ -6,6 +6,7 @@
 //! | declare parameters, commands, metrics and checks | [`Subject`] |
 //! | measure and check runs | [`Probe`], which writes [`Findings`]; or the [built-in checks](ready) |
 //! | write a stateful client | [`Client`] |
+//! | replace one decision of a protocol | [`policy`] |
 //!
 //! A protocol is a plain value that reads nothing but its inputs. So the simulator, a real node and
 //! `seedbed replay` drive the same code: each gives the protocol an [`Input`], and carries out the
@@ -35,6 +36,7 @@ mod observe;
 mod occasion;
 pub mod ordered;
 mod overlay;
+pub mod policy;
 mod population;
 mod protocol;
 pub mod ready;

@@ -1,5 +1,6 @@
 //! The description of a protocol that Seedbed needs to run experiments and real nodes with it.
 
+use super::policy::{Decision, Meter, Policies, Scope};
 use super::ready::Claim;
 use super::{Blob, BlobId, Client, Dice, Duration, FaultKind, NodeId, Probe, Protocol, Time};
 use crate::distribution::Files;
@@ -47,6 +48,26 @@ pub trait Subject: Protocol {
     /// A message for the user that names the wrong parameter, such as "`copies` must not exceed the number of
     /// nodes".
     fn config(settings: &Self::Settings, nodes: u32) -> Result<Self::Config, String>;
+
+    /// Declares the decisions for which `[policy]` can name a [policy](super::policy). By default, there are none.
+    fn decisions() -> Vec<Decision> {
+        Vec::new()
+    }
+
+    /// Puts custom policies for the [`decisions`](Self::decisions) into the configuration. If there are any, Seedbed calls this
+    /// right after [`config`](Self::config).
+    ///
+    /// # Errors
+    /// A message for the user, for example if a policy would have no effect with these parameters.
+    fn set_policies(config: &mut Self::Config, policies: &Policies) -> Result<(), String> {
+        let _ = (config, policies);
+        Err("the protocol does not implement `Subject::set_policies`".into())
+    }
+
+    /// Shows the meter of each custom policy in this node's state. If policies declare metrics, Seedbed asks after each step.
+    fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {
+        let _ = visit;
+    }
 
     /// Makes the configuration of the run with this seed, if it differs from run to run: for example, if the seed
     /// decides about the keys of each node. By default, all runs have the same configuration.

@@ -6,6 +6,8 @@ use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, resume_unwind, s
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, Once, PoisonError};
 
+use seedbed_contract::policy::Failure;
+
 use super::run_failure::RunGuarantee;
 
 /// What a panic says to end a run on purpose.
@@ -75,6 +77,17 @@ impl Panic {
         resume_unwind(payload)
     }
 
+    /// Adds the call of a policy to its panic. An illegal answer has no panic before it, and brings its own place.
+    fn of_policy(mut failure: Failure, last: Option<Self>) -> Self {
+        match last {
+            Some(panic) if failure.place.is_none() => {
+                failure.cause = panic.message;
+                Self { message: failure.to_string(), ..panic }
+            }
+            _ => Self { owed: RunGuarantee::NoPanic, message: failure.to_string(), place: failure.place },
+        }
+    }
+
     /// Reads the text that released programs give to [`resume`].
     fn of_words(words: &str) -> Self {
         match words.strip_prefix(INTERRUPTED) {
@@ -102,7 +115,10 @@ pub fn catch<T>(act: impl FnOnce() -> T) -> Result<T, Panic> {
     let was_catching = IS_CATCHING.replace(true);
     let done = catch_unwind(AssertUnwindSafe(act));
     IS_CATCHING.set(was_catching);
-    done.map_err(|_| LAST.take().unwrap_or_else(|| Panic::new("")))
+    done.map_err(|payload| match payload.downcast::<Failure>() {
+        Ok(failure) => Panic::of_policy(*failure, LAST.take()),
+        Err(_) => LAST.take().unwrap_or_else(|| Panic::new("")),
+    })
 }
 
 /// Like [`catch`], but a panic also counts if the code has caught it itself, as an executor does for its tasks.

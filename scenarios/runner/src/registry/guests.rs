@@ -7,6 +7,7 @@ use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::Time;
+use seedbed_contract::policy::Definition;
 use seedbed_sim::distribution::Files;
 
 use super::Registry;
@@ -58,6 +59,27 @@ pub trait Loader: Send + Sync {
         folder: &Path,
         files: &dyn Files,
     ) -> Result<Registry, String>;
+
+    /// Loads a policy of this kind, such as `node`. Its source comes from `files`, as for [`load`](Self::load).
+    ///
+    /// # Errors
+    /// What is wrong with the code.
+    fn load_policy(
+        &self,
+        kind: &'static str,
+        guest: GuestName<'_>,
+        folder: &Path,
+        files: &dyn Files,
+    ) -> Result<Definition, String> {
+        let _ = (kind, guest, folder, files);
+        Err("this program loads no policies".into())
+    }
+
+    /// Must call `run` once, on this thread. That is one simulated run with loaded policies. `seed` returns the seed of its nodes.
+    fn around_policy_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
+        let _ = seed;
+        run();
+    }
 
     /// The command that starts a process which calls [`serve`](crate::run::guests::serve).
     fn worker(&self) -> Command;

@@ -1,0 +1,97 @@
+//! Policies: the decisions of a protocol that users can replace, such as which worker gets a task.
+//!
+//! | to | use |
+//! | :-- | :-- |
+//! | write a policy | [`Policy`] and the trait of its kind, with a [`Context`] |
+//! | test it | [`Bench`] |
+//! | offer a kind of policy in a protocol | [`policy_kind!`](crate::policy_kind), [`Decision`], [`Policies`] and [`Instance`] |
+//! | run policies of another language | [`Definition::new`] and [`Object`] |
+//!
+//! A program registers a [`Definition`]. With the parameters of a scenario, that becomes a [`Factory`] in the protocol's
+//! configuration, which makes an [`Instance`] for the state of each node. This module knows no kind of policy.
+
+mod context;
+mod decision;
+mod definition;
+mod factory;
+mod instance;
+mod meter;
+mod object;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+pub use context::{Bench, Context};
+pub use decision::{BuiltIn, Decision, Key};
+pub use definition::{Configured, Definition};
+pub use factory::{Factory, Identity, Policies};
+pub use instance::{Call, Failure, Instance};
+pub use meter::{MEASUREMENTS_MAX, Measure, Meter, MeterReader, Scope};
+pub use object::Object;
+
+use crate::Metric;
+use crate::settings::Setting;
+
+/// What all policies have in common. A policy also implements the trait of its kind.
+///
+/// The type itself is the policy's state. It is cloned with simulated worlds, and encoded for snapshots and digests. So it must
+/// hold no `HashMap`, and its methods must depend on nothing but the state and their arguments.
+pub trait Policy: Clone + Serialize + DeserializeOwned + Send + Sync + 'static {
+    /// The name in `[policy]`, such as `two-choices`.
+    const NAME: &'static str;
+    /// One line about the policy, for `seedbed list`.
+    const ABOUT: &'static str = "";
+    /// Raise it when the decisions or the state change. Deployed nodes refuse data of another version.
+    const VERSION: u16 = 1;
+    /// The parameters in `[policy.params.KIND]`. Declare them with [`settings!`](crate::settings!), or use `()`.
+    type Params: Setting + Send + Sync + 'static;
+
+    /// The state before the first decision.
+    fn new(params: &Self::Params) -> Self;
+
+    /// Declares the metrics that the policy fills in through its [`Context`].
+    fn metrics() -> Vec<Metric> {
+        Vec::new()
+    }
+}
+
+/// A kind of policy. [`policy_kind!`](crate::policy_kind) implements it for the kind's trait object.
+pub trait Kind: 'static {
+    /// The key in `[policy]`, such as `node`.
+    const NAME: &'static str;
+}
+
+/// A kind whose trait `P` implements.
+#[diagnostic::on_unimplemented(message = "`{P}` does not implement the trait of `{Self}`")]
+pub trait KindOf<P>: Kind {
+    /// The policy as a trait object.
+    fn erase(policy: &P) -> &Self;
+    /// The policy as a mutable trait object.
+    fn erase_mut(policy: &mut P) -> &mut Self;
+}
+
+/// Makes a trait a [kind of policy](crate::policy::Kind) with this key in `[policy]`.
+///
+/// ```
+/// pub trait Backoff {
+///     fn pause_ms(&mut self, attempt: u32, cx: &mut seedbed_contract::policy::Context<'_>) -> u64;
+/// }
+/// seedbed_contract::policy_kind!(Backoff, "backoff");
+/// ```
+#[macro_export]
+macro_rules! policy_kind {
+    ($kind:ident, $name:literal) => {
+        impl $crate::policy::Kind for dyn $kind {
+            const NAME: &'static str = $name;
+        }
+
+        impl<P: $kind + 'static> $crate::policy::KindOf<P> for dyn $kind {
+            fn erase(policy: &P) -> &Self {
+                policy
+            }
+            fn erase_mut(policy: &mut P) -> &mut Self {
+                policy
+            }
+        }
+    };
+}

@@ -7,14 +7,22 @@
 //! The rates are max-min fair if each port is either exactly full, or has room and sets no limit: every flow then has a full
 //! port at which no other flow is faster. When a flow begins or ends, only its two ports can break that rule. Their levels are
 //! computed again, and so are those of all ports at which this changes a rate. So the work stays near the change.
+//! A port with many flows treats most of them as one [`Crowd`].
 //!
 //! Rates are floats. Only the basic operations are used, which give the same bits on every machine.
+
+mod countdown;
+mod crowd;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use seedbed_contract::{Lane, NodeId};
 
 use super::{Access, BITS_PER_BYTE, NANOS_PER_SECOND, Ticket, Transfer};
+use countdown::subtract_repeatedly;
+use crowd::{CROWD_MIN, Crowd, Parked};
 
 /// A level stays if it would change by less than this share. So rounding errors do not travel through the network.
 const TOLERANCE: f64 = 1e-6;
@@ -30,12 +38,18 @@ pub(crate) struct Fair {
     flows: Vec<Flow>,
     unused_flows: Vec<FlowId>,
     connections: BTreeMap<Connection, FlowId>,
-    /// The flows by the time at which their first message is complete.
+    /// The flows by the time at which their first message is complete, without those that a crowd paces.
     due: BTreeSet<(u64, FlowId)>,
+    /// The ports by the time at which the first message that their crowd paces is complete.
+    crowds_due: BTreeSet<(u64, PortId)>,
+    /// [`CROWD_MIN`], except in tests.
+    crowd_min: usize,
     /// The ports whose level must be computed again.
     unsettled: VecDeque<PortId>,
     /// Space for [`level`].
-    demands: Vec<f64>,
+    demands: Vec<Demand>,
+    /// Space for the flows that a settling port visits.
+    visited: Vec<FlowId>,
 }
 
 #[derive(Clone, Debug)]
@@ -46,6 +60,14 @@ struct Port {
     level: f64,
     flows: Vec<FlowId>,
     is_unsettled: bool,
+    crowd: Option<Box<Crowd>>,
+}
+
+/// So many flows of a port cannot exceed this rate at their other end.
+#[derive(Clone, Copy, Debug)]
+struct Demand {
+    rate: f64,
+    flows: usize,
 }
 
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -67,11 +89,19 @@ struct Flow {
     since: u64,
     /// Its time in [`Fair::due`].
     due: Option<u64>,
+    /// Where its ports list it, by their [`side`].
+    places: [usize; 2],
+    /// While a crowd paces the flow, `rate`, `bits` and `since` are out of date.
+    parked: Option<Parked>,
 }
 
 impl Connection {
     const fn ports(self) -> [PortId; 2] {
         [2 * self.from.0 as usize, 2 * self.to.0 as usize + 1]
+    }
+
+    const fn opposite(self, port: PortId) -> PortId {
+        self.ports()[1 - side(port)]
     }
 }
 
@@ -82,6 +112,7 @@ impl Fair {
             level: f64::INFINITY,
             flows: Vec::new(),
             is_unsettled: false,
+            crowd: None,
         };
         Self {
             ports: nodes.flat_map(|access| [port(access.uplink), port(access.downlink)]).collect(),
@@ -89,8 +120,11 @@ impl Fair {
             unused_flows: Vec::new(),
             connections: BTreeMap::new(),
             due: BTreeSet::new(),
+            crowds_due: BTreeSet::new(),
+            crowd_min: CROWD_MIN,
             unsettled: VecDeque::new(),
             demands: Vec::new(),
+            visited: Vec::new(),
         }
     }
 
@@ -100,7 +134,16 @@ impl Fair {
             return self.flows[id].messages.push_back(transfer);
         }
         let messages = VecDeque::from([transfer]);
-        let flow = Flow { connection, messages, rate: 0.0, bits: bits(transfer), since: now, due: None };
+        let flow = Flow {
+            connection,
+            messages,
+            rate: 0.0,
+            bits: bits(transfer),
+            since: now,
+            due: None,
+            places: [0; 2],
+            parked: None,
+        };
         let id = self.unused_flows.pop().unwrap_or(self.flows.len());
         match self.flows.get_mut(id) {
             Some(unused) => *unused = flow,
@@ -108,22 +151,24 @@ impl Fair {
         }
         self.connections.insert(connection, id);
         for port in connection.ports() {
-            if self.ports[port].capacity.is_finite() {
-                self.ports[port].flows.push(id);
-                self.unsettle(port);
-            }
+            self.attach(port, id);
         }
     }
 
     /// Ports settle in [`pop_done`](Self::pop_done), once for all messages of a moment.
     pub(super) fn next(&self) -> Option<u64> {
-        if self.unsettled.is_empty() { self.due.first().map(|(at, _)| *at) } else { Some(0) }
+        if !self.unsettled.is_empty() {
+            return Some(0);
+        }
+        self.due.first().into_iter().chain(self.crowds_due.first()).map(|(at, _)| *at).min()
     }
 
     pub(super) fn pop_done(&mut self, now: u64) -> Option<Ticket> {
+        self.release_complete(now);
         // What is complete by now has had the old rates, so it goes first.
         if self.due.first().is_none_or(|(at, _)| *at > now) {
             self.settle(now);
+            self.release_complete(now);
         }
         let (_, id) = *self.due.first().filter(|(at, _)| *at <= now)?;
         let flow = &mut self.flows[id];
@@ -152,20 +197,50 @@ impl Fair {
 
     /// Removes a flow that has no messages.
     fn close(&mut self, id: FlowId) {
-        let flow = &mut self.flows[id];
-        if let Some(at) = flow.due.take() {
-            self.due.remove(&(at, id));
-        }
-        let connection = flow.connection;
+        self.release(id);
+        self.unschedule(id);
+        let connection = self.flows[id].connection;
         self.connections.remove(&connection);
         self.unused_flows.push(id);
         for port in connection.ports() {
-            let flows = &mut self.ports[port].flows;
-            if let Some(place) = flows.iter().position(|other| *other == id) {
-                flows.swap_remove(place);
-                self.unsettle(port);
-            }
+            self.detach(port, id);
         }
+    }
+
+    /// Adds a flow to the list of a port, unless that is unlimited.
+    fn attach(&mut self, port: PortId, id: FlowId) {
+        if self.ports[port].capacity.is_infinite() {
+            return;
+        }
+        self.recall(port);
+        let Port { flows, crowd, .. } = &mut self.ports[port];
+        self.flows[id].places[side(port)] = flows.len();
+        if let Some(crowd) = crowd {
+            crowd.loose.insert(flows.len());
+        }
+        flows.push(id);
+        self.unsettle(port);
+    }
+
+    /// Undoes [`attach`](Self::attach) for a flow that is not parked.
+    fn detach(&mut self, port: PortId, id: FlowId) {
+        if self.ports[port].capacity.is_infinite() {
+            return;
+        }
+        let Port { flows, crowd, .. } = &mut self.ports[port];
+        let place = self.flows[id].places[side(port)];
+        let removed = flows.swap_remove(place);
+        debug_assert_eq!(removed, id);
+        if let Some(&moved) = flows.get(place) {
+            self.flows[moved].places[side(port)] = place;
+        }
+        // The last flow has taken the place, which stays loose only if that flow is.
+        if let Some(crowd) = crowd
+            && !crowd.loose.remove(&flows.len())
+        {
+            crowd.loose.remove(&place);
+        }
+        self.unsettle(port);
     }
 
     fn unsettle(&mut self, port: PortId) {
@@ -177,30 +252,46 @@ impl Fair {
 
     /// Computes levels until no rate changes any more.
     fn settle(&mut self, now: u64) {
+        let mut visited = std::mem::take(&mut self.visited);
         while let Some(port) = self.unsettled.pop_front() {
             self.ports[port].is_unsettled = false;
-            let other_port = |flow: &Flow| {
-                let [uplink, downlink] = flow.connection.ports();
-                if uplink == port { downlink } else { uplink }
-            };
-            let Self { ports, flows, demands, .. } = self;
-            demands.clear();
-            demands.extend(ports[port].flows.iter().map(|id| ports[other_port(&flows[*id])].level));
-            let (old, new) = (ports[port].level, level(ports[port].capacity, demands));
+            self.recall(port);
+            self.review_crowd(port);
+            let old = self.ports[port].level;
+            let new = self.fair_level(port);
             let is_same = old == new || (old - new).abs() <= TOLERANCE * old.min(new);
             if !is_same {
-                ports[port].level = new;
+                self.set_level(port, now, new);
             }
-            for place in 0..self.ports[port].flows.len() {
-                let id = self.ports[port].flows[place];
-                let other = other_port(&self.flows[id]);
+            self.ports[port].for_each_loose(|id| visited.push(id));
+            for id in visited.drain(..) {
+                let other = self.flows[id].connection.opposite(port);
                 let rate = self.ports[port].level.min(self.ports[other].level);
-                if rate != self.flows[id].rate {
+                let has_new_rate = rate != self.flows[id].rate;
+                if has_new_rate {
                     self.set_rate(id, now, rate);
+                }
+                let is_parked = self.try_park(port, id, has_new_rate);
+                if has_new_rate && !is_parked {
                     self.unsettle(other);
                 }
             }
+            self.reschedule_crowd(port);
         }
+        self.visited = visited;
+    }
+
+    /// The level that a port should have, given the levels of the others.
+    fn fair_level(&mut self, port: PortId) -> f64 {
+        let Self { ports, flows, demands, .. } = self;
+        demands.clear();
+        ports[port].for_each_loose(|id| {
+            demands.push(Demand { rate: ports[flows[id].connection.opposite(port)].level, flows: 1 });
+        });
+        if let Some(crowd) = &ports[port].crowd {
+            demands.extend(crowd.demands());
+        }
+        level(ports[port].capacity, demands)
     }
 
     fn set_rate(&mut self, id: FlowId, now: u64, rate: f64) {
@@ -211,13 +302,38 @@ impl Fair {
     }
 
     fn reschedule(&mut self, id: FlowId) {
+        self.unschedule(id);
         let flow = &mut self.flows[id];
-        let at = flow.since.saturating_add(libm::round(flow.bits / flow.rate) as u64);
-        if let Some(before) = flow.due.replace(at) {
-            self.due.remove(&(before, id));
-        }
+        let at = completion(flow.since, flow.bits, flow.rate);
+        flow.due = Some(at);
         self.due.insert((at, id));
     }
+
+    fn unschedule(&mut self, id: FlowId) {
+        if let Some(at) = self.flows[id].due.take() {
+            self.due.remove(&(at, id));
+        }
+    }
+}
+
+impl Port {
+    /// Visits the flows that are not parked here, in the order of the list.
+    fn for_each_loose(&self, visit: impl FnMut(FlowId)) {
+        match &self.crowd {
+            Some(crowd) => crowd.loose.iter().map(|place| self.flows[*place]).for_each(visit),
+            None => self.flows.iter().copied().for_each(visit),
+        }
+    }
+}
+
+/// 0 for an uplink, and 1 for a downlink.
+const fn side(port: PortId) -> usize {
+    port % 2
+}
+
+/// The time at which the bits that were left at the time `since` have passed.
+fn completion(since: u64, bits: f64, rate: f64) -> u64 {
+    since.saturating_add(libm::round(bits / rate) as u64)
 }
 
 fn bits(transfer: Transfer) -> f64 {
@@ -225,15 +341,25 @@ fn bits(transfer: Transfer) -> f64 {
 }
 
 /// The level at which a port is exactly full, if its flows cannot exceed these rates elsewhere. Infinite if it stays below that.
-fn level(capacity: f64, demands: &mut [f64]) -> f64 {
-    demands.sort_unstable_by(f64::total_cmp);
+fn level(capacity: f64, demands: &mut [Demand]) -> f64 {
+    demands.sort_unstable_by(|one, other| one.rate.total_cmp(&other.rate));
     let mut left = capacity;
-    for (served, demand) in demands.iter().enumerate() {
-        let share = left / (demands.len() - served) as f64;
-        if *demand > share {
-            return share;
+    let mut waiting: usize = demands.iter().map(|demand| demand.flows).sum();
+    for &Demand { rate, flows } in demands.iter() {
+        // Serving a flow below its share raises the share of the others. With this margin, rounding cannot undo that.
+        if flows > 1 && rate < (1.0 - TOLERANCE) * left / waiting as f64 {
+            left = subtract_repeatedly(left, rate, flows as u64);
+            waiting -= flows;
+            continue;
         }
-        left -= demand;
+        for _ in 0..flows {
+            let share = left / waiting as f64;
+            if rate > share {
+                return share;
+            }
+            left -= rate;
+            waiting -= 1;
+        }
     }
     f64::INFINITY
 }

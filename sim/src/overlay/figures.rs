@@ -103,9 +103,17 @@ fn most_hops(overlay: &Overlay, sources: &[NodeId]) -> u32 {
     let mut frontier: Vec<(NodeId, Sources)> =
         sources.iter().zip(0..).map(|(node, bit)| (*node, 1 << bit)).collect();
     frontier.iter().for_each(|(node, own)| reached[node.0 as usize] = *own);
+    let all = Sources::MAX >> (SOURCES_MAX - sources.len());
+    // All searches have reached the nodes before this one.
+    let mut first_open = 0;
     let (mut hops, mut next) = (0, Vec::new());
     loop {
         for (node, searches) in frontier.drain(..) {
+            // In a dense graph, a few nodes of the frontier reach all that is left.
+            first_open += reached[first_open..].iter().take_while(|found| **found == all).count();
+            if first_open == reached.len() {
+                break;
+            }
             for &neighbour in overlay.neighbours(node) {
                 let index = neighbour.0 as usize;
                 let new = searches & !reached[index];

@@ -1,9 +1,9 @@
 //! Makes the links of regular and random graphs.
 
-use hashbrown::HashSet;
 use seedbed_contract::{Keys, NodeId, Overlay, Purpose, Roll};
 
 use super::LINKS_MAX;
+use super::link_set::{Link, LinkSet};
 use crate::network::NodeSet;
 
 /// A family of graphs with its parameters.
@@ -51,8 +51,6 @@ pub enum Generator {
         rewire: f64,
     },
 }
-
-type Link = [NodeId; 2];
 
 impl Generator {
     /// Checks that there is such a graph with so many nodes, and that it is not too large.
@@ -164,30 +162,6 @@ const fn link(one: u32, other: u32) -> Link {
     [NodeId(one), NodeId(other)]
 }
 
-/// A set of links without a direction. It is never iterated, so its order cannot matter.
-#[derive(Default)]
-struct LinkSet(HashSet<Link, foldhash::fast::FixedState>);
-
-impl LinkSet {
-    fn key([one, other]: Link) -> Link {
-        [one.min(other), one.max(other)]
-    }
-
-    /// Whether the link joins two different nodes that are not linked yet.
-    fn can_take(&self, link: Link) -> bool {
-        link[0] != link[1] && !self.0.contains(&Self::key(link))
-    }
-
-    /// Adds the link and returns true, if it [can](Self::can_take).
-    fn take(&mut self, link: Link) -> bool {
-        link[0] != link[1] && self.0.insert(Self::key(link))
-    }
-
-    fn remove(&mut self, link: Link) {
-        self.0.remove(&Self::key(link));
-    }
-}
-
 /// The shortest links come first.
 fn ring(nodes: u32, degree: u32) -> Vec<Link> {
     (1..=degree / 2).flat_map(|step| (0..nodes).map(move |node| link(node, (node + step) % nodes))).collect()
@@ -214,7 +188,7 @@ fn grid(nodes: u32, columns: u32, is_torus: bool) -> Vec<Link> {
 fn random_regular(nodes: u32, degree: u32, draws: &mut Draws) -> Vec<Link> {
     // Pairing rarely succeeds in a dense graph. Its complement is a sparse regular graph.
     if degree > nodes / 2 {
-        let mut absent = LinkSet::default();
+        let mut absent = LinkSet::new(nodes, degree);
         random_regular(nodes, nodes - 1 - degree, draws).into_iter().for_each(|link| _ = absent.take(link));
         let all = (0..nodes).flat_map(|one| (0..one).map(move |other| link(one, other)));
         return all.filter(|link| absent.can_take(*link)).collect();
@@ -234,7 +208,8 @@ fn pair_stubs(nodes: u32, degree: u32, draws: &mut Draws) -> Option<Vec<Link>> {
     let FirstRound { mut links, mut stubs } = pair_all_stubs(nodes, degree, draws);
     // Only the links between nodes that still have stubs can be in the way.
     let open: NodeSet = stubs.iter().copied().map(NodeId).collect();
-    let (mut set, mut misses) = (LinkSet::default(), 0);
+    let mut set = LinkSet::new(nodes, degree);
+    let mut misses = 0;
     links
         .iter()
         .filter(|link| link.iter().all(|node| open.contains(*node)))
@@ -327,7 +302,8 @@ fn barabasi_albert(nodes: u32, each: u32, draws: &mut Draws) -> Vec<Link> {
 }
 
 fn watts_strogatz(nodes: u32, degree: u32, rewire: f64, draws: &mut Draws) -> Vec<Link> {
-    let (mut links, mut set) = (ring(nodes, degree), LinkSet::default());
+    let mut links = ring(nodes, degree);
+    let mut set = LinkSet::new(nodes, degree);
     links.iter().for_each(|link| _ = set.take(*link));
     let mut degrees = vec![degree; nodes as usize];
     for moved in &mut links {
@@ -336,9 +312,8 @@ fn watts_strogatz(nodes: u32, degree: u32, rewire: f64, draws: &mut Draws) -> Ve
         if draws.share() >= rewire || degrees[near.0 as usize] == nodes - 1 {
             continue;
         }
-        while !set.take(*moved) {
-            moved[1] = NodeId(draws.below(nodes as usize) as u32);
-        }
+        moved[1] = set.first_free(near, || NodeId(draws.below(nodes as usize) as u32));
+        set.take(*moved);
         set.remove([near, far]);
         degrees[far.0 as usize] -= 1;
         degrees[moved[1].0 as usize] += 1;

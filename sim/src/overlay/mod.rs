@@ -6,6 +6,7 @@ mod edge_list;
 mod figures;
 mod file;
 mod generate;
+mod link_set;
 mod numbered;
 #[cfg(test)]
 mod tests;

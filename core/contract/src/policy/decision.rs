@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use super::Kind;
+use super::{Definition, Kind};
 use crate::settings::{Setting, Shape};
 
 /// Declares a key of `[policy]`: see [`Subject::decisions`](crate::Subject::decisions).
-#[derive(Clone, Debug, Eq, PartialEq)]
+#[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Decision {
     /// The key.
@@ -19,6 +19,10 @@ pub struct Decision {
     pub key: Option<Key>,
     /// The other keys that only built-in policies follow.
     pub tuned_by: Vec<Key>,
+    /// Further policies that come with the protocol, and that it gets like custom ones.
+    pub ready_made: Vec<Definition>,
+    /// See [`local`](Self::local).
+    pub is_local: bool,
 }
 
 /// A policy that a protocol has itself.
@@ -45,7 +49,15 @@ impl Decision {
     /// The decision that policies of the kind `K` make.
     #[must_use]
     pub const fn new<K: Kind + ?Sized>(about: &'static str) -> Self {
-        Self { kind: K::NAME, about, built_in: Vec::new(), key: None, tuned_by: Vec::new() }
+        Self {
+            kind: K::NAME,
+            about,
+            built_in: Vec::new(),
+            key: None,
+            tuned_by: Vec::new(),
+            ready_made: Vec::new(),
+            is_local: false,
+        }
     }
 
     /// The same, with the names of `T` as built-in policies. Choosing one of them writes its name to `key`.
@@ -84,6 +96,20 @@ impl Decision {
     pub fn tuned_by(mut self, key: Key) -> Self {
         self.tuned_by.push(key);
         self
+    }
+
+    /// The same with a policy that comes with the protocol, and is written like a custom one.
+    #[must_use]
+    pub fn with_ready_made(mut self, definition: Definition) -> Self {
+        self.ready_made.push(definition);
+        self
+    }
+
+    /// The same for a decision that each node makes for itself, and on which no stored data depends. Deployed nodes may then
+    /// have different policies, and change them at a restart.
+    #[must_use]
+    pub fn local(self) -> Self {
+        Self { is_local: true, ..self }
     }
 
     /// Returns true if a built-in policy has this name.

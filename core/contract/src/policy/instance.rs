@@ -47,6 +47,7 @@ impl<K: ?Sized> Instance<K> {
         dice: &mut Dice<'_>,
         method: impl FnOnce(&mut K, &mut Context<'_>) -> T,
     ) -> T {
+        self.meter.was_called = true;
         let mut cx = Context { now: call.now, dice: dice.clone(), meter: &mut self.meter };
         let answer = catch_unwind(AssertUnwindSafe(|| method(self.object.policy_mut(), &mut cx)));
         dice.drawn = cx.dice.drawn;

@@ -72,6 +72,7 @@ pub enum Scope {
 pub struct Meter {
     kind: &'static str,
     declared: Arc<[Metric]>,
+    pub(super) was_called: bool,
     /// The number of the first measurement in `blocks`.
     first: u64,
     /// The number of the next measurement.
@@ -90,12 +91,24 @@ struct Measurement {
 
 impl Meter {
     pub(super) const fn new(kind: &'static str, declared: Arc<[Metric]>) -> Self {
-        Self { kind, declared, first: 0, next: 0, blocks: VecDeque::new() }
+        Self { kind, declared, was_called: false, first: 0, next: 0, blocks: VecDeque::new() }
     }
 
     /// An empty meter of the same policy that continues after so many measurements.
     pub(super) fn continuing_after(&self, count: u64) -> Self {
         Self { first: count, next: count, ..Self::new(self.kind, self.declared.clone()) }
+    }
+
+    /// The kind of its policy.
+    #[must_use]
+    pub const fn kind(&self) -> &'static str {
+        self.kind
+    }
+
+    /// Whether the policy has had a [`call`](super::Instance::call) since it was made or loaded.
+    #[must_use]
+    pub const fn was_called(&self) -> bool {
+        self.was_called
     }
 
     pub(super) const fn count(&self) -> u64 {

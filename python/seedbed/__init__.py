@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING
 from . import _native
 from ._context import Context, View
 from ._dice import Dice
+from ._futures import Cancelled, Future, TooFewAnswers
 from ._metrics import Check, Condition, Counter, Invariant, Number, Samples, Series, Stopwatch, Word
 from ._native import Distribution
 from ._node import Node, Probe, Turn
 from ._params import Duration, Probability, RandomDuration, RandomNumber, Size
-from ._tasks import NO_ANSWER, Cancelled, Future, Task, TooFewAnswers
+from ._sync import Event, Lock, Queue, QueueEmpty, QueueFull
+from ._tasks import NO_ANSWER, Answer, Task
 
 if TYPE_CHECKING:
     from ._experiments import check, hunt, run
@@ -25,6 +27,7 @@ __version__: str = _native.VERSION
 
 __all__ = [
     "NO_ANSWER",
+    "Answer",
     "Cancelled",
     "Check",
     "Condition",
@@ -33,12 +36,17 @@ __all__ = [
     "Dice",
     "Distribution",
     "Duration",
+    "Event",
     "Future",
     "Invariant",
+    "Lock",
     "Node",
     "Number",
     "Probability",
     "Probe",
+    "Queue",
+    "QueueEmpty",
+    "QueueFull",
     "RandomDuration",
     "RandomNumber",
     "Results",

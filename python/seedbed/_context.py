@@ -5,10 +5,12 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator
 from random import Random
 from typing import Any, ClassVar, Self, TypeVar
 
-from . import _native, _tasks
+from . import _native
 from ._dice import DICE, RANDOM, Dice
+from ._futures import Call, Collection, Future, Sleep
 from ._params import Delay
-from ._tasks import Future, Task
+from ._sync import Operation
+from ._tasks import Task
 
 T = TypeVar("T")
 
@@ -29,15 +31,20 @@ class Context(_native.Context):
 
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> Task[T]:
         """Starts a task in this step. An exception that nobody awaits fails the run, and a crash drops the task."""
-        return _tasks.of_node().spawn(coroutine)
+        if not isinstance(coroutine, Coroutine):
+            raise TypeError(f"`cx.spawn` takes what the call of an `async def` returns, and got a {type(coroutine).__name__}")
+        return Task(self._tasks, coroutine)
 
     def sleep(self, duration: Delay) -> Future[None]:
         """Awaiting this takes so long by the node's clock."""
-        return _tasks.of_node().sleep(duration)
+        return Sleep(self._tasks, duration)
 
-    def call(self, to: int, message: object, timeout: Delay | None) -> Future[Any]:
-        """Sends a message at once. Awaiting this gives the result of the receiver's `on_message`, or raises `TimeoutError`."""
-        return _tasks.of_node().call(to, message, timeout)
+    def call(self, to: int, message: object, timeout: Delay | None, *, size: int | None = None) -> Future[Any]:
+        """Sends a message at once. Awaiting this gives the result of the receiver's `on_message`, or raises `TimeoutError`.
+
+        Simulated bandwidths use `size` if it is given. The receiver gives its answer a size with `seedbed.Answer`.
+        """
+        return Call(self._tasks, to, message, timeout, size)
 
     def quorum(
         self,
@@ -46,23 +53,32 @@ class Context(_native.Context):
         need: int,
         timeout: Delay | None,
         accept: Callable[[Any], object] | None = None,
+        *,
+        size: int | None = None,
     ) -> Future[dict[int, Any]]:
         """Calls all these nodes. Awaiting this gives the first `need` answers that `accept` likes, by node.
 
         It raises `TooFewAnswers`, which is a `TimeoutError`, after `timeout`, or as soon as too many answers are not accepted.
         """
-        tasks = _tasks.of_node()
-        calls = {node: tasks.call(node, message, None) for node in dict.fromkeys(nodes)}
-        return tasks.collect(calls, need, timeout, accept, owns_futures=True)
+        tasks = self._tasks
+        calls: dict[int, Future[Any]] = {node: Call(tasks, node, message, None, size) for node in dict.fromkeys(nodes)}
+        return Collection(tasks, calls, need, timeout, accept, owned=calls.values())
 
-    def wait(self, futures: Iterable[Future[T]], need: int | None = None, timeout: Delay | None = None) -> Future[dict[int, T]]:
+    def wait(
+        self, futures: Iterable[Future[T] | Coroutine[Any, Any, T]], need: int | None = None, timeout: Delay | None = None
+    ) -> Future[dict[int, T]]:
         """Awaiting this gives the first `need` results of any calls, tasks or futures, by their positions. Default: all.
 
         A call that times out does not count. It raises `TooFewAnswers` after `timeout`, or as soon as too few are left.
         """
-        tasks = _tasks.of_node()
-        awaited = dict(enumerate(tasks.spawn(it) if isinstance(it, Coroutine) else it for it in futures))
-        return tasks.collect(awaited, len(awaited) if need is None else need, timeout, None, owns_futures=False)
+        awaited: dict[int, Future[T]] = {}
+        owned = []
+        for position, given in enumerate(futures):
+            awaited[position] = Task(self._tasks, given) if isinstance(given, Coroutine) else given
+            # If it were left running, it would take a lock or an item that nobody gets.
+            if isinstance(given, Operation):
+                owned.append(awaited[position])
+        return Collection(self._tasks, awaited, len(awaited) if need is None else need, timeout, None, owned)
 
     def __deepcopy__(self, memo: dict[int, object]) -> Self:
         return self

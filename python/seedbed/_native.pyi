@@ -2,9 +2,13 @@
 
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import Any, final
+from typing import TYPE_CHECKING, Any, Self, final
 
 from ._params import Delay
+
+# `tests/released.py` imports this file as a module.
+if TYPE_CHECKING:
+    from ._tasks import Tasks
 
 VERSION: str
 
@@ -147,9 +151,20 @@ class Context:
     def view(self, view: object) -> None:
         """States the node's view from now on. The condition `converged` holds if all nodes have the same one."""
 
-    def _send_call(self, to: int, message: object, call: int) -> None: ...
-    def _send_answer(self, to: int, answer: object, call: int) -> None: ...
-    def _tasks(self, make: Callable[[], object]) -> Any: ...
+    def _send_call(self, to: int, message: object, serial: int, size: int | None) -> int: ...
+    def _send_answer(self, to: int, answer: object, call: int, size: int | None) -> None: ...
+    def _set_sleep(self, number: int, after: Delay) -> None: ...
+    def _set_timeout(self, number: int, after: Delay) -> None: ...
+    def _cancel_sleep(self, number: int) -> None: ...
+    def _cancel_timeout(self, number: int) -> None: ...
+    @property
+    def _tasks(self) -> "Tasks": ...  # noqa: UP037
+
+@final
+class Layouts:
+    """The layouts of all classes that the messages of one protocol can hold."""
+
+    def __new__(cls, names: dict[type, str], fields: dict[type, tuple[str, ...]]) -> Self: ...
 
 class View:
     """The view of the probe that runs on this thread."""

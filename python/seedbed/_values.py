@@ -4,33 +4,24 @@ import enum
 import random
 import sys
 import types
-from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Iterable, Mapping
+from collections import deque
+from collections.abc import Iterable, Mapping
 from typing import Any, Literal, NamedTuple
 
-from . import _native
+from . import _futures, _library_values, _native
 from ._context import Context, View
 from ._dice import Dice, DiceRandom
 from ._fields import Values
 from ._metrics import Declaration
 from ._node import Node
 from ._patching import BuiltIn
-from ._tasks import Future
 
 _ALLOWED = (
-    "None, bool, int, float, str, bytes, list, tuple, dict, set, those of `collections`, dataclasses, named tuples and enums"
+    "None, bool, int, float, str, bytes, list, tuple, dict, set, dataclasses, named tuples, enums, NumPy arrays, "
+    "or value types of the standard library, such as `deque`, `datetime`, `Decimal` and `UUID`"
 )
 # A field with this name holds those attributes of a dataclass that are not fields.
 _MORE = "(more)"
-# The functions with which a `defaultdict` can be sent.
-_FACTORIES: dict[str, Any] = {cls.__name__: cls for cls in (bool, int, float, str, bytes, list, tuple, dict, set, Counter, deque)}
-# Builds each class of `collections` from its fields.
-_COLLECTIONS: dict[str, Callable[..., object]] = {
-    "collections.Counter": lambda items: Counter(dict(items)),
-    "collections.OrderedDict": lambda items: OrderedDict(items),
-    "collections.defaultdict": lambda items, default: defaultdict(_FACTORIES[default], items),
-    "collections.deque": lambda items, maxlen: deque(items, maxlen),
-}
 # In a state, a subclass of one of these stands for its content and its attributes.
 _PLAIN_TYPES: tuple[type, ...] = (str, int, float, bytes, list, tuple, dict, set, frozenset)
 # The text of such a value is all of it, and has no address.
@@ -77,6 +68,8 @@ class Classes:
             self._register(cls)
         # A real node knows only the classes that an import shows.
         self._sendable = frozenset(self._names)
+        self.layouts = _native.Layouts(self._names, self._fields)
+        """With these, the native module copies the usual message without the methods below."""
 
     def _register(self, cls: type) -> None:
         fields = _field_names(cls)
@@ -111,14 +104,14 @@ class Classes:
             return Parts("plain", content=value.item())
         if is_state:
             return _part_of_state(value)
-        if (name := f"{cls.__module__}.{cls.__name__}") in _COLLECTIONS:
-            return Parts("record", name, _fields_of_collection(value))
+        if (record := _library_values.take_apart(value)) is not None:
+            return Parts("record", record.name, record.fields)
         raise TypeError(f"has the type `{cls.__qualname__}`, which cannot be sent or stored: use {_ALLOWED}")
 
     def build(self, name: str, fields: Mapping[str, Any]) -> object:
         """Makes an object without calling any of its methods."""
-        if name in _COLLECTIONS:
-            return _COLLECTIONS[name](**fields)
+        if name in _library_values.BUILDERS:
+            return _library_values.BUILDERS[name](**fields)
         cls = self._class(name)
         names = self._fields.get(cls)
         if names is None or fields.keys() - {*names, _MORE}:
@@ -155,18 +148,6 @@ class Classes:
 def _member_name(member: enum.Enum) -> str:
     # A flag that has only unnamed bits has no name.
     return member.name or (str(member.value) if member.value else "")
-
-
-def _fields_of_collection(value: Any) -> dict[str, object]:
-    if isinstance(value, deque):
-        return {"items": list(value), "maxlen": value.maxlen}
-    if not isinstance(value, defaultdict):
-        return {"items": dict(value)}
-    if value.default_factory not in _FACTORIES.values():
-        raise TypeError(
-            "is a `defaultdict` whose function cannot be sent: use a type such as `int` or `list`, or send `dict(...)`"
-        )
-    return {"items": dict(value), "default": getattr(value.default_factory, "__name__", "")}
 
 
 def _as_plain(value: Any, plain: type) -> Parts:
@@ -206,8 +187,8 @@ def _part_of_state(value: Any) -> Parts:
         return Parts("hidden" if is_method else "label", f"({value.__name__})")
     if isinstance(value, types.MethodType):
         return Parts("record", "method", {"name": value.__name__, "of": value.__self__})
-    if isinstance(value, Future):
-        return Parts("hidden", f"({name}, {'done' if value.done() else 'pending'})")
+    if isinstance(value, _futures.Future):
+        return Parts("hidden", _futures.label(value))
     if isinstance(value, random.Random) and not isinstance(value, random.SystemRandom):
         return Parts("label", f"(Random {hash(value.getstate()[1]):x})")
     if package == "numpy" and name in ("Generator", "RandomState"):

@@ -5,7 +5,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyFloat};
 use seedbed_contract::ready::{AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES};
 use seedbed_contract::{Blob, BlobId, Check, CommandId, Duration, NodeId, Tag};
-use seedbed_library::library::{Io, Reply};
+use seedbed_library::library::{Io, Reply, Timer};
 use seedbed_library::opaque::{Parcel, Question, Request};
 
 use crate::claims::Claimed;
@@ -14,6 +14,7 @@ use crate::dice::{duration, seconds, within};
 use crate::names::interned;
 use crate::scope::{SOURCE, STEP, Step, VIEW, ask, with_step};
 use crate::steady::Wait;
+use crate::tasks::{SLEEP_TIMER, TIMEOUT_TIMER, call_number, scheduler};
 use crate::timers::TimerName;
 use crate::values::{Envelope, encode, encode_data};
 
@@ -43,8 +44,6 @@ struct Extras<'a> {
     blob: Option<&'a [u8]>,
 }
 
-const NO_EXTRAS: Extras<'_> = Extras { size: None, blob: None };
-
 #[inline]
 fn send(to: i64, bytes: Vec<u8>, waits: bool, Extras { size, blob }: Extras<'_>) -> PyResult<()> {
     with_step(|step| {
@@ -60,14 +59,21 @@ fn send(to: i64, bytes: Vec<u8>, waits: bool, Extras { size, blob }: Extras<'_>)
     })?
 }
 
-/// Without a duration, the timer fires when the records so far are on the disk.
-fn set(name: &Bound<'_, PyAny>, after: Option<Duration>) -> PyResult<()> {
+/// The timer with this name, which the step is about to set.
+fn new_timer(name: &Bound<'_, PyAny>) -> PyResult<Timer> {
     let TimerName { timer, hashed } = TimerName::of(name)?;
+    if let Some((hash, encoded)) = hashed {
+        with_step(|step| step.rare.get_or_insert_default().timer_keys.insert(hash, encoded))?;
+    }
+    Ok(timer)
+}
+
+fn set(timer: Timer, after: &Bound<'_, PyAny>) -> PyResult<()> {
+    let duration = duration(after)?;
+    let written = after.cast::<PyFloat>().map_or(seconds(duration.as_nanos()), |float| float.value());
     with_step(|step| {
-        if let Some((hash, encoded)) = hashed {
-            step.rare.get_or_insert_default().timer_keys.insert(hash, encoded);
-        }
-        step.io.request(after.map_or(Request::SetAfterSync(timer), |after| Request::Set(timer, after)));
+        step.io.request(Request::Set(timer, duration));
+        step.waits.push(Wait { duration, seconds: written });
     })
 }
 
@@ -215,22 +221,43 @@ impl Context {
             .try_for_each(|to| send(to.into(), bytes.clone(), true, Extras { size, blob: None }))
     }
 
-    fn _send_call(&self, to: i64, message: &Bound<'_, PyAny>, call: u64) -> PyResult<()> {
-        send(to, Envelope::Call(call).seal(message)?, true, NO_EXTRAS)
+    /// Returns the number of the call, which its answer will have.
+    fn _send_call(
+        &self,
+        to: i64,
+        message: &Bound<'_, PyAny>,
+        serial: u64,
+        size: Option<u32>,
+    ) -> PyResult<u64> {
+        let call = call_number(serial)?;
+        send(to, Envelope::Call(call).seal(message)?, true, Extras { size, blob: None })?;
+        Ok(call)
     }
 
-    fn _send_answer(&self, to: i64, answer: &Bound<'_, PyAny>, call: u64) -> PyResult<()> {
-        send(to, Envelope::Answer(call).seal(answer)?, true, NO_EXTRAS)
+    fn _send_answer(&self, to: i64, answer: &Bound<'_, PyAny>, call: u64, size: Option<u32>) -> PyResult<()> {
+        send(to, Envelope::Answer(call).seal(answer)?, true, Extras { size, blob: None })
     }
 
-    /// The scheduler of the node's tasks. `make` is called if it has none yet.
-    fn _tasks(&self, make: &Bound<'_, PyAny>) -> PyResult<Py<PyAny>> {
-        let py = make.py();
-        if let Some(tasks) = with_step(|step| Some(step.rare.as_ref()?.tasks.as_ref()?.clone_ref(py)))? {
-            return Ok(tasks);
-        }
-        let tasks = make.call0()?.unbind();
-        with_step(|step| step.rare.get_or_insert_default().tasks.insert(tasks).clone_ref(py))
+    fn _set_sleep(&self, number: u64, after: &Bound<'_, PyAny>) -> PyResult<()> {
+        set((SLEEP_TIMER, number).into(), after)
+    }
+
+    fn _set_timeout(&self, number: u64, after: &Bound<'_, PyAny>) -> PyResult<()> {
+        set((TIMEOUT_TIMER, number).into(), after)
+    }
+
+    fn _cancel_sleep(&self, number: u64) -> PyResult<()> {
+        request(Request::Cancel((SLEEP_TIMER, number).into()))
+    }
+
+    fn _cancel_timeout(&self, number: u64) -> PyResult<()> {
+        request(Request::Cancel((TIMEOUT_TIMER, number).into()))
+    }
+
+    /// The scheduler of the node's tasks.
+    #[getter(_tasks)]
+    fn tasks<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
+        scheduler(py)
     }
 
     /// Replies to a command once all records so far are on the disk.
@@ -297,10 +324,7 @@ impl Context {
 
     /// Sets a timer, in the place of an earlier one with the same name. `on_timer` gets the name.
     fn set(&self, name: &Bound<'_, PyAny>, after: &Bound<'_, PyAny>) -> PyResult<()> {
-        let duration = duration(after)?;
-        let written = after.cast::<PyFloat>().map_or(seconds(duration.as_nanos()), |float| float.value());
-        set(name, Some(duration))?;
-        with_step(|step| step.waits.push(Wait { duration, seconds: written }))
+        set(new_timer(name)?, after)
     }
 
     /// Like `set`, with a random time from `low` up to `high`. Use it for timeouts: a shrunk scenario then needs no seed.
@@ -310,12 +334,13 @@ impl Context {
         low: &Bound<'_, PyAny>,
         high: &Bound<'_, PyAny>,
     ) -> PyResult<()> {
-        set(name, Some(within(low, high)?))
+        let after = within(low, high)?;
+        request(Request::Set(new_timer(name)?, after))
     }
 
     /// Syncs all records so far, and sets a timer that fires when they are on the disk.
     fn set_after_sync(&self, name: &Bound<'_, PyAny>) -> PyResult<()> {
-        set(name, None)
+        request(Request::SetAfterSync(new_timer(name)?))
     }
 
     /// Cancels a timer, if it is set.

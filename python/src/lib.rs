@@ -18,6 +18,7 @@ mod probe;
 mod scope;
 mod steady;
 mod stopwatches;
+mod tasks;
 mod timers;
 mod values;
 mod view;
@@ -43,7 +44,7 @@ mod _native {
     #[pymodule_export]
     use crate::probe::{measure, not_judged, time, violate};
     #[pymodule_export]
-    use crate::values::state_hash;
+    use crate::values::{Layouts, state_hash};
     #[pymodule_export]
     use crate::view::View;
 

@@ -18,11 +18,10 @@ use crate::command::{is_deployed, note_members};
 use crate::interpreter::{call, inspect};
 use crate::names::interned;
 use crate::scope::{LentOracle, ORACLE, Rare, STEP, Step, with_step};
+use crate::tasks::{SLEEP_TIMER, TIMEOUT_TIMER, run_ready, scheduler};
 use crate::timers::name_in_python;
 use crate::values::{Envelope, decode, decode_data, describe, encode_data, encode_state, tree};
 
-/// The names of the timers that `seedbed/_tasks.py` sets.
-const TIMERS_OF_TASKS: [&str; 2] = ["await-sleep", "await-timeout"];
 /// The most characters of an input in the words about an exception.
 const INPUT_SHOWN_MAX: usize = 300;
 
@@ -47,7 +46,7 @@ macro_rules! handle {
         let (Handlers { node, cx, tasks }, py) = ($handlers, $handlers.node.py());
         let result = node.call_method1(intern!(py, $name), (*cx, $($argument,)*))?;
         if !result.is_none() {
-            tasks.call_method1(intern!(py, "adopt"), ($name, result))?;
+            tasks.call_method1(intern!(py, "adopt"), (intern!(py, $name), result))?;
         }
         Ok(())
     }};
@@ -59,15 +58,11 @@ impl Handlers<'_, '_> {
         match input {
             Call::Step(Event::Message { from, bytes }) => self.message(*from, bytes),
             Call::Step(Event::Timer { name: LEAVE_TIMER, .. }) => handle!(self, "on_leave"),
-            Call::Step(Event::Timer { name, number }) if *number > 0 && TIMERS_OF_TASKS.contains(name) => {
-                self.tasks.call_method1(intern!(py, "wake"), (number,)).map(drop)
+            Call::Step(Event::Timer { name: SLEEP_TIMER | TIMEOUT_TIMER, number }) if *number > 0 => {
+                scheduler(py)?.call_method1(intern!(py, "wake"), (number,)).map(drop)
             }
             Call::Step(Event::Timer { name, number }) => {
-                // Decoding may call Python, which must find the step.
-                let mut rare = with_step(|step| step.rare.take())?;
-                let name = name_in_python(py, name, *number, rare.as_mut().map(|rare| &mut rare.timer_keys));
-                with_step(|step| step.rare = rare)?;
-                handle!(self, "on_timer", name?)
+                handle!(self, "on_timer", name_in_python(py, name, *number)?)
             }
             Call::Step(Event::Command { id, command }) => self.command(*id, command),
             Call::Step(Event::Link { peer, up }) => handle!(self, "on_link", peer.0, up),
@@ -101,7 +96,7 @@ impl Handlers<'_, '_> {
                 .call_method1(intern!(py, "serve"), (self.node, self.cx, sender.0, call, message))
                 .map(drop),
             Envelope::Answer(call) => {
-                self.tasks.call_method1(intern!(py, "take_answer"), (sender.0, call, message)).map(drop)
+                scheduler(py)?.call_method1(intern!(py, "take_answer"), (sender.0, call, message)).map(drop)
             }
         }
     }
@@ -195,9 +190,7 @@ impl PythonNode {
             None => object.insert(setup.in_python(py)?.call_method0(intern!(py, "node"))?.unbind()).bind(py),
         };
         Handlers { node, cx: class.cx.bind(py), tasks: class.tasks.bind(py) }.take(input)?;
-        if let Some(tasks) = with_step(|step| Some(step.rare.as_ref()?.tasks.as_ref()?.clone_ref(py)))? {
-            tasks.call_method0(py, intern!(py, "run_ready"))?;
-        }
+        run_ready(py)?;
         if !class.roles.is_empty() {
             let role = node.getattr(intern!(py, "role"))?;
             let known = |role: &Bound<'_, PyAny>| {

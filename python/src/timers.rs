@@ -1,6 +1,6 @@
 //! The names of timers. In Python, a name is any value that a message can hold. For the engines, it is a text and a number.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -9,6 +9,7 @@ use seedbed_contract::ready::fingerprint;
 use seedbed_library::library::Timer;
 
 use crate::names::interned;
+use crate::scope::with_step;
 use crate::values::{decode, encode};
 
 /// Each text that stands for itself stays in memory for ever. A long one, or one with many digits, probably holds an id.
@@ -20,7 +21,7 @@ const HASHED: u64 = 1 << 63;
 const ZERO: &str = "(0)";
 
 /// The encoded names of those timers of a node that are set and have only a hash.
-pub(crate) type TimerKeys = HashMap<u64, Vec<u8>>;
+pub(crate) type TimerKeys = BTreeMap<u64, Vec<u8>>;
 
 /// The name of a timer, for the engines.
 pub(crate) struct TimerName {
@@ -55,21 +56,19 @@ impl TimerName {
         }
         let encoded = encode(name, "timer")?;
         let hash = fingerprint(&encoded) | HASHED;
-        Ok(Self { timer: (interned(text.unwrap_or("timer")), hash).into(), hashed: Some((hash, encoded)) })
+        Ok(Self { timer: (text.map_or("timer", interned), hash).into(), hashed: Some((hash, encoded)) })
     }
 }
 
 /// The name under which Python has set a timer that fires now.
-pub(crate) fn name_in_python<'py>(
-    py: Python<'py>,
-    text: &str,
-    number: u64,
-    keys: Option<&mut TimerKeys>,
-) -> PyResult<Bound<'py, PyAny>> {
+pub(crate) fn name_in_python<'py>(py: Python<'py>, text: &str, number: u64) -> PyResult<Bound<'py, PyAny>> {
     match (number, text.strip_suffix(ZERO)) {
         (0, None) => text.into_bound_py_any(py),
         (0, Some(text)) => (text, 0).into_bound_py_any(py),
-        (HASHED.., _) => decode(py, &keys.and_then(|keys| keys.remove(&number)).unwrap_or_default()),
+        (HASHED.., _) => {
+            let encoded = with_step(|step| step.rare.as_mut()?.timer_keys.remove(&number))?;
+            decode(py, &encoded.unwrap_or_default())
+        }
         _ => (text, number).into_bound_py_any(py),
     }
 }

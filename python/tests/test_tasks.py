@@ -111,3 +111,99 @@ def test_a_task_sees_the_blob_of_its_message_and_a_timer_may_have_any_name(folde
     """
     folder.protocol(source, nodes=1)
     assert printed(folder.log()) == ["('await-vote', 1) b'abc'", "None"]
+
+
+def test_calls_and_answers_take_the_time_of_their_sizes(folder):
+    source = """
+    class Mine(seedbed.Node):
+        async def on_start(self, cx, log):
+            began = cx.now
+            if cx.me == 0:
+                print(await cx.call(1, 0, None, size=1_000_000), round(cx.now - began))
+                print(await cx.call(1, 2_000_000, None), round(cx.now - began))
+                print(await cx.quorum([1, 2], 0, 2, None, size=2_000_000), round(cx.now - began))
+        async def on_message(self, cx, sender, size):
+            return seedbed.Answer("block", size=size)
+    """
+    folder.protocol(source, 'network.uplink = "8Mbit/s"', duration="10s")
+    assert printed(folder.log()) == ["block 1", "block 3", "{1: 'block', 2: 'block'} 7"]
+
+
+def test_a_lock_is_fair_and_passes_over_tasks_that_have_given_up(folder):
+    body = """
+            lock = seedbed.Lock()
+            async def hold(name):
+                async with lock:
+                    say(name)
+                    await cx.sleep(1)
+            await lock.acquire()
+            tasks = {name: cx.spawn(hold(name)) for name in "abcd"}
+            try:
+                await lock.acquire(timeout=0.5)
+            except TimeoutError as error:
+                say(error)
+            lock.release()
+            tasks["a"].cancel()  # It has got the lock, and has not resumed.
+            tasks["c"].cancel()
+            await hold("last")
+            say(lock.locked())
+    """
+    assert printed(run(folder, body)) == ["0.5 the lock is still held", "0.5 b", "1.5 d", "2.5 last", "3.5 False"]
+
+
+def test_an_event_wakes_all_who_wait_and_cancels_their_timeouts(folder):
+    body = """
+            event = seedbed.Event()
+            waiting = [cx.spawn(event.wait(timeout=2)) for _ in range(2)]
+            await cx.sleep(1)
+            event.set()
+            say(await event.wait())
+            event.clear()
+            say(await cx.wait(waiting), event.is_set())
+            say(await event.wait())
+    """
+    log = run(folder, body)
+    assert printed(log) == ["1.0 True", "1.0 {0: True, 1: True} False"]
+    assert "await-timeout" not in log
+
+
+def test_a_queue_holds_its_producer_back_and_loses_no_item(folder):
+    body = """
+            queue, other = seedbed.Queue(maxsize=1), seedbed.Queue()
+            async def consume():
+                while True:
+                    await cx.sleep(1)
+                    say("got", await queue.get())
+                    queue.task_done()
+            consumer = cx.spawn(consume())
+            for item in "ab":
+                await queue.put(item)
+                say("put", item, queue.full())
+            await queue.join()
+            say("joined")
+            await cx.sleep(1.5)
+            queue.put_nowait("c")
+            consumer.cancel()  # The item was promised to it.
+            other.put_nowait("d")
+            say(await cx.wait([queue.get(), other.get()], need=1))
+            await cx.sleep(0.5)
+            say(queue.empty(), other.get_nowait())
+            other.put("forgotten")
+    """
+    log = run(folder, body)
+    expected = ["0.0 put a True", "1.0 got a", "1.0 put b True", "2.0 got b", "2.0 joined", "3.5 {0: 'c'}", "4.0 True d"]
+    assert printed(log) == expected
+    assert "`Queue.put` has no effect without `await`" in log
+    assert "`Queue.get`" not in log
+
+
+def test_nodes_cannot_share_a_lock(folder):
+    source = """
+    class Mine(seedbed.Node):
+        lock = seedbed.Lock()
+        async def on_start(self, cx, log):
+            async with self.lock:
+                await cx.sleep(0.5)
+    """
+    folder.protocol(source)
+    assert "a task of another node or life waits for this lock" in folder.log(code=1)

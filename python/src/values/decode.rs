@@ -2,9 +2,10 @@
 
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use pyo3::types::{PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyTuple};
+use pyo3::types::{PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple};
 use pyo3::{IntoPyObjectExt, intern};
 
+use super::layouts::{Layouts, MemberName, ReadField};
 use super::texts::text;
 use super::{DEPTH_MAX, Reader, Tag, classes};
 
@@ -44,15 +45,39 @@ fn value<'py>(py: Python<'py>, reader: &mut Reader<'_>, depth: usize) -> PyResul
             }
             dict.into_any()
         }
-        Tag::Object => {
-            let (class, fields) = (valid(reader.text())?, PyDict::new(py));
-            for _ in 0..valid(reader.count())? {
-                fields.set_item(valid(reader.text())?, value(py, reader, depth + 1)?)?;
-            }
-            classes(py)?.call_method1(intern!(py, "build"), (class, fields))?
+        Tag::Object => object(py, reader, depth)?,
+        Tag::Member => {
+            member(py, &MemberName { class: valid(reader.text())?, member: valid(reader.text())? })?
         }
-        Tag::Member => classes(py)?
-            .call_method1(intern!(py, "member"), (valid(reader.text())?, valid(reader.text())?))?,
         Tag::Label | Tag::Call | Tag::Answer => valid(None)?,
     })
+}
+
+fn object<'py>(py: Python<'py>, reader: &mut Reader<'_>, depth: usize) -> PyResult<Bound<'py, PyAny>> {
+    let class = valid(reader.slice())?;
+    let mut fields = Vec::new();
+    for _ in 0..valid(reader.count())? {
+        fields.push(ReadField { name: valid(reader.slice())?, value: value(py, reader, depth + 1)? });
+    }
+    let classes = classes(py)?;
+    let layouts = Layouts::of(&classes)?;
+    if let Some(record) = layouts.get().record_named(class)
+        && record.matches(&fields)
+    {
+        return record.build(py, &fields);
+    }
+    let by_name = PyDict::new(py);
+    for field in fields {
+        by_name.set_item(PyString::from_bytes(py, field.name)?, field.value)?;
+    }
+    classes.call_method1(intern!(py, "build"), (PyString::from_bytes(py, class)?, by_name))
+}
+
+fn member<'py>(py: Python<'py>, name: &MemberName<'_>) -> PyResult<Bound<'py, PyAny>> {
+    let classes = classes(py)?;
+    let layouts = Layouts::of(&classes)?;
+    match layouts.get().member_named(name) {
+        Some(member) => Ok(member.bind(py).clone()),
+        None => classes.call_method1(intern!(py, "member"), (name.class, name.member)),
+    }
 }

@@ -7,6 +7,7 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple};
 
+use super::layouts::{Layouts, RecordLayout};
 use super::{
     DEPTH_MAX, Tag, classes, write_float, write_integer, write_number, write_slice, write_tagged,
     write_varint,
@@ -188,6 +189,8 @@ impl<'py> Encoder<'py> {
             self.set(Tag::Set, set.iter().collect())
         } else if let Ok(set) = value.cast_exact::<PyFrozenSet>() {
             self.set(Tag::FrozenSet, set.iter().collect())
+        } else if self.state.is_none() {
+            self.by_layout(value)
         } else {
             self.other(value)
         }
@@ -225,6 +228,37 @@ impl<'py> Encoder<'py> {
         Ok(())
     }
 
+    /// Writes the same bytes as [`other`](Self::other), but calls no Python code for the usual objects of the user's classes.
+    fn by_layout(&mut self, value: &Bound<'py, PyAny>) -> Encoded {
+        let layouts = Layouts::of(&classes(value.py())?)?;
+        if let Some(record) = layouts.get().record_of(value)
+            && record.covers(value)?
+        {
+            return self.record(record, value);
+        }
+        match layouts.get().name_of_member(value) {
+            Some(name) => self.member(name.class, name.member),
+            None => self.other(value),
+        }
+    }
+
+    fn record(&mut self, layout: &RecordLayout, value: &Bound<'py, PyAny>) -> Encoded {
+        write_tagged(&mut self.bytes, Tag::Object, layout.name.as_bytes());
+        write_varint(&mut self.bytes, layout.fields.len() as u64);
+        for field in &layout.fields {
+            write_slice(&mut self.bytes, field.name.as_bytes());
+            let content = value.getattr(field.attribute.bind(value.py()))?;
+            self.value(&content).map_err(|refusal| refusal.within(format!(".{}", field.name)))?;
+        }
+        Ok(())
+    }
+
+    fn member(&mut self, class: &str, member: &str) -> Encoded {
+        write_tagged(&mut self.bytes, Tag::Member, class.as_bytes());
+        write_slice(&mut self.bytes, member.as_bytes());
+        Ok(())
+    }
+
     /// `Classes.take_apart` knows all other types.
     fn other(&mut self, value: &Bound<'py, PyAny>) -> Encoded {
         let (py, address) = (value.py(), value.as_ptr() as usize);
@@ -251,11 +285,7 @@ impl<'py> Encoder<'py> {
         match form {
             "plain" => self.value(&content),
             "record" | "object" => self.fields(name, content.cast().map_err(PyErr::from)?),
-            "member" => {
-                write_tagged(&mut self.bytes, Tag::Member, name.as_bytes());
-                write_slice(&mut self.bytes, content.extract::<String>()?.as_bytes());
-                Ok(())
-            }
+            "member" => self.member(name, &content.extract::<String>()?),
             _ => self.label(name),
         }
     }

@@ -1,14 +1,17 @@
 //! Python's values as bytes. Messages, records and notices are copied in this form, and states are hashed in it.
 //!
 //! Equal values have equal bytes in every process: sets are sorted, and nothing has an address. Unlike a pickle, the bytes
-//! cannot name code. An object names its class, and only a dataclass, named tuple or enum of the user's own files is built.
+//! cannot name code. An object names its class, and only a dataclass, named tuple or enum of the user's own files is built,
+//! or one of the types that `seedbed/_library_values.py` lists.
 //!
 //! Each value is a [`Tag`], and then its content. Lengths and integers are varints. Real nodes store records in this form, so
 //! tags keep their numbers.
 
+mod arrays;
 mod decode;
 mod encode;
 mod json;
+mod layouts;
 mod plain;
 mod reader;
 mod texts;
@@ -16,6 +19,7 @@ mod texts;
 pub(crate) use decode::decode;
 pub(crate) use encode::{encode, encode_for_comparison, encode_into, encode_state};
 pub(crate) use json::{decode_data, encode_data};
+pub(crate) use layouts::Layouts;
 pub(crate) use plain::{describe, in_words, tree};
 use pyo3::prelude::*;
 use reader::Reader;

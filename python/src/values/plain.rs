@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Write};
 
 use seedbed_library::opaque::Tree;
 
-use super::{DEPTH_MAX, Envelope, Reader, Tag};
+use super::{DEPTH_MAX, Envelope, Reader, Tag, arrays};
 use crate::names::interned;
 
 /// The keys of a dict that may name its kind.
@@ -168,6 +168,13 @@ impl Display for Plain<'_> {
             Self::Object { class, fields } if fields.is_empty() => write!(f, "{}", class.escape_debug()),
             Self::Object { class, fields } => {
                 write!(f, "{} ", class.escape_debug())?;
+                if let [("dtype", dtype), ("shape", shape), ("data", Self::Bytes(data))] = &fields[..]
+                    && arrays::CLASSES.contains(class)
+                {
+                    let data =
+                        arrays::data_in_words(if let Self::Text(dtype) = dtype { dtype } else { "" }, data);
+                    return write!(f, "{{dtype: {dtype}, shape: {shape}, data: {data}}}");
+                }
                 enclosed(f, BRACES, fields, |f, (name, value)| write!(f, "{}: {value}", name.escape_debug()))
             }
             Self::Member { class, name } => write!(f, "{}.{}", class.escape_debug(), name.escape_debug()),

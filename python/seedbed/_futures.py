@@ -1,0 +1,261 @@
+"""What tasks await: futures, and those of them that a timer can end.
+
+A call with its answer makes several futures, so their cost decides the speed of `async def`. That is why they hold no closures,
+and why the most frequent ones set all their slots in one constructor.
+"""
+
+from collections.abc import Callable, Generator, Iterable
+from functools import partial
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+
+from . import _native
+from ._params import Delay
+
+if TYPE_CHECKING:
+    from ._tasks import Tasks
+
+T = TypeVar("T")
+
+# The timers of a node's tasks are numbered from 1.
+NO_TIMER = 0
+
+_cx = _native.Context()
+_set_sleep = _cx._set_sleep
+_set_timeout = _cx._set_timeout
+
+
+class Cancelled(BaseException):
+    """Raised in a task that has been cancelled, and in those that await it."""
+
+
+class TooFewAnswers(TimeoutError):
+    """`cx.quorum` or `cx.wait` has not got as many answers as it needs."""
+
+    def __init__(self, need: int, answers: dict[int, Any]) -> None:
+        super().__init__(f"fewer than {need} answers were accepted in time")
+        self.answers = answers
+        """All answers so far, including those that were not accepted."""
+
+
+class Future(Generic[T]):
+    """A result that a later step of the same node brings. A task awaits it, and any handler can call `set_result`."""
+
+    __slots__ = ("_callbacks", "_error", "_is_done", "_result")
+
+    _result: T
+
+    def __init__(self) -> None:
+        self._is_done = False
+        self._error: BaseException | None = None
+        self._callbacks: list[Callable[[], object]] = []
+
+    def done(self) -> bool:
+        """Whether it has a result or an exception."""
+        return self._is_done
+
+    def result(self) -> T:
+        """Returns its result, or raises its exception."""
+        if not self._is_done:
+            raise RuntimeError("the future has no result yet: await it")
+        if self._error is not None:
+            raise self._error
+        return self._result
+
+    def set_result(self, result: T) -> None:
+        """Resumes those who await it, later in this step. Does nothing if it is done."""
+        if not self._is_done:
+            self._result = result
+            self._finish()
+
+    def set_exception(self, error: BaseException) -> None:
+        """Raises an exception in those who await it. Does nothing if it is done."""
+        if not self._is_done:
+            self._error = error
+            self._finish()
+
+    def cancel(self) -> None:
+        """Raises `Cancelled` in those who await it. Does nothing if it is done."""
+        self.set_exception(Cancelled())
+
+    def _finish(self) -> None:
+        self._is_done = True
+        self._clean_up()
+        callbacks = self._callbacks
+        while callbacks:
+            callbacks.pop(0)()
+
+    def _clean_up(self) -> None:
+        """Cancels whatever else would have ended it."""
+
+    def __await__(self) -> Generator[Self, None, T]:
+        if not self._is_done:
+            yield self
+        return self.result()
+
+    def __deepcopy__(self, memo: dict[int, object]) -> Self:
+        return self
+
+
+class Timed(Future[T]):
+    """A future that may have a timer. It is cancelled with the last task that awaits it, so that no timer stays behind."""
+
+    __slots__ = ("_tasks", "_timer")
+
+    def __init__(self, tasks: "Tasks", timeout: Delay | None) -> None:
+        super().__init__()
+        self._tasks = tasks
+        self._timer = tasks.set_timer(self, _set_timeout, timeout)
+
+    def _expire(self) -> None:
+        """Its timer has fired."""
+        raise NotImplementedError
+
+    def _clean_up(self) -> None:
+        if self._tasks.timers.pop(self._timer, None) is not None:
+            _cx._cancel_timeout(self._timer)
+
+
+class Sleep(Timed[None]):
+    """What `cx.sleep` returns. It warns if it ends and nobody has ever looked at it."""
+
+    __slots__ = ("_is_used",)
+
+    def __init__(self, tasks: "Tasks", duration: Delay) -> None:
+        self._is_done = self._is_used = False
+        self._error = self._result = None
+        self._callbacks = []
+        self._tasks = tasks
+        self._timer = tasks.set_timer(self, _set_sleep, duration)
+
+    def done(self) -> bool:
+        self._is_used = True
+        return self._is_done
+
+    def result(self) -> None:
+        self._is_used = True
+        return super().result()
+
+    def _expire(self) -> None:
+        self._is_done = True
+        callbacks = self._callbacks
+        while callbacks:
+            callbacks.pop(0)()
+
+    def _clean_up(self) -> None:
+        if self._tasks.timers.pop(self._timer, None) is not None:
+            _cx._cancel_sleep(self._timer)
+
+    def __await__(self) -> Generator[Self, None, None]:
+        self._is_used = True
+        if not self._is_done:
+            yield self
+        if self._error is not None:
+            raise self._error
+        return self._result
+
+    def __del__(self) -> None:
+        if not self._is_used and self._is_done and self._error is None:
+            _native.warn("`cx.sleep` has no effect without `await`")
+
+
+class Call(Timed[Any]):
+    """What `cx.call` returns. Making it sends the message."""
+
+    __slots__ = ("_number", "_receiver")
+
+    def __init__(self, tasks: "Tasks", to: int, message: object, timeout: Delay | None, size: int | None) -> None:
+        self._is_done = False
+        self._error = None
+        self._callbacks = []
+        self._tasks = tasks
+        self._receiver = to
+        tasks.last_number += 1
+        self._number = _cx._send_call(to, message, tasks.last_number, size)
+        self._timer = tasks.set_timer(self, _set_timeout, timeout)
+        tasks.calls[self._number] = self
+
+    def _expire(self) -> None:
+        self.set_exception(TimeoutError(f"n{self._receiver} has not answered"))
+
+    def _clean_up(self) -> None:
+        del self._tasks.calls[self._number]
+        Timed._clean_up(self)
+
+
+class Collection(Timed[dict[int, T]]):
+    """Waits for some of several futures. When it is done, it cancels those that it owns."""
+
+    __slots__ = ("_accept", "_accepted", "_answers", "_futures", "_need", "_open", "_owned", "_watchers")
+
+    def __init__(
+        self,
+        tasks: "Tasks",
+        futures: dict[int, Future[T]],
+        need: int,
+        timeout: Delay | None,
+        accept: Callable[[T], object] | None,
+        owned: Iterable[Future[T]],
+    ) -> None:
+        if not 0 <= need <= len(futures):
+            raise ValueError(f"cannot wait for {need} of {len(futures)} answers")
+        super().__init__(tasks, timeout)
+        self._futures = futures
+        self._need = need
+        self._accept = accept
+        self._owned = owned
+        self._answers: dict[int, T] = {}
+        self._accepted: dict[int, T] = {}
+        self._open = len(futures)
+        # Its callbacks at the futures that are not done, by their keys.
+        self._watchers: dict[int, Callable[[], object]] = {}
+        self._decide()
+        for key, future in futures.items():
+            if future.done():
+                self._take(key)
+            elif not self._is_done:
+                self._watchers[key] = partial(self._take, key)
+                future._callbacks.append(self._watchers[key])
+
+    def _take(self, key: int) -> None:
+        self._watchers.pop(key, None)
+        if self._is_done:
+            return
+        self._open -= 1
+        try:
+            answer = self._answers[key] = self._futures[key].result()
+            if self._accept is None or self._accept(answer):
+                self._accepted[key] = answer
+        except (TimeoutError, Cancelled):
+            pass
+        except Exception as error:
+            if not self._callbacks:
+                raise
+            self.set_exception(error)
+        self._decide()
+
+    def _decide(self) -> None:
+        if len(self._accepted) >= self._need:
+            self.set_result(self._accepted)
+        elif len(self._accepted) + self._open < self._need:
+            self._expire()
+
+    def _expire(self) -> None:
+        self.set_exception(TooFewAnswers(self._need, self._answers))
+
+    def _clean_up(self) -> None:
+        super()._clean_up()
+        # From now on, nobody awaits the other tasks, so their exceptions fail the run.
+        for key, watcher in self._watchers.items():
+            self._futures[key]._callbacks.remove(watcher)
+        self._watchers.clear()
+        for future in self._owned:
+            if not future._is_done:
+                future.cancel()
+
+
+def label(future: Future[Any]) -> str:
+    """What stands for a future in the state of a node. Digests cover it, so it does not follow the names of private classes."""
+    kind = type(future).__name__
+    if isinstance(future, Timed):
+        kind = "_Sleep" if isinstance(future, Sleep) else "Future"
+    return f"({kind}, {'done' if future.done() else 'pending'})"

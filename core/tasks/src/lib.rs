@@ -3,11 +3,12 @@
 //! The submodules are pure: `dag` has task graphs and the policies that schedule them, `import` reads
 //! published graphs and job logs from text, and `trust` has the policies that choose an answer and update the
 //! trust in workers. `hub` is a state machine that combines them, and `cluster` is the protocol around it.
-//! `call` describes the computation of a task.
+//! `call` describes the computation of a task. `policy` has the traits for custom policies.
 
 pub mod call;
 pub mod cluster;
 pub mod dag;
 pub mod hub;
 pub mod import;
+pub mod policy;
 pub mod trust;

@@ -26,7 +26,7 @@ pub use costs::{Costs, Execution, Link, Network, PROCESSORS_MAX};
 pub use graph::{EDGES_MAX, Edge, GraphError, NAME_MAX, TASKS_MAX, Task, TaskGraph};
 pub use instance::{HORIZON_MAX, Instance, InstanceError};
 pub use list::{Choice, DynamicList};
-pub(crate) use plan::Planner;
+pub(crate) use plan::{Planner, Timeline};
 pub use policy::{Policy, TABLE_MAX};
 pub use rank::{downward_ranks, upward_ranks};
 pub use schedule::{Flaw, Placement, Schedule};

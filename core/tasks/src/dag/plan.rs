@@ -110,7 +110,7 @@ impl Offers<'_> {
 
 /// The idle times of a processor.
 #[derive(Clone, Debug, Default)]
-struct Timeline {
+pub(crate) struct Timeline {
     /// The idle times between tasks, in order: start and end. None is empty.
     gaps: Vec<(u64, u64)>,
     /// The time after which the processor has no tasks.
@@ -120,7 +120,7 @@ struct Timeline {
 impl Timeline {
     /// The earliest start, not before `since`, of a task that takes `cost`. A task that takes no time fits
     /// anywhere.
-    fn earliest(&self, since: u64, cost: u64) -> u64 {
+    pub(crate) fn earliest(&self, since: u64, cost: u64) -> u64 {
         if cost == 0 {
             return since;
         }
@@ -133,7 +133,7 @@ impl Timeline {
     }
 
     /// Reserves a place that [`earliest`](Self::earliest) has found.
-    fn occupy(&mut self, place: Placement) {
+    pub(crate) fn occupy(&mut self, place: Placement) {
         let (start, finish) = (place.start.as_nanos(), place.finish.as_nanos());
         if start == finish {
             return;

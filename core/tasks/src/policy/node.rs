@@ -1,0 +1,45 @@
+//! Custom node policies.
+
+use seedbed_contract::policy::Context;
+use seedbed_contract::{Duration, policy_kind};
+
+use super::{Task, Worker, WorkerId};
+
+/// Decides which worker gets a task.
+pub trait NodePolicy {
+    /// Chooses one of `workers` for the next copy of a task. There is at least one, and each may take the task.
+    fn choose(&mut self, task: &Task, workers: &[Worker], cx: &mut Context<'_>) -> Choice;
+
+    /// How the hub collects the workers. It asks once, before the first decision.
+    fn search(&self) -> Search {
+        Search::Emptiest
+    }
+
+    outcome_hooks!();
+}
+
+policy_kind!(NodePolicy, "node");
+
+/// The answer of a [`NodePolicy`].
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub enum Choice {
+    /// This worker gets the task.
+    Worker(WorkerId),
+    /// None of them does. The hub asks again when a worker gets room, and at the latest after this time, which must be positive.
+    Wait(Duration),
+}
+
+/// Which workers a [`NodePolicy`] sees if there are more than the parameter `candidates`, and in which order.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub enum Search {
+    /// Those with the most free cores, as for `least-loaded`. They are sorted by their identities.
+    Emptiest,
+    /// Those with the fewest free cores, as for `best-fit`. They are sorted by their identities.
+    Fullest,
+    /// Those from a random one on, as for `power-of-d`.
+    Random,
+    /// Those after the one that was chosen last, as for `round-robin`. The first one is next in turn.
+    Next,
+}

@@ -1,0 +1,182 @@
+//! The plan that a workflow policy builds.
+
+use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedSet;
+
+use super::Workflow;
+use crate::dag::{Placement, Schedule, Timeline};
+
+/// A plan in the making. It computes all times itself, so it is always feasible. Clone it to try alternatives.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    workflow: Workflow,
+    /// By the position of the task.
+    slots: Vec<Option<Slot>>,
+    /// For each task, the number of its predecessors without a slot.
+    missing: Vec<usize>,
+    ready: OrderedSet<usize>,
+    /// By the position of the core.
+    timelines: Vec<Timeline>,
+    /// The tasks in the order in which they got their slots.
+    placed: Vec<usize>,
+}
+
+/// Where and when a task runs. Times count from the start of the workflow.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct Slot {
+    /// The position of the core.
+    pub core: usize,
+    /// When the task starts.
+    pub start: Duration,
+    /// When it ends.
+    pub finish: Duration,
+}
+
+/// Why a task cannot be placed, or a plan cannot be used.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+#[non_exhaustive]
+pub enum PlanError {
+    /// There is no task at this position.
+    #[error("the workflow has no task {0}")]
+    NoTask(usize),
+    /// There is no core at this position.
+    #[error("the workflow has no core {0}")]
+    NoCore(usize),
+    /// The task has a slot.
+    #[error("task {0} is already placed")]
+    Placed(usize),
+    /// A predecessor of the task has no slot.
+    #[error("task {0} is not ready: place its predecessors first")]
+    NotReady(usize),
+    /// The plan is not finished.
+    #[error("the plan does not place task {0}")]
+    Unplaced(usize),
+    /// The plan was made for another workflow.
+    #[error("the plan belongs to another workflow")]
+    OtherWorkflow,
+}
+
+impl Plan {
+    /// An empty plan, in which all cores are idle.
+    #[must_use]
+    pub fn new(workflow: &Workflow) -> Self {
+        let tasks = workflow.tasks().len();
+        let missing: Vec<usize> = (0..tasks).map(|task| workflow.predecessors(task).len()).collect();
+        Self {
+            workflow: workflow.clone(),
+            slots: vec![None; tasks],
+            ready: (0..tasks).filter(|task| missing[*task] == 0).collect(),
+            missing,
+            timelines: vec![Timeline::default(); workflow.cores().len()],
+            placed: Vec::with_capacity(tasks),
+        }
+    }
+
+    /// The unplaced tasks whose predecessors are all placed, in ascending order. The plan is finished when there are none.
+    #[must_use]
+    pub fn ready(&self) -> Vec<usize> {
+        self.ready.iter().copied().collect()
+    }
+
+    /// The earliest slot of a ready task on a core: its data have arrived, and the core is idle for long enough, if need be
+    /// between two other tasks.
+    ///
+    /// # Panics
+    /// If [`check`](Self::check) fails.
+    #[must_use]
+    #[track_caller]
+    pub fn earliest(&self, task: usize, core: usize) -> Slot {
+        if let Err(error) = self.check(task, core) {
+            panic!("{error}");
+        }
+        let arrivals = self.workflow.predecessors(task).iter().filter_map(|&predecessor| {
+            let slot = self.slots[predecessor]?;
+            Some(slot.finish + self.workflow.transfer(predecessor, task, slot.core, core))
+        });
+        let supplied = arrivals.max().unwrap_or_default();
+        let cost = self.workflow.cost(task, core);
+        let start = Duration::from_nanos(self.timelines[core].earliest(supplied.as_nanos(), cost.as_nanos()));
+        Slot { core, start, finish: start + cost }
+    }
+
+    /// Gives a ready task its [`earliest`](Self::earliest) slot on a core.
+    ///
+    /// # Panics
+    /// If [`check`](Self::check) fails.
+    #[track_caller]
+    pub fn place(&mut self, task: usize, core: usize) -> Slot {
+        let slot = self.earliest(task, core);
+        self.timelines[core].occupy(slot.placement());
+        self.slots[task] = Some(slot);
+        self.placed.push(task);
+        self.ready.remove(&task);
+        for &successor in self.workflow.successors(task) {
+            self.missing[successor] -= 1;
+            if self.missing[successor] == 0 {
+                self.ready.insert(successor);
+            }
+        }
+        slot
+    }
+
+    /// The slot of a task, if it is placed.
+    #[must_use]
+    pub fn slot(&self, task: usize) -> Option<Slot> {
+        *self.slots.get(task)?
+    }
+
+    /// When the last of the placed tasks ends.
+    #[must_use]
+    pub fn makespan(&self) -> Duration {
+        self.slots.iter().flatten().map(|slot| slot.finish).max().unwrap_or_default()
+    }
+
+    /// Checks that a task can be placed on a core now.
+    ///
+    /// # Errors
+    /// One of them does not exist, or the task is not ready.
+    pub fn check(&self, task: usize, core: usize) -> Result<(), PlanError> {
+        match self.slots.get(task) {
+            None => Err(PlanError::NoTask(task)),
+            Some(Some(_)) => Err(PlanError::Placed(task)),
+            Some(None) if self.missing[task] > 0 => Err(PlanError::NotReady(task)),
+            Some(None) if core >= self.timelines.len() => Err(PlanError::NoCore(core)),
+            Some(None) => Ok(()),
+        }
+    }
+
+    /// The finished plan as a schedule of this workflow.
+    pub(crate) fn schedule(&self, workflow: &Workflow) -> Result<Schedule, PlanError> {
+        if !self.workflow.is(workflow) {
+            return Err(PlanError::OtherWorkflow);
+        }
+        if let Some(task) = self.ready.first() {
+            return Err(PlanError::Unplaced(*task));
+        }
+        Ok(Schedule::new(
+            self.slots.iter().flatten().map(|slot| slot.placement()).collect(),
+            self.timelines.len(),
+        ))
+    }
+
+    /// The number of steps in which a built-in planner would make this plan, with so many tasks and edges in each.
+    pub(crate) fn steps(&self, budget: usize) -> usize {
+        let mut steps = 0;
+        let mut left = 0;
+        for &task in &self.placed {
+            if left == 0 {
+                steps += 1;
+                left = budget;
+            }
+            left = left.saturating_sub(1 + self.workflow.predecessors(task).len());
+        }
+        steps
+    }
+}
+
+impl Slot {
+    const fn placement(self) -> Placement {
+        Placement { processor: self.core as u32, start: self.start, finish: self.finish }
+    }
+}

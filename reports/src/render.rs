@@ -4,6 +4,7 @@ use crate::chart::{Drawing, Figure};
 use crate::data::Data;
 use crate::grid::Grid;
 use crate::opening::{self, Opening};
+use crate::paired::{self, Differences};
 use crate::rows::Chart;
 use crate::summary::{self, Summary, summarise};
 use crate::{Error, Experiment, Result, Verdicts, chart, latex, markdown, overlay, page, tables, terminal};
@@ -35,7 +36,7 @@ pub(crate) struct Report<'d, 'e> {
     pub(crate) summary: &'d [Summary],
     pub(crate) verdicts: &'d Verdicts,
     pub(crate) opening: Opening,
-    /// The results, and then the tables of the scenario.
+    /// The results, and then the tables and the comparisons of the scenario.
     pub(crate) grids: Vec<Grid>,
     pub(crate) figures: Vec<Figure>,
     /// The figures of the overlay, and its charts.
@@ -74,7 +75,7 @@ pub fn render(dir: &Path) -> Result<Rendered> {
     let summary = summarise(&experiment);
     let data = Data::new(&experiment);
     let results = tables::results(&data, &summary);
-    let matrices: Vec<Grid> = experiment
+    let mut matrices: Vec<Grid> = experiment
         .tables
         .iter()
         .enumerate()
@@ -82,6 +83,9 @@ pub fn render(dir: &Path) -> Result<Rendered> {
         .collect::<Result<_>>()?;
     summary::write(&experiment, &summary, dir)?;
     let mut files = vec![dir.join("summary.csv")];
+    let differences = paired::differences(&data, dir)?;
+    files.extend(paired::write(&differences, &data, dir)?);
+    matrices.extend(differences.iter().map(|table| table.grid(&data)));
     let charts = dir.join("charts");
     std::fs::create_dir_all(&charts).map_err(Error::io(&charts))?;
     let mut keep = |(drawing, figure): (Drawing, Figure)| {
@@ -104,7 +108,8 @@ pub fn render(dir: &Path) -> Result<Rendered> {
     let shown = results.clone().limited(RESULT_ROWS_MAX, "summary.csv");
     let matrix = |grid: &Grid| grid.clone().limited(tables::MATRIX_SIDE_MAX, "runs.csv");
     let grids: Vec<Grid> = [shown].into_iter().chain(matrices.iter().map(matrix)).collect();
-    write("tables.tex", latex::tables(&experiment, &grids))?;
+    let compared: Vec<String> = differences.iter().map(Differences::name).collect();
+    write("tables.tex", latex::tables(&experiment, &grids, &compared))?;
     write("figures.tex", latex::figures(&experiment, &rows, &figures))?;
     write("tables.md", grids.iter().map(Grid::markdown).collect::<Vec<_>>().join("\n"))?;
     let opening = Opening::new(&data, &verdicts, &figures)?;

@@ -15,10 +15,12 @@ const COLUMN_GAP: usize = 3;
 /// Rows that fit on a sheet of paper.
 const ROWS_MAX: usize = 45;
 
-/// The results and the tables of an experiment as floats; the results first.
-pub(crate) fn tables(experiment: &Experiment, grids: &[Grid]) -> String {
+/// The results and the tables of an experiment as floats; the results first. `compared` names the grids of comparisons, which
+/// come last.
+pub(crate) fn tables(experiment: &Experiment, grids: &[Grid], compared: &[String]) -> String {
     let stem = stem(experiment);
     let own = experiment.tables.iter().map(|table| (table.name.as_str(), table.label.as_str()));
+    let own = own.chain(compared.iter().map(|name| (name.as_str(), "")));
     let mut floats = String::new();
     for (at, (grid, (name, label))) in grids.iter().zip([("results", "")].into_iter().chain(own)).enumerate()
     {
@@ -210,13 +212,13 @@ mod tests {
     fn labels_name_the_experiment() {
         let grid = grid(&[("who_is", ["raft", "ring & co"]), ("value", ["12 ± 3", "4"])]);
         let mut experiment = experiment("some/raft fig16.toml");
-        let latex = tables(&experiment, std::slice::from_ref(&grid));
+        let latex = tables(&experiment, std::slice::from_ref(&grid), &[]);
         assert!(latex.contains(
             "\\caption{50\\% of a\\(|\\)b}\\label{tab:raft-fig16-results}\\seedbedlabel{tab:results}"
         ));
         assert!(latex.contains("ring \\& co & 4 \\\\"), "{latex}");
         experiment.tables = vec![Table { name: "x".into(), label: "tab:mine".into(), ..Table::default() }];
-        let latex = tables(&experiment, &[grid.clone(), grid]);
+        let latex = tables(&experiment, &[grid.clone(), grid], &[]);
         assert!(latex.contains("\\label{tab:mine}\n"), "{latex}");
     }
 

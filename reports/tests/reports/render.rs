@@ -375,6 +375,50 @@ fn cells_are_compared_with_a_baseline_seed_by_seed() {
 }
 
 #[test]
+fn a_candidate_is_compared_with_each_baseline_in_pairs() {
+    // Student, Biometrika 6 (1908). R's `t.test(extra ~ group, sleep, paired = TRUE)` gives 0.7001 to 2.4599, and p = 0.002833.
+    let old = [0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0];
+    let new = [1.9, 0.8, 1.1, 0.1, -0.1, 4.4, 5.5, 1.6, 4.6, 3.4];
+    let column =
+        |name: &str, role| Column { name: name.into(), role, unit: String::new(), about: String::new() };
+    let columns = vec![column("drug", Role::Key), column("ward", Role::Key), column("sleep", Role::Metric)];
+    let mut experiment = Experiment { columns, ..Experiment::default() };
+    let points =
+        [(["old", "a"], &old[..]), (["new", "a"], &new), (["old", "b"], &new[..4]), (["new", "b"], &new)];
+    for (point, (keys, values)) in (0..).zip(points) {
+        experiment.runs.extend((0..10).map(|seed| Run {
+            point,
+            keys: keys.map(String::from).into(),
+            seed,
+            digest: String::new(),
+            verdict: Verdict::Holds,
+            violated: Vec::new(),
+            values: vec![values.get(seed as usize).copied().map_or(Value::Empty, Value::Number)],
+        }));
+    }
+    let dir = folder("paired");
+    experiment.write(&dir).unwrap();
+    std::fs::write(dir.join("comparisons.csv"), "name,axis,candidate,metric\ntrial,drug,new,sleep\n")
+        .unwrap();
+    assert!(render(&dir).unwrap().terminal(100).contains("1.58 ± 0.88"));
+    let read = |name: &str| std::fs::read_to_string(dir.join(name)).unwrap();
+    let tables = read("tables.md");
+    assert!(tables.contains("| a | old | 0.75 | 1.58 ± 0.88 |") && tables.contains("| 0.0028 |"), "{tables}");
+    assert!(
+        tables.contains("| b | old | 0.975 | 0 ± 0 (n = 4) |") && tables.contains("left out"),
+        "{tables}"
+    );
+    assert!(read("tables.tex").contains("\\label{tab:trial-sleep}"));
+    let differences = read("differences.csv");
+    assert_eq!(differences.lines().count(), 3, "wards are not compared with each other: {differences}");
+    assert!(differences.contains(",0.70011") && differences.contains(",2.45988"), "{differences}");
+
+    PairedComparison::write_all(&[], &dir).unwrap();
+    render(&dir).unwrap();
+    assert!(!dir.join("differences.csv").exists());
+}
+
+#[test]
 fn what_never_ended_is_told_and_drawn() {
     let dir = folder("censored");
     let mut experiment = fixture::election();

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use seedbed_core::contract::Subject;
+use seedbed_core::contract::policy::{Definition, KindOf, Policy};
 use seedbed_core::replication::{Group, MachineSubject};
 use seedbed_framework::Check;
 use seedbed_library::Library;
@@ -73,6 +74,14 @@ impl Cli {
                 .registry
                 .register(|registry| log.register::<Owner>(registry, name, resources, jobs)),
         }
+    }
+
+    /// Adds the policy `P` of the kind `K`, which is a trait object. `[policy]` can then name it by [`Policy::NAME`].
+    #[must_use]
+    #[track_caller]
+    pub fn policy<K: KindOf<P> + ?Sized, P: Policy>(self) -> Self {
+        let definition = Definition::of::<K, P>();
+        Self { registry: self.registry.register(|registry| registry.with_policy_definition(definition)) }
     }
 
     /// Adds a library under this name.

@@ -9,6 +9,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::Subject;
+use seedbed_contract::policy::{Definition, KindOf, Policy};
 use seedbed_contract::settings::Value;
 use seedbed_reports::Experiment as Tables;
 use seedbed_runner::format::{Document, Report};
@@ -49,6 +50,7 @@ pub struct Check {
     request: Request,
     hunt_seed: Option<u64>,
     register: fn(&'static str) -> Registry,
+    policies: Vec<Definition>,
 }
 
 /// The name of the protocol under test, if the scenario has no key `protocol` outside its sweep.
@@ -60,7 +62,14 @@ impl Check {
     /// What [`check`] returns, with other protocols in addition to the one under test. `register` gets the name that the scenario gives
     /// its protocol.
     pub fn of_file(file: &Path, register: fn(&'static str) -> Registry) -> Self {
-        Self { file: file.into(), text: None, request: Request::default(), hunt_seed: None, register }
+        Self {
+            file: file.into(),
+            text: None,
+            request: Request::default(),
+            hunt_seed: None,
+            register,
+            policies: Vec::new(),
+        }
     }
 
     /// The same for a scenario that is given as text.
@@ -69,6 +78,13 @@ impl Check {
         scenario.hash(&mut hasher);
         let file = std::env::temp_dir().join(format!("seedbed-check-{:016x}.toml", hasher.finish()));
         Self { text: Some(scenario.into()), ..Self::of_file(&file, register) }
+    }
+
+    /// Adds the policy `P` of the kind `K`, as [`Cli::policy`](crate::Cli::policy) does.
+    #[track_caller]
+    pub fn policy<K: KindOf<P> + ?Sized, P: Policy>(mut self) -> Self {
+        self.policies.push(Definition::of::<K, P>());
+        self
     }
 
     /// Sets a key of the scenario, or selects one value of an axis of its sweep, like `--set`.
@@ -130,6 +146,7 @@ impl Check {
             // A sweep may name the protocol, among those that are built in.
             _ => (self.register)(UNNAMED),
         };
+        let registry = self.policies.iter().cloned().fold(registry, Registry::with_policy_definition);
         let file = self.file.canonicalize().unwrap_or_else(|_| self.file.clone());
         Ok((Experiment::read(&Source::of(document, &file), &registry, self.request.clone())?, registry))
     }

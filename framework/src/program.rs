@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::builder::StyledStr;
 use clap::{ArgMatches, Command};
 use seedbed_contract::Subject;
+use seedbed_contract::policy::{KindOf, Policy};
 use seedbed_runner::library;
 use seedbed_runner::run::Registry;
 use seedbed_sort::ColdSort;
@@ -69,6 +70,13 @@ impl Cli {
     #[must_use]
     pub fn protocol<P: Subject>(self, name: &'static str) -> Self {
         self.register(|registry| registry.with::<P>(name))
+    }
+
+    /// Adds the policy `P` of the kind `K`, which is a trait object. `[policy]` can then name it by [`Policy::NAME`].
+    #[must_use]
+    #[track_caller]
+    pub fn policy<K: KindOf<P> + ?Sized, P: Policy>(self) -> Self {
+        Self { registry: self.registry.with_policy::<K, P>(), ..self }
     }
 
     /// Changes the registry, for example to add several protocols or built-in scenarios.

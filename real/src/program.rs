@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use seedbed_contract::Subject;
+use seedbed_contract::policy::{KindOf, Policy};
 use seedbed_framework::Check;
 use seedbed_library::Library;
 use seedbed_library::opaque::{Opaque, Program};
@@ -47,6 +48,13 @@ impl Cli {
         self.register(|registry| {
             Registration::default().resources(resources).jobs(jobs).add_to(registry, name)
         })
+    }
+
+    /// Adds the policy `P` of the kind `K`, which is a trait object. `[policy]` can then name it by [`Policy::NAME`].
+    #[must_use]
+    #[track_caller]
+    pub fn policy<K: KindOf<P> + ?Sized, P: Policy>(self) -> Self {
+        Self(self.0.policy::<K, P>())
     }
 
     /// Adds a library under this name.

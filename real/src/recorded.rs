@@ -1,6 +1,7 @@
 //! Replays the recordings of a cluster into a world: for a `[past]`, and for those who only listen.
 
 mod outcomes;
+pub(crate) mod policies;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +12,7 @@ use seedbed_contract::{Duration, Input, Keys, NodeId, Subject, Time, View};
 use seedbed_runner::format::Document;
 use seedbed_runner::run::Description;
 use seedbed_runner::run::driver::{
-    Built, Earlier, Encoding, LaterCommands, Prefix, PreparedRun, Way, caught, written,
+    Built, Earlier, Encoding, LaterCommands, Prefix, PreparedRun, Way, caught, configure, written,
 };
 use seedbed_runner::run::trial::{Listener, Relay};
 use seedbed_runner::run::{Options, Past, Registry};
@@ -75,7 +76,10 @@ pub(crate) fn configured<P: Subject>(
     if about.nodes > NODES_MAX {
         return Err(format!("the recording is of {} nodes, more than the limit of {NODES_MAX}", about.nodes));
     }
-    let config = P::config(&settings, about.nodes)?;
+    let chosen = description.policies();
+    policies::check(about, &chosen)?;
+    let chosen = if about.seed_of_nodes().is_none() { chosen.deployed() } else { chosen };
+    let config = configure::<P>(&settings, about.nodes, &chosen)?;
     let own = about.seed_of_nodes().and_then(|seed| P::config_of_run(&config, seed));
     let config = own.unwrap_or(config);
     // Deployed nodes have no seed.

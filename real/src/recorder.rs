@@ -29,11 +29,17 @@ pub(crate) fn record<P: Subject>(
     if prepared.past.is_some() || plan.script.draw.iter().any(|draw| draw.nodes) {
         return Err("a recording has one key for each life, so the scenario must have no `[past]`, and no `[[draw]]` for its nodes".into());
     }
+    if seedbed_runner::run::Ready::additions(prepared).policy().refuse_guests().is_err() {
+        return Err("a run with a policy in Python cannot be recorded, because a recording holds no code: replay its seed".into());
+    }
     let (of_nodes, key) = plan.seed_of_nodes(seed);
     let about = About {
         protocol: plan.protocol.clone(),
         nodes: plan.setup.nodes,
-        params: prepared.parameters.clone(),
+        params: crate::recorded::policies::after_params(
+            prepared.parameters.clone(),
+            &prepared.description.policies(),
+        ),
     };
     if engine == Engine::Real {
         let scratch = Scratch::new().map_err(|error| format!("cannot create a temporary folder: {error}"))?;

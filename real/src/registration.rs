@@ -7,7 +7,7 @@ use std::sync::Arc;
 use seedbed_contract::settings::{Node, Problem, Problems};
 use seedbed_contract::{Duration, NodeId, Subject};
 use seedbed_runner::explain::RecordedRun;
-use seedbed_runner::run::driver::{self, Driver, Prepare, PreparedRun, written};
+use seedbed_runner::run::driver::{self, Driver, Prepare, PreparedRun, configure, written};
 use seedbed_runner::run::trial::Listener;
 use seedbed_runner::run::{self, Engine, Registry, RunOutcome};
 use seedbed_runner::scenario::{PastSpec, Scenario};
@@ -148,7 +148,15 @@ pub fn find<'a>(registry: &'a Registry, name: &str) -> Option<&'a dyn Entry> {
     if registry.stored_name(name) != name {
         return None;
     }
-    let entry = registry.find(name)?;
+    with_real_engine(registry.find(name)?)
+}
+
+/// What [`Registry::bind`] has made of a protocol that [`find`] has returned.
+pub(crate) fn with_policies(bound: &dyn run::Entry) -> &dyn Entry {
+    with_real_engine(bound).expect("a protocol keeps its driver when it gets policies")
+}
+
+fn with_real_engine(entry: &dyn run::Entry) -> Option<&dyn Entry> {
     let Attachment(upgrade) = entry.attachment()?.downcast_ref()?;
     upgrade(entry)
 }
@@ -246,11 +254,13 @@ impl<P: Subject> Entry for driver::Registration<P> {
         seedbed_library::opaque::check_deployment().map_err(|why| Problem::new(params.span, why))?;
         let mut settings = self.description.read_params(params)?;
         P::adapt(&mut settings, &plan.place());
-        let config = P::config(&settings, nodes).map_err(|message| Problem::new(params.span, message))?;
+        let policies = self.description.policies().deployed();
+        let config = configure::<P>(&settings, nodes, &policies)
+            .map_err(|message| Problem::new(params.span, message))?;
         let about = recording::About {
             protocol: plan.file.protocol.value.clone(),
             nodes,
-            params: written(&settings),
+            params: recorded::policies::after_params(written(&settings), &policies),
         };
         let Registration { resources, jobs, operations, .. } = registered(self);
         Ok(NodeRunner::new::<P>(config, about, *resources, jobs.clone(), *operations, plan))

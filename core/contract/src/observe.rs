@@ -188,6 +188,12 @@ pub trait Probe<P: Protocol>: Clone + Send {
         None
     }
 
+    /// What a reader of this run's results should know, such as a setting that had no effect. Seedbed asks after
+    /// [`Observation::End`], and shows equal warnings of several runs once. A probe that wraps another one must pass the question on.
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Hashes what the probe remembers and later verdicts depend on, such as who has voted for whom. `seedbed explore` merges
     /// two states only if these are equal, too. Leave out times and counters for metrics.
     fn memory(&self, hasher: &mut dyn std::hash::Hasher) {

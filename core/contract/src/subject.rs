@@ -64,7 +64,7 @@ pub trait Subject: Protocol {
         Err("the protocol does not implement `Subject::set_policies`".into())
     }
 
-    /// Shows the meter of each custom policy in this node's state. If policies declare metrics, Seedbed asks after each step.
+    /// Shows the meter of each custom policy in this node's state. In a run with such policies, Seedbed asks after each step.
     fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {
         let _ = visit;
     }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{anyhow, bail};
 use clap::Args;
+use seedbed_contract::policy::Definition;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Fields, Setting, Shape, nearest};
 use seedbed_contract::{Check, Metric, MetricKind};
@@ -26,7 +27,7 @@ use super::{Done, Verdict, print};
   seedbed list raft
   seedbed list faults")]
 pub(super) struct List {
-    /// What to list: the name of a protocol, a Python class such as `gossip.py:Gossip`, or `faults`, `distributions`, `workloads`, `clusters` or
+    /// What to list: the name of a protocol, a Python class such as `gossip.py:Gossip`, or `faults`, `distributions`, `workloads`, `policies`, `clusters` or
     /// `scenarios`. Default: an index, and then everything.
     name: Option<String>,
 }
@@ -38,6 +39,16 @@ impl List {
             && let Some(guest) = GuestName::parse(name)
         {
             let loaded = registry.load_guest(&name.clone().into(), guest, Path::new(""));
+            if loaded.is_err()
+                && let Some(definition) = registry.load_any_policy(guest, Path::new(""))
+            {
+                print(&format!(
+                    "policy.{} = \"{name}\"\n{}",
+                    definition.kind,
+                    indented(&policy(&definition))
+                ))?;
+                return Ok(Verdict::Holds);
+            }
             loaded.map_err(|problem| anyhow!("{problem}"))?;
         }
         let library = registry.library();
@@ -54,7 +65,7 @@ impl List {
         }
         let sections: Vec<(&str, String)> = registry
             .entries()
-            .map(|(name, entry)| (name, protocol(name, registry.alias(name), entry)))
+            .map(|(name, entry)| (name, protocol(name, entry, registry)))
             .chain([
                 ("faults", tagged("Faults: [[fault]] kind = ...", &What::shape())),
                 (
@@ -63,6 +74,7 @@ impl List {
                 ),
                 ("workloads", tagged("Workloads: [workload] kind = ...", &Arrivals::shape())),
             ])
+            .chain(all_policies(registry).map(|text| ("policies", text)))
             .chain(files)
             .collect();
         let text = match &self.name {
@@ -109,9 +121,9 @@ fn built_in(head: &str, texts: &[library::Builtin]) -> anyhow::Result<String> {
     Ok(format!("{head}\n{}", indented(&aligned(&rows.collect::<Vec<_>>()))))
 }
 
-fn protocol(name: &str, alias: Option<&str>, entry: &dyn Entry) -> String {
+fn protocol(name: &str, entry: &dyn Entry, registry: &Registry) -> String {
     let mut text = format!("{name}: {}\n", entry.about());
-    if let Some(alias) = alias {
+    if let Some(alias) = registry.alias(name) {
         text.push_str(&format!("  also called `{alias}`\n"));
     }
     let mut section = |title: &str, body: String| {
@@ -121,6 +133,7 @@ fn protocol(name: &str, alias: Option<&str>, entry: &dyn Entry) -> String {
     };
     section("parameters: [params]", fields(&entry.params()));
     section("commands: [workload.command]", fields(&entry.load()));
+    section("policies: [policy]", policies(entry, registry));
     section("roles", line(entry.roles()));
     section("lies: [[fault]] kind = \"byzantine\", behaviour = \"lie\", lie = ...", line(entry.lies()));
     section("metrics", metrics(&entry.metrics()));
@@ -132,6 +145,43 @@ fn protocol(name: &str, alias: Option<&str>, entry: &dyn Entry) -> String {
     section("conditions: [[check]] always = ... or eventually = ...", checks(&entry.conditions()));
     section("invariants: [[check]] check = ...", checks(&entry.invariants()));
     section("limitations", entry.caveats().iter().map(|caveat| format!("{caveat}\n")).collect());
+    text
+}
+
+/// The decisions of all protocols, if they have any.
+fn all_policies(registry: &Registry) -> Option<String> {
+    let mut text = String::new();
+    for (name, entry) in registry.entries().filter(|(_, entry)| !entry.decisions().is_empty()) {
+        text += &format!(
+            "  of {}\n{}",
+            registry.alias(name).unwrap_or(name),
+            indented(&policies(entry, registry))
+        );
+    }
+    (!text.is_empty()).then(|| format!("Policies: [policy] KIND = ...\n{text}"))
+}
+
+/// The decisions of a protocol, each with the policies that it can have.
+fn policies(entry: &dyn Entry, registry: &Registry) -> String {
+    let mut text = String::new();
+    for decision in entry.decisions() {
+        let built_in = decision.built_in.iter().map(|it| format!("{}: {}\n", it.name, it.about));
+        let all: String = built_in.chain(registry.policies_for(&decision).map(policy)).collect();
+        text += &format!("{}: {}\n{}", decision.kind, decision.about, indented(&all));
+    }
+    text
+}
+
+fn policy(definition: &Definition) -> String {
+    let Definition { kind, name, about, .. } = definition;
+    let mut text = if about.is_empty() { format!("{name}\n") } else { format!("{name}: {about}\n") };
+    let params = fields(&definition.params);
+    if !params.is_empty() {
+        text += &format!("  parameters: [policy.params.{kind}]\n{}", indented(&params));
+    }
+    if !definition.metrics.is_empty() {
+        text += &format!("  metrics\n{}", indented(&metrics(&definition.metrics)));
+    }
     text
 }
 

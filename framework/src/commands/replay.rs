@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use clap::Args;
 use seedbed_reports::Drawing;
-use seedbed_runner::run::guests::GuestName;
 use seedbed_runner::run::{
     ARBITRARY, Engine, Experiment, Point, Registry, Replay as Repeat, Request, RunGuarantee, RunOutcome,
     Seeds, panics, read_faults, replay,
@@ -123,7 +122,7 @@ impl Replay {
         let faults = self.faults.as_deref().map(|path| read_faults(path, nodes)).transpose()?;
         let log = self.log.as_deref().map(open_log).transpose()?;
         let is_same_run = faults.is_none() && !self.audit && engine == Engine::Sim;
-        let is_guest = GuestName::parse(&point.scenario.protocol).is_some();
+        let is_guest = point.has_guests();
         if self.pdb {
             let loader =
                 registry.loader().filter(|_| is_guest).context("--pdb is for protocols in Python")?;

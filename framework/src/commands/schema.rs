@@ -1,10 +1,10 @@
 //! `seedbed schema`: the scenario format as JSON Schema, for editors.
 
 use clap::Args;
-use seedbed_contract::settings::{Field, Fields, Setting, Shape};
+use seedbed_contract::settings::{Choice, Field, Fields, Setting, Shape};
 use seedbed_runner::format::json_schema;
 use seedbed_runner::run::{Entry, Registry};
-use seedbed_runner::scenario::ScenarioFile;
+use seedbed_runner::scenario::{PolicySpec, ScenarioFile};
 
 use super::{Done, Verdict, print};
 
@@ -28,6 +28,9 @@ fn shape(registry: &Registry) -> Shape {
     let Shape::Table(fields) = &mut shape else { return shape };
     if let Some(field) = fields.find_mut("params") {
         field.shape = Shape::Table(params(registry));
+    }
+    if let Some(field) = fields.find_mut(PolicySpec::KEY) {
+        field.shape = Shape::Table(policies(registry));
     }
     if let Some(Field { shape: Shape::Table(workload), .. }) = fields.find_mut("workload")
         && let Some(command) = workload.find_mut("command")
@@ -55,15 +58,32 @@ fn params(registry: &Registry) -> Fields {
     fields
 }
 
-fn own_table(name: &str, entry: &dyn Entry) -> Field {
-    Field {
-        name: name.into(),
-        aliases: Vec::new(),
-        about: format!("parameters of {name}: {}", entry.about()),
-        shape: entry.params(),
-        required: false,
-        default: None,
+/// The decisions of all protocols side by side.
+fn policies(registry: &Registry) -> Fields {
+    let mut fields = Fields::default();
+    let mut params = Fields::default();
+    for decision in registry.entries().flat_map(|(_, entry)| entry.decisions()) {
+        let built_in =
+            decision.built_in.iter().map(|it| Choice { name: it.name.clone(), about: it.about.clone() });
+        let custom = registry
+            .policies_for(&decision)
+            .map(|it| Choice { name: it.name.clone(), about: it.about.clone() });
+        // A class in Python may have any name, and any parameters.
+        let names = Shape::Either(vec![Shape::Choice(built_in.chain(custom).collect()), String::shape()]);
+        share(&mut fields.plain, optional(decision.kind, decision.about.into(), names));
+        let about = format!("parameters of the {} policy", decision.kind);
+        share(&mut params.plain, optional(decision.kind, about, Shape::Map(Box::new(Shape::Any))));
     }
+    fields.plain.push(optional("params", "parameters of custom policies".into(), Shape::Table(params)));
+    fields
+}
+
+fn own_table(name: &str, entry: &dyn Entry) -> Field {
+    optional(name, format!("parameters of {name}: {}", entry.about()), entry.params())
+}
+
+fn optional(name: &str, about: String, shape: Shape) -> Field {
+    Field { name: name.into(), aliases: Vec::new(), about, shape, required: false, default: None }
 }
 
 /// Adds a key that other protocols may have, too, and mean in their own way.

@@ -51,14 +51,19 @@ pub(super) fn protocol<'a>(
             )
         })?;
     }
-    crate::find(registry, &about.protocol).with_context(|| {
+    let entry = crate::find(registry, &about.protocol).with_context(|| {
         let known: Vec<&str> = registry.names().collect();
         format!(
             "the recording is of the protocol {}, but this program knows only {}: use the program that recorded it",
             about.protocol,
             known.join(", ")
         )
-    })
+    })?;
+    let policies = crate::recorded::policies::spec(about).map_err(anyhow::Error::msg)?;
+    let bound = registry
+        .bind(entry, &policies)
+        .map_err(|problems| anyhow!("this program lacks a policy of the recording: {problems}"))?;
+    Ok(crate::registration::with_policies(bound.leak()))
 }
 
 /// Replays all recorded lives of a node, and reports for each whether it did the same.

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Error};
 use clap::Args;
-use seedbed_contract::settings::Value;
+use seedbed_contract::settings::{Setting, Value};
 use seedbed_contract::{Duration, NodeId};
 use seedbed_framework::commands::folder::{RESULTS, free};
 use seedbed_framework::commands::hunt::duration;
@@ -108,6 +108,8 @@ fn measured(recordings: &Recordings, registry: &Registry) -> anyhow::Result<Stri
         super::recorded::protocol(&recordings.about, registry)?.delays(recordings).map_err(Error::msg)?;
     let (from, to) = delays.unwrap_or((DELAY, DELAY));
     let (from, to) = (from.as_nanos() / 1000 + 1, to.as_nanos() / 1000 + 2);
+    let policy = crate::recorded::policies::spec(&recordings.about).map_err(Error::msg)?;
+    let policy = policy.write().map_or_else(String::new, |table| format!("policy = {table}\n"));
     Ok(format!(
         "title = \"Futures of a recorded cluster\"
 protocol = {}
@@ -116,7 +118,7 @@ cluster.nodes = {}
 network.latency = {{ distribution = \"uniform\", from = \"{from}us\", to = \"{to}us\" }}
 network.hints = \"1ms\"
 disk.sync = \"1ms\"
-",
+{policy}",
         quoted(&recordings.about.protocol),
         recordings.nodes()
     ))

@@ -7,12 +7,14 @@ use std::path::PathBuf;
 
 use seedbed_contract::settings::{Problem, Problems, Span, Value};
 use seedbed_contract::{NodeId, users};
+use seedbed_runner::format::NOWHERE;
 use seedbed_runner::run::Registry;
 use seedbed_runtime::identity::FIRST_JOINED;
 use seedbed_runtime::store::StoreError;
 
 use super::home::voters;
 use super::operations::operations_of;
+use super::policies::{self, AgreedPolicies};
 use super::service::Run;
 use super::{ClusterPlan, NodeFile, StoredService, StoredVoters};
 
@@ -52,6 +54,7 @@ impl Change<'_> {
         let mut contradicting = Vec::new();
         for run in self.plan.file.protocols() {
             let stored = self.stored(run);
+            self.check_policies(run, &stored)?;
             let operations = operations_of(self.registry, run.protocol);
             match operations.voters(&stored) {
                 Ok(None) => {}
@@ -93,6 +96,16 @@ impl Change<'_> {
             problems.push(Problem::new(self.place_of_voters(), message).help(help));
         }
         if problems.is_empty() { Ok(warnings) } else { Err(problems) }
+    }
+
+    /// Refuses other policies than those that the data were written with. No node would start with them.
+    fn check_policies(&self, run: Run<'_>, stored: &StoredService) -> Result<(), Problems> {
+        let Some(entry) = self.registry.find(run.protocol) else { return Ok(()) };
+        let mut params = self.registry.params(run.protocol, run.params);
+        let bound = policies::bind(entry, &mut params, self.registry)?;
+        let agreed = AgreedPolicies::of(&bound.entry().policies(), &entry.decisions());
+        let checked = stored.folders().try_for_each(|folder| agreed.check(folder, run.protocol));
+        checked.map_err(|message| Problem::new(NOWHERE, message).into())
     }
 
     /// Refuses cluster keys that do not open a file which the keys of the last start opened. The plan must have its secrets.

@@ -8,6 +8,7 @@ use seedbed_contract::settings::{Aliases, Node, Problem, Problems, Setting, Span
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::library;
 use seedbed_runner::run::Registry;
+use seedbed_runner::scenario::PolicySpec;
 use seedbed_sort::ColdSort;
 
 use super::node::{NAMES_MAX, check_names};
@@ -140,6 +141,7 @@ impl ClusterPlan {
     pub fn load(path: &Path, sets: &[(String, String)], registry: &Registry) -> Result<Self, Report> {
         let mut document = registry.accept_aliases(document(path, registry)?, sets)?;
         super::aliases::set(&mut document, sets, registry)?;
+        super::policies::move_into_params(&mut document)?;
         let folder = std::path::absolute(path).unwrap_or_default().with_file_name("");
         let loaded = super::code::load_for_cluster(&document.read()?, &folder, registry);
         loaded.map_err(|problem| document.report(problem.into()))?;
@@ -148,7 +150,8 @@ impl ClusterPlan {
 
     /// The name of the cluster of a file. A cluster must stop even if somebody has broken the code that its file names.
     pub(crate) fn name_in(path: &Path, registry: &Registry) -> Result<String, Report> {
-        let document = document(path, registry)?;
+        let mut document = document(path, registry)?;
+        document.remove(PolicySpec::KEY);
         name(&document.read()?, &stem(path)).map_err(|problem| document.report(problem.into()))
     }
 

@@ -7,16 +7,21 @@
 //! The first line is the version of the folder: the epoch, the list of members, the store and the events. The second one is
 //! the protocol whose records the store holds, and the version that all members read. Folders of version 0.1.0 have no such
 //! file. A node of a cloud has `cloud 1` there, and another such file in the folder of each service.
+//!
+//! If the data depend on custom policies, the version of the folder is 2, and a line for each policy follows. So a release that knows
+//! no policies refuses the folder.
 
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use super::home::HomeError;
+use super::policies::AgreedPolicies;
 use super::private_files::replace;
 
 const NAME: &str = "format";
 const VERSION: u16 = 1;
+const VERSION_WITH_POLICIES: u16 = 2;
 
 /// Why a node cannot use its data.
 #[derive(Debug, thiserror::Error)]
@@ -52,6 +57,8 @@ pub(super) struct DataFormat {
     protocol: String,
     /// The version of the protocol that all members read.
     pub(super) agreed: u16,
+    /// The custom policies that the data depend on.
+    pub(super) policies: AgreedPolicies,
 }
 
 impl DataFormat {
@@ -62,6 +69,7 @@ impl DataFormat {
         (oldest, newest): (u16, u16),
     ) -> Result<Self, FormatError> {
         let path = data.join(NAME);
+        let mut policies = AgreedPolicies::default();
         let agreed = match fs::read_to_string(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => oldest,
             Err(error) => return Err(FormatError::Failed { path, error }),
@@ -70,10 +78,16 @@ impl DataFormat {
                 let (head, rest) = text.split_once('\n').ok_or_else(damaged)?;
                 let version =
                     head.strip_prefix("seedbed data ").and_then(|version| version.parse::<u16>().ok());
-                if version.ok_or_else(damaged)? > VERSION {
+                let version = version.ok_or_else(damaged)?;
+                if version > VERSION_WITH_POLICIES {
                     return Err(FormatError::Later(data.to_owned()));
                 }
-                let (name, version) = rest.trim_end().rsplit_once(' ').ok_or_else(damaged)?;
+                let (of_protocol, rest) = rest.split_once('\n').unwrap_or((rest, ""));
+                policies.0.extend(rest.trim_end().lines().map(String::from));
+                if policies.0.is_empty() == (version == VERSION_WITH_POLICIES) {
+                    return Err(damaged());
+                }
+                let (name, version) = of_protocol.trim_end().rsplit_once(' ').ok_or_else(damaged)?;
                 if name != protocol {
                     return Err(FormatError::Protocol { path: data.to_owned(), protocol: name.to_owned() });
                 }
@@ -83,7 +97,7 @@ impl DataFormat {
                 }
             }
         };
-        Ok(Self { path, protocol: protocol.to_owned(), agreed })
+        Ok(Self { path, protocol: protocol.to_owned(), agreed, policies })
     }
 
     /// Whether this folder has such a file.
@@ -105,7 +119,9 @@ impl DataFormat {
 
     /// Stores the versions. Comes before the first record of a new version.
     pub(super) fn save(&self) -> Result<(), FormatError> {
-        let text = format!("seedbed data {VERSION}\n{} {}\n", self.protocol, self.agreed);
+        let version = if self.policies.0.is_empty() { VERSION } else { VERSION_WITH_POLICIES };
+        let mut text = format!("seedbed data {version}\n{} {}\n", self.protocol, self.agreed);
+        text.extend(self.policies.0.iter().map(|line| format!("{line}\n")));
         if fs::read_to_string(&self.path).is_ok_and(|before| before == text) {
             return Ok(());
         }
@@ -132,7 +148,7 @@ mod tests {
         let other = DataFormat::check(&data, "scheduler", (1, 9));
         assert!(matches!(other, Err(FormatError::Protocol { protocol, .. }) if protocol == "documents"));
         for (text, is_later) in
-            [("seedbed data 2\nanything\n", true), ("seedbed data 1\nx\n", false), ("", false)]
+            [("seedbed data 3\nanything\n", true), ("seedbed data 1\nx\n", false), ("", false)]
         {
             fs::write(data.join(NAME), text).unwrap();
             let error = check((1, 3)).unwrap_err();

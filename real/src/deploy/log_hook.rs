@@ -7,6 +7,7 @@ use std::panic::RefUnwindSafe;
 use seedbed_contract::Subject;
 use seedbed_contract::settings::{Node, Problems, Setting, Value};
 use seedbed_runner::run::Registry;
+use seedbed_runner::run::driver::configure;
 use seedbed_runtime::store::StoreError;
 
 use super::operations::operations_of;
@@ -52,10 +53,15 @@ impl NodeFile {
         protocol: &str,
         registry: &Registry,
     ) -> Result<P::Config, String> {
-        let params = self.service_params(protocol, registry)?;
+        let mut params = self.service_params(protocol, registry)?;
+        let bound = registry.find(protocol).map(|entry| super::policies::bind(entry, &mut params, registry));
+        let bound = bound
+            .transpose()
+            .map_err(|problems| format!("the policies of `{protocol}` are invalid: {problems}"))?;
+        let policies = bound.map(|bound| bound.entry().policies()).unwrap_or_default();
         let settings = <P::Settings as Setting>::read(&params, &mut Problems::default());
         let settings = settings.ok_or_else(|| format!("the parameters of `{protocol}` are invalid"))?;
-        P::config(&settings, super::node::nodes(self))
+        configure::<P>(&settings, super::node::nodes(self), &policies.deployed())
     }
 
     fn service_params(&self, protocol: &str, registry: &Registry) -> Result<Node, String> {

@@ -22,6 +22,7 @@ mod memory;
 mod node;
 pub(crate) mod node_backup;
 mod operations;
+mod policies;
 mod ports;
 pub mod private_files;
 mod process;

@@ -13,6 +13,7 @@ use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
 use super::log_hook::{LogHooks, add_cloud_flags};
+use super::policies::{self, AgreedPolicies};
 use super::service::{self, ServiceTable};
 use super::{Address, Limits, NodeRunner, ServeError};
 
@@ -177,7 +178,8 @@ impl NodePlan {
     /// # Errors
     /// As for [`load`](Self::load).
     pub fn read(document: Document, home: PathBuf, registry: &Registry) -> Result<Self, Report> {
-        let document = registry.accept_aliases(document, &[])?;
+        let mut document = registry.accept_aliases(document, &[])?;
+        policies::move_into_params(&mut document)?;
         let mut file: NodeFile = document.read()?;
         super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
         let data = home.join(&file.data);
@@ -241,9 +243,12 @@ impl NodePlan {
         if self.is_cloud() {
             add_cloud_flags(&mut params, protocol, registry);
         }
+        let bound = policies::bind(entry, &mut params, registry).map_err(|problems| self.report(problems))?;
+        let entry = crate::registration::with_policies(bound.entry());
         let mut node =
             entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))?;
         for runner in &mut node.services {
+            runner.policies = AgreedPolicies::of(&entry.policies(), &entry.decisions());
             runner.flaws = super::flaws::planted(&params);
             runner.needs_revoked_voters = entry.operations().needs_revoked_voters();
         }
@@ -328,7 +333,9 @@ pub(super) fn check_protocol(
         None if GuestName::parse(name).is_some() => {}
         None => problems.push(Problem::unknown(name.span, "protocol", name, registry.names_and_aliases())),
         Some(entry) => {
-            if let Err(found) = entry.accepts(&registry.params(name, params), nodes) {
+            let mut params = registry.params(name, params);
+            let bound = policies::bind(entry, &mut params, registry);
+            if let Err(found) = bound.and_then(|bound| bound.entry().accepts(&params, nodes)) {
                 problems.extend(found.list().iter().cloned());
             }
         }

@@ -1,6 +1,6 @@
 //! One protocol of a node, from its store to its host. A node has one, or one for each service of a cloud.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use seedbed_contract::{Life, Members, NodeId, Occasion, Restore, Subject, Tag};
@@ -19,6 +19,7 @@ use seedbed_runtime::store::pack::{self, Pack};
 use super::background::{Revoked, follow, log_damage, log_readiness, members_of, upgrade};
 use super::format::DataFormat;
 use super::log::Log;
+use super::policies::AgreedPolicies;
 use super::{NodePlan, ServeError, flaws, service};
 
 /// A protocol that is ready to run.
@@ -37,6 +38,7 @@ pub(super) struct Runner {
     pub(super) flaws: Option<String>,
     /// See [`Operations::needs_revoked_voters`](super::Operations::needs_revoked_voters).
     pub(super) needs_revoked_voters: bool,
+    pub(super) policies: AgreedPolicies,
 }
 
 /// Begins a life. This alone depends on the protocol's types; all else in this file is compiled once for all
@@ -103,12 +105,19 @@ impl Runner {
             about,
             flaws: None,
             needs_revoked_voters: true,
+            policies: AgreedPolicies::default(),
         }
     }
 
     /// The same as a service of a cloud.
     pub(super) fn named(self, name: &str, protocol: &str) -> Self {
         Self { name: Some(name.into()), about: About { protocol: protocol.into(), ..self.about }, ..self }
+    }
+
+    /// Checks that its part of the node's data was written with its policies.
+    pub(super) fn check_policies(&self, data: &Path) -> Result<(), String> {
+        let folder = self.name.as_ref().map_or_else(|| data.to_owned(), |name| service::folder(data, name));
+        self.policies.check(&folder, &self.about.protocol)
     }
 
     /// Opens its store in the data of the node. One that has run before must find it.
@@ -120,7 +129,8 @@ impl Runner {
             has_run = DataFormat::is_in(&path) || marker.as_ref().is_some_and(|marker| marker.exists());
             path.parent().into_iter().chain([&*path]).try_for_each(super::serve::make_folder)?;
         }
-        let format = DataFormat::check(&path, &self.about.protocol, self.versions)?;
+        let mut format = DataFormat::check(&path, &self.about.protocol, self.versions)?;
+        format.policies = self.policies.clone();
         let mut store =
             StoreLog::open(&path.join("store"), Options { create: !has_run, ..Options::default() })?;
         let mut unreadable = Vec::new();
@@ -142,6 +152,10 @@ impl Runner {
 impl Opened {
     pub(super) const fn life(&self) -> Life {
         self.store.life
+    }
+
+    pub(super) const fn policies(&self) -> &AgreedPolicies {
+        &self.runner.policies
     }
 
     pub(super) fn versions(&self) -> ServiceVersions {

@@ -35,6 +35,7 @@ use super::keyring::{KeyFiles, Keyring};
 use super::link_log::LinkLog;
 use super::log::Log;
 use super::node_backup::missing_certificate;
+use super::policies::protocol_in_hello;
 use super::reconfigure::reconfigured;
 use super::returning::{self, OnOldCopy};
 use super::runner::{Opened, Runner, Shared};
@@ -204,6 +205,9 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
     {
         return Err(ServeError::System(advice));
     }
+    // Before anything is written, also for another service.
+    let data = plan.path(&plan.file.data);
+    node.services.iter().try_for_each(|runner| runner.check_policies(&data)).map_err(ServeError::System)?;
     let on_old_copy = tokio::select! {
         biased;
         checked = returning::check(&plan, &log) => checked?,
@@ -337,7 +341,10 @@ impl Data {
         let services = services.into_iter().map(|runner| runner.open(path.clone(), epochs.is_known()));
         let services = services.collect::<Result<_, _>>()?;
         epochs.remember()?;
-        format.save()?;
+        // A single protocol shares this file with its node, and has saved it with its policies.
+        if plan.is_cloud() {
+            format.save()?;
+        }
         Ok(Self { path, format, files, next_key, roster_service, services })
     }
 
@@ -383,7 +390,7 @@ impl Connections {
             life: data.services[0].life(),
             // Nodes of different epochs count different voters: they must not talk.
             cluster: format!("{} (epoch {})", *file.cluster, file.epoch),
-            protocol: file.protocol.value.clone(),
+            protocol: protocol_in_hello(&file.protocol, data.services.iter().map(Opened::policies)),
             version: newest,
             // Members write kinds of this version already.
             oldest: data.format.agreed,

@@ -51,6 +51,10 @@ impl StoredService {
         !self.folders.is_empty()
     }
 
+    pub(super) fn folders(&self) -> impl Iterator<Item = &Path> {
+        self.folders.iter().map(|(_, folder)| folder.as_path())
+    }
+
     /// The path of the store on each node.
     pub fn stores(&self) -> impl Iterator<Item = PathBuf> {
         self.folders.iter().map(|(_, folder)| folder.join("store"))

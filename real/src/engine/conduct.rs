@@ -375,6 +375,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
         let member = &mut self.cluster.members[node.0 as usize];
         (member.state, member.clock) = (Some(state), (clock, now));
         blobs.into_iter().for_each(|change| member.disk_view.apply(change));
+        self.observer.read_meters(node, &self.cluster);
         self.tell(node, told);
     }
 

@@ -29,6 +29,7 @@ pub use crate::experiment::source::Source;
 pub use crate::experiment::{Experiment, Point, RUNS_MAX, Request, Seeds};
 pub use crate::plan::faults::read_faults;
 pub use crate::registry::entry::Entry;
+pub use crate::registry::policies::BoundEntry;
 pub use crate::registry::{Registry, programs};
 
 pub mod driver {
@@ -39,6 +40,7 @@ pub mod driver {
     pub use crate::execution::driver::{Driver, Prepare};
     #[doc(hidden)]
     pub use crate::{
+        common::description::configure,
         common::panics::caught,
         execution::conditions::Conditions,
         execution::no_effect::Evidence,

@@ -99,6 +99,7 @@ impl RefUnwindSafe for Policies {}
 pub struct Policies {
     /// In the alphabetical order of their kinds.
     chosen: Vec<Chosen>,
+    are_deployed: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -151,6 +152,19 @@ impl Policies {
         })
     }
 
+    /// The same for a deployed node.
+    #[must_use]
+    pub fn deployed(self) -> Self {
+        Self { are_deployed: true, ..self }
+    }
+
+    /// Whether the node's data outlive its program, so that a log must record its policies. In an experiment, these bytes would
+    /// be a cost that the built-in policies do not have.
+    #[must_use]
+    pub const fn are_deployed(&self) -> bool {
+        self.are_deployed
+    }
+
     /// Returns true if built-in policies make all decisions.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
@@ -170,7 +184,7 @@ impl Policies {
 
 impl PartialEq for Policies {
     fn eq(&self, other: &Self) -> bool {
-        self.identities().eq(other.identities())
+        self.are_deployed == other.are_deployed && self.identities().eq(other.identities())
     }
 }
 

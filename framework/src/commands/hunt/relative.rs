@@ -2,10 +2,13 @@
 
 use std::path::Path;
 
-use seedbed_contract::settings::Value;
+use seedbed_contract::settings::{Value, read};
+use seedbed_runner::format::Document;
 use seedbed_runner::run::guests::GuestName;
+use seedbed_runner::scenario::PolicySpec;
 
 const PROTOCOL: &str = "protocol = ";
+const POLICY: &str = "policy = ";
 /// The line with the parameters of a program, whose command is among them.
 const PARAMS_OF_PROGRAM: &str = "protocol = \"program\"\nparams = ";
 
@@ -36,7 +39,22 @@ pub(super) fn for_file(text: &str, path: &Path) -> String {
         };
         Some(text.replacen(params, &params.split('"').map(shorter).collect::<Vec<_>>().join("\""), 1))
     };
-    with_guest().or_else(with_program).unwrap_or_else(|| text.into())
+    let with_policies = || {
+        let line = text.lines().find(|line| line.starts_with(POLICY))?;
+        let document = Document::parse("policy", line).ok()?;
+        let spec: PolicySpec = read(document.root().table()?.find(PolicySpec::KEY)?).ok()?;
+        let mut shorter = line.to_owned();
+        for name in spec.names() {
+            if let Some(GuestName { file, class }) = GuestName::parse(name)
+                && let Some(way) = from_file(file)
+            {
+                let quoted = |name: String| Value::Text(name).to_string();
+                shorter = shorter.replace(&quoted(name.value.clone()), &quoted(format!("{way}:{class}")));
+            }
+        }
+        Some(text.replacen(line, &shorter, 1))
+    };
+    with_guest().or_else(with_program).or_else(with_policies).unwrap_or_else(|| text.into())
 }
 
 /// The way from a folder to a file, with `/` on every system. `None` unless both are in the project.

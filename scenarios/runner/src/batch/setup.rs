@@ -1,6 +1,7 @@
 //! The set-up of an experiment as its report tells it: what was said beyond the defaults, with all values of
 //! the sweep.
 
+use seedbed_contract::policy::Identity;
 use seedbed_contract::settings::{Fields, Node, Setting, Shape, Table, Value};
 use seedbed_reports::{About, PARAMETERS_OF, Parameter, Section};
 use seedbed_sort::ColdSort;
@@ -264,7 +265,42 @@ pub(crate) fn parameters(experiment: &Experiment, protocol: &str) -> Vec<Paramet
         value,
         set: points().any(|point| is_set(&point.scenario, name)),
     };
-    said.values(&Shape::Any).map(row).collect()
+    said.values(&Shape::Any).map(row).chain(policy_parameters(experiment, protocol)).collect()
+}
+
+/// The custom policies of a protocol, and their parameters, with all values that the sweep gives them.
+fn policy_parameters(experiment: &Experiment, protocol: &str) -> Vec<Parameter> {
+    #[derive(Default)]
+    struct Key {
+        said: Said,
+        is_set: bool,
+    }
+    // Each key has its own `Said`, because a point without the key has no default for it.
+    let mut keys = std::collections::BTreeMap::<String, Key>::new();
+    let mut add = |name: String, value: String, is_set: bool| {
+        let key = keys.entry(name.clone()).or_default();
+        key.said.add(&[(name, value)]);
+        key.is_set |= is_set;
+    };
+    for point in experiment.points.iter().filter(|point| point.scenario.protocol.as_str() == protocol) {
+        let written = point.ready.additions().policy();
+        for Identity { kind, name, version, params, .. } in point.ready.policies().identities() {
+            add(format!("policy.{kind}"), format!("{name}, version {version}"), true);
+            let Value::Table(params) = Value::from(params) else { continue };
+            for entry in params.entries() {
+                let is_set =
+                    written.params.find(kind).and_then(|own| own.table()?.find(&entry.key)).is_some();
+                add(format!("policy.params.{kind}.{}", entry.key), shortened(&entry.node.value), is_set);
+            }
+        }
+    }
+    let mut rows = Vec::new();
+    for key in keys.values() {
+        for (name, value) in key.said.values(&Shape::Any) {
+            rows.push(Parameter { protocol: protocol.into(), name: name.into(), value, set: key.is_set });
+        }
+    }
+    rows
 }
 
 /// Whether a scenario sets a parameter, for every protocol or for its own.

@@ -1,6 +1,7 @@
 //! What a protocol says of itself. Most say it through their type. One type that stands for many protocols, such as the
 //! adapter for libraries, says it through a value.
 
+use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape};
 use seedbed_contract::{Check, FaultKind, Metric, Subject};
 
@@ -32,6 +33,10 @@ pub trait Description<P: Subject>: Send + Sync {
     /// All that is wrong with it.
     fn read_load(&self, command: Option<&Node>) -> Result<P::Load, Problems> {
         command.map_or_else(|| Ok(P::Load::default()), settings::read)
+    }
+    /// The custom policies that a file has chosen for it.
+    fn policies(&self) -> Policies {
+        Policies::default()
     }
     /// See [`Subject::metrics`].
     fn metrics(&self) -> Vec<Metric> {
@@ -84,6 +89,22 @@ pub trait Description<P: Subject>: Send + Sync {
         let _ = seed;
         run();
     }
+}
+
+/// Makes the configuration of a protocol with its custom policies.
+///
+/// # Errors
+/// What the protocol has against the parameters or the policies.
+pub fn configure<P: Subject>(
+    settings: &P::Settings,
+    nodes: u32,
+    policies: &Policies,
+) -> Result<P::Config, String> {
+    let mut config = P::config(settings, nodes)?;
+    if !policies.is_empty() {
+        P::set_policies(&mut config, policies)?;
+    }
+    Ok(config)
 }
 
 /// What the nodes of a protocol are. Only programs differ from the default.

@@ -33,6 +33,15 @@ pub fn warn(text: impl Into<String>) {
     });
 }
 
+/// Adds a warning to the findings of a run, on either engine.
+pub(crate) fn add_warning(findings: &mut Findings, text: String) {
+    Remarks::change(findings, |remarks| {
+        if remarks.warnings.len() < WARNINGS_MAX {
+            remarks.warnings.insert(text);
+        }
+    });
+}
+
 /// Moves the warnings of this thread into the findings of the run that has just ended.
 pub(crate) fn collect_warnings(findings: &mut Findings) {
     let mut warnings = WARNINGS.take();

@@ -8,6 +8,7 @@ pub(crate) mod driver;
 pub(crate) mod no_effect;
 pub(crate) mod observer;
 pub(crate) mod past;
+mod policy_meters;
 pub(crate) mod prepared_run;
 pub(crate) mod probes;
 pub(crate) mod ready;

@@ -1,20 +1,21 @@
 //! Observes a running world, and passes its events to the probes and the workload.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use seedbed_contract::{
-    CommandId, Declared, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Subject, Time, View,
-    expect_role,
+    CommandId, Declared, EffectOf, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe,
+    Subject, Time, View, expect_role,
 };
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::Traffic;
 use seedbed_sim::{Down, Tally, Watch, World};
 
+use super::policy_meters::PolicyMeters;
 use super::prepared_run::PreparedRun;
 use super::probes::Probes;
 use crate::common::monitor::Monitor;
-use crate::common::remarks::unjudged;
+use crate::common::remarks::{add_warning, unjudged};
 use crate::common::run_failure::RunFailure;
 use crate::plan::metrics::{EVERY_RUN, open_commands};
 use crate::workload::agenda::FIRST_ID;
@@ -51,6 +52,7 @@ pub struct Observer<P: Subject> {
     pub is_in_past: bool,
     /// The commands of `[[command]]` that have reached their nodes.
     pub(crate) delivered: BTreeSet<CommandId>,
+    policies: Option<Box<PolicyMeters>>,
 }
 
 /// What was known when the warm-up ended.
@@ -93,6 +95,7 @@ impl<P: Subject> Observer<P> {
             later: None,
             is_in_past: false,
             delivered: BTreeSet::new(),
+            policies: PolicyMeters::of(description.policies()),
         }
     }
 
@@ -113,7 +116,21 @@ impl<P: Subject> Observer<P> {
 
     /// What was found, with what every run counts; and what could not be found out.
     pub fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
-        let Self { mut findings, mut clients, mut recorder, mut probe, workload, warm_up, later, .. } = self;
+        let Self {
+            mut findings,
+            mut clients,
+            mut recorder,
+            mut probe,
+            workload,
+            warm_up,
+            later,
+            policies,
+            ..
+        } = self;
+        if let Some(policies) = policies {
+            policies.finish(&mut findings);
+        }
+        probe.own.warnings().into_iter().for_each(|warning| add_warning(&mut findings, warning));
         findings.censor_open_durations(end);
         // What every run counts is declared by no protocol.
         let declared = findings.declared.take();
@@ -177,11 +194,24 @@ impl<P: Subject> Observer<P> {
         (workload, Context { clients, recorder, built_in_checks: &mut probe.ready, findings })
     }
 
+    /// A node has made a step, in which its custom policies may have measured something.
+    #[inline]
+    pub fn read_meters(&mut self, node: NodeId, view: &dyn View<P>) {
+        if let Some(policies) = &mut self.policies {
+            policies.read(node, view, &mut self.findings);
+        }
+    }
+
     /// Shows an event to the probe.
     pub fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>) {
         if matches!(what, Observation::Healed | Observation::End) {
             let states = (0..view.nodes()).filter_map(|node| view.state(NodeId(node)));
             states.for_each(|state| expect_role(state.role(), self.roles));
+        }
+        if let Observation::Down { node } = what
+            && let Some(policies) = &mut self.policies
+        {
+            policies.reader.end_life(node);
         }
         self.workload.observe(&what, view);
         let is_end = matches!(what, Observation::End);
@@ -253,6 +283,10 @@ impl WarmUp {
 impl<P: Subject> Watch<P> for Observer<P> {
     fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
         self.monitor.step(|| (world.now(), format!("{node} with the input {input:?}")));
+    }
+    #[inline]
+    fn stepped(&mut self, world: &World<P>, node: NodeId, _: &VecDeque<EffectOf<P>>) {
+        self.read_meters(node, world);
     }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
         self.observe(Observation::Sent { from, to, message }, world);

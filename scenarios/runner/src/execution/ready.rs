@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::policy::Policies;
 use seedbed_contract::{FaultKind, Subject};
 use seedbed_sim::Watch;
 use seedbed_sim::fault::{Generator, Kind};
@@ -53,6 +54,10 @@ pub trait Ready: Send + Sync {
     }
     /// The protocol's parameters as they are in force, those left to their defaults included.
     fn parameters(&self) -> &str;
+    /// The custom policies, with all their parameters.
+    fn policies(&self) -> Policies {
+        Policies::default()
+    }
 
     /// Runs a variant of the scenario up to its first failure.
     #[doc(hidden)]
@@ -134,6 +139,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
             .additions
             .crash_stop
             .or_else(|| self.description.crash_stop(&self.config, self.plan.setup.nodes))
+    }
+
+    fn policies(&self) -> Policies {
+        self.description.policies()
     }
 
     fn parameters(&self) -> &str {

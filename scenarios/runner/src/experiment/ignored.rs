@@ -104,7 +104,14 @@ impl Ignored {
         warnings
     }
 
-    fn note(&mut self, place: Span, name: String, is_ignored: bool, why: &str) {
+    /// Like [`note`](Self::note), for a value that may be meant for the points that `--set` or `--quick` leave out.
+    pub(super) fn note_for_other_points(&mut self, value: &Node, name: String, is_ignored: bool, why: &str) {
+        if !self.is_narrowed || is_argument(value) {
+            self.note(value.span, name, is_ignored, why);
+        }
+    }
+
+    pub(super) fn note(&mut self, place: Span, name: String, is_ignored: bool, why: &str) {
         if is_ignored {
             self.keys.entry((place, name)).or_insert_with(|| Fate::Ignored(why.into()));
         } else {

@@ -5,6 +5,7 @@ pub(crate) mod copy;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
 pub(crate) mod named_check;
+mod policies;
 pub(crate) mod readings;
 pub(crate) mod references;
 pub(crate) mod result_folders;
@@ -19,12 +20,13 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use seedbed_contract::Metric;
-use seedbed_contract::settings::{Aliases, Problem, Problems, Setting, Spanned, Value};
+use seedbed_contract::settings::{Aliases, Problem, Problems, Setting, Spanned, StoredValue, Value};
 use seedbed_sim::distribution::Files;
 
 use self::copy::{Asked, Remembered};
 use self::ignored::Ignored;
 use self::named_check::NamedCheck;
+use self::policies::NamedPolicies;
 use self::readings::Readings;
 use self::references::Labels;
 use self::sets::{Assigned, Set};
@@ -130,6 +132,15 @@ pub struct Point {
     pub(crate) caveats: &'static [&'static str],
 }
 
+impl Point {
+    /// Whether its protocol or one of its policies is a [guest](crate::run::guests).
+    #[must_use]
+    pub fn has_guests(&self) -> bool {
+        GuestName::parse(&self.scenario.protocol).is_some()
+            || self.ready.additions().policy().guest().is_some()
+    }
+}
+
 impl std::fmt::Debug for Experiment {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Experiment")
@@ -188,6 +199,8 @@ impl Experiment {
             let _ = node.text().map(|name| load_guest(&name.to_owned().into()));
         }
         note_columns(&mut measured, &document, &written, registry);
+        let mut policies = NamedPolicies::new(registry, &source.files.folder, &files);
+        policies.note_written(&document, &written);
         let mut document = registry.accept_aliases(document, &request.sets)?;
         let assigned = Assigned::new(&mut document, &request.sets, request.is_quick, registry)?;
         let spelling = Spelling::new(&assigned.axes, &written, &document, registry);
@@ -203,14 +216,16 @@ impl Experiment {
         let mut at = |point: &format::Point| {
             let mut document = assigned.at(&document, point, registry)?;
             document.edit(|root| spelling.apply(root))?;
-            let file = document.read::<ScenarioFile>()?;
+            let mut file = document.read::<ScenarioFile>()?;
             unchecked.get_or_insert_with(|| file.unchecked.clone());
             let scenario = &file.scenario;
             load_guest(&scenario.protocol).map_err(|problem| document.report(problem.into()))?;
             if request.engine == Engine::Real {
+                file.policy.refuse_guests().map_err(|problem| document.report(problem.into()))?;
                 crate::registry::refuse::refuse(scenario, document.root(), registry)
                     .map_err(|problems| document.report(problems))?;
             }
+            policies.resolve(&mut file, &mut ignored).map_err(|problem| document.report(problem.into()))?;
             let made = make(file, point, &document, registry, &files, &mut columns)
                 .map_err(|problems| document.report(problems))?;
             ignored.look_at_assignments(&assigned, point, &document);
@@ -227,6 +242,8 @@ impl Experiment {
             points.push(made?);
             files.readings.borrow_mut().end_point();
         }
+        policies.refuse_unknown_params().map_err(|problems| document.report(problems))?;
+        add_columns(&mut measured, policies.metrics.into_iter().map(Column::of));
         let of_verdicts = columns_of_verdicts(&points, &columns);
         add_columns(&mut columns, of_verdicts);
         let first: &Scenario = &points[0].scenario;
@@ -249,7 +266,7 @@ impl Experiment {
         add_columns(&mut columns, readings.column());
         let files = files.into_read();
         let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
-        let workers = registry.loader().filter(|_| !guests.is_empty()).map(|loader| {
+        let workers = registry.loader().filter(|_| points.iter().any(Point::has_guests)).map(|loader| {
             let sent = SentExperiment {
                 text: text.to_string(),
                 path: path.clone().into(),
@@ -280,7 +297,7 @@ impl Experiment {
 
     /// The processes that do the simulated runs of a point. `None` if this process does them.
     pub(crate) fn workers_of(&self, point: &Point) -> Option<&Arc<Workers>> {
-        self.workers.as_ref().filter(|_| GuestName::parse(&point.scenario.protocol).is_some())
+        self.workers.as_ref().filter(|_| point.has_guests())
     }
 
     /// One sentence for each key that every point ignores. The tables of its runs have these warnings, and further ones.
@@ -448,7 +465,7 @@ fn seeds(
 pub const RUNS_MAX: u64 = 1_000_000;
 
 fn make(
-    ScenarioFile { mut scenario, strict, mut unchecked, crash_stop }: ScenarioFile,
+    ScenarioFile { mut scenario, strict, mut unchecked, crash_stop, policy }: ScenarioFile,
     point: &format::Point,
     document: &Document,
     registry: &Registry,
@@ -465,6 +482,8 @@ fn make(
         }
         return Err(crate::library::with_advice(unknown, registry.library().elsewhere()).into());
     };
+    let bound = registry.bind(entry, &policy)?;
+    let entry = bound.entry();
     let params = registry.params(protocol, scenario.params.as_ref());
     for own in scenario.class.iter_mut().filter_map(|class| class.params.as_mut()) {
         *own = registry.params(protocol, Some(own));
@@ -477,8 +496,11 @@ fn make(
     });
     let declared = declarations(entry);
     checks::refuse_unknown(&unchecked, &scenario, &declared)?;
-    ready.amend(&Additions { strict, unchecked: left_out.into_iter().collect(), crash_stop });
-    add_columns(columns, metrics::columns(&declared, Measured::of(&scenario)));
+    let own_columns = metrics::columns(&declared, Measured::of(&scenario));
+    policies::refuse_taken_metrics(entry, &policy, &own_columns)?;
+    add_columns(columns, own_columns);
+    let policy = policy.write().as_ref().map(StoredValue::from);
+    ready.amend(&Additions { strict, unchecked: left_out.into_iter().collect(), crash_stop, policy });
     let (labels, arguments) = (point.labels.clone(), point.arguments.clone());
     // `--set` may have replaced what the sweep sets.
     let overlay = point

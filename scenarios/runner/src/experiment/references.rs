@@ -17,7 +17,7 @@ use crate::scenario::{Check, Scenario, TableSpec, Unchecked};
 pub(super) type Labels = BTreeMap<String, Vec<String>>;
 
 /// The columns that every `runs.csv` has.
-const RESERVED: [&str; 5] = ["point", "seed", "digest", "verdict", "violated"];
+pub(super) const RESERVED: [&str; 5] = ["point", "seed", "digest", "verdict", "violated"];
 
 /// Everything that can be referred to.
 pub(crate) struct Names<'a> {

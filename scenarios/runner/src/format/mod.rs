@@ -23,6 +23,7 @@ use seedbed_contract::settings::{self, Aliases, Node, Problem, Problems, Setting
 
 pub use diagnostic::Report;
 pub use overlay::Assignments;
+pub(crate) use overlay::{find_path, set_path};
 pub use range::Range;
 pub use schema::{json_schema, listing};
 pub(crate) use sweep::expand_beside;

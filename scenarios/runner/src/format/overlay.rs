@@ -147,6 +147,25 @@ impl Assignments {
     }
 }
 
+/// The value that names with dots lead to through tables.
+pub(crate) fn find_path<'a>(root: &'a Node, path: &str, aliases: &Aliases) -> Option<&'a Node> {
+    path.split('.').try_fold(root, |node, name| {
+        let table = node.table()?;
+        table.find(aliases.written(table, name))
+    })
+}
+
+/// Puts a text there, and adds the tables that are missing.
+pub(crate) fn set_path(
+    root: &mut Node,
+    path: &str,
+    text: &Spanned<String>,
+    aliases: &Aliases,
+) -> Result<(), Problem> {
+    let parts: Parts<'_> = path.split('.').map(|name| (name, text.span)).collect();
+    place(root, &parts, Node { span: text.span, value: Value::Text(text.value.clone()) }, aliases)
+}
+
 /// An argument's value: TOML if it is that, or else a text.
 fn loose(text: &str, span: Span) -> Result<Node, Problems> {
     let meant_as_toml = text.trim_start().starts_with(['[', '{', '"', '\'']);

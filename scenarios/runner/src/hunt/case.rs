@@ -277,12 +277,10 @@ impl<'a> Target<'a> {
         let mut scenario = (*case.scenario).clone();
         change(&mut scenario);
         scenario.script = line::split(&case.lines).0;
-        let mut ready = self
-            .registry
-            .find(&scenario.protocol)?
-            .prepare(&scenario, scenario.params.as_ref()?, &self.files)
-            .ok()?;
-        ready.amend(&case.ready.additions());
+        let additions = case.ready.additions();
+        let bound = self.registry.bind(self.registry.find(&scenario.protocol)?, &additions.policy()).ok()?;
+        let mut ready = bound.entry().prepare(&scenario, scenario.params.as_ref()?, &self.files).ok()?;
+        ready.amend(&additions);
         Some(Case { scenario: scenario.into(), ready: ready.into(), ..case.clone() })
     }
 }

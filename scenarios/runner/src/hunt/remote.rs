@@ -217,8 +217,8 @@ impl<'a> CaseReceiver<'a> {
         }
         let scenario: Scenario = written.read()?;
         let params = self.registry.params(&scenario.protocol, scenario.params.as_ref());
-        let mut ready =
-            self.registry.find(&scenario.protocol)?.prepare(&scenario, &params, &self.files).ok()?;
+        let bound = self.registry.bind(self.registry.find(&scenario.protocol)?, &additions.policy()).ok()?;
+        let mut ready = bound.entry().prepare(&scenario, &params, &self.files).ok()?;
         ready.amend(additions);
         let prepared = Prepared { scenario: scenario.into(), ready: ready.into() };
         if self.prepared.len() >= PREPARED_MAX {

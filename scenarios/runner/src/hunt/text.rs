@@ -8,7 +8,7 @@ use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 use super::{Case, Failure, Target, line};
 use crate::registry::guests::GuestName;
 use crate::registry::programs;
-use crate::scenario::{HuntSpec, Scenario};
+use crate::scenario::{HuntSpec, PolicySpec, Scenario};
 
 impl Target<'_> {
     /// The scenario file that repeats a failing run.
@@ -36,6 +36,11 @@ impl Target<'_> {
         prune_all(&mut root);
         // Pruning reads each table as a `Scenario` does, which would refuse these keys.
         case.ready.additions().write_into(&mut root);
+        let mut policy = case.ready.additions().policy();
+        policy.choices.iter_mut().for_each(|choice| choice.name.value = self.located(&choice.name));
+        if let Some(located) = policy.write() {
+            root.insert(PolicySpec::KEY, Span::default(), Node::unwritten(located));
+        }
         for (key, value) in root.entries().iter().map(|entry| (&entry.key, &entry.node.value)) {
             match value {
                 Value::Table(table) if table.is_empty() => {}
@@ -69,7 +74,7 @@ impl Target<'_> {
         })
     }
 
-    /// The name of a protocol that holds in any folder.
+    /// The name of a protocol or policy that holds in any folder.
     fn located(&self, protocol: &str) -> String {
         let located = GuestName::parse(protocol).and_then(|GuestName { file, class }| {
             let path = self.path.with_file_name("").join(file).canonicalize().ok()?;

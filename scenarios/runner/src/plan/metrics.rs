@@ -146,7 +146,7 @@ pub(crate) fn row(metric: &Metric, role: reports::Role) -> reports::Column {
 }
 
 impl Column {
-    const fn of(metric: Metric) -> Self {
+    pub(crate) const fn of(metric: Metric) -> Self {
         match metric.yields {
             MetricKind::Number => Self::Number(metric),
             MetricKind::Samples => Self::Samples(metric),

@@ -1,11 +1,14 @@
 //! A registered protocol without its type.
 
 use std::any::Any;
+use std::sync::Arc;
 
+use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::settings::{Node, Problems, Shape};
 use seedbed_contract::{Check, Metric};
 use seedbed_sim::distribution::Files;
 
+use super::guests::Loader;
 use crate::execution::ready::Ready;
 use crate::plan::declarations::Declarations;
 use crate::scenario::Scenario;
@@ -20,6 +23,19 @@ pub trait Entry: Any + Send + Sync {
     fn secret(&self) -> Option<&'static str>;
     /// What `[workload.command]` may hold.
     fn load(&self) -> Shape;
+    /// The keys that `[policy]` may hold.
+    fn decisions(&self) -> Vec<Decision> {
+        Vec::new()
+    }
+    /// The same protocol with custom policies. `loader` has loaded those that are guests. `None` if it has no decisions.
+    fn with_policies(&self, policies: Policies, loader: Option<Arc<dyn Loader>>) -> Option<Box<dyn Entry>> {
+        let _ = (policies, loader);
+        None
+    }
+    /// The policies that [`with_policies`](Self::with_policies) has given it.
+    fn policies(&self) -> Policies {
+        Policies::default()
+    }
     /// What it measures.
     fn metrics(&self) -> Vec<Metric>;
     /// Its safety properties.

@@ -8,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::Time;
 use seedbed_contract::policy::Definition;
+use seedbed_contract::settings::{Problem, Spanned};
 use seedbed_sim::distribution::Files;
 
 use super::Registry;
@@ -43,6 +44,14 @@ impl<'a> GuestName<'a> {
 /// The name of a protocol's own table in `[params]`. A guest goes by its class, because a key cannot have dots.
 pub(crate) fn table_name(protocol: &str) -> &str {
     GuestName::parse(protocol).map_or(protocol, |guest| guest.class)
+}
+
+/// The error of a [`Loader`], at the place of the guest's name.
+pub(super) fn load_problem(name: &Spanned<String>, error: &str) -> Problem {
+    match error.split_once('\n') {
+        Some((message, details)) => Problem::new(name.span, message).help(details),
+        None => Problem::new(name.span, error),
+    }
 }
 
 /// Turns the code of guests into protocols.

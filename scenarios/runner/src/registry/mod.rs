@@ -4,9 +4,11 @@ mod aliases;
 pub(crate) mod beside;
 pub(crate) mod entry;
 pub(crate) mod guests;
+pub(crate) mod policies;
 pub mod programs;
 pub(crate) mod refuse;
 pub(crate) mod registration;
+mod with_policies;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,7 +20,7 @@ use seedbed_sim::distribution::Files;
 
 use self::beside::Beside;
 use self::entry::Entry;
-use self::guests::{GuestName, Loader, NEEDS_WHEEL, table_name};
+use self::guests::{GuestName, Loader, NEEDS_WHEEL, load_problem, table_name};
 use self::registration::Registration;
 use crate::common::description::{Description, OfType};
 use crate::execution::driver::Driver;
@@ -31,6 +33,7 @@ pub struct Registry {
     /// The aliases of protocols, by their stored names.
     aliases: BTreeMap<&'static str, &'static str>,
     library: Library,
+    policies: policies::Known,
     loader: Option<Arc<dyn Loader>>,
     /// The guests that files have named so far. They stay in memory for as long as the program runs.
     guests: Mutex<BTreeMap<&'static str, &'static dyn Entry>>,
@@ -105,18 +108,18 @@ impl Registry {
         folder: &Path,
         files: &dyn Files,
     ) -> Result<(), Problem> {
-        let Some(loader) = &self.loader else {
-            return Err(Problem::new(name.span, "this program has no Python interpreter").help(NEEDS_WHEEL));
-        };
+        let loader = self.loader_for(name)?;
         let key: &'static str = name.value.clone().leak();
-        let mut loaded =
-            loader.load(key, guest, folder, files).map_err(|text| match text.split_once('\n') {
-                Some((message, details)) => Problem::new(name.span, message).help(details),
-                None => Problem::new(name.span, text),
-            })?;
+        let mut loaded = loader.load(key, guest, folder, files).map_err(|text| load_problem(name, &text))?;
         let entry = loaded.entries.remove(key).expect("a loader registers the guest under its name");
         self.guests().insert(key, Box::leak(entry));
         Ok(())
+    }
+
+    fn loader_for(&self, guest: &Spanned<String>) -> Result<&Arc<dyn Loader>, Problem> {
+        self.loader().ok_or_else(|| {
+            Problem::new(guest.span, "this program has no Python interpreter").help(NEEDS_WHEEL)
+        })
     }
 
     fn guests(&self) -> MutexGuard<'_, BTreeMap<&'static str, &'static dyn Entry>> {

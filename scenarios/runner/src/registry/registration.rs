@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::sync::Arc;
 
+use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value, with_files};
 use seedbed_contract::{Check, Metric, NodeId, Subject};
@@ -10,8 +11,9 @@ use seedbed_sim::distribution::Files;
 use seedbed_sim::{Classes, CpuModel};
 
 use super::entry::{Entry, declarations};
-use super::guests::GuestName;
-use crate::common::description::Description;
+use super::guests::{GuestName, Loader};
+use super::with_policies::WithPolicies;
+use crate::common::description::{Description, configure};
 use crate::execution::driver::Driver;
 use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun};
 use crate::execution::ready::Ready;
@@ -28,6 +30,10 @@ pub struct Registration<P: Subject> {
 }
 
 impl<P: Subject> Registration<P> {
+    fn config(&self, settings: &P::Settings, nodes: u32) -> Result<P::Config, String> {
+        configure::<P>(settings, nodes, &self.description.policies())
+    }
+
     fn prepared(
         &self,
         scenario: &Scenario,
@@ -39,7 +45,8 @@ impl<P: Subject> Registration<P> {
         for workload in scenario.workload.iter() {
             loads.push(load(&*self.description, workload, &settings, params, files)?);
         }
-        let config = P::config(&settings, scenario.cluster.nodes)
+        let config = self
+            .config(&settings, scenario.cluster.nodes)
             .map_err(|message| Problem::new(params.span, message))?;
         loads.iter_mut().for_each(|load| P::fit(load, &config));
         let declared = declarations(self);
@@ -98,7 +105,8 @@ impl<P: Subject> Registration<P> {
     ) -> Result<Option<Arc<P::Config>>, Problems> {
         let Some(own) = &class.params else { return Ok(None) };
         let settings = with_files(self.description.read_params(&overlaid(params, own))?, files)?;
-        let config = P::config(&settings, scenario.cluster.nodes)
+        let config = self
+            .config(&settings, scenario.cluster.nodes)
             .map_err(|message| Problem::new(own.span, message))?;
         Ok(Some(Arc::new(config)))
     }
@@ -116,6 +124,16 @@ impl<P: Subject> Entry for Registration<P> {
     }
     fn load(&self) -> Shape {
         self.description.load()
+    }
+    fn decisions(&self) -> Vec<Decision> {
+        P::decisions()
+    }
+    fn with_policies(&self, policies: Policies, loader: Option<Arc<dyn Loader>>) -> Option<Box<dyn Entry>> {
+        let description = Arc::new(WithPolicies { protocol: self.description.clone(), policies, loader });
+        Some(Box::new(Self { driver: self.driver.clone(), description }))
+    }
+    fn policies(&self) -> Policies {
+        self.description.policies()
     }
     fn metrics(&self) -> Vec<Metric> {
         self.description.metrics()
@@ -174,7 +192,7 @@ impl<P: Subject> Entry for Registration<P> {
     fn accepts(&self, params: &Node, nodes: u32) -> Result<(), Problems> {
         let no_files = |_: &str| Err("only a scenario can name a file of samples".to_owned());
         let settings = with_files(self.description.read_params(params)?, &no_files)?;
-        P::config(&settings, nodes).map(drop).map_err(|message| Problem::new(params.span, message).into())
+        self.config(&settings, nodes).map(drop).map_err(|message| Problem::new(params.span, message).into())
     }
     fn attachment(&self) -> Option<&dyn Any> {
         self.driver.as_ref().map(|driver| driver.attachment())

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use seedbed_contract::settings;
-use seedbed_contract::settings::{Node, Problems, Setting, Shape, Span, Spanned, Table, Value};
+use seedbed_contract::settings::{Node, Problems, Setting, Shape, Span, Spanned, StoredValue, Table, Value};
 use serde::{Deserialize, Serialize};
 
-use super::{Check, HuntSpec, NODES_MAX, Rule, Scenario};
+use super::{Check, HuntSpec, NODES_MAX, PolicySpec, Rule, Scenario};
 
 /// What these keys say at one point of a sweep.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -18,6 +18,8 @@ pub struct Additions {
     pub unchecked: Vec<String>,
     /// The maximum number of nodes that a hunt crashes, if the scenario names the fault model crash-stop.
     pub crash_stop: Option<u32>,
+    /// The custom policies of `[policy]`. The built-in ones have become parameters.
+    pub(crate) policy: Option<StoredValue>,
 }
 
 /// A whole scenario file.
@@ -29,6 +31,7 @@ pub struct ScenarioFile {
     pub(crate) strict: bool,
     pub(crate) unchecked: Vec<Unchecked>,
     pub(crate) crash_stop: Option<u32>,
+    pub(crate) policy: PolicySpec,
 }
 
 settings! {
@@ -55,6 +58,8 @@ settings! {
         strict: bool = false;
         /// The safety checks that are left out. Runs judge all others, also those that `check` does not name.
         unchecked: Vec<Unchecked> = Vec::new(), in 0..=100;
+        /// The policy for each decision of the protocol, such as `node = "mine.py:Mine"`, and its parameters in `params.KIND`.
+        policy: PolicySpec = PolicySpec::default();
     }
 }
 
@@ -134,16 +139,18 @@ impl Setting for ScenarioFile {
         }
         let root = RootKeys::read(&rest, problems);
         let grown = GrownTables::read(&Node { span: node.span, value: Value::Table(grown) }, problems)?;
-        let RootKeys { mut scenario, strict, unchecked } = root?;
+        let RootKeys { mut scenario, strict, unchecked, policy } = root?;
         scenario.check = grown.check.into_iter().map(CheckKeys::into_check).collect();
         let crash_stop = grown.hunt.as_ref().and_then(|keys| keys.crash_stop);
         scenario.hunt = grown.hunt.map(|keys| keys.hunt).unwrap_or_default();
-        Some(Self { scenario, strict, unchecked, crash_stop })
+        Some(Self { scenario, strict, unchecked, crash_stop, policy })
     }
 
     fn write(&self) -> Option<Value> {
-        let Self { scenario, strict, unchecked, crash_stop } = self.clone();
-        let Value::Table(mut root) = RootKeys { scenario, strict, unchecked }.write()? else { return None };
+        let Self { scenario, strict, unchecked, crash_stop, policy } = self.clone();
+        let Value::Table(mut root) = RootKeys { scenario, strict, unchecked, policy }.write()? else {
+            return None;
+        };
         Additions { crash_stop, ..Additions::default() }.write_into(&mut root);
         Some(Value::Table(root))
     }
@@ -158,6 +165,13 @@ impl Unchecked {
 }
 
 impl Additions {
+    /// The custom policies, with the parameters that the scenario sets for them.
+    #[must_use]
+    pub fn policy(&self) -> PolicySpec {
+        let read = |stored: &StoredValue| stored.read().expect("a `PolicySpec` has written this table");
+        self.policy.as_ref().map(read).unwrap_or_default()
+    }
+
     /// Whether a rule asks for a check that is left out.
     pub(crate) fn leaves_out(&self, rule: &Rule) -> bool {
         matches!(rule, Rule::Promise(name) | Rule::Always(name, _) if self.unchecked.contains(name))
@@ -165,6 +179,9 @@ impl Additions {
 
     /// Adds its keys to a written [`Scenario`], so that it can be read as a [`ScenarioFile`].
     pub fn write_into(&self, root: &mut Table) {
+        if let Some(policy) = &self.policy {
+            put(root, PolicySpec::KEY, policy.into());
+        }
         if self.strict {
             put(root, "strict", Value::Bool(true));
         }

@@ -13,6 +13,7 @@ mod fault;
 mod maelstrom;
 mod network;
 mod overlay;
+mod policy;
 mod reference;
 mod report;
 mod script;
@@ -38,6 +39,8 @@ pub use maelstrom::{MaelstromSpec, MaelstromWorkload, Nemesis, Topology};
 pub use network::{BurstSpec, Exception, NetworkSpec, ReorderSpec};
 pub use overlay::OverlaySpec;
 pub(crate) use overlay::{Graph, OverlayPlan};
+pub(crate) use policy::PolicyChoice;
+pub use policy::PolicySpec;
 pub use reference::{ReferenceSpec, Several};
 pub use report::{AnswerSpec, AxisEnd, ChartSpec, Kind, Statistic, TableSpec};
 pub use script::{

@@ -161,10 +161,7 @@ impl ExitReason {
     pub(super) fn from_join(error: JoinError) -> Self {
         match error.try_into_panic() {
             Err(_) => Self::Killed,
-            Ok(panic) => {
-                let text = panic.downcast_ref::<&str>().map(ToString::to_string);
-                Self::Panicked(text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_default())
-            }
+            Ok(panic) => Self::Panicked(seedbed_contract::policy::Failure::message_of(&*panic)),
         }
     }
 }

@@ -256,8 +256,7 @@ impl<P: Protocol> Replayer<P> {
         let mut cx = Context::new(now, wall, node, dice, &mut self.effects).speaking(self.version);
         let stepped = catch_unwind(AssertUnwindSafe(|| self.state.step(input, &mut cx)));
         if let Err(panic) = stepped {
-            let text = panic.downcast_ref::<&str>().map(ToString::to_string);
-            let message = text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_default();
+            let message = seedbed_contract::policy::Failure::message_of(&*panic);
             let is_new = recorded.is_some();
             return Some(Verdict::Panicked { step: seq, input: format!("{shown:?}"), message, is_new });
         }

@@ -1,0 +1,119 @@
+//! `[policy]` in cluster and node files.
+//!
+//! `ClusterFile`, `NodeFile` and `Service` are frozen, so the table is kept as `params.policy`. In that place it reaches the files of
+//! nodes, machines that join, and backups. Releases without policies refuse it as an unknown parameter.
+
+use std::path::Path;
+
+use seedbed_contract::policy::{Decision, Policies};
+use seedbed_contract::settings::{self, Node, Problem, Problems, Spanned, Value};
+use seedbed_runner::format::{Document, Report};
+use seedbed_runner::run::{BoundEntry, Entry, Registry};
+use seedbed_runner::scenario::PolicySpec;
+
+use super::format::DataFormat;
+
+/// Moves a top-level `[policy]` among the parameters. `[service.NAME.policy]` gets there like any other key of a service.
+pub(super) fn move_into_params(document: &mut Document) -> Result<(), Report> {
+    let Some(root) = document.root().table() else { return Ok(()) };
+    let Some(policy) = root.find(PolicySpec::KEY).cloned() else { return Ok(()) };
+    settings::read::<PolicySpec>(&policy).map_err(|problems| document.report(problems))?;
+    if root.find("service").is_some() {
+        let problem = Problem::new(policy.span, "a cluster with services has no policies of its own");
+        return Err(document.report(problem.help("write them in `[service.NAME.policy]`").into()));
+    }
+    if let Some(other) = root.find("params").and_then(|params| params.table()?.find(PolicySpec::KEY)) {
+        let problem = Problem::new(other.span, "`params.policy` cannot be combined with `[policy]`");
+        return Err(document.report(problem.help("remove one of them").into()));
+    }
+    document.remove(PolicySpec::KEY);
+    document.set_node(&Spanned { span: policy.span, value: format!("params.{}", PolicySpec::KEY) }, policy)
+}
+
+/// Takes the policies out of a protocol's parameters, and returns the protocol with them.
+pub(super) fn bind<'a>(
+    entry: &'a dyn Entry,
+    params: &mut Node,
+    registry: &Registry,
+) -> Result<BoundEntry<'a>, Problems> {
+    let mut spec = PolicySpec::default();
+    // A protocol may have an ordinary parameter of this name.
+    if let Value::Table(table) = &mut params.value
+        && let Some(written) = table.find(PolicySpec::KEY)
+        && written.table().is_some()
+        && !entry.decisions().is_empty()
+    {
+        spec = settings::read(written)?;
+        table.remove(PolicySpec::KEY);
+    }
+    spec.refuse_guests()?;
+    let bound = registry.bind(entry, &spec)?;
+    spec.set_built_in(entry, params)?;
+    Ok(bound)
+}
+
+/// The custom policies on which all members and their data must agree. Each is one line, with name, version and parameters.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub(super) struct AgreedPolicies(pub(super) Vec<String>);
+
+impl AgreedPolicies {
+    pub(super) fn of(policies: &Policies, decisions: &[Decision]) -> Self {
+        let is_local =
+            |kind: &str| decisions.iter().any(|decision| decision.kind == kind && decision.is_local);
+        let agreed = policies.identities().filter(|identity| !is_local(&identity.kind));
+        // This is a stored format, so it does not use the wording of messages.
+        Self(
+            agreed
+                .map(|it| {
+                    format!(
+                        "{} = {}, version {}, {}",
+                        it.kind,
+                        Value::Text(it.name.clone()),
+                        it.version,
+                        Value::from(&it.params)
+                    )
+                })
+                .collect(),
+        )
+    }
+
+    /// Checks that the data of `protocol` in this folder, if there are any, were written with these policies.
+    pub(super) fn check(&self, folder: &Path, protocol: &str) -> Result<(), String> {
+        // The node reports any other trouble with the file when it opens its data.
+        let Ok(DataFormat { policies: stored, .. }) = DataFormat::check(folder, protocol, (0, u16::MAX))
+        else {
+            return Ok(());
+        };
+        if stored == *self || !DataFormat::is_in(folder) {
+            return Ok(());
+        }
+        Err(format!(
+            "{} was written with {stored}, but this program and file have {self}. Nothing was changed: use the program and the \
+             `[policy]` that wrote the data, or a new folder",
+            folder.display()
+        ))
+    }
+}
+
+impl std::fmt::Display for AgreedPolicies {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.0.as_slice() {
+            [] => f.write_str("built-in policies"),
+            [only] => write!(f, "the policy `{only}`"),
+            all => write!(f, "the policies `{}`", all.join("` and `")),
+        }
+    }
+}
+
+/// What a node calls its protocol when it connects, so that nodes with other policies refuse it.
+pub(super) fn protocol_in_hello<'a>(
+    protocol: &str,
+    services: impl Iterator<Item = &'a AgreedPolicies>,
+) -> String {
+    let lines: Vec<&str> = services.flat_map(|policies| &policies.0).map(String::as_str).collect();
+    if lines.is_empty() {
+        return protocol.into();
+    }
+    // A hello is short, and parameters may be long.
+    format!("{protocol} with custom policies {:08x}", crc32c::crc32c(lines.join("\n").as_bytes()))
+}

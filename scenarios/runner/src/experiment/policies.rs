@@ -1,0 +1,287 @@
+//! `[policy]` across the points of a sweep.
+//!
+//! One axis compares policies with different parameters. So each point gets only those that its policy takes, and a parameter is
+//! wrong only if no policy of the file takes it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use seedbed_contract::Metric;
+use seedbed_contract::policy::{Decision, Definition, Key};
+use seedbed_contract::settings::{
+    Aliases, Fields, Node, Problem, Problems, Shape, Span, Spanned, Table, Value,
+};
+use seedbed_sim::distribution::Files;
+
+use super::ignored::Ignored;
+use super::references::RESERVED;
+use crate::format::{self, Axis, Document};
+use crate::plan::metrics::Column;
+use crate::registry::Registry;
+use crate::registry::entry::Entry;
+use crate::registry::guests::{GuestName, table_name};
+use crate::registry::policies::{BUILT_IN_PARAMS, decision_of};
+use crate::scenario::{PolicyChoice, PolicySpec, Scenario, ScenarioFile};
+
+/// The policies that an experiment has named so far.
+pub(super) struct NamedPolicies<'a> {
+    registry: &'a Registry,
+    folder: &'a Path,
+    files: &'a dyn Files,
+    /// For each kind, the guests that this experiment has loaded. The registry may have older code under their names.
+    loaded: BTreeMap<&'static str, BTreeSet<String>>,
+    /// For each kind, the parameters that some policy takes.
+    taken: BTreeMap<&'static str, BTreeSet<String>>,
+    /// For each kind, the parameters that some point has left out, with their places.
+    left_out: BTreeMap<&'static str, BTreeMap<String, Span>>,
+    /// The metrics of all policies, one of each name.
+    pub(super) metrics: Vec<Metric>,
+}
+
+impl<'a> NamedPolicies<'a> {
+    pub(super) fn new(registry: &'a Registry, folder: &'a Path, files: &'a dyn Files) -> Self {
+        Self {
+            registry,
+            folder,
+            files,
+            loaded: BTreeMap::new(),
+            taken: BTreeMap::new(),
+            left_out: BTreeMap::new(),
+            metrics: Vec::new(),
+        }
+    }
+
+    /// Notes the policies of the file as it is written. It may name the metrics and parameters of those that `--set` leaves out.
+    pub(super) fn note_written(&mut self, document: &Document, axes: &[Axis]) {
+        let values_of = |key: &str| -> Vec<Node> {
+            axes.iter().flat_map(|axis| axis.values_of(key)).chain(document.find(key).cloned()).collect()
+        };
+        let tables = values_of(PolicySpec::KEY);
+        let registry = self.registry;
+        let protocols = values_of("protocol");
+        for decision in
+            protocols.iter().filter_map(|name| registry.find(name.text()?)).flat_map(Entry::decisions)
+        {
+            let swept = values_of(&format!("{}.{}", PolicySpec::KEY, decision.kind));
+            let in_tables = tables.iter().filter_map(|table| table.table()?.find(decision.kind));
+            for name in swept.iter().chain(in_tables).filter_map(Node::text) {
+                // If the policy does run, its point tells what is wrong.
+                let _ = self.find(&decision, &name.to_owned().into());
+            }
+        }
+    }
+
+    /// Applies the built-in policies of a point to its scenario. Only the custom ones stay in `[policy]`, with their own parameters.
+    pub(super) fn resolve(&mut self, file: &mut ScenarioFile, ignored: &mut Ignored) -> Result<(), Problem> {
+        // An unknown protocol is reported when the point is made.
+        let Some(entry) = self.registry.find(&file.scenario.protocol) else { return Ok(()) };
+        let written = std::mem::take(&mut file.policy);
+        let of_params =
+            written.params.entries().iter().map(|it| Spanned { span: it.span, value: it.key.clone() });
+        for kind in written.choices.iter().map(|choice| choice.kind.clone()).chain(of_params) {
+            decision_of(entry, &kind)?;
+        }
+        for decision in entry.decisions() {
+            let choice = written.choice(decision.kind);
+            let mut taken = BTreeSet::new();
+            if let Some(choice) = choice
+                && let Some(definition) = self.find(&decision, &choice.name)?
+            {
+                taken = keys_of(&definition.params);
+                file.policy.choices.push(choice.clone());
+            }
+            if let Some(params) = written.params.find(decision.kind) {
+                let own = self.own_params(decision.kind, params, &taken, ignored);
+                if !own.is_empty() {
+                    file.policy.params.insert(
+                        decision.kind,
+                        params.span,
+                        Node { span: params.span, value: Value::Table(own) },
+                    );
+                }
+            }
+            apply_to_older_keys(&decision, choice, entry, &mut file.scenario, ignored)?;
+        }
+        Ok(())
+    }
+
+    /// Checks, after the last point, that some policy takes each parameter.
+    pub(super) fn refuse_unknown_params(&self) -> Result<(), Problems> {
+        let mut problems = Problems::default();
+        for (kind, left_out) in &self.left_out {
+            let taken = self.taken.get(kind).cloned().unwrap_or_default();
+            for (key, span) in left_out.iter().filter(|(key, _)| !taken.contains(*key)) {
+                problems.push(match taken.is_empty() {
+                    true => Problem::new(*span, format!("no {kind} policy of this scenario takes `{key}`"))
+                        .help(BUILT_IN_PARAMS),
+                    false => Problem::unknown(*span, "parameter", key, taken.iter().map(String::as_str)),
+                });
+            }
+        }
+        if problems.is_empty() { Ok(()) } else { Err(problems) }
+    }
+
+    /// The policy that a name means, or `None` for a built-in one.
+    fn find(&mut self, decision: &Decision, name: &Spanned<String>) -> Result<Option<Definition>, Problem> {
+        let loaded = self.loaded.entry(decision.kind).or_default();
+        if let Some(guest) = GuestName::parse(name)
+            && !loaded.contains(name.as_str())
+        {
+            self.registry.load_policy(decision.kind, name, guest, self.folder, self.files)?;
+            loaded.insert(name.value.clone());
+        }
+        let Some(definition) = self.registry.find_policy(decision, name)? else { return Ok(None) };
+        self.taken.entry(decision.kind).or_default().extend(keys_of(&definition.params));
+        for metric in &definition.metrics {
+            match self.metrics.iter().find(|known| known.name == metric.name) {
+                None => self.metrics.push(*metric),
+                Some(known) if known.yields == metric.yields && known.unit == metric.unit => {}
+                Some(_) => {
+                    let message =
+                        format!("another policy has a metric `{}` of another type or unit", metric.name);
+                    return Err(Problem::new(name.span, message)
+                        .help("rename one of them: they would share a column"));
+                }
+            }
+        }
+        Ok(Some(definition))
+    }
+
+    fn own_params(
+        &mut self,
+        kind: &'static str,
+        params: &Node,
+        taken: &BTreeSet<String>,
+        ignored: &mut Ignored,
+    ) -> Table {
+        let mut own = Table::default();
+        for entry in params.table().into_iter().flat_map(Table::entries) {
+            let is_taken = taken.contains(&entry.key);
+            if is_taken {
+                own.insert(&entry.key, entry.span, entry.node.clone());
+            } else {
+                self.left_out.entry(kind).or_default().entry(entry.key.clone()).or_insert(entry.span);
+            }
+            let name = format!("`policy.params.{kind}.{}`", entry.key);
+            ignored.note_for_other_points(&entry.node, name, !is_taken, "the chosen policy does not take it");
+        }
+        own
+    }
+}
+
+/// Checks that the metrics of a point's policies have columns of their own.
+pub(super) fn refuse_taken_metrics(
+    entry: &dyn Entry,
+    spec: &PolicySpec,
+    columns: &[Column],
+) -> Result<(), Problem> {
+    let is_taken = |name: &str| {
+        RESERVED.contains(&name) || columns.iter().filter(|it| it.metric().name == name).count() > 1
+    };
+    let policies = entry.policies();
+    let Some(metric) = policies.metrics().find(|metric| is_taken(metric.name)) else { return Ok(()) };
+    let span = spec.names().next().map_or(format::NOWHERE, |name| name.span);
+    let message = format!(
+        "a policy declares the metric `{}`, but these runs already have one of that name",
+        metric.name
+    );
+    Err(Problem::new(span, message).help("rename the policy's metric"))
+}
+
+/// Writes the name of a built-in policy to the key that chooses it, and notes which keys `[policy]` leaves without effect.
+fn apply_to_older_keys(
+    decision: &Decision,
+    choice: Option<&PolicyChoice>,
+    entry: &dyn Entry,
+    scenario: &mut Scenario,
+    ignored: &mut Ignored,
+) -> Result<(), Problem> {
+    let name = choice.map(|choice| &choice.name);
+    let built_in = name.filter(|name| decision.is_built_in(name));
+    // Collecting them takes time at every point, and only a point with a policy needs them.
+    let aliases =
+        if name.is_some() { Aliases::of([entry.params(), entry.load()]) } else { Aliases::default() };
+    let why = format!("`policy.{}` replaces it", decision.kind);
+    for key in decision.key.iter().chain(&decision.tuned_by) {
+        let (Key::Param(path) | Key::Command(path)) = *key else { continue };
+        let to_write = if decision.key == Some(*key) { built_in } else { None };
+        if let Some(name) = to_write {
+            add_tables(scenario, *key, name.span);
+        }
+        let tables = tables_with(scenario, *key, &aliases);
+        if let Some(name) = to_write {
+            ignored.note(
+                name.span,
+                format!("`policy.{}`", decision.kind),
+                tables.is_empty(),
+                "it needs a `[workload]`",
+            );
+        }
+        for table in tables {
+            if let Some(written) = format::find_path(table, path, &aliases) {
+                let is_replaced = match to_write {
+                    Some(name) => written.text() != Some(name.as_str()),
+                    None => name.is_some() && built_in.is_none(),
+                };
+                ignored.note_for_other_points(written, format!("`{key}`"), is_replaced, &why);
+            }
+            if let Some(name) = to_write {
+                format::set_path(table, path, name, &aliases)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Adds `[params]` or `[workload.command]`, if the scenario leaves it out.
+fn add_tables(scenario: &mut Scenario, key: Key, span: Span) {
+    let add = |table: &mut Option<Node>| {
+        _ = table.get_or_insert_with(|| Node { span, value: Value::Table(Table::default()) })
+    };
+    match key {
+        Key::Param(_) => add(&mut scenario.params),
+        _ => scenario.workload.0.iter_mut().for_each(|workload| add(&mut workload.command)),
+    }
+}
+
+/// The tables of a scenario from which the protocol would read this key.
+fn tables_with<'s>(scenario: &'s mut Scenario, key: Key, aliases: &Aliases) -> Vec<&'s mut Node> {
+    let Key::Param(path) = key else {
+        return scenario.workload.0.iter_mut().filter_map(|workload| workload.command.as_mut()).collect();
+    };
+    // The table of a protocol or a class replaces a shared parameter as a whole.
+    let parameter = path.split('.').next().unwrap_or(path);
+    let has_parameter = |table: &Node| format::find_path(table, parameter, aliases).is_some();
+    let protocol = table_name(&scenario.protocol);
+    let in_force = |params: &'s mut Node| -> Option<&'s mut Node> {
+        if !params.table()?.find(protocol).is_some_and(has_parameter) {
+            return Some(params);
+        }
+        let Value::Table(shared) = &mut params.value else { return None };
+        shared.find_mut(protocol)
+    };
+    let of_classes = scenario.class.iter_mut().filter_map(|class| in_force(class.params.as_mut()?));
+    scenario
+        .params
+        .as_mut()
+        .and_then(in_force)
+        .into_iter()
+        .chain(of_classes.filter(|table| has_parameter(table)))
+        .collect()
+}
+
+/// All keys that a table of this shape may have.
+fn keys_of(shape: &Shape) -> BTreeSet<String> {
+    match shape {
+        Shape::Table(fields) => names_in(fields),
+        Shape::Either(shapes) => shapes.iter().flat_map(keys_of).collect(),
+        _ => BTreeSet::new(),
+    }
+}
+
+fn names_in(fields: &Fields) -> BTreeSet<String> {
+    let plain = fields.plain.iter().flat_map(|field| field.aliases.iter().chain([&field.name]));
+    let tags = fields.tagged.iter().flat_map(|tagged| tagged.aliases.iter().chain([&tagged.tag]));
+    let variants = fields.tagged.iter().flat_map(|tagged| &tagged.variants);
+    plain.chain(tags).cloned().chain(variants.flat_map(|variant| names_in(&variant.fields))).collect()
+}

@@ -6,6 +6,7 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{Node, Problems, Shape, Value};
 use seedbed_contract::{Check, Dice, Metric, Turn};
 use seedbed_runner::run::Nature;
+use seedbed_runner::scenario::ClassSpec;
 
 use super::{Instance, Onlooker};
 use crate::library::{Command, Description};
@@ -23,6 +24,15 @@ pub trait Definition: Send + Sync + 'static {
     /// # Errors
     /// All that is wrong with them.
     fn configure(&self, params: &Node) -> Result<Arc<dyn Configured>, Problems>;
+
+    /// The same for the nodes of a class. `params` already has the class's own parameters.
+    ///
+    /// # Errors
+    /// All that is wrong with them.
+    fn configure_class(&self, class: &ClassSpec, params: &Node) -> Result<Arc<dyn Configured>, Problems> {
+        let _ = class;
+        self.configure(params)
+    }
 
     /// A message in words. The first word is its kind. Guests also describe their notices and jobs with it.
     fn describe_message(&self, bytes: &[u8]) -> String;

@@ -8,6 +8,7 @@ use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value}
 use seedbed_contract::{Check, FaultKind, Metric};
 use seedbed_runner::run::driver::Driver;
 use seedbed_runner::run::{self, Registry};
+use seedbed_runner::scenario::ClassSpec;
 
 use super::node::Config;
 use super::values::add_printer;
@@ -51,6 +52,15 @@ impl Program {
         add_printer(printers.messages, Arc::new(move |bytes| of_messages.describe_message(bytes)));
         add_printer(printers.records, Arc::new(move |bytes| of_records.describe_record(bytes)));
         registry.with_described::<Opaque>(name, Arc::new(Registered { definition, printers }), driver)
+    }
+
+    fn parameters(&self, configured: Arc<dyn Configured>) -> Parameters {
+        Parameters(Some(ConfiguredProgram {
+            description: self.definition.description(),
+            printers: self.printers,
+            configured,
+            is_guest: self.definition.language().is_some(),
+        }))
     }
 }
 
@@ -112,12 +122,10 @@ impl run::Description<Opaque> for Registered {
         self.definition.params()
     }
     fn read_params(&self, params: &Node) -> Result<Parameters, Problems> {
-        Ok(Parameters(Some(ConfiguredProgram {
-            description: self.definition.description(),
-            printers: self.printers,
-            configured: self.definition.configure(params)?,
-            is_guest: self.definition.language().is_some(),
-        })))
+        Ok(self.parameters(self.definition.configure(params)?))
+    }
+    fn read_class_params(&self, class: &ClassSpec, params: &Node) -> Result<Parameters, Problems> {
+        Ok(self.parameters(self.definition.configure_class(class, params)?))
     }
     fn load(&self) -> Shape {
         self.definition.load().unwrap_or_else(Mix::shape)

@@ -20,9 +20,6 @@ use crate::{Error, Result};
 
 pub(crate) use output::write;
 
-/// The most differences of one metric. A candidate with many parameters beside baselines with many could have millions.
-const DIFFERENCES_MAX: usize = 100_000;
-
 /// One metric of a `[[comparison]]` (`comparisons.csv`).
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[non_exhaustive]
@@ -101,9 +98,6 @@ impl<'e> Differences<'e> {
             {
                 rows.push(Difference::new(candidate, baseline, &measure, data, &terms));
             }
-            if rows.len() > DIFFERENCES_MAX {
-                return Err(format!("expected at most {DIFFERENCES_MAX} differences"));
-            }
         }
         let p_values: Vec<Option<f64>> = rows.iter().map(|row| row.contrast?.p_value).collect();
         for (row, corrected) in rows.iter_mut().zip(holm(&p_values)) {
@@ -113,15 +107,10 @@ impl<'e> Differences<'e> {
     }
 }
 
-/// Whether two runs agree on all other axes that apply to both.
+/// Whether two runs agree on all other axes.
 fn is_comparable(one: &Run, other: &Run, axis: usize) -> bool {
     let mut labels = one.keys.iter().zip(&other.keys).enumerate();
-    labels.all(|(place, (one, other))| place == axis || one == other || !applies(one) || !applies(other))
-}
-
-/// A point has no label on the axis of a parameter that its policy does not take.
-fn applies(label: &str) -> bool {
-    !label.is_empty()
+    labels.all(|(place, (one, other))| place == axis || one == other)
 }
 
 impl<'e> Difference<'e> {

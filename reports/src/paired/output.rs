@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Difference, Differences, applies, remove};
+use super::{Difference, Differences, remove};
 use crate::Result;
 use crate::censored::MARK;
 use crate::data::Data;
@@ -59,17 +59,15 @@ impl<'e> Differences<'e> {
     }
 
     pub(crate) fn grid(&self, data: &Data<'e>) -> Grid {
-        let runs: Vec<&Run> =
-            self.rows.iter().flat_map(|row| [row.candidate.run, row.baseline.run]).collect();
-        let mut other_axes = data.varying(&runs);
-        other_axes.retain(|axis| *axis != self.asked.axis);
+        let runs: Vec<&Run> = self.rows.iter().map(|row| row.candidate.run).collect();
+        let other_axes = data.varying(&runs);
         let header = other_axes.iter().chain(&["baseline", "its mean", "difference", "change (%)", "p"]);
         let cells = |row: &Difference<'e>| {
-            let label = |axis: &&str| match data.key(row.candidate.run, axis) {
-                label if applies(label) => label,
-                _ => data.key(row.baseline.run, axis),
-            };
-            let labels = other_axes.iter().map(label).chain([data.key(row.baseline.run, &self.asked.axis)]);
+            let labels = other_axes
+                .iter()
+                .copied()
+                .chain([self.asked.axis.as_str()])
+                .map(|axis| data.key(row.baseline.run, axis));
             labels.map(str::to_owned).chain(row.figures()).map(Cell::from).collect()
         };
         let grid = Grid {

@@ -19,16 +19,14 @@ pub(super) fn for_file(text: &str, path: &Path) -> String {
         let folder = std::path::absolute(path).ok()?.parent()?.canonicalize().ok()?;
         relative(Path::new(code), &folder, &Path::new(".").canonicalize().ok()?)
     };
-    let with_guest = || {
-        let line = text.lines().find(|line| line.starts_with(PROTOCOL))?;
-        let name: String = serde_json::from_str(&line[PROTOCOL.len()..]).ok()?;
+    // The scenario has such a line, and each of its classes may have one.
+    let with_guest = |line: &str| {
+        let name: String = serde_json::from_str(line.strip_prefix(PROTOCOL)?).ok()?;
         let GuestName { file, class } = GuestName::parse(&name)?;
-        Some(text.replacen(
-            line,
-            &format!("{PROTOCOL}{}", Value::Text(format!("{}:{class}", from_file(file)?))),
-            1,
-        ))
+        Some(format!("{PROTOCOL}{}\n", Value::Text(format!("{}:{class}", from_file(file)?))))
     };
+    let with_guests =
+        || text.split_inclusive('\n').map(|line| with_guest(line).unwrap_or_else(|| line.into())).collect();
     let with_program = || {
         let params = text.split_once(PARAMS_OF_PROGRAM)?.1.lines().next()?;
         let shorter = |piece: &str| match from_file(piece).filter(|_| Path::new(piece).is_file()) {
@@ -54,7 +52,7 @@ pub(super) fn for_file(text: &str, path: &Path) -> String {
         }
         Some(text.replacen(line, &shorter, 1))
     };
-    with_guest().or_else(with_program).or_else(with_policies).unwrap_or_else(|| text.into())
+    with_program().or_else(with_policies).unwrap_or_else(with_guests)
 }
 
 /// The way from a folder to a file, with `/` on every system. `None` unless both are in the project.

@@ -5,6 +5,8 @@ use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape};
 use seedbed_contract::{Check, FaultKind, Metric, Subject};
 
+use crate::scenario::ClassSpec;
+
 /// The part of [`Subject`] that has no argument by which two protocols of one type could differ. By default, each method asks
 /// the type.
 pub trait Description<P: Subject>: Send + Sync {
@@ -22,6 +24,14 @@ pub trait Description<P: Subject>: Send + Sync {
     /// All that is wrong with them.
     fn read_params(&self, params: &Node) -> Result<P::Settings, Problems> {
         settings::read(params)
+    }
+    /// The same for the nodes of a class. `params` already has the class's own parameters.
+    ///
+    /// # Errors
+    /// All that is wrong with them.
+    fn read_class_params(&self, class: &ClassSpec, params: &Node) -> Result<P::Settings, Problems> {
+        let _ = class;
+        self.read_params(params)
     }
     /// What `[workload.command]` may hold.
     fn load(&self) -> Shape {

@@ -1,6 +1,7 @@
 //! From a file to an experiment: its points, each checked and ready, and its seeds.
 
 pub(crate) mod charts;
+mod comparisons;
 pub(crate) mod copy;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
@@ -42,7 +43,8 @@ use crate::plan::metrics::{self, Column, Measured};
 use crate::registry::Registry;
 use crate::registry::entry::declarations;
 use crate::registry::guests::GuestName;
-use crate::scenario::{Additions, RunSpec, SEEDS_MAX, Scenario, ScenarioFile, Unchecked};
+use crate::registry::mixed::Mix;
+use crate::scenario::{Additions, ComparisonSpec, RunSpec, SEEDS_MAX, Scenario, ScenarioFile, Unchecked};
 
 /// Which seeds: `N` for 0 to N-1, or `A..B`.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -106,6 +108,7 @@ pub struct Experiment {
     /// The file of which the scenario is a copy, as the command named it then.
     pub copy_of: Option<PathBuf>,
     warnings: Vec<String>,
+    comparisons: Vec<ComparisonSpec>,
     /// How it has read these files.
     pub(crate) readings: Readings,
     /// The processes for the runs of its guests, if it has any.
@@ -212,14 +215,23 @@ impl Experiment {
         // They have been read: no point needs a copy.
         ["sweep", "quick"].iter().for_each(|key| document.remove(key));
         let (mut points, mut columns) = (Vec::new(), Vec::new());
-        let mut unchecked = None;
+        let mut first_file = None;
+        let mut mixes = BTreeSet::new();
         let mut at = |point: &format::Point| {
             let mut document = assigned.at(&document, point, registry)?;
             document.edit(|root| spelling.apply(root))?;
             let mut file = document.read::<ScenarioFile>()?;
-            unchecked.get_or_insert_with(|| file.unchecked.clone());
+            first_file.get_or_insert_with(|| file.clone());
             let scenario = &file.scenario;
             load_guest(&scenario.protocol).map_err(|problem| document.report(problem.into()))?;
+            if let Some(mix) = Mix::of(scenario)
+                && !mixes.contains(&mix)
+            {
+                registry
+                    .load_mix(scenario, &source.files.folder, &files)
+                    .map_err(|problem| document.report(problem.into()))?;
+                mixes.insert(mix);
+            }
             if request.engine == Engine::Real {
                 file.policy.refuse_guests().map_err(|problem| document.report(problem.into()))?;
                 crate::registry::refuse::refuse(scenario, document.root(), registry)
@@ -248,16 +260,9 @@ impl Experiment {
         add_columns(&mut columns, of_verdicts);
         let first: &Scenario = &points[0].scenario;
         add_columns(&mut measured, columns.iter().copied());
-        references::check(
-            first,
-            &unchecked.unwrap_or_default(),
-            &assigned.axes,
-            &labels,
-            &points,
-            &measured,
-            registry,
-        )
-        .map_err(|problems| document.report(problems))?;
+        let first_file = first_file.expect("a sweep has at least one point");
+        references::check(first, &first_file, &assigned.axes, &labels, &points, &measured, registry)
+            .map_err(|problems| document.report(problems))?;
         let seeds = seeds(&document, &request, &first.run, points.len())
             .map_err(|problem| document.report(problem.into()))?;
         let axes = assigned.axes.iter().map(|axis| axis.name().to_owned()).collect();
@@ -290,6 +295,7 @@ impl Experiment {
             files,
             copy_of,
             warnings,
+            comparisons: first_file.comparison,
             readings,
             workers,
         })
@@ -428,8 +434,8 @@ pub(crate) fn part<T: Setting>(document: &Document, key: &str) -> Result<Option<
 }
 
 /// The top-level keys that say something about the whole experiment.
-const COMMON: [&str; 9] =
-    ["strict", "title", "question", "answer", "notes", "chart", "table", "sweep", "quick"];
+const COMMON: [&str; 10] =
+    ["strict", "title", "question", "answer", "notes", "chart", "table", "comparison", "sweep", "quick"];
 
 /// What is said about the whole experiment cannot vary from point to point.
 fn refuse_common(points: &[format::Point]) -> Result<(), Problems> {
@@ -465,7 +471,7 @@ fn seeds(
 pub const RUNS_MAX: u64 = 1_000_000;
 
 fn make(
-    ScenarioFile { mut scenario, strict, mut unchecked, crash_stop, policy }: ScenarioFile,
+    ScenarioFile { mut scenario, strict, mut unchecked, crash_stop, policy, comparison: _ }: ScenarioFile,
     point: &format::Point,
     document: &Document,
     registry: &Registry,
@@ -473,7 +479,7 @@ fn make(
     columns: &mut Vec<Column>,
 ) -> Result<Point, Problems> {
     let protocol = &scenario.protocol;
-    let Some(entry) = registry.find(protocol) else {
+    let Some(entry) = registry.entry_of(&scenario) else {
         let unknown = Problem::unknown(protocol.span, "protocol", protocol, registry.names_and_aliases());
         if protocol.ends_with(".py") {
             return Err(unknown

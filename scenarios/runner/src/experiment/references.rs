@@ -11,7 +11,7 @@ use crate::format::Axis;
 use crate::plan::metrics::Column;
 use crate::plan::prepare::figures;
 use crate::registry::Registry;
-use crate::scenario::{Check, Scenario, TableSpec, Unchecked};
+use crate::scenario::{Check, Scenario, ScenarioFile, TableSpec};
 
 /// The axes of a sweep, each with the labels that can be named.
 pub(super) type Labels = BTreeMap<String, Vec<String>>;
@@ -38,7 +38,7 @@ pub(crate) struct Names<'a> {
 /// Checks the names of axes, and everything that refers to axes, their labels, metrics and protocols.
 pub(crate) fn check(
     scenario: &Scenario,
-    unchecked: &[Unchecked],
+    file: &ScenarioFile,
     axes: &[Axis],
     labels: &Labels,
     points: &[Point],
@@ -77,9 +77,10 @@ pub(crate) fn check(
     scenario.answer.0.iter().for_each(|part| names.answer(part));
     scenario.chart.iter().for_each(|chart| names.chart(chart));
     scenario.table.iter().for_each(|table| names.table(table));
+    names.comparisons(&file.comparison);
     scenario.check.iter().for_each(|check| names.check(check, registry));
     let protocols: Vec<&str> = registry.names().collect();
-    for unchecked in unchecked {
+    for unchecked in &file.unchecked {
         unchecked.protocol.iter().for_each(|name| names.known(name, "protocol", &protocols));
         unchecked.only.iter().for_each(|(axis, label)| names.label(axis, label));
     }
@@ -121,7 +122,7 @@ impl Names<'_> {
         }
     }
 
-    fn different<'a>(&mut self, all: impl Iterator<Item = &'a Spanned<String>>, what: &str) {
+    pub(super) fn different<'a>(&mut self, all: impl Iterator<Item = &'a Spanned<String>>, what: &str) {
         let mut seen: Vec<&str> = Vec::new();
         for name in all {
             if seen.contains(&name.as_str()) {

@@ -92,6 +92,11 @@ impl<'a> Spelling<'a> {
             rewrite(child(part, "when"), &|text| self.formula(text));
             rewrite(Some(part), &|text| self.in_braces(text));
         }
+        for comparison in elements(root, "comparison") {
+            let axis = self.axis(comparison, "axis").unwrap_or_default();
+            rewrite(child(comparison, "candidate"), &|label| self.label(&axis, label));
+            rewrite(child(comparison, "metric"), &|text| self.formula(text));
+        }
         elements(root, "chart").iter_mut().try_for_each(|chart| self.chart(chart))?;
         elements(root, "table").iter_mut().try_for_each(|table| self.table(table))
     }

@@ -278,7 +278,7 @@ impl<'a> Target<'a> {
         change(&mut scenario);
         scenario.script = line::split(&case.lines).0;
         let additions = case.ready.additions();
-        let bound = self.registry.bind(self.registry.find(&scenario.protocol)?, &additions.policy()).ok()?;
+        let bound = self.registry.bind(self.registry.entry_of(&scenario)?, &additions.policy()).ok()?;
         let mut ready = bound.entry().prepare(&scenario, scenario.params.as_ref()?, &self.files).ok()?;
         ready.amend(&additions);
         Some(Case { scenario: scenario.into(), ready: ready.into(), ..case.clone() })

@@ -217,7 +217,7 @@ impl<'a> CaseReceiver<'a> {
         }
         let scenario: Scenario = written.read()?;
         let params = self.registry.params(&scenario.protocol, scenario.params.as_ref());
-        let bound = self.registry.bind(self.registry.find(&scenario.protocol)?, &additions.policy()).ok()?;
+        let bound = self.registry.bind(self.registry.entry_of(&scenario)?, &additions.policy()).ok()?;
         let mut ready = bound.entry().prepare(&scenario, &params, &self.files).ok()?;
         ready.amend(additions);
         let prepared = Prepared { scenario: scenario.into(), ready: ready.into() };

@@ -162,8 +162,7 @@ impl Search {
     }
 
     pub(super) fn among(target: &Target<'_>, variants: Vec<Case>, seed: u64) -> Self {
-        let roles =
-            target.registry.find(&target.case.scenario.protocol).map_or(&[][..], |entry| entry.roles());
+        let roles = target.registry.entry_of(&target.case.scenario).map_or(&[][..], |entry| entry.roles());
         Self {
             findings: Vec::new(),
             runs: 0,

@@ -31,6 +31,9 @@ impl Target<'_> {
             let _ = writeln!(text, "# The hunt has changed {change}");
         }
         let _ = writeln!(text, "protocol = {}", Value::Text(self.located(&scenario.protocol)));
+        for protocol in scenario.class.iter_mut().filter_map(|class| class.protocol.as_mut()) {
+            protocol.value = self.located(protocol);
+        }
         let mut blocks = String::new();
         let Some(Value::Table(mut root)) = scenario.write() else { return text };
         prune_all(&mut root);

@@ -62,7 +62,7 @@ impl Target<'_> {
         if !case.scenario.hunt.params || (checks.is_empty() && !case.scenario.check.is_empty()) {
             return None;
         }
-        let shape = self.registry.find(&case.scenario.protocol)?.params();
+        let shape = self.registry.entry_of(&case.scenario)?.params();
         let mut invented = Vec::new();
         let case = self.changed(case, |it| {
             it.check = checks;

@@ -90,6 +90,22 @@ pub trait Loader: Send + Sync {
         run();
     }
 
+    /// Like [`load`](Self::load), for a scenario whose classes of nodes run the guests `of_classes`. All of them become one protocol.
+    ///
+    /// # Errors
+    /// What is wrong with the code, or why these guests do not fit together.
+    fn load_mix(
+        &self,
+        name: &'static str,
+        guest: GuestName<'_>,
+        of_classes: &[GuestName<'_>],
+        folder: &Path,
+        files: &dyn Files,
+    ) -> Result<Registry, String> {
+        let _ = (name, guest, of_classes, folder, files);
+        Err("in this program, all nodes run the same protocol".into())
+    }
+
     /// The command that starts a process which calls [`serve`](crate::run::guests::serve).
     fn worker(&self) -> Command;
 

@@ -4,6 +4,7 @@ mod aliases;
 pub(crate) mod beside;
 pub(crate) mod entry;
 pub(crate) mod guests;
+pub(crate) mod mixed;
 pub(crate) mod policies;
 pub mod programs;
 pub(crate) mod refuse;
@@ -37,6 +38,8 @@ pub struct Registry {
     loader: Option<Arc<dyn Loader>>,
     /// The guests that files have named so far. They stay in memory for as long as the program runs.
     guests: Mutex<BTreeMap<&'static str, &'static dyn Entry>>,
+    /// The same for guests that run together.
+    mixes: Mutex<BTreeMap<mixed::Mix, &'static dyn Entry>>,
 }
 
 impl std::fmt::Debug for Registry {

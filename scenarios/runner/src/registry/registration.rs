@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::ready::LINEARIZABLE;
-use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value, with_files};
+use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Table, Value, with_files};
 use seedbed_contract::{Check, Metric, NodeId, Subject};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::{Classes, CpuModel};
@@ -95,7 +95,7 @@ impl<P: Subject> Registration<P> {
         })
     }
 
-    /// The configuration of the nodes of a class, if it has parameters of its own.
+    /// The configuration of the nodes of a class, if it has parameters or a protocol of its own.
     fn config_of_class(
         &self,
         class: &ClassSpec,
@@ -103,8 +103,12 @@ impl<P: Subject> Registration<P> {
         params: &Node,
         files: &dyn Files,
     ) -> Result<Option<Arc<P::Config>>, Problems> {
-        let Some(own) = &class.params else { return Ok(None) };
-        let settings = with_files(self.description.read_params(&overlaid(params, own))?, files)?;
+        let own = match (&class.params, &class.protocol) {
+            (Some(own), _) => own,
+            (None, Some(protocol)) => &Node { span: protocol.span, value: Value::Table(Table::default()) },
+            (None, None) => return Ok(None),
+        };
+        let settings = with_files(self.description.read_class_params(class, &overlaid(params, own))?, files)?;
         let config = self
             .config(&settings, scenario.cluster.nodes)
             .map_err(|message| Problem::new(own.span, message))?;

@@ -6,7 +6,7 @@ use seedbed_contract::settings;
 use seedbed_contract::settings::{Node, Problems, Setting, Shape, Span, Spanned, StoredValue, Table, Value};
 use serde::{Deserialize, Serialize};
 
-use super::{Check, HuntSpec, NODES_MAX, PolicySpec, Rule, Scenario};
+use super::{Check, ComparisonSpec, HuntSpec, NODES_MAX, PolicySpec, Rule, Scenario};
 
 /// What these keys say at one point of a sweep.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -32,6 +32,7 @@ pub struct ScenarioFile {
     pub(crate) unchecked: Vec<Unchecked>,
     pub(crate) crash_stop: Option<u32>,
     pub(crate) policy: PolicySpec,
+    pub(crate) comparison: Vec<ComparisonSpec>,
 }
 
 settings! {
@@ -60,6 +61,8 @@ settings! {
         unchecked: Vec<Unchecked> = Vec::new(), in 0..=100;
         /// The policy for each decision of the protocol, such as `node = "mine.py:Mine"`, and its parameters in `params.KIND`.
         policy: PolicySpec = PolicySpec::default();
+        /// The paired differences in the report.
+        comparison: Vec<ComparisonSpec> = Vec::new(), in 0..=100;
     }
 }
 
@@ -139,16 +142,17 @@ impl Setting for ScenarioFile {
         }
         let root = RootKeys::read(&rest, problems);
         let grown = GrownTables::read(&Node { span: node.span, value: Value::Table(grown) }, problems)?;
-        let RootKeys { mut scenario, strict, unchecked, policy } = root?;
+        let RootKeys { mut scenario, strict, unchecked, policy, comparison } = root?;
         scenario.check = grown.check.into_iter().map(CheckKeys::into_check).collect();
         let crash_stop = grown.hunt.as_ref().and_then(|keys| keys.crash_stop);
         scenario.hunt = grown.hunt.map(|keys| keys.hunt).unwrap_or_default();
-        Some(Self { scenario, strict, unchecked, crash_stop, policy })
+        Some(Self { scenario, strict, unchecked, crash_stop, policy, comparison })
     }
 
     fn write(&self) -> Option<Value> {
-        let Self { scenario, strict, unchecked, crash_stop, policy } = self.clone();
-        let Value::Table(mut root) = RootKeys { scenario, strict, unchecked, policy }.write()? else {
+        let Self { scenario, strict, unchecked, crash_stop, policy, comparison } = self.clone();
+        let Value::Table(mut root) = RootKeys { scenario, strict, unchecked, policy, comparison }.write()?
+        else {
             return None;
         };
         Additions { crash_stop, ..Additions::default() }.write_into(&mut root);

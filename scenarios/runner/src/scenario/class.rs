@@ -19,6 +19,8 @@ settings! {
         pub share: Option<Spanned<f64>> = None, in 0.0..=1.0;
         /// Whether its nodes have evenly spaced numbers. Otherwise, classes take consecutive numbers in their order.
         pub spread: bool = false;
+        /// The Python class of its nodes, such as `nodes.py:Client`, if the scenario's `protocol` is a Python class, too.
+        pub protocol: Option<Spanned<String>> = None;
         /// The parameters of the protocol that differ from `[params]`.
         pub params: Option<Node> = None;
         /// The region of its nodes, or several that apply to them in turn.

@@ -8,6 +8,7 @@ mod additions;
 mod byzantine;
 mod check;
 mod class;
+mod comparison;
 mod cpu;
 mod fault;
 mod maelstrom;
@@ -33,6 +34,7 @@ pub use byzantine::{Behaviour, ConductSpec};
 pub use check::{Check, Comparison, Expect, Rule, Threshold};
 pub(crate) use class::members;
 pub use class::{ChurnSpec, ClassSpec};
+pub(crate) use comparison::ComparisonSpec;
 pub use cpu::{CpuOf, CpuSpec, speed_of};
 pub use fault::{DiskLoss, Fault, What};
 pub use maelstrom::{MaelstromSpec, MaelstromWorkload, Nemesis, Topology};
@@ -139,11 +141,11 @@ impl Scenario {
         self.hunt.liars > 0 || self.fault.iter().any(|fault| matches!(fault.what, What::Byzantine { .. }))
     }
 
-    /// Whether a fault says what nodes are, so that shrinking must keep it. A node may lie through its parameters, and without its
-    /// mark, checks would judge it.
+    /// Whether a fault says what nodes are, so that shrinking must keep it. A node may lie through its parameters or its class, and
+    /// without its mark, checks would judge it.
     pub(crate) fn defines_liars(&self, fault: &Fault) -> bool {
-        let has_own_params = self.class.iter().any(|class| class.params.is_some());
-        matches!(&fault.what, What::Byzantine { conduct, .. } if conduct.behaviour.is_none() || has_own_params)
+        let has_own_code = self.class.iter().any(|class| class.params.is_some() || class.protocol.is_some());
+        matches!(&fault.what, What::Byzantine { conduct, .. } if conduct.behaviour.is_none() || has_own_code)
     }
 
     /// Whether it has an overlay, classes or newcomers.

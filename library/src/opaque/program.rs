@@ -53,15 +53,6 @@ impl Program {
         add_printer(printers.records, Arc::new(move |bytes| of_records.describe_record(bytes)));
         registry.with_described::<Opaque>(name, Arc::new(Registered { definition, printers }), driver)
     }
-
-    fn parameters(&self, configured: Arc<dyn Configured>) -> Parameters {
-        Parameters(Some(ConfiguredProgram {
-            description: self.definition.description(),
-            printers: self.printers,
-            configured,
-            is_guest: self.definition.language().is_some(),
-        }))
-    }
 }
 
 /// The numbers of a program's printers.
@@ -112,6 +103,17 @@ const READY_CONDITIONS: [Check; 3] = [CONVERGED, ANSWERED, PROGRESS];
 struct Registered {
     definition: Arc<dyn Definition>,
     printers: Printers,
+}
+
+impl Registered {
+    fn parameters(&self, configured: Arc<dyn Configured>) -> Parameters {
+        Parameters(Some(ConfiguredProgram {
+            description: self.definition.description(),
+            printers: self.printers,
+            configured,
+            is_guest: self.definition.language().is_some(),
+        }))
+    }
 }
 
 impl run::Description<Opaque> for Registered {

@@ -8,6 +8,7 @@ use seedbed_contract::{Check, FaultKind, Metric, Subject};
 
 use super::guests::Loader;
 use crate::common::description::{Description, Nature};
+use crate::scenario::ClassSpec;
 
 /// Adds the policies, their metrics and their loader to a description, and passes all else on.
 pub(super) struct WithPolicies<P: Subject> {
@@ -38,6 +39,9 @@ impl<P: Subject> Description<P> for WithPolicies<P> {
     }
     fn read_params(&self, params: &Node) -> Result<P::Settings, Problems> {
         self.protocol.read_params(params)
+    }
+    fn read_class_params(&self, class: &ClassSpec, params: &Node) -> Result<P::Settings, Problems> {
+        self.protocol.read_class_params(class, params)
     }
     fn load(&self) -> Shape {
         self.protocol.load()

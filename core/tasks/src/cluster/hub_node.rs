@@ -211,6 +211,11 @@ impl HubNode {
 
     /// Reads the log. That of an earlier version becomes the first checkpoint of the shared log.
     fn start(&mut self, log: Vec<Record>, cx: &mut Cx<'_>) {
+        if log.iter().any(|record| self.config.is_foreign(record)) {
+            // Other policies would make other decisions from the same entries.
+            self.stopped = Some(Refusal::Unreadable);
+            return;
+        }
         let (mut own, mut early) = (Vec::new(), Vec::new());
         for record in log {
             match record {

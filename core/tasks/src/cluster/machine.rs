@@ -64,14 +64,19 @@ struct Progress {
 }
 
 fn state<S: Serializer>(hub: &Hub, serializer: S) -> Result<S::Ok, S::Error> {
-    hub.state().serialize(serializer)
+    let policies = hub.save_policies();
+    if policies.is_empty() {
+        hub.state().serialize(serializer)
+    } else {
+        (hub.state(), policies).serialize(serializer)
+    }
 }
 
 impl ReplicatedHub {
     /// A hub with a past.
     pub(super) fn of(hub: Hub) -> Self {
-        let (loader, rest) = (HubLoader::default(), None);
-        Self { hub, begun: OrderedMap::new(), draw: 0, loader, rest, unfinished: None }
+        let loader = HubLoader::with_policies_of(hub.rules());
+        Self { hub, begun: OrderedMap::new(), draw: 0, loader, rest: None, unfinished: None }
     }
 
     /// The hub.

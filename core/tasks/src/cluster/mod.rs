@@ -32,6 +32,7 @@ mod machine;
 mod messages;
 mod modules;
 mod parameters;
+mod policies;
 mod probe;
 mod questions;
 mod recorded;

@@ -1,6 +1,7 @@
 //! Hub and workers as a subject of experiments.
 
 use seedbed_contract::distribution::Files;
+use seedbed_contract::policy::{Decision, Meter, Policies, Scope};
 use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Gauge, Metric, Store, Subject, Turn};
 use seedbed_core_log as replication;
 
@@ -18,6 +19,22 @@ impl Subject for Cluster {
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         Config::new(parameters, nodes)
+    }
+
+    fn decisions() -> Vec<Decision> {
+        super::policies::decisions()
+    }
+
+    fn set_policies(config: &mut Config, policies: &Policies) -> Result<(), String> {
+        config.set_policies(policies);
+        Ok(())
+    }
+
+    fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {
+        let Self::Hub(hub_node) = self else { return };
+        // A hub without a disk begins a new log in each life.
+        let scope = if hub_node.config.parameters.durable { Scope::Log } else { Scope::Life };
+        hub_node.hub().meters().for_each(|meter| visit(scope, meter));
     }
 
     fn metrics() -> Vec<Metric> {

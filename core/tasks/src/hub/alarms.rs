@@ -59,6 +59,7 @@ impl Transition<'_> {
         self.workers_with_room.insert(who);
         self.review_tasks_of(who);
         self.outputs.push(Output::Joined { worker: who });
+        self.tell_joined(who);
     }
 
     /// Removes a worker and its copies.
@@ -79,6 +80,7 @@ impl Transition<'_> {
             }
         }
         self.review_queue();
+        self.tell_lost(who);
     }
 
     /// Handles a heartbeat: the worker is alive, and has the copies in `running`.
@@ -128,7 +130,7 @@ impl Transition<'_> {
             self.state.alarms.remove(&(at, alarm));
             tick.cascade = self.ring(at, alarm, &mut tick.claims);
         }
-        if self.rules.hub.queue == QueuePolicy::Districloud {
+        if self.queue_policy == QueuePolicy::Districloud {
             self.grow_stale(&mut tick.claims);
         }
         true
@@ -143,6 +145,7 @@ impl Transition<'_> {
             }
             Alarm::Straggler(copy) => self.double(copy),
             Alarm::Silence(who) => self.listen(who, at),
+            Alarm::Reconsider(id) => self.reconsider(id),
             Alarm::Plan(id) => self.unplan(id),
             Alarm::Rest(id) => {
                 if self.state.tasks.get(&id)?.stage == TaskStage::Resting {
@@ -203,19 +206,25 @@ impl Transition<'_> {
     ) -> Option<Cascade> {
         let task = self.state.tasks.get(&id);
         let task = task.filter(|task| task.stage.is_ready() && task.attempt == attempt)?;
-        let (lane, place, wanted) = (task.lane, (task.key, id), task.wanted);
         // All workers that could take it have had it. If some were lost, they may have started again since.
         let more = if task.has_lost && self.rules.decisions >= 3 { LOST_MAX } else { 0 };
-        if wanted == 0 || task.live > 0 || self.is_claimable(id, claims) || self.check_voters(id) {
+        if task.wanted == 0 || task.live > 0 || self.is_claimable(id, claims) || self.check_voters(id) {
             self.be_patient(id);
             // Workers that were refused this task, for example by their quota, may get it on another day.
-            if self.state.queue.lane(lane).is_some_and(|lane| lane.queue.contains(&place)) {
-                self.state.queue.block(lane, false);
-                self.unassigned.insert(place);
-            }
+            self.offer_again(id);
             None
         } else {
             self.end_attempt(id, TaskFailure::Unclaimed, more)
+        }
+    }
+
+    /// Offers a task to all workers with room again, if it is in the queue.
+    pub(super) fn offer_again(&mut self, id: TaskId) {
+        let Some(task) = self.state.tasks.get(&id) else { return };
+        let place = (task.key, id);
+        if self.state.queue.lane(task.lane).is_some_and(|lane| lane.queue.contains(&place)) {
+            self.state.queue.block(task.lane, false);
+            self.unassigned.insert(place);
         }
     }
 

@@ -85,6 +85,9 @@ impl Transition<'_> {
             let cascade = self.accept(id, AcceptedAnswer { answer: Identity::HUB, confidence: Fixed::ONE });
             self.complete(cascade);
         }
+        if self.state.known_answers.len() == 1 {
+            self.offer_first_checks();
+        }
     }
 
     /// Gives a worker a spot-check. Returns false if it has no room for any of them.
@@ -115,7 +118,7 @@ impl Transition<'_> {
     /// false if it cannot help: then no worker is left to ask.
     pub(super) fn check_voters(&mut self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
-        if !self.rules.policy(task.spec.validation).learns_from_checks() || task.checks >= CHECKS_MAX {
+        if !self.learns_from_checks(task) || task.checks >= CHECKS_MAX {
             return false;
         }
         let voters: Vec<Identity> = task.votes.seats().map(|(who, _)| who).collect();
@@ -148,14 +151,12 @@ impl Transition<'_> {
     pub(super) fn checked(&mut self, worker: Identity, right: &TaskAnswer, outcome: &CopyOutcome) {
         let CopyOutcome::Answered(answer) = outcome else { return };
         let is_right = self.rules.comparator.agree(right, answer);
-        self.rules.policy(None).check(&mut self.state.book, worker, is_right);
-        let is_out = !is_right && self.state.book.standing(worker).blacklisted;
+        let is_out = self.custom_check(worker, is_right).unwrap_or_else(|| {
+            self.rules.policy(None).check(&mut self.state.book, worker, is_right);
+            !is_right && self.state.book.standing(worker).blacklisted
+        });
         if is_out {
-            self.state.workers.bar(worker);
-            self.outputs.push(Output::Blacklisted { worker });
-            let line = self.state.workers.worker(worker).map(|worker| worker.line.clone());
-            self.clear_line(worker, &line.unwrap_or_default());
-            self.review_queue();
+            self.bar(worker);
         }
         // The earlier answers of this worker now count more, or no longer count.
         let tasks = self.state.seats.get(&worker).into_iter().flatten().copied();
@@ -167,6 +168,15 @@ impl Transition<'_> {
         if let Some(id) = tasks.iter().find(starves) {
             self.check_voter(*id, worker);
         }
+    }
+
+    /// Gives a blacklisted worker no more work.
+    pub(super) fn bar(&mut self, worker: Identity) {
+        self.state.workers.bar(worker);
+        self.outputs.push(Output::Blacklisted { worker });
+        let line = self.state.workers.worker(worker).map(|worker| worker.line.clone());
+        self.clear_line(worker, &line.unwrap_or_default());
+        self.review_queue();
     }
 
     /// Whether a change of trust can decide a task. It cannot before any worker has answered.

@@ -12,12 +12,10 @@ use super::Transition;
 use super::entry::{CopyId, Needs, Output, TaskId};
 use super::line::Binding;
 use super::node::{Candidate, NodePolicy};
-use super::plan::DagPolicy;
 use super::profile::Part;
 use super::queue::{Key, Lane, LaneId, QueuePolicy};
 use super::state::{Alarm, Assignment, SlotState, Task};
 use super::workers::{Walk, Worker};
-use crate::call::Service;
 use crate::trust::{Draw, Fixed, Identity};
 
 /// The maximum number of tasks in a row whose candidates have all had them. The rest of the lane then waits,
@@ -43,7 +41,8 @@ struct Cursor {
 impl Transition<'_> {
     /// Assigns tasks until no worker with room could take a queued task. Returns false if so many rounds were too few.
     pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
-        if self.rules.hub.queue == QueuePolicy::Districloud {
+        self.bar_blacklisted();
+        if self.queue_policy == QueuePolicy::Districloud {
             self.turn_window();
         }
         if self.in_order || self.keeps_order() {
@@ -57,6 +56,9 @@ impl Transition<'_> {
         // With push binding, a worker with room would get all tasks if it were asked first.
         let is_push = self.rules.hub.binding == Binding::Push;
         for _ in 0..rounds {
+            if self.needs_new_keys() && !self.unassigned.is_empty() {
+                self.renew_keys();
+            }
             if (is_push || self.workers_with_room.is_empty())
                 && let Some((_, id)) = self.unassigned.pop_first()
             {
@@ -94,6 +96,10 @@ impl Transition<'_> {
         let mut cursors: OrderedMap<LaneId, Cursor> = OrderedMap::new();
         let is_push = self.rules.hub.binding == Binding::Push;
         loop {
+            if self.needs_new_keys() {
+                self.renew_keys();
+                cursors.clear();
+            }
             let (queued, bound) =
                 (self.next_for(workers_with_room, &cursors), self.next_in_line(workers_with_room));
             let goes_first = |(place, _): &((Key, TaskId), Identity)| {
@@ -143,7 +149,7 @@ impl Transition<'_> {
     /// Skips tasks that each of these workers with room has had, because asking the node policy costs more
     /// time. Does not apply to policies that draw random numbers.
     fn pass_over(&self, id: LaneId, workers_with_room: &OrderedSet<Identity>, cursor: &mut Cursor) {
-        let is_drawn = matches!(self.rules.hub.node, NodePolicy::Random | NodePolicy::PowerOfD);
+        let is_drawn = matches!(self.node_policy, NodePolicy::Random | NodePolicy::PowerOfD);
         let Some(lane) = self.state.queue.lane(id).filter(|_| !is_drawn) else { return };
         let open = workers_with_room.iter().filter(|who| self.fits(**who, lane));
         let had: Option<Vec<&OrderedSet<TaskId>>> = open.map(|who| self.state.seats.get(who)).collect();
@@ -193,18 +199,20 @@ impl Transition<'_> {
             self.state.tasks.get(&id).filter(|task| task.needs_workers && task.stage.is_ready())
         {
             let (needs, lane) = (task.spec.needs.clone(), task.lane);
-            let earliest = task.is_ranked && self.rules.hub.dag == DagPolicy::DynamicList;
-            let (candidates, is_full) = self.candidates(id, among);
-            let Self { rules, state, dice, .. } = self;
+            let earliest = self.is_listed(task);
+            let (mut candidates, is_full) = self.candidates(id, among);
             let chosen = if earliest {
                 let end = |it: &Candidate| it.delay(&needs) + it.transfer + it.takes;
                 candidates.iter().min_by_key(|it| (end(it), it.who)).map(|it| it.who)
+            } else if self.has_custom_node() {
+                self.custom_choice(id, &mut candidates)
             } else {
+                let Self { rules, state, dice, .. } = self;
                 rules.hub.node.choose(&needs, &candidates, rules.hub.choices, state.workers.last, dice)
             };
             let Some(who) = chosen else {
                 if among.is_none() && is_full {
-                    state.queue.block(lane, true);
+                    self.state.queue.block(lane, true);
                 }
                 break;
             };
@@ -258,7 +266,7 @@ impl Transition<'_> {
     /// The order of the search for workers. It starts where the policy's choice is likely to be.
     fn walk(&mut self) -> Walk {
         let workers = &self.state.workers;
-        match self.rules.hub.node {
+        match self.node_policy {
             NodePolicy::Districloud | NodePolicy::BestFit => Walk::Tight,
             NodePolicy::ShortestQueue
             | NodePolicy::LeastLoaded
@@ -279,10 +287,11 @@ impl Transition<'_> {
     }
 
     fn candidate(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> Candidate {
-        let is_listed = task.is_ranked && self.rules.hub.dag == DagPolicy::DynamicList;
-        let transfer = match self.rules.hub.node {
+        let transfer = match self.node_policy {
             NodePolicy::Locality => worker.receives(self.missing_bytes(task, who)),
-            _ if is_listed => worker.receives(self.missing_bytes(task, who)),
+            _ if self.is_listed(task) || self.has_custom_node() => {
+                worker.receives(self.missing_bytes(task, who))
+            }
             _ => Duration::ZERO,
         };
         Candidate {
@@ -337,11 +346,8 @@ impl Transition<'_> {
     /// Gives a worker a task, or a spot-check in its place. Returns false if it gets neither.
     pub(super) fn give(&mut self, id: TaskId, who: Identity) -> bool {
         for _ in 0..DRAWS_MAX {
-            let (rules, state) = (self.rules, &mut *self.state);
-            let Some(task) = state.tasks.get_mut(&id) else { return false };
-            let policy = rules.policy(task.spec.validation);
-            let day = state.now.0 / DAY;
-            match policy.draw(&mut state.book, &mut task.votes, who, day, &mut self.dice) {
+            let Some(draw) = self.draw(id, who) else { return false };
+            match draw {
                 Draw::Refused(_) => return false,
                 Draw::SpotCheck => {
                     self.compute_reference(id);
@@ -356,6 +362,15 @@ impl Transition<'_> {
             }
         }
         false
+    }
+
+    fn draw(&mut self, id: TaskId, who: Identity) -> Option<Draw> {
+        let day = self.state.now.0 / DAY;
+        self.custom_draw(id, who, day).or_else(|| {
+            let task = self.state.tasks.get_mut(&id)?;
+            let policy = self.rules.policy(task.spec.validation);
+            Some(policy.draw(&mut self.state.book, &mut task.votes, who, day, &mut self.dice))
+        })
     }
 
     fn hand_out(&mut self, id: TaskId, who: Identity) {
@@ -378,7 +393,7 @@ impl Transition<'_> {
         task.live += 1;
         task.extra = task.extra.saturating_sub(1);
         state.seats.entry(who).or_default().insert(id);
-        if self.rules.hub.queue == QueuePolicy::Fair {
+        if self.queue_policy == QueuePolicy::Fair {
             state.queue.shares.advance(u128::try_from(task.key.policy()).unwrap_or_default());
         }
         let planned = is_planned(task);
@@ -399,6 +414,7 @@ impl Transition<'_> {
             task.copies.push(copy);
         }
         self.unbind(id, who);
+        self.tell_assigned(id, who);
         self.weigh(id);
         if planned {
             self.unplan(id);
@@ -407,7 +423,7 @@ impl Transition<'_> {
 
     /// Starts a copy at a worker that has room for it. If it spans several, `parts` are the cores on all of them.
     pub(super) fn start(&mut self, assignment: Assignment, bytes: u64, parts: Vec<Part>) -> CopyId {
-        if self.rules.hub.queue == QueuePolicy::Easy {
+        if self.queue_policy == QueuePolicy::Easy {
             self.expect_end(&assignment, &parts);
         }
         let (hub, state) = (&self.rules.hub, &mut *self.state);
@@ -416,14 +432,14 @@ impl Transition<'_> {
         let (worker, task) = (assignment.worker, assignment.task);
         let attempt = assignment.right.is_none().then_some(assignment.attempt);
         let (call, work, data) = (Arc::clone(&assignment.call), assignment.work, assignment.data);
-        let takes = |it: &Worker| it.takes(assignment.work) + it.receives(bytes);
-        let expected = state.workers.worker(worker).map_or(Duration::ZERO, takes);
-        let mut lease = hub.lease.max(expected * u64::from(hub.lease_times));
-        if self.rules.decisions >= 1 && call.service != Service::StandIn {
-            // The worker ends the computation by then, and its heartbeats tell if it has lost it.
-            lease = lease.max(expected + call.limits.time + hub.lease);
+        let expected = state.expected_time(&assignment, bytes);
+        let length = self.rules.lease(expected, &call);
+        let lease = state.now + length;
+        if let Some(custom) = &mut self.custom
+            && assignment.right.is_none()
+        {
+            custom.note_lease(copy, lease, length);
         }
-        let lease = state.now + lease;
         state.alarms.insert((lease, Alarm::Lease(copy)));
         if hub.stragglers > 0 && assignment.right.is_none() {
             let late = state.now + expected * u64::from(hub.stragglers);

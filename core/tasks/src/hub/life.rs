@@ -5,27 +5,34 @@ use seedbed_contract::Duration;
 use super::Transition;
 use super::cascade::Cascade;
 use super::entry::{CopyId, CopyOutcome, Output, TaskId};
-use super::queue::QueuePolicy;
+use super::queue::{Key, QueuePolicy};
 use super::stage::{TaskFailure, TaskStage};
 use super::state::{Alarm, Assignment, SlotState};
 use super::stranded::LOST_MAX;
+use crate::policy::Outcome;
 use crate::trust::{AcceptedAnswer, Identity, Reason, Seat, Verdict, Votes};
 
 impl Transition<'_> {
     /// Queues a task whose dependencies are all validated.
     pub(super) fn ready(&mut self, id: TaskId) {
-        let state = &mut *self.state;
-        let Some(task) = state.tasks.get_mut(&id) else { return };
-        let policy = self.rules.hub.queue;
-        if !task.is_ranked {
-            let tag = match policy {
-                QueuePolicy::Fair => state.queue.shares.start(task.user, task.spec.cost()),
-                _ => 0,
-            };
-            task.key = policy.key(&self.rules.hub, &task.spec, task.submitted, tag);
+        let Some(task) = self.state.tasks.get(&id) else { return };
+        if !task.is_ranked
+            && let Some(key) = self.custom_key(id).or_else(|| self.built_in_key(id))
+            && let Some(task) = self.state.tasks.get_mut(&id)
+        {
+            task.key = key;
         }
         self.queue(id);
         self.follow_plan(id);
+    }
+
+    fn built_in_key(&mut self, id: TaskId) -> Option<Key> {
+        let task = self.state.tasks.get(&id)?;
+        let tag = match self.queue_policy {
+            QueuePolicy::Fair => self.state.queue.shares.start(task.user, task.spec.cost()),
+            _ => 0,
+        };
+        Some(self.queue_policy.key(&self.rules.hub, &task.spec, task.submitted, tag))
     }
 
     /// Starts an attempt.
@@ -69,8 +76,12 @@ impl Transition<'_> {
             && task.has_lost
             && task.live == 0
             && task.votes.seats().any(answered);
+        let custom_verdict = self.custom_verdict(id);
+        let task = self.state.tasks.get(&id)?;
         let policy = self.rules.policy(task.spec.validation);
-        match policy.verdict(&self.state.book, &task.votes, &self.rules.comparator) {
+        match custom_verdict
+            .unwrap_or_else(|| policy.verdict(&self.state.book, &task.votes, &self.rules.comparator))
+        {
             Verdict::Ask(_) if is_forgotten => self.want(id, 0),
             Verdict::Ask(more) => {
                 let wanted = more.saturating_add(task.extra);
@@ -95,14 +106,18 @@ impl Transition<'_> {
 
     /// Judges all workers that have answered and were not judged before.
     fn judge(&mut self, id: TaskId, accepted: AcceptedAnswer) {
+        let custom_judged = self.custom_settle(id, accepted);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
         let policy = self.rules.policy(task.spec.validation);
-        let judged = policy.settle(&mut state.book, &mut task.votes, accepted, &self.rules.comparator);
+        let judged = custom_judged.unwrap_or_else(|| {
+            policy.settle(&mut state.book, &mut task.votes, accepted, &self.rules.comparator)
+        });
         for (worker, judgement) in judged {
             // A change of trust can allow the worker to take more tasks.
             self.workers_with_room.insert(worker);
             self.outputs.push(Output::Judged { worker, task: id, judgement });
+            self.tell_judged(id, worker, judgement);
         }
     }
 
@@ -147,6 +162,7 @@ impl Transition<'_> {
     pub(super) fn finish(&mut self, id: TaskId, stage: TaskStage) {
         self.stop(id);
         self.enter(id, stage);
+        self.tell_finished(id, stage);
         let state = &mut *self.state;
         if !matches!(stage, TaskStage::Validated(_)) {
             // The answer is no longer needed.
@@ -175,6 +191,7 @@ impl Transition<'_> {
     fn stop(&mut self, id: TaskId) {
         self.want(id, 0);
         self.unplan(id);
+        self.tell_revoked(id);
         let state = &mut *self.state;
         state.queue.window.leave(id);
         let Some(task) = state.tasks.get_mut(&id) else { return };
@@ -228,6 +245,8 @@ impl Transition<'_> {
         if self.state.copies.get(&copy).is_none_or(|assignment| assignment.worker != worker) {
             return None;
         }
+        let is_answer = matches!(outcome, CopyOutcome::Answered(_));
+        self.tell_result(copy, if is_answer { Outcome::Answered } else { Outcome::Failed });
         let assignment = self.end(copy)?;
         if let Some(right) = &assignment.right {
             self.checked(worker, right, outcome);
@@ -276,6 +295,7 @@ impl Transition<'_> {
 
     /// Ends the lease of a copy. The seat in the votes stays.
     pub(super) fn lapse(&mut self, copy: CopyId, slot: SlotState) {
+        self.tell_result(copy, if slot == SlotState::Lapsed { Outcome::Expired } else { Outcome::Lost });
         let state = &mut *self.state;
         let Some(assignment) = state.copies.get_mut(&copy) else { return };
         let before = std::mem::replace(&mut assignment.slot, slot);

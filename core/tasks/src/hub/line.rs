@@ -68,7 +68,7 @@ impl Transition<'_> {
             self.has_left = true;
             return state.queue.remove(task.lane, task.key, id);
         }
-        let is_windowed = self.rules.hub.queue == QueuePolicy::Districloud;
+        let is_windowed = self.queue_policy == QueuePolicy::Districloud;
         let member = || Member {
             submitted: task.submitted,
             weight: weight(&task.spec.needs),

@@ -41,11 +41,13 @@
 //! ```
 //!
 //! `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.
+//! `custom` calls the policies that users write.
 
 mod alarms;
 mod audit;
 mod cascade;
 mod checks;
+mod custom;
 mod dispatch;
 mod easy;
 mod entry;
@@ -80,10 +82,12 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedSet;
 
+use custom::Custom;
 use order::Holds;
 use profile::Part;
 
 pub use audit::Breach;
+pub(crate) use custom::Usage;
 pub use entry::{
     CORES_MAX, Capacity, CopyId, CopyOutcome, Entry, Event, NEEDS_MAX, Needs, Output, RETRIES_MAX, Reply,
     RequestError, Spec, TAG_BYTES_MAX, TAGS_MAX, TaskId, UserId,
@@ -114,12 +118,19 @@ const OUTPUTS: usize = 8;
 pub struct Hub {
     rules: Arc<Rules>,
     state: State,
+    /// The custom policies of the rules, from the first event on.
+    custom: Option<Box<Custom>>,
 }
 
 /// The changes that one entry makes to the hub.
 struct Transition<'a> {
     rules: &'a Rules,
     state: &'a mut State,
+    custom: Option<&'a mut Custom>,
+    /// The built-in node policy, or the one whose search a custom policy shares.
+    node_policy: NodePolicy,
+    /// The built-in queue policy, or the one whose rule for overtaking a custom policy shares.
+    queue_policy: QueuePolicy,
     dice: Dice<'a>,
     outputs: Vec<Output>,
     /// Workers that may have new room, or may get more tasks, since this entry.
@@ -145,13 +156,14 @@ impl Hub {
     #[must_use]
     pub fn new(rules: Arc<Rules>) -> Self {
         let book = rules.policy(None).book();
-        Self { rules, state: State::new(book) }
+        Self { rules, state: State::new(book), custom: None }
     }
 
-    /// A hub with a stored state. The rules must be the ones under which the state was made.
+    /// A hub with a stored state. The rules must be the ones under which the state was made. Custom policies begin
+    /// anew: only [pages](Self::page) hold their state.
     #[must_use]
     pub const fn resume(rules: Arc<Rules>, state: State) -> Self {
-        Self { rules, state }
+        Self { rules, state, custom: None }
     }
 
     /// The rules by which it decides now.
@@ -212,11 +224,15 @@ impl Hub {
     }
 
     fn transition(&mut self, at: Time, draw: u64, outputs: &mut Vec<Output>) -> Transition<'_> {
+        self.start_policies();
         let dice = Dice::new(&self.rules.keys, NodeId(0), Life(0), draw);
         self.state.now = self.state.now.max(at);
         Transition {
             rules: &self.rules,
             state: &mut self.state,
+            node_policy: self.custom.as_ref().and_then(|it| it.searches_like).unwrap_or(self.rules.hub.node),
+            queue_policy: self.custom.as_ref().and_then(|it| it.queues_like).unwrap_or(self.rules.hub.queue),
+            custom: self.custom.as_deref_mut(),
             dice,
             outputs: std::mem::take(outputs),
             workers_with_room: OrderedSet::new(),

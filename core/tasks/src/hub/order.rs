@@ -51,7 +51,7 @@ impl Transition<'_> {
 
     /// Whether a waiting task keeps workers from later ones.
     fn is_strict(&self) -> bool {
-        match self.rules.hub.queue {
+        match self.queue_policy {
             // Before, `fifo` was what `first-fit` is now.
             QueuePolicy::Fifo => self.rules.decisions >= 2,
             queue => queue == QueuePolicy::Easy,
@@ -65,9 +65,13 @@ impl Transition<'_> {
             while let Some(((_, id), who)) = self.next_in_line(&workers_with_room) {
                 self.advance(id, who);
             }
+            if self.needs_new_keys() {
+                self.renew_keys();
+            }
             self.go_through();
             self.holds = Holds::default();
-            self.has_left = false;
+            // An assignment can change the order of a dynamic policy, so another pass follows.
+            self.has_left = self.needs_new_keys();
         }
     }
 
@@ -81,6 +85,7 @@ impl Transition<'_> {
         let mut misses: OrderedMap<LaneId, u32> = OrderedMap::new();
         let mut waiting = 0;
         while waiting < WAITING_MAX
+            && !self.needs_new_keys()
             && self.state.workers.idle() > self.holds.workers.len()
             && let Some((place, id)) = firsts.pop_first()
         {
@@ -89,7 +94,7 @@ impl Transition<'_> {
             self.spread(task);
             let missed = misses.entry(id).or_default();
             *missed = if self.is_waiting(task) { *missed + 1 } else { 0 };
-            let is_patient = *missed < MISSES_MAX || self.rules.hub.queue == QueuePolicy::Easy;
+            let is_patient = *missed < MISSES_MAX || self.queue_policy == QueuePolicy::Easy;
             if *missed > 0 {
                 waiting += 1;
                 self.hold(task);
@@ -124,7 +129,7 @@ impl Transition<'_> {
         let idle = self.state.workers.idlest();
         let of_use = idle.filter(|(who, worker)| self.could_use(id, task, *who, worker)).map(|(who, _)| who);
         let of_use: Vec<Identity> = of_use.collect();
-        if self.rules.hub.queue == QueuePolicy::Easy {
+        if self.queue_policy == QueuePolicy::Easy {
             self.holds.reservation = self.reserve(id);
             if self.holds.reservation.is_some() {
                 return;

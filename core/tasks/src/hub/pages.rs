@@ -2,11 +2,14 @@
 //!
 //! Whatever grows with the number of tasks has pages of its own. The rest comes last, in one piece that is cut up.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use seedbed_contract::ordered::{OrderedMap, SharedSet};
 use seedbed_contract::{Page, Time};
 use serde::{Deserialize, Serialize};
 
+use super::custom::Factories;
 use super::entry::{CopyId, Event, TaskId};
 use super::finished::Finished;
 use super::history::{Submissions, TaskHistory};
@@ -43,6 +46,7 @@ pub struct HubLoader {
     done: Finished,
     submissions: Submissions,
     rest: Vec<u8>,
+    factories: Option<Arc<Factories>>,
 }
 
 /// A page that this program cannot read.
@@ -126,7 +130,7 @@ impl Hub {
         self.state.tasks.shed()
     }
 
-    /// The rules, something more, and the part of the state that has no pages of its own.
+    /// The rules, something more, the part of the state that has no pages of its own, and the state of custom policies.
     #[must_use]
     pub fn rest(&self, more: &impl Serialize) -> Bytes {
         let encode = || {
@@ -134,11 +138,19 @@ impl Hub {
             let bytes = postcard::to_allocvec(&(self.rules.event(), more))?;
             postcard::to_extend(&small.extras, postcard::to_extend(&(small.epoch, &small), bytes)?)
         };
-        encode().unwrap_or_default().into()
+        let mut bytes = encode().unwrap_or_default();
+        bytes.extend(self.save_policies());
+        bytes.into()
     }
 }
 
 impl HubLoader {
+    /// A loader for a hub with the custom policies of these rules. The default one is for built-in policies.
+    #[must_use]
+    pub fn with_policies_of(rules: &Rules) -> Self {
+        Self { factories: rules.factories.clone(), ..Self::default() }
+    }
+
     /// Reads the next page. After the last one, returns the hub and what came with it.
     ///
     /// # Errors
@@ -172,16 +184,20 @@ impl HubLoader {
     }
 
     fn finish<T: for<'a> Deserialize<'a>>(&mut self) -> Option<(Hub, T)> {
-        let Self { tasks, copies, alarms, queue, done, submissions, rest } = std::mem::take(self);
+        let Self { tasks, copies, alarms, queue, done, submissions, rest, factories } = std::mem::take(self);
+        self.factories.clone_from(&factories);
         let ((rules, more), rest): ((Event, T), _) = postcard::take_from_bytes(&rest).ok()?;
         let ((epoch, mut state), rest): ((Time, State), _) = postcard::take_from_bytes(rest).ok()?;
         let Event::Rules { decisions, hub, trust } = &rules else { return None };
-        let rules = Rules::restore(*decisions, hub, trust)?;
+        let rules = Rules::restore(*decisions, hub, trust, factories)?;
         (state.tasks, state.alarms, state.done) = (tasks, alarms, done);
         (state.copies, state.submissions, state.epoch) = (copies, submissions, epoch);
         queue.into_iter().for_each(|(lane, key, id)| state.queue.push(lane, key, id));
-        state.restore(postcard::from_bytes(rest).ok()?);
-        Some((Hub::resume(rules.into(), state), more))
+        let (extras, policies) = postcard::take_from_bytes(rest).ok()?;
+        state.restore(extras);
+        let mut hub = Hub::resume(rules.into(), state);
+        hub.load_policies(policies)?;
+        Some((hub, more))
     }
 }
 

@@ -20,10 +20,11 @@ use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 
 use super::Transition;
+use super::custom::FinishedPlan;
 use super::entry::{Spec, TaskId, UserId};
 use super::profile::Profile;
 use super::queue::QueuePolicy;
-use super::state::Alarm;
+use super::state::{Alarm, Task};
 use super::workers::Worker;
 use crate::dag::{
     Costs, Execution, Instance, Link, Network, Planner, Policy, Schedule, Speed, TaskGraph, upward_ranks,
@@ -38,7 +39,7 @@ pub const PLANNED_EDGES_MAX: usize = 20_000;
 pub const PLANNED_CORES_MAX: usize = 64;
 
 /// The tasks and edges that one step plans. Each takes about a microsecond for all cores.
-const PLANNED_AT_ONCE: usize = 1024;
+pub(super) const PLANNED_AT_ONCE: usize = 1024;
 
 choice! {
     /// The scheduling of workflows: the order of their tasks, and the workers for them.
@@ -72,12 +73,19 @@ pub(super) struct Place {
 #[derive(Clone, Debug)]
 pub(super) struct Planning {
     pub(super) first: TaskId,
-    policy: Policy,
     graph: TaskGraph,
     costs: Costs,
     /// The worker of each processor.
     owners: Vec<Identity>,
-    planner: Option<Planner>,
+    progress: Progress,
+}
+
+/// How far the plan of a workflow has come.
+#[derive(Clone, Debug)]
+enum Progress {
+    NotBegun,
+    BuiltIn(Planner),
+    Custom(FinishedPlan),
 }
 
 /// The workers for which a new workflow is planned.
@@ -164,20 +172,29 @@ impl Transition<'_> {
         let policy = self.rules.hub.dag;
         let is_workflow =
             graph.edges().next().is_some() || profiles.iter().any(|profile| profile.in_workflow);
-        if policy == DagPolicy::None || !is_workflow {
+        let is_custom = self.has_custom_workflow();
+        if policy == DagPolicy::None && !is_custom || !is_workflow {
             return None;
         }
         let crowd = self.crowd(tasks);
         let cores = crowd.cores();
         let fits = tasks.len() <= PLANNED_TASKS_MAX && graph.edges().count() <= PLANNED_EDGES_MAX;
-        if let Some(policy) = policy.planner().filter(|_| fits && !cores.is_empty()) {
+        let has_workers = !cores.is_empty();
+        if (is_custom || policy.planner().is_some()) && fits && has_workers {
             let costs = Crowd::costs(&cores, tasks, profiles);
             if Instance::new(&graph, &costs).is_ok() {
                 let owners = cores.into_iter().map(|(who, _)| who).collect();
-                return Some(Box::new(Planning { first, policy, graph, costs, owners, planner: None }));
+                return Some(Box::new(Planning {
+                    first,
+                    graph,
+                    costs,
+                    owners,
+                    progress: Progress::NotBegun,
+                }));
             }
         }
         let order = ranked(&graph, &crowd);
+        self.note_unplanned(has_workers);
         self.rank(user, first, tasks, &order);
         None
     }
@@ -186,13 +203,26 @@ impl Transition<'_> {
     pub(super) fn continue_plan(&mut self, user: UserId, tasks: &[Spec], planning: &mut Planning) -> bool {
         // Neither fails: `begin_plan` has checked the costs and the size.
         let Ok(instance) = Instance::new(&planning.graph, &planning.costs) else { return true };
-        let Some(planner) = &mut planning.planner else {
-            planning.planner = planning.policy.planner(&instance).ok().flatten();
-            return planning.planner.is_none();
+        let schedule = match &mut planning.progress {
+            Progress::NotBegun => {
+                let custom = self.custom_plan(planning.first, &instance, &planning.owners);
+                let built_in =
+                    || self.rules.hub.dag.planner()?.planner(&instance).ok()?.map(Progress::BuiltIn);
+                let Some(progress) = custom.map(Progress::Custom).or_else(built_in) else { return true };
+                planning.progress = progress;
+                None
+            }
+            Progress::BuiltIn(planner) => planner.advance(&instance, PLANNED_AT_ONCE),
+            Progress::Custom(plan) => plan.advance(),
         };
-        let Some(schedule) = planner.advance(&instance, PLANNED_AT_ONCE) else { return false };
+        let Some(schedule) = schedule else { return false };
         self.adopt(user, tasks, planning, &schedule);
         true
+    }
+
+    /// Whether `dynamic-list` chooses the worker for this task.
+    pub(super) fn is_listed(&self, task: &Task) -> bool {
+        task.is_ranked && self.rules.hub.dag == DagPolicy::DynamicList && !self.has_custom_workflow()
     }
 
     /// Gives the tasks their keys and places.
@@ -241,7 +271,6 @@ impl Transition<'_> {
     /// highest priority, its earliest deadline and all its work. Within the workflow, `order` decides. With
     /// `fair`, each task has its own tag, in this order.
     fn rank(&mut self, user: UserId, first: TaskId, tasks: &[Spec], order: &[usize]) {
-        let (rules, state) = (self.rules, &mut *self.state);
         let Some(any) = tasks.first() else { return };
         let whole = Spec {
             priority: tasks.iter().map(|spec| spec.priority).max().unwrap_or_default(),
@@ -249,15 +278,19 @@ impl Transition<'_> {
             work: tasks.iter().fold(Duration::ZERO, |sum, spec| sum + spec.work),
             ..any.clone()
         };
+        let custom_key = self.custom_workflow_key(first, tasks.len(), &whole);
+        let state = &mut *self.state;
         for (nth, at) in order.iter().enumerate() {
             let spec = &tasks[*at];
-            let tag = match rules.hub.queue {
+            let tag = match self.queue_policy {
                 QueuePolicy::Fair => state.queue.shares.start(user, spec.cost()),
                 _ => 0,
             };
-            let key = rules.hub.queue.key(&rules.hub, &whole, state.now, tag).then(nth as u32);
+            let key =
+                custom_key.unwrap_or_else(|| self.queue_policy.key(&self.rules.hub, &whole, state.now, tag));
             if let Some(task) = state.tasks.get_mut(&TaskId(first.0 + *at as u64)) {
-                (task.key, task.is_ranked) = (key, true);
+                task.key = key.then(nth as u32);
+                task.is_ranked = true;
             }
         }
     }

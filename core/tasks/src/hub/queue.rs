@@ -54,13 +54,18 @@ pub struct Key(pub i128);
 const RANK_BITS: u32 = 20;
 
 impl Key {
-    fn of(policy: i128) -> Self {
+    pub(super) fn of(policy: i128) -> Self {
         Self(policy.clamp(i128::MIN >> RANK_BITS, i128::MAX >> RANK_BITS) << RANK_BITS)
     }
 
     /// The key of one of several tasks to which the policy gives the same key.
     pub(super) fn then(self, rank: u32) -> Self {
         Self(self.0.saturating_add(rank.into()))
+    }
+
+    /// The part of the key that [`then`](Self::then) has added.
+    pub(super) const fn rank(self) -> u32 {
+        (self.0 & ((1 << RANK_BITS) - 1)) as u32
     }
 
     /// The part of the key that the policy set.

@@ -3,16 +3,20 @@
 //! The log holds events, not decisions. So it holds the rules, too, whenever they change: a hub that applies an old
 //! log decides as it did then.
 
+use std::sync::Arc;
+
 use seedbed_contract::settings;
 use seedbed_contract::settings::StoredValue;
 use seedbed_contract::{Duration, Keys};
 
+use super::custom::Factories;
 use super::entry::Event;
 use super::health::Health;
 use super::line::Binding;
 use super::node::NodePolicy;
 use super::plan::DagPolicy;
 use super::queue::QueuePolicy;
+use crate::call::{Call, Service};
 use crate::trust::{self, Comparator, Fixed, Policy, Validation};
 
 settings! {
@@ -109,6 +113,8 @@ pub struct Rules {
     pub(super) trust: (Fixed, Fixed),
     /// Keys that are not secret: the unpredictable part of a draw is in the entries.
     pub(super) keys: Keys,
+    /// The custom policies, which take the place of those that the parameters name.
+    pub(super) factories: Option<Arc<Factories>>,
 }
 
 impl Rules {
@@ -127,6 +133,7 @@ impl Rules {
             comparator,
             trust: (Fixed::of(trust.lowest), Fixed::of(trust.highest.max(trust.lowest))),
             keys: Keys::from_seed(0),
+            factories: None,
         }
     }
 
@@ -146,18 +153,35 @@ impl Rules {
         self.decisions >= 5 && !self.hub.forgets_lost_copies
     }
 
+    /// The length of the lease for a computation that should take this time.
+    pub(super) fn lease(&self, expected: Duration, call: &Call) -> Duration {
+        let lease = self.hub.lease.max(expected * u64::from(self.hub.lease_times));
+        if self.decisions >= 1 && call.service != Service::StandIn {
+            // The worker ends the computation by then, and its heartbeats tell if it has lost it.
+            return lease.max(expected + call.limits.time + self.hub.lease);
+        }
+        lease
+    }
+
     /// The rules as an event for the log.
     #[must_use]
     pub fn event(&self) -> Event {
-        let (hub, trust) = (StoredValue::of(&self.hub), StoredValue::of(&self.trust_parameters));
+        let hub = Factories::record_with(self.factories.as_deref(), StoredValue::of(&self.hub));
+        let trust = StoredValue::of(&self.trust_parameters);
         Event::Rules { decisions: self.decisions, hub, trust }
     }
 
-    /// The rules in an event of the log.
-    pub(super) fn restore(decisions: u32, hub: &StoredValue, trust: &StoredValue) -> Option<Self> {
+    /// The rules in an event of the log. Returns `None` if they are invalid, or record other custom policies than these.
+    pub(super) fn restore(
+        decisions: u32,
+        hub: &StoredValue,
+        trust: &StoredValue,
+        factories: Option<Arc<Factories>>,
+    ) -> Option<Self> {
+        let hub = Factories::parameters_in(factories.as_deref(), hub)?;
         let (hub, trust): (Parameters, trust::Parameters) = (hub.read()?, trust.read()?);
         let comparator = Comparator::of(&trust);
-        Some(Self { decisions, ..Self::new(&hub, &trust, comparator) })
+        Some(Self { decisions, factories, ..Self::new(&hub, &trust, comparator) })
     }
 
     /// The policy with this name; without a name, the hub's own.

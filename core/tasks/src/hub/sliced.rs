@@ -57,9 +57,12 @@ impl SlicedEvent {
     ) -> bool {
         if let (Next::Begin, Event::Rules { decisions, hub: parameters, trust }) = (&self.next, event) {
             // Rules that this program cannot read were never valid: the writer had read them, too.
-            if let Some(rules) = Rules::restore(*decisions, parameters, trust) {
+            if let Some(rules) = Rules::restore(*decisions, parameters, trust, hub.rules.factories.clone()) {
                 rules.policy(None).take_over(&mut hub.state.book);
                 hub.rules = Arc::new(rules);
+                if let Some(custom) = &mut hub.custom {
+                    custom.index_alarms(&hub.rules, &hub.state);
+                }
             }
         }
         let first_output = outputs.len();
@@ -104,6 +107,7 @@ impl Transition<'_> {
                 // This step has decoded the entry, which is work enough if it is large.
                 let is_large = Batch::of(event).is_some_and(Batch::is_large);
                 *budget = if is_large { 0 } else { budget.saturating_sub(1) };
+                self.outdate_keys();
                 self.take(event)
             }
             Next::Submit(mut phase) => {
@@ -136,9 +140,9 @@ impl Transition<'_> {
         }
     }
 
-    /// A stranded task leaves the queue, so those behind it may have their turn.
+    /// A stranded task leaves the queue, so those behind it may have their turn. The tasks of a barred worker need others.
     fn after_dispatch(&mut self) -> Next {
-        if self.retry_stranded() { Next::Dispatch } else { Next::Done }
+        if self.bar_blacklisted() || self.retry_stranded() { Next::Dispatch } else { Next::Done }
     }
 
     fn take(&mut self, event: &Event) -> Next {

@@ -174,6 +174,8 @@ pub(super) enum Alarm {
     Patience(TaskId, u32),
     /// The reference run takes too long.
     ReferenceRun(CopyId),
+    /// The wait is over that a custom node policy has chosen for a task.
+    Reconsider(TaskId),
 }
 
 impl Alarm {
@@ -206,5 +208,11 @@ impl State {
             submissions: Submissions::default(),
             extras: Extras::default(),
         }
+    }
+
+    /// The time that a copy should take at its worker, with the transfer of so many bytes.
+    pub(super) fn expected_time(&self, assignment: &Assignment, bytes: u64) -> Duration {
+        let worker = self.workers.worker(assignment.worker);
+        worker.map_or(Duration::ZERO, |it| it.takes(assignment.work) + it.receives(bytes))
     }
 }

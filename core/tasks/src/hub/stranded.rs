@@ -95,10 +95,21 @@ impl Transition<'_> {
         }
         // Copies that cannot decide the task are revoked, but only while attempts are plenty. Otherwise, a rolling restart would
         // spend one attempt for each worker.
-        let policy = self.rules.policy(task.spec.validation);
-        let may_revoke = task.attempt <= task.spec.retries
-            && policy.needs_further_worker(&state.book, &task.votes, &self.rules.comparator);
+        let may_revoke = task.attempt <= task.spec.retries && self.needs_further_worker(task);
         task.live > 0 && !may_revoke
+    }
+
+    /// Whether the workers that have the task cannot decide it.
+    fn needs_further_worker(&self, task: &Task) -> bool {
+        if self.has_custom_trust(task) {
+            // By its latest verdict.
+            return task.wanted > task.extra;
+        }
+        self.rules.policy(task.spec.validation).needs_further_worker(
+            &self.state.book,
+            &task.votes,
+            &self.rules.comparator,
+        )
     }
 
     /// Whether a worker is registered, and could compute the task in a new attempt.

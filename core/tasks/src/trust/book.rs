@@ -187,7 +187,7 @@ impl TrustBook {
     }
 
     /// The record of a worker that is in the book.
-    pub(super) fn change(&mut self, who: Identity) -> Option<&mut Standing> {
+    pub(crate) fn change(&mut self, who: Identity) -> Option<&mut Standing> {
         self.known.get_mut(&who)
     }
 }

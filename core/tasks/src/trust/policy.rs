@@ -360,9 +360,14 @@ impl Policy {
 
     /// Asks for as many workers as are needed for `missing` more answers, within the maximum.
     fn ask(&self, votes: &Votes, tally: &VoteCounts, missing: u32) -> Verdict {
+        self.ask_beside(votes, tally.out, missing)
+    }
+
+    /// The same while `pending` workers have the task.
+    pub(crate) fn ask_beside(&self, votes: &Votes, pending: u32, missing: u32) -> Verdict {
         let room = self.copies.saturating_sub(u32::try_from(votes.seats.len()).unwrap_or(u32::MAX));
-        match missing.saturating_sub(tally.out).min(room) {
-            0 if tally.out == 0 => Verdict::Fail(Reason::Exhausted),
+        match missing.saturating_sub(pending).min(room) {
+            0 if pending == 0 => Verdict::Fail(Reason::Exhausted),
             more => Verdict::Ask(more),
         }
     }

@@ -40,7 +40,7 @@ pub struct AcceptedAnswer {
 pub struct Votes {
     pub(super) overlap: Option<u32>,
     /// The number of answers that the policy's random draws ask for, once a worker was asked.
-    pub(super) need: Option<u32>,
+    pub(crate) need: Option<u32>,
     pub(super) seats: Seats,
     pub(super) accepted: Option<AcceptedAnswer>,
 }

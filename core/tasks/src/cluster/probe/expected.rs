@@ -1,8 +1,10 @@
 //! The figures that the papers predict for a run, for comparison with the measured ones.
 
 use seedbed_contract::Findings;
+use seedbed_contract::policy::Kind;
 
 use super::super::Config;
+use crate::policy::TrustPolicy;
 use crate::trust::{Saboteur, Validation, formulas};
 
 /// The share of its answers that a saboteur falsifies, if it is constant.
@@ -20,6 +22,10 @@ fn rate(saboteur: &Saboteur) -> Option<f64> {
 /// agree on their wrong answers and there is a formula: see [`formulas`]. For `credibility`, reports the
 /// error that the policy permits.
 pub(super) fn figures(config: &Config, findings: &mut Findings) {
+    if config.rules.custom_policies().any(|policy| policy.kind == <dyn TrustPolicy>::NAME) {
+        // The formulas are those of built-in policies.
+        return;
+    }
     let trust = &config.parameters.trust;
     let lying = config.parameters.saboteur.iter().map(|group| {
         let independent = matches!(group.conduct, Saboteur::Independent { .. });

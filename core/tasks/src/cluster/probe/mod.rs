@@ -2,6 +2,7 @@
 
 mod expected;
 mod machines;
+mod policies;
 mod tables;
 mod tasks;
 mod workflows;
@@ -19,6 +20,7 @@ use super::{Cluster, Config, HubNode, ReplicatedHub};
 use crate::hub::{Hub, TaskId, TaskStage};
 use crate::trust::Identity;
 use machines::Machines;
+use policies::PolicyProbe;
 use tasks::Tasks;
 use workflows::Workflows;
 
@@ -53,6 +55,7 @@ pub struct ClusterProbe {
     unjudged: OrderedMap<&'static str, &'static str>,
     messages: u64,
     log: LogProbe<ReplicatedHub>,
+    policies: Option<PolicyProbe>,
 }
 
 type WorldView<'a> = &'a dyn View<Cluster>;
@@ -87,11 +90,15 @@ impl Probe<Cluster> for ClusterProbe {
             unjudged: OrderedMap::new(),
             messages: 0,
             log: LogProbe::default(),
+            policies: PolicyProbe::of(config),
         }
     }
 
     fn observe(&mut self, what: Observation<'_, Cluster>, view: WorldView<'_>, findings: &mut Findings) {
         self.log.observe(&what, view, findings);
+        if let Some(policies) = &mut self.policies {
+            policies.observe(&what, &self.config, view, findings);
+        }
         match what {
             // What a hub sends itself tells it what its disk has.
             Observation::Sent { from, to, .. } => self.messages += u64::from(from != to),
@@ -133,6 +140,10 @@ impl Probe<Cluster> for ClusterProbe {
         }
         let reason = self.unjudged.get(check).copied().or_else(|| self.tasks.lacking_for(check));
         reason.map(String::from).or_else(|| self.log.not_judged(check))
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        self.policies.as_ref().map(|policies| policies.warnings(&self.config)).unwrap_or_default()
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
@@ -200,6 +211,12 @@ impl ClusterProbe {
     /// A hub begins to lead. The one before it may have decided something without reporting it.
     fn resumed(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         self.compare(hub, now, findings);
+        if let Some(policies) = &mut self.policies
+            && self.config.parameters.durable
+            && hub.submitted() < self.acknowledged
+        {
+            policies.note_lost_log();
+        }
         // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
         if let Some(task) = self.tasks.reopened(hub) {
             if self.config.parameters.durable {

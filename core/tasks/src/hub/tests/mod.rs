@@ -2,6 +2,7 @@
 
 mod bindings;
 mod cases;
+mod custom;
 mod health;
 mod order;
 mod plans;

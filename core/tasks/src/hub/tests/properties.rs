@@ -8,17 +8,17 @@ use super::*;
 
 /// One thing that happens, with numbers that are read as it needs them.
 #[derive(Clone, Copy, Debug)]
-struct Deed {
+pub(super) struct Deed {
     kind: u8,
     numbers: [u16; 3],
 }
 
-fn deeds() -> impl Strategy<Value = Vec<Deed>> {
+pub(super) fn deeds() -> impl Strategy<Value = Vec<Deed>> {
     let deed = (0_u8..20, any::<[u16; 3]>()).prop_map(|(kind, numbers)| Deed { kind, numbers });
     prop::collection::vec(deed, 1..60)
 }
 
-fn parameters() -> impl Strategy<Value = (Parameters, Validation)> {
+pub(super) fn parameters() -> impl Strategy<Value = (Parameters, Validation)> {
     let queue = prop::sample::select(QueuePolicy::ALL);
     let node = prop::sample::select(NodePolicy::ALL);
     let validation = prop::sample::select(Validation::ALL);
@@ -80,7 +80,7 @@ fn tasks(numbers: [u16; 3]) -> (Vec<Spec>, Vec<Edge>) {
 }
 
 impl Bench {
-    fn event(&mut self, Deed { kind, numbers }: Deed) -> Event {
+    pub(super) fn event(&mut self, Deed { kind, numbers }: Deed) -> Event {
         let [a, b, c] = numbers;
         let nth = self.jobs.keys().nth(usize::from(a) % self.jobs.len().max(1)).copied();
         match (kind, nth) {
@@ -250,8 +250,8 @@ fn a_task_whose_plan_expires_may_go_to_its_planned_worker() {
 }
 
 /// The hub, after it was saved page by page and loaded again.
-fn paged(hub: &Hub) -> Hub {
-    let (mut loader, mut place) = (HubLoader::default(), Vec::new());
+pub(super) fn paged(hub: &Hub) -> Hub {
+    let (mut loader, mut place) = (HubLoader::with_policies_of(hub.rules()), Vec::new());
     loop {
         let page = hub.page(&place, || hub.rest(&7_u32));
         let loaded = loader.load(&page.bytes).expect("it is readable");

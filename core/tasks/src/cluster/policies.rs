@@ -1,0 +1,50 @@
+//! Connects the table `[policy]` with the hub.
+
+use std::sync::Arc;
+
+use seedbed_contract::policy::{Decision, Key, Policies};
+use seedbed_core_log::{self as replication, Payload};
+
+use super::{Change, Config, Record};
+use crate::policy::{NodePolicy, QueuePolicy, TrustPolicy, WorkflowPolicy};
+use crate::{hub, trust};
+
+/// The parameters that only built-in trust policies read.
+const BUILT_IN_TRUST: &[&str] =
+    &["overlap", "matches", "quorum", "threshold", "confidence", "prior", "spot_checks", "weight", "audits"];
+
+pub(super) fn decisions() -> Vec<Decision> {
+    let trust = Decision::new::<dyn TrustPolicy>(
+        "how many copies to compute, which answer to accept, and how trust changes",
+    )
+    .chosen_by::<trust::Validation>(Key::Param("validation"));
+    vec![
+        Decision::new::<dyn NodePolicy>("which worker gets a task")
+            .chosen_by::<hub::NodePolicy>(Key::Param("node"))
+            .tuned_by(Key::Param("choices")),
+        Decision::new::<dyn QueuePolicy>("which task is next")
+            .chosen_by::<hub::QueuePolicy>(Key::Param("queue"))
+            .tuned_by(Key::Param("aging"))
+            .tuned_by(Key::Param("active")),
+        Decision::new::<dyn WorkflowPolicy>("the plan of a workflow")
+            .chosen_by::<hub::DagPolicy>(Key::Param("dag")),
+        BUILT_IN_TRUST.iter().copied().map(Key::Param).fold(trust, Decision::tuned_by),
+    ]
+}
+
+impl Config {
+    pub(super) fn set_policies(&mut self, policies: &Policies) {
+        let rules = self.rules.with_policies(policies);
+        Arc::make_mut(&mut self.log).rules = Arc::new(rules.compatible());
+        self.rules = Arc::new(rules);
+    }
+
+    /// Whether a hub with other custom policies has written these entries. Checkpoints are examined when they are loaded.
+    pub(super) fn is_foreign(&self, record: &Record) -> bool {
+        let Record::Log(replication::Record::Entries { entries, .. }) = record else { return false };
+        entries.iter().any(|entry| {
+            let Payload::Change { entry: change, .. } = &entry.payload else { return false };
+            matches!(&**change, Change::Events(events) if events.iter().any(|event| self.rules.is_foreign(event)))
+        })
+    }
+}

@@ -1,0 +1,105 @@
+//! Watches the custom policies of the hubs: whether they decide at all, and whether all replicas decide alike.
+
+use seedbed_contract::{Findings, Observation};
+use seedbed_core_log as replication;
+
+use super::WorldView;
+use crate::cluster::{Cluster, Config, HubNode, Notice};
+use crate::hub::Usage;
+
+const ADVICE: &str = "a policy must depend only on its arguments and on state that snapshots keep";
+const LOST_LOG: &str =
+    "the hubs have lost entries of their log, so the metrics of their policies lack some later values";
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct PolicyProbe {
+    /// The sum over all hubs and their lives.
+    usage: Usage,
+    /// The hubs are compared again from this entry on. It doubles, so all comparisons cost about twice the last one.
+    next_comparison: u64,
+    has_diverged: bool,
+    has_lost_log: bool,
+}
+
+impl PolicyProbe {
+    /// Returns `None` if built-in policies make all decisions.
+    pub(super) fn of(config: &Config) -> Option<Self> {
+        config.rules.custom_policies().next().map(|_| Self::default())
+    }
+
+    pub(super) fn observe(
+        &mut self,
+        what: &Observation<'_, Cluster>,
+        config: &Config,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        match *what {
+            Observation::Notice { node, notice: Notice::Log(replication::Notice::Diverged { index }) } => {
+                self.report(
+                    &format!("{node} differs from the other hubs after entry {index}"),
+                    view,
+                    findings,
+                );
+            }
+            Observation::Notice { node, .. } => {
+                let Some(hub_node) = view.state(node).and_then(Cluster::hub) else { return };
+                if let Some(usage) = hub_node.hub().policy_usage() {
+                    self.usage.asked.extend(usage.asked.iter().copied());
+                    self.usage.bypasses.extend(usage.bypasses.iter().copied());
+                }
+                if hub_node.log().applied() >= self.next_comparison {
+                    self.compare(hub_node, config, view, findings);
+                }
+            }
+            Observation::End => {
+                for hub_node in hubs(config, view) {
+                    self.compare(hub_node, config, view, findings);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Compares a hub with another one that has applied the same entries, if there is one.
+    fn compare(&mut self, one: &HubNode, config: &Config, view: WorldView<'_>, findings: &mut Findings) {
+        // The time of the last event tells apart the histories that lost disks can leave.
+        let position = |it: &HubNode| (it.log().applied(), it.hub().now());
+        let is_whole = |it: &HubNode| !it.log().is_applying() && it.log().halted().is_none();
+        let is_peer = |it: &&HubNode| it.me != one.me && is_whole(it) && position(it) == position(one);
+        if self.has_diverged || !is_whole(one) {
+            return;
+        }
+        let Some(other) = hubs(config, view).find(is_peer) else { return };
+        let index = one.log().applied();
+        self.next_comparison = index.saturating_mul(2);
+        let encode = |it: &HubNode| postcard::to_allocvec(it.log().machine()).ok();
+        if encode(one) != encode(other) {
+            self.report(&format!("{} and {} differ after entry {index}", one.me, other.me), view, findings);
+        }
+    }
+
+    fn report(&mut self, difference: &str, view: WorldView<'_>, findings: &mut Findings) {
+        if !std::mem::replace(&mut self.has_diverged, true) {
+            findings.violation("the-hub-is-sound", view.now(), || format!("{difference}: {ADVICE}"));
+        }
+    }
+
+    /// Notes that a durable hub has forgotten tasks. Its policies then use the numbers of measurements again.
+    pub(super) const fn note_lost_log(&mut self) {
+        self.has_lost_log = true;
+    }
+
+    pub(super) fn warnings(&self, config: &Config) -> Vec<String> {
+        let is_asked = |kind: &str| self.usage.asked.iter().any(|asked| *asked == kind);
+        let unasked = config.rules.custom_policies().filter(|policy| !is_asked(&policy.kind));
+        let unasked =
+            unasked.map(|it| format!("the {} policy `{}` was never asked for a decision", it.kind, it.name));
+        let others = self.usage.bypasses.iter().copied().chain(self.has_lost_log.then_some(LOST_LOG));
+        unasked.chain(others.map(String::from)).collect()
+    }
+}
+
+fn hubs<'v>(config: &Config, view: WorldView<'v>) -> impl Iterator<Item = &'v HubNode> {
+    config.possible_hubs().filter_map(move |node| view.state(node)?.hub())
+}

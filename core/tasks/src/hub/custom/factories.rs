@@ -1,0 +1,93 @@
+//! The custom policies in the rules of a hub, and their record in its log.
+
+use std::sync::Arc;
+
+use seedbed_contract::policy::{Factory, Identity, Policies};
+use seedbed_contract::settings::StoredValue;
+
+use crate::hub::{Event, Rules};
+use crate::policy::{NodePolicy, QueuePolicy, TrustPolicy, WorkflowPolicy};
+
+/// The custom policies that a scenario or cluster has chosen.
+#[derive(Debug)]
+pub(in crate::hub) struct Factories {
+    pub(super) node: Option<Factory<dyn NodePolicy>>,
+    pub(super) queue: Option<Factory<dyn QueuePolicy>>,
+    pub(super) workflow: Option<Factory<dyn WorkflowPolicy>>,
+    pub(super) trust: Option<Factory<dyn TrustPolicy>>,
+    /// Whether the log records them. That of an experiment does not: no other program reads it, and the bytes would move its
+    /// checkpoints, so that the name of a policy would change results.
+    are_recorded: bool,
+}
+
+impl Rules {
+    /// The same rules with custom policies.
+    pub(crate) fn with_policies(&self, policies: &Policies) -> Self {
+        let mut rules = self.clone();
+        rules.factories = Some(Arc::new(Factories {
+            node: policies.factory(),
+            queue: policies.factory(),
+            workflow: policies.factory(),
+            trust: policies.factory(),
+            are_recorded: policies.are_deployed(),
+        }));
+        rules
+    }
+
+    pub(crate) fn custom_policies(&self) -> impl Iterator<Item = &Identity> {
+        self.factories.iter().flat_map(|factories| factories.identities())
+    }
+
+    /// Whether this event was written by a hub with other custom policies.
+    pub(crate) fn is_foreign(&self, event: &Event) -> bool {
+        matches!(event, Event::Rules { hub, .. } if Factories::parameters_in(self.factories.as_deref(), hub).is_none())
+    }
+}
+
+impl Factories {
+    fn identities(&self) -> impl Iterator<Item = &Identity> {
+        let all = [
+            self.node.as_ref().map(Factory::identity),
+            self.queue.as_ref().map(Factory::identity),
+            self.workflow.as_ref().map(Factory::identity),
+            self.trust.as_ref().map(Factory::identity),
+        ];
+        all.into_iter().flatten()
+    }
+
+    fn records(factories: Option<&Self>) -> Vec<StoredValue> {
+        let record = |identity: &Identity| {
+            StoredValue::Table(vec![
+                ("kind".into(), StoredValue::Text(identity.kind.clone())),
+                ("name".into(), StoredValue::Text(identity.name.clone())),
+                ("version".into(), StoredValue::Integer(identity.version.into())),
+                ("params".into(), identity.params.clone()),
+            ])
+        };
+        factories.into_iter().filter(|it| it.are_recorded).flat_map(Self::identities).map(record).collect()
+    }
+
+    /// The hub's parameters as the log has them. With policies, they are the last item of a list: earlier releases would ignore
+    /// a new key, but cannot read a list.
+    pub(in crate::hub) fn record_with(factories: Option<&Self>, parameters: StoredValue) -> StoredValue {
+        let mut items = Self::records(factories);
+        if items.is_empty() {
+            return parameters;
+        }
+        items.push(parameters);
+        StoredValue::List(items)
+    }
+
+    /// The inverse of [`record_with`](Self::record_with). Returns `None` if the value records other policies.
+    pub(in crate::hub) fn parameters_in<'v>(
+        factories: Option<&Self>,
+        stored: &'v StoredValue,
+    ) -> Option<&'v StoredValue> {
+        let items = match stored {
+            StoredValue::List(items) => items.as_slice(),
+            parameters => std::slice::from_ref(parameters),
+        };
+        let (parameters, records) = items.split_last()?;
+        (records == Self::records(factories)).then_some(parameters)
+    }
+}

@@ -1,0 +1,186 @@
+//! Custom [policies](crate::policy) inside the hub.
+//!
+//! A custom policy replaces a decision, and nothing around it: it draws from the hub's dice, and takes as many steps as a
+//! built-in one. Without state, it adds no byte to a snapshot. So a copy of a built-in policy gives the same run.
+
+mod factories;
+mod node;
+mod outcomes;
+mod queue;
+mod records;
+mod trust;
+mod workflow;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::policy::{Call, Factory, Instance, Kind, Meter};
+use seedbed_contract::{Dice, Life, NodeId, Time};
+
+pub(super) use factories::Factories;
+pub(super) use workflow::FinishedPlan;
+
+use super::state::{Alarm, SlotState, State};
+use super::{CopyId, Hub, NodePolicy, QueuePolicy, Rules, TaskId};
+use crate::policy::{self, Overtaking, Search};
+use crate::trust::Identity;
+
+/// The custom policies of a hub, and what the hub notes for them.
+#[derive(Clone, Debug)]
+pub(super) struct Custom {
+    node: Option<Instance<dyn policy::NodePolicy>>,
+    queue: Option<Instance<dyn policy::QueuePolicy>>,
+    workflow: Option<Instance<dyn policy::WorkflowPolicy>>,
+    trust: Option<Instance<dyn policy::TrustPolicy>>,
+    /// The built-in policy whose search for workers the node policy shares.
+    pub(super) searches_like: Option<NodePolicy>,
+    /// The built-in policy whose rule for overtaking the queue policy shares.
+    pub(super) queues_like: Option<QueuePolicy>,
+    has_dynamic_keys: bool,
+    checks_voters: bool,
+    /// When each copy under a lease was assigned. It follows from the alarms, so snapshots leave it out.
+    assigned_at: OrderedMap<CopyId, Time>,
+    /// The time of each [`Alarm::Reconsider`].
+    reconsider_at: OrderedMap<TaskId, Time>,
+    /// Whether dynamic keys must be renewed before the next assignment.
+    has_stale_keys: bool,
+    /// Workers that are blacklisted in the book, and not yet barred. Empty between events.
+    to_bar: OrderedSet<Identity>,
+    usage: Usage,
+}
+
+/// What has happened to the custom policies since a replica started or loaded a snapshot. No decision depends on it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Usage {
+    /// The kinds that have made a decision.
+    pub(crate) asked: OrderedSet<&'static str>,
+    /// Why a decision was made without its policy, as warnings for the user.
+    pub(crate) bypasses: OrderedSet<&'static str>,
+}
+
+impl Custom {
+    /// The policies before their first decision, if the rules have any.
+    fn new(rules: &Rules) -> Option<Box<Self>> {
+        let factories = rules.factories.as_ref()?;
+        let node = factories.node.as_ref().map(Factory::instance);
+        let queue = factories.queue.as_ref().map(Factory::instance);
+        let trust = factories.trust.as_ref().map(Factory::instance);
+        let searches_like = declared(&node, rules, "search", |it| match it.search() {
+            Search::Emptiest => NodePolicy::LeastLoaded,
+            Search::Fullest => NodePolicy::BestFit,
+            Search::Random => NodePolicy::Random,
+            Search::Next => NodePolicy::RoundRobin,
+        });
+        let queues_like = declared(&queue, rules, "overtaking", |it| match it.overtaking() {
+            Overtaking::Allowed => QueuePolicy::FirstFit,
+            Overtaking::Never => QueuePolicy::Fifo,
+            Overtaking::Backfill => QueuePolicy::Easy,
+        });
+        Some(Box::new(Self {
+            searches_like,
+            queues_like,
+            has_dynamic_keys: declared(&queue, rules, "is_dynamic", |it| it.is_dynamic()).unwrap_or(false),
+            checks_voters: declared(&trust, rules, "checks_voters", |it| it.checks_voters()).unwrap_or(false),
+            node,
+            queue,
+            workflow: factories.workflow.as_ref().map(Factory::instance),
+            trust,
+            assigned_at: OrderedMap::new(),
+            reconsider_at: OrderedMap::new(),
+            has_stale_keys: false,
+            to_bar: OrderedSet::new(),
+            usage: Usage::default(),
+        }))
+    }
+
+    /// Derives the times of assignments and waits from the alarms. After a change of `lease`, those of running copies are off
+    /// by that change, but equal on all replicas.
+    pub(super) fn index_alarms(&mut self, rules: &Rules, state: &State) {
+        let lease_of = |copy: CopyId| {
+            let assignment =
+                state.copies.get(&copy).filter(|it| it.slot == SlotState::Live && it.right.is_none())?;
+            let output = state.tasks.get(&assignment.task)?.spec.output;
+            let expected = state.expected_time(assignment, assignment.data.0.saturating_add(output.0));
+            Some(rules.lease(expected, &assignment.call))
+        };
+        for &(at, alarm) in state.alarms.range((Time::ZERO, Alarm::FIRST)..) {
+            if let Alarm::Reconsider(task) = alarm {
+                self.reconsider_at.insert(task, at);
+            } else if let Alarm::Lease(copy) = alarm
+                && let Some(lease) = lease_of(copy)
+            {
+                self.note_lease(copy, at, lease);
+            }
+        }
+    }
+}
+
+/// What a policy declares through a method without input.
+fn declared<K: Kind + ?Sized, T>(
+    instance: &Option<Instance<K>>,
+    rules: &Rules,
+    method: &'static str,
+    read: impl FnOnce(&K) -> T,
+) -> Option<T> {
+    let mut dice = Dice::new(&rules.keys, NodeId(0), Life(0), 0);
+    Some(instance.as_ref()?.ask(Call::new(method, Time::ZERO, &()), &mut dice, |policy, _| read(policy)))
+}
+
+impl Hub {
+    /// Creates the custom policies, unless they exist. That runs the user's code, so it waits for a step, which can fail.
+    pub(super) fn start_policies(&mut self) {
+        if self.custom.is_none() && self.rules.factories.is_some() {
+            self.custom = Custom::new(&self.rules);
+            if let Some(custom) = &mut self.custom {
+                custom.index_alarms(&self.rules, &self.state);
+            }
+        }
+    }
+
+    /// Encodes the states of the custom policies. The result is empty if none of them has a state.
+    pub(crate) fn save_policies(&self) -> Vec<u8> {
+        fn save<K: ?Sized>(instance: &Option<Instance<K>>) -> Vec<u8> {
+            instance.as_ref().map(Instance::save).unwrap_or_default()
+        }
+        let Some(custom) = &self.custom else { return Vec::new() };
+        let states = [save(&custom.node), save(&custom.queue), save(&custom.workflow), save(&custom.trust)];
+        if states.iter().all(Vec::is_empty) {
+            return Vec::new();
+        }
+        // Writing to memory fails only if there is none left.
+        postcard::to_allocvec(&states).unwrap_or_default()
+    }
+
+    /// Restores what [`save_policies`](Self::save_policies) has encoded. Returns `None` if the policies cannot read it.
+    pub(super) fn load_policies(&mut self, bytes: &[u8]) -> Option<()> {
+        fn load<K: ?Sized>(instance: &mut Option<Instance<K>>, bytes: &[u8]) -> Option<()> {
+            match instance {
+                Some(instance) => instance.load(bytes).ok(),
+                None => bytes.is_empty().then_some(()),
+            }
+        }
+        self.start_policies();
+        let Some(custom) = &mut self.custom else { return bytes.is_empty().then_some(()) };
+        let [node, queue, workflow, trust]: [&[u8]; 4] =
+            if bytes.is_empty() { Default::default() } else { postcard::from_bytes(bytes).ok()? };
+        load(&mut custom.node, node)?;
+        load(&mut custom.queue, queue)?;
+        load(&mut custom.workflow, workflow)?;
+        load(&mut custom.trust, trust)
+    }
+
+    /// The meters of the custom policies.
+    pub(crate) fn meters(&self) -> impl Iterator<Item = &Meter> {
+        let meters = self.custom.iter().flat_map(|custom| {
+            [
+                custom.node.as_ref().map(Instance::meter),
+                custom.queue.as_ref().map(Instance::meter),
+                custom.workflow.as_ref().map(Instance::meter),
+                custom.trust.as_ref().map(Instance::meter),
+            ]
+        });
+        meters.flatten()
+    }
+
+    pub(crate) fn policy_usage(&self) -> Option<&Usage> {
+        self.custom.as_ref().map(|custom| &custom.usage)
+    }
+}

@@ -1,0 +1,80 @@
+//! Asks a custom node policy.
+
+use seedbed_contract::Duration;
+use seedbed_contract::policy::{Call, Kind};
+
+use crate::hub::state::Alarm;
+use crate::hub::{Candidate, NodePolicy, TaskId, Transition};
+use crate::policy::{self, Choice, Worker};
+use crate::trust::Identity;
+
+impl Transition<'_> {
+    pub(in crate::hub) fn has_custom_node(&self) -> bool {
+        self.custom.as_ref().is_some_and(|custom| custom.node.is_some())
+    }
+
+    /// The worker that the policy chooses. Returns `None` if there is no candidate, or the task must wait.
+    pub(in crate::hub) fn custom_choice(
+        &mut self,
+        id: TaskId,
+        candidates: &mut [Candidate],
+    ) -> Option<Identity> {
+        if candidates.is_empty() {
+            return None;
+        }
+        // The first of equals is then the one that a built-in policy takes. Random draws need the order of the search.
+        if self.node_policy != NodePolicy::Random {
+            let last =
+                if self.node_policy == NodePolicy::RoundRobin { self.state.workers.last } else { None };
+            candidates.sort_unstable_by_key(|it| (Some(it.who) <= last, it.who));
+        }
+        let task = self.state.task_record(id)?;
+        let record = |it: &Candidate| Worker {
+            run_time: it.takes,
+            transfer_time: it.transfer,
+            ..self.state.worker_record(it.who)
+        };
+        let workers: Vec<Worker> = candidates.iter().map(record).collect();
+
+        let custom = self.custom.as_deref_mut()?;
+        custom.usage.asked.insert(<dyn policy::NodePolicy>::NAME);
+        let instance = custom.node.as_mut()?;
+        let input = (&task, &workers);
+        let call = Call::new("choose", self.state.now, &input);
+        match instance.call(call, &mut self.dice, |policy, cx| policy.choose(&task, &workers, cx)) {
+            Choice::Worker(who) if workers.iter().any(|worker| worker.id == who) => Some(who),
+            Choice::Worker(who) => {
+                let offered: Vec<u64> = workers.iter().map(|worker| worker.id.0).collect();
+                instance
+                    .illegal(call, format_args!("worker {} is not among the candidates {offered:?}", who.0))
+            }
+            Choice::Wait(time) if time.is_zero() => {
+                instance.illegal(call, "the time to wait must be positive")
+            }
+            Choice::Wait(time) => {
+                // So the task keeps none of them from later tasks.
+                self.refused.extend(workers.iter().map(|worker| (id, worker.id)));
+                self.reconsider_within(id, time);
+                None
+            }
+        }
+    }
+
+    /// A task has one such alarm, however often its policy lets it wait.
+    fn reconsider_within(&mut self, id: TaskId, time: Duration) {
+        let Some(custom) = &mut self.custom else { return };
+        let at = self.state.now + time;
+        let known = custom.reconsider_at.entry(id).or_insert_with(|| at);
+        self.state.alarms.remove(&(*known, Alarm::Reconsider(id)));
+        *known = at.min(*known);
+        self.state.alarms.insert((*known, Alarm::Reconsider(id)));
+    }
+
+    /// The wait that the policy has asked for is over.
+    pub(in crate::hub) fn reconsider(&mut self, id: TaskId) {
+        if let Some(custom) = &mut self.custom {
+            custom.reconsider_at.remove(&id);
+        }
+        self.offer_again(id);
+    }
+}

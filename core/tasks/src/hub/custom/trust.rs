@@ -1,0 +1,207 @@
+//! Asks a custom trust policy.
+//!
+//! The built-in policy `none` does the bookkeeping around it: seats, limits, judgements and the history of workers. The methods
+//! `custom_*` return `None` if a built-in policy decides.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::policy::{Call, Instance, Kind};
+
+use crate::hub::state::Task;
+use crate::hub::{Rules, TaskId, Transition};
+use crate::policy::{self, TrustChange, TrustPolicy, Votes, Worker};
+use crate::trust::{
+    AcceptedAnswer, Draw, DrawRefusal, Fixed, Identity, Judgement, Policy, Reason, Standing, Validation,
+    Verdict,
+};
+
+const OWN_VALIDATION: &str = "the trust policy was not asked for tasks that name their own `validation`";
+
+impl Transition<'_> {
+    /// Whether a custom policy validates this task.
+    pub(in crate::hub) fn has_custom_trust(&self, task: &Task) -> bool {
+        task.spec.validation.is_none() && self.custom.as_ref().is_some_and(|custom| custom.trust.is_some())
+    }
+
+    /// Whether spot-checks for its voters may decide a task.
+    pub(in crate::hub) fn learns_from_checks(&self, task: &Task) -> bool {
+        match &self.custom {
+            Some(custom) if self.has_custom_trust(task) => custom.checks_voters,
+            _ => self.rules.policy(task.spec.validation).learns_from_checks(),
+        }
+    }
+
+    /// What the policy sees of a task that it validates.
+    fn task_and_votes(&mut self, id: TaskId) -> Option<(policy::Task, Votes)> {
+        let custom = self.custom.as_deref_mut().filter(|custom| custom.trust.is_some())?;
+        let task = self.state.tasks.get(&id)?;
+        if task.spec.validation.is_some() {
+            custom.usage.bypasses.insert(OWN_VALIDATION);
+            return None;
+        }
+        custom.usage.asked.insert(<dyn TrustPolicy>::NAME);
+        Some((self.state.task_record(id)?, self.state.votes_record(&task.votes, &self.rules.comparator)))
+    }
+
+    pub(in crate::hub) fn custom_verdict(&mut self, id: TaskId) -> Option<Verdict> {
+        let (task, votes) = self.task_and_votes(id)?;
+        let instance = self.custom.as_deref_mut()?.trust.as_mut()?;
+        let input = (&task, &votes);
+        let call = Call::new("verdict", self.state.now, &input);
+        Some(match instance.call(call, &mut self.dice, |policy, cx| policy.verdict(&task, &votes, cx)) {
+            policy::Verdict::Need(0) if votes.pending == 0 => instance.illegal(
+                call,
+                "the verdict needs 0 answers while none is pending, so the task would never end",
+            ),
+            policy::Verdict::Need(missing) => {
+                bookkeeper(self.rules).ask_beside(&self.state.tasks.get(&id)?.votes, votes.pending, missing)
+            }
+            policy::Verdict::Accept { answer, confidence } => Verdict::Accept(
+                accepted(&votes, answer, confidence).unwrap_or_else(|why| instance.illegal(call, why)),
+            ),
+            policy::Verdict::Fail if votes.answers.is_empty() => Verdict::Fail(Reason::Silent),
+            policy::Verdict::Fail => Verdict::Fail(Reason::Divided),
+        })
+    }
+
+    pub(in crate::hub) fn custom_draw(&mut self, id: TaskId, who: Identity, day: u64) -> Option<Draw> {
+        let (task, votes) = self.task_and_votes(id)?;
+        // The policy is asked only if the worker may have a seat, and the seat counts only if the policy agrees.
+        let mut seated = self.state.tasks.get(&id)?.votes.clone();
+        let permitted =
+            bookkeeper(self.rules).draw(&mut self.state.book, &mut seated, who, day, &mut self.dice);
+        if permitted != Draw::Work {
+            return Some(permitted);
+        }
+        let worker = self.state.worker_record(who);
+        let instance = self.custom.as_deref_mut()?.trust.as_mut()?;
+        let input = (&task, &votes, &worker);
+        let call = Call::new("draw", self.state.now, &input);
+        match instance.call(call, &mut self.dice, |policy, cx| policy.draw(&task, &votes, &worker, cx)) {
+            policy::Draw::Work => {}
+            policy::Draw::Replicate(0) => instance.illegal(call, "the number of replicas must be positive"),
+            policy::Draw::Replicate(replicas) => seated.need = Some(replicas),
+            policy::Draw::SpotCheck => return Some(Draw::SpotCheck),
+            policy::Draw::Refuse => return Some(Draw::Refused(DrawRefusal::Quota)),
+        }
+        self.state.tasks.get_mut(&id)?.votes = seated;
+        Some(Draw::Work)
+    }
+
+    /// Judges the workers that have answered, like [`Policy::settle`].
+    pub(in crate::hub) fn custom_settle(
+        &mut self,
+        id: TaskId,
+        accepted: AcceptedAnswer,
+    ) -> Option<Vec<(Identity, Judgement)>> {
+        let (task, votes) = self.task_and_votes(id)?;
+        let state = &mut *self.state;
+        let seats = state.tasks.get(&id)?.votes.seats();
+        let before: OrderedMap<Identity, Worker> =
+            seats.map(|(who, _)| (who, state.worker_record(who))).collect();
+        let seats = &mut state.tasks.get_mut(&id)?.votes;
+        let judged = bookkeeper(self.rules).settle(&mut state.book, seats, accepted, &self.rules.comparator);
+
+        let custom = self.custom.as_deref_mut()?;
+        let instance = custom.trust.as_mut()?;
+        for &(who, judgement) in &judged {
+            let Some(worker) = before.get(&who) else { continue };
+            let Some(standing) = state.book.change(who).filter(|standing| !standing.blacklisted) else {
+                continue;
+            };
+            let input = (&task, &votes, worker, judgement);
+            let call = Call::new("settle", state.now, &input);
+            let change = instance
+                .call(call, &mut self.dice, |policy, cx| policy.settle(&task, &votes, worker, judgement, cx));
+            apply(change, standing, self.rules, instance, call);
+            if standing.blacklisted {
+                // Barring a worker weighs its tasks again, and this one is in the middle of its end.
+                custom.to_bar.insert(who);
+            }
+        }
+        Some(judged)
+    }
+
+    /// Records the result of a spot-check, like [`Policy::check`]. Returns whether that has blacklisted the worker.
+    pub(in crate::hub) fn custom_check(&mut self, who: Identity, is_right: bool) -> Option<bool> {
+        let instance = self.custom.as_deref_mut()?.trust.as_mut()?;
+        if self.state.book.standing(who).blacklisted {
+            return None;
+        }
+        let worker = self.state.worker_record(who);
+        let input = (&worker, is_right);
+        let call = Call::new("settle_check", self.state.now, &input);
+        let change =
+            instance.call(call, &mut self.dice, |policy, cx| policy.settle_check(&worker, is_right, cx));
+        bookkeeper(self.rules).check(&mut self.state.book, who, is_right);
+        let standing = self.state.book.change(who)?;
+        apply(change, standing, self.rules, instance, call);
+        Some(standing.blacklisted)
+    }
+
+    /// Bars the workers that the policy has blacklisted for their answers. Returns whether there was one.
+    pub(in crate::hub) fn bar_blacklisted(&mut self) -> bool {
+        let mut has_barred = false;
+        while let Some(who) = self.custom.as_mut().and_then(|custom| custom.to_bar.pop_first()) {
+            self.bar(who);
+            for id in self.state.seats.get(&who).cloned().unwrap_or_default() {
+                self.weigh(id);
+            }
+            has_barred = true;
+        }
+        has_barred
+    }
+
+    /// The hub knows its first answer. Workers may be idle because the policy insists on a spot-check for them.
+    pub(in crate::hub) fn offer_first_checks(&mut self) {
+        if self.custom.as_ref().is_some_and(|custom| custom.trust.is_some()) {
+            let idle = self.state.workers.idlest().filter(|(who, worker)| {
+                let lanes = self.state.queue.busy().filter(|(_, lane)| worker.has_room(&lane.shape.needs));
+                lanes.flat_map(|(_, lane)| lane.queue.iter()).any(|(_, id)| !self.is_seated(*who, *id))
+            });
+            let idle: Vec<Identity> = idle.map(|(who, _)| who).collect();
+            self.workers_with_room.extend(idle);
+        }
+    }
+}
+
+fn bookkeeper(rules: &Rules) -> &Policy {
+    rules.policy(Some(Validation::None))
+}
+
+/// The answer of this worker, or why it cannot be accepted.
+fn accepted(votes: &Votes, who: Identity, confidence: Option<f64>) -> Result<AcceptedAnswer, String> {
+    let answer = votes.answers.iter().find(|answer| answer.workers.iter().any(|worker| worker.id == who));
+    let answer = answer.ok_or_else(|| format!("the votes have no answer of worker {}", who.0))?;
+    let confidence = match confidence {
+        Some(share) if (0.0..=1.0).contains(&share) => Fixed::of(share),
+        Some(other) => return Err(format!("the confidence {other} is not between 0 and 1")),
+        None => {
+            let all: usize = votes.answers.iter().map(|answer| answer.workers.len()).sum();
+            Fixed(Fixed::ONE.0 * answer.workers.len() as u64 / all as u64)
+        }
+    };
+    Ok(AcceptedAnswer { answer: answer.id, confidence })
+}
+
+/// Overrides the default change of a worker that was not blacklisted before it.
+fn apply(
+    change: TrustChange,
+    standing: &mut Standing,
+    rules: &Rules,
+    instance: &Instance<dyn TrustPolicy>,
+    call: Call<'_>,
+) {
+    let (lowest, highest) = rules.trust;
+    match change {
+        TrustChange::Default => {}
+        TrustChange::Blacklist => standing.blacklisted = true,
+        TrustChange::Set(trust) if trust >= 0.0 && (lowest..=highest).contains(&Fixed::of(trust)) => {
+            standing.trust = Fixed::of(trust);
+            standing.blacklisted = false;
+        }
+        TrustChange::Set(trust) => {
+            let bounds = format!("`lowest` = {} and `highest` = {}", lowest.value(), highest.value());
+            instance.illegal(call, format_args!("the trust {trust} is not between the parameters {bounds}"))
+        }
+    }
+}

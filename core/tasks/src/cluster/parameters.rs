@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use seedbed_contract::choice;
+use seedbed_contract::policy::Policies;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Probability, Rate};
 use seedbed_contract::{Duration, FaultKind, NodeId};
@@ -192,22 +193,21 @@ impl Config {
             ..parameters.hub.clone()
         };
         let rules = Rules::new(&hub, &parameters.trust, comparator);
-        let flaw = match parameters.flaw {
-            Flaw::AnswerEarly => replication::Flaw::Unsynced,
-            _ => parameters.log.flaw,
-        };
-        let log = replication::Parameters { flaw, ..parameters.log.clone() };
-        // A new log begins with all hubs. An existing one may have fewer voters, because `replicas` can be raised.
-        let log = replication::Config::new(&log, replicas, rules.compatible())?.growing_to(replicas);
-        let log = if parameters.any_hub { log.on_all_nodes().among(nodes) } else { log };
+        let log = log_config(parameters, nodes, &rules)?;
         Ok(Self {
             rules: Arc::new(rules),
-            log: Arc::new(if parameters.durable { log } else { log.volatile() }),
+            log: Arc::new(log),
             saboteurs: saboteurs(&parameters.saboteur, replicas..nodes)?,
             parameters: parameters.clone(),
             nodes,
             recorded_jobs: RecordedJobs::default(),
         })
+    }
+
+    pub(super) fn set_policies(&mut self, policies: &Policies) -> Result<(), String> {
+        self.rules = Arc::new(self.rules.with_policies(policies));
+        self.log = Arc::new(log_config(&self.parameters, self.nodes, &self.rules)?);
+        Ok(())
     }
 
     /// The behaviour of a node, if it is a saboteur.
@@ -285,6 +285,24 @@ impl Config {
         let kinds = &self.parameters.worker;
         &kinds[node.0.saturating_sub(self.parameters.replicas) as usize % kinds.len()]
     }
+}
+
+/// The configuration of the log for hubs with these rules.
+fn log_config(
+    parameters: &Parameters,
+    nodes: u32,
+    rules: &Rules,
+) -> Result<replication::Config<Rules>, String> {
+    let replicas = parameters.replicas;
+    let flaw = match parameters.flaw {
+        Flaw::AnswerEarly => replication::Flaw::Unsynced,
+        _ => parameters.log.flaw,
+    };
+    let log = replication::Parameters { flaw, ..parameters.log.clone() };
+    // A new log begins with all hubs. An existing one may have fewer voters, because `replicas` can be raised.
+    let log = replication::Config::new(&log, replicas, rules.compatible())?.growing_to(replicas);
+    let log = if parameters.any_hub { log.on_all_nodes().among(nodes) } else { log };
+    Ok(if parameters.durable { log } else { log.volatile() })
 }
 
 /// The behaviour of each node. Shares go to workers in an order that does not follow their numbers.

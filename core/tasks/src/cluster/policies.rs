@@ -1,8 +1,6 @@
 //! Connects the table `[policy]` with the hub.
 
-use std::sync::Arc;
-
-use seedbed_contract::policy::{Decision, Key, Policies};
+use seedbed_contract::policy::{Decision, Key};
 use seedbed_core_log::{self as replication, Payload};
 
 use super::{Change, Config, Record};
@@ -33,12 +31,6 @@ pub(super) fn decisions() -> Vec<Decision> {
 }
 
 impl Config {
-    pub(super) fn set_policies(&mut self, policies: &Policies) {
-        let rules = self.rules.with_policies(policies);
-        Arc::make_mut(&mut self.log).rules = Arc::new(rules.compatible());
-        self.rules = Arc::new(rules);
-    }
-
     /// Whether a hub with other custom policies has written these entries. Checkpoints are examined when they are loaded.
     pub(super) fn is_foreign(&self, record: &Record) -> bool {
         let Record::Log(replication::Record::Entries { entries, .. }) = record else { return false };

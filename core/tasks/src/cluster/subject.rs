@@ -26,8 +26,7 @@ impl Subject for Cluster {
     }
 
     fn set_policies(config: &mut Config, policies: &Policies) -> Result<(), String> {
-        config.set_policies(policies);
-        Ok(())
+        config.set_policies(policies)
     }
 
     fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {

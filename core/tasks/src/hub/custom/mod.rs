@@ -101,7 +101,7 @@ impl Custom {
             let expected = state.expected_time(assignment, assignment.data.0.saturating_add(output.0));
             Some(rules.lease(expected, &assignment.call))
         };
-        for &(at, alarm) in state.alarms.range((Time::ZERO, Alarm::FIRST)..) {
+        for &(at, alarm) in state.alarms.iter() {
             if let Alarm::Reconsider(task) = alarm {
                 self.reconsider_at.insert(task, at);
             } else if let Alarm::Lease(copy) = alarm

@@ -1,4 +1,4 @@
-//! The command `seedbed` with one more service for its clouds: a replicated sum.
+//! The command `seedbed` with one more service for its clouds, a replicated sum, and with a policy for their tasks.
 //!
 //! ```sh
 //! cargo build --example own_service
@@ -11,13 +11,17 @@
 //! . seedbed-cloud/env
 //! target/debug/examples/own_service ask --service sum '{"Change": {"entry": 5}}'
 //! ```
+//!
+//! A cloud that is founded with `--set service.tasks.policy.node=urgent-only` uses the policy.
 
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use seedbed::contract::{Machine, Moment, Never, Page};
+use seedbed::contract::policy::{Context, Policy};
+use seedbed::contract::{Duration, Machine, Moment, Never, Page};
 use seedbed::replication::{MachineSubject, Parameters};
-use serde::Serialize;
+use seedbed::scheduler::policy::{Choice, NodePolicy, Task, Worker};
+use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Serialize)]
 struct Sum(u64);
@@ -62,6 +66,40 @@ impl MachineSubject for Sum {
     }
 }
 
+seedbed::settings! {
+    /// The parameters of `urgent-only`.
+    struct Urgency {
+        /// Tasks of a lower priority wait.
+        priority_min: u32 = 1;
+    }
+}
+
+#[derive(Clone, Deserialize, Serialize)]
+struct UrgentOnly {
+    priority_min: u32,
+    turn: usize,
+}
+
+impl Policy for UrgentOnly {
+    const NAME: &'static str = "urgent-only";
+    const ABOUT: &'static str = "gives urgent tasks to the workers in turn, and lets all others wait";
+    type Params = Urgency;
+
+    fn new(params: &Urgency) -> Self {
+        Self { priority_min: params.priority_min, turn: 0 }
+    }
+}
+
+impl NodePolicy for UrgentOnly {
+    fn choose(&mut self, task: &Task, workers: &[Worker], _: &mut Context<'_>) -> Choice {
+        if task.priority < self.priority_min {
+            return Choice::Wait(Duration::from_secs(60));
+        }
+        self.turn = (self.turn + 1) % workers.len();
+        Choice::Worker(workers[self.turn].id)
+    }
+}
+
 fn main() -> ExitCode {
-    seedbed::cli().machine::<Sum>("sum").run()
+    seedbed::cli().machine::<Sum>("sum").policy::<dyn NodePolicy, UrgentOnly>().run()
 }

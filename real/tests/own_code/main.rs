@@ -16,6 +16,7 @@ mod liars;
 mod libraries;
 mod linearizable;
 mod overlays;
+mod policies;
 mod populations;
 #[path = "../../../framework/template/library/replica.rs"]
 mod replica;

@@ -206,6 +206,8 @@ impl Experiment {
         policies.note_written(&document, &written);
         let mut document = registry.accept_aliases(document, &request.sets)?;
         let assigned = Assigned::new(&mut document, &request.sets, request.is_quick, registry)?;
+        // `--set` and `--quick` may have written another sweep, and then chosen one of its points.
+        policies.note_written(&document, &part::<Vec<Axis>>(&document, "sweep")?.unwrap_or_default());
         let spelling = Spelling::new(&assigned.axes, &written, &document, registry);
         let mut ignored = Ignored::new(&assigned, request.sets.len(), request.is_quick);
         note_labels(&mut labels, &assigned.axes);

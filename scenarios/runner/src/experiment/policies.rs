@@ -223,7 +223,10 @@ fn apply_to_older_keys(
                     Some(name) => written.text() != Some(name.as_str()),
                     None => name.is_some() && built_in.is_none(),
                 };
-                ignored.note_for_other_points(written, format!("`{key}`"), is_replaced, &why);
+                match decision.key == Some(*key) {
+                    true => ignored.note(written.span, format!("`{key}`"), is_replaced, &why),
+                    false => ignored.note_for_other_points(written, format!("`{key}`"), is_replaced, &why),
+                }
             }
             if let Some(name) = to_write {
                 format::set_path(table, path, name, &aliases)?;

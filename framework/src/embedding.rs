@@ -3,10 +3,12 @@
 
 use std::ffi::OsString;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 use std::time::Duration;
+
+use seedbed_runner::run::executor::Executor;
 
 /// What the command would otherwise learn from its process.
 #[derive(Debug)]
@@ -47,4 +49,32 @@ pub fn this_command() -> io::Result<Command> {
     let mut command = Command::new(&embedding.program);
     command.args(&embedding.arguments);
     Ok(command)
+}
+
+/// Returns the executor of a command, or `None` if this machine does its runs. It gets the values of `--dask` and `--jobs`.
+pub type FindExecutor = fn(Option<&str>, Option<u16>) -> Result<Option<Box<dyn Executor>>, String>;
+
+static FIND_EXECUTOR: OnceLock<FindExecutor> = OnceLock::new();
+
+/// Lets `run` and `hunt` use other machines. Only the first call counts.
+pub fn find_executors_with(find: FindExecutor) {
+    let _ = FIND_EXECUTOR.set(find);
+}
+
+pub(crate) fn executor(dask: Option<&str>, jobs: Option<u16>) -> anyhow::Result<Option<Box<dyn Executor>>> {
+    match FIND_EXECUTOR.get() {
+        Some(find) => find(dask, jobs).map_err(anyhow::Error::msg),
+        None if dask.is_none() => Ok(None),
+        None => anyhow::bail!(
+            "only the command `seedbed` from the Python wheel can use Dask: see docs/simulate/executors.md, or use `run --shard`"
+        ),
+    }
+}
+
+/// Identifies the build of a program or a library, wherever it is copied.
+///
+/// # Errors
+/// If the file cannot be read.
+pub fn build_of(file: &Path) -> io::Result<String> {
+    crate::commands::hash_program(file).map(|hash| hash.to_hex().to_string())
 }

@@ -19,6 +19,7 @@ from ._tasks import NO_ANSWER, Answer, Task
 
 if TYPE_CHECKING:
     from ._experiments import check, hunt, run
+    from ._findings import Finding, HuntFailure
     from ._results import Results, load
     from ._subprocess import SeedbedError
     from ._verdicts import Verdict
@@ -37,7 +38,9 @@ __all__ = [
     "Distribution",
     "Duration",
     "Event",
+    "Finding",
     "Future",
+    "HuntFailure",
     "Invariant",
     "Lock",
     "Node",
@@ -72,6 +75,8 @@ _IMPORTED_ON_USE = {
     "check": "_experiments",
     "hunt": "_experiments",
     "run": "_experiments",
+    "Finding": "_findings",
+    "HuntFailure": "_findings",
     "Results": "_results",
     "load": "_results",
     "SeedbedError": "_subprocess",

@@ -20,15 +20,30 @@ _FILES_MAX = 10_000
 # These belong to the machine, like installed packages.
 _SYSTEM_FOLDERS = ("/dev/", "/etc/", "/proc/", "/sys/", "/usr/lib/", "/usr/share/", os.path.join(sys.base_prefix, "share", ""))
 _EVENTS = frozenset(["open", "sqlite3.connect", "os.listdir", "os.scandir", "os.rename"])
-_WRITES = os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_CREAT
+WRITES = os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_CREAT
 
 # Those of the protocol that was imported or run last.
 _active: "DataFiles | None" = None
 _is_redirecting = False
+_machine_folders: tuple[str, ...] = _SYSTEM_FOLDERS
 
 
 def install() -> None:
     sys.addaudithook(_audit)
+
+
+def leave_to_machine(folder: str) -> None:
+    """From now on, no file in this folder is data of an experiment."""
+    global _machine_folders
+    _machine_folders += (os.path.join(folder, ""),)
+
+
+def is_of_machine(path: str) -> bool:
+    return path.startswith(_machine_folders) or not is_users(path)
+
+
+def active() -> "DataFiles | None":
+    return _active
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
@@ -40,7 +55,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     elif event == "os.rename":
         if os.path.abspath(name) in _active.written:
             _active.written.add(os.path.abspath(os.fsdecode(arguments[1])))
-    elif event == "open" and arguments[2] & _WRITES:
+    elif event == "open" and arguments[2] & WRITES:
         _active.written.add(os.path.abspath(name))
     else:
         _active.note_read(name, may_write=event != "open" or bool(arguments[2] & os.O_RDWR))
@@ -68,6 +83,7 @@ class DataFiles:
         self.folder = str(folder.resolve())
         self.written: set[str] = set()
         """What the code has written itself is not input."""
+        self._sent: set[str] = set()
         self._versions: dict[str, _Version] = {}
         # The files that may turn out to be output when the run ends, with the names under which they were opened.
         self._pending: dict[str, str] = {}
@@ -94,8 +110,7 @@ class DataFiles:
             _redirect_to_copies()
 
     def _is_data(self, path: str) -> bool:
-        is_ignored = path in self._targets or path in self.written or path.startswith(_SYSTEM_FOLDERS)
-        return is_users(path) and not is_ignored
+        return not (path in self._targets or path in self.written or is_of_machine(path))
 
     def begin_run(self) -> None:
         self.activate()
@@ -130,10 +145,19 @@ class DataFiles:
         else:
             self._report(name, path)
 
-    def _report(self, name: str, path: str) -> None:
+    def note_sent(self, name: str, content: str) -> None:
+        """The code reads a file of the machine that has started the experiment. This machine has it at `content`."""
+        path = os.path.abspath(name)
+        if path not in self._sent and self._is_data(path):
+            self._sent.add(path)
+            self._report(name, path, content)
+
+    def _report(self, name: str, path: str, content: str | None = None) -> None:
         is_relative = not os.path.isabs(name)
         try:
-            _native.note_data_file(os.path.relpath(path, os.curdir if is_relative else self.folder), is_relative, path)
+            _native.note_data_file(
+                os.path.relpath(path, os.curdir if is_relative else self.folder), is_relative, path, content or path
+            )
         except (OSError, ValueError) as error:
             _native.warn(f"results know nothing of the data file {shown_path(path)!a}: {error}")
 
@@ -161,7 +185,7 @@ def _redirect_to_copies() -> None:
     _is_redirecting = True
     _redirect(builtins, "open", _mode_writes)
     _redirect(io, "open", _mode_writes)
-    _redirect(os, "open", lambda flags, *arguments, **options: bool(flags & _WRITES))
+    _redirect(os, "open", lambda flags, *arguments, **options: bool(flags & WRITES))
     for name in ("stat", "lstat", "access", "listdir", "scandir"):
         _redirect(os, name)
     after_import("sqlite3", lambda module: _redirect(module, "connect"))

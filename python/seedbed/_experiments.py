@@ -2,7 +2,6 @@
 
 import hashlib
 import os
-import re
 import shlex
 import tempfile
 import warnings
@@ -11,6 +10,8 @@ from pathlib import Path
 from typing import Literal
 
 from . import _scenarios
+from ._executors.pools import Executor, pool_of
+from ._findings import Finding, HuntFailure, Outcome
 from ._host import command_name
 from ._results import Results
 from ._scenarios import Protocol, Scenario
@@ -18,11 +19,8 @@ from ._subprocess import Finished, execute
 
 # A failure tells of this many checks.
 _CHECKS_TOLD_MAX = 5
-_SAVED = re.compile(r"saved as (?P<path>.*\.toml)$", re.MULTILINE)
 _SEED_VARIABLE = "SEEDBED_SEED"
 _SEED_END = 1 << 63
-# A hunt begins a line with this if it has not judged a check.
-_NOT_JUDGED = "– "
 
 
 class _Default(int):
@@ -50,7 +48,7 @@ def _warn(texts: Iterable[str], finished: Finished) -> None:
 
 def _options(**options: object) -> list[str]:
     """An option whose value is None or False is left out."""
-    given = {name: value for name, value in options.items() if value is not None and value is not False}
+    given = {name.replace("_", "-"): value for name, value in options.items() if value is not None and value is not False}
     return [f"--{name}" if value is True else f"--{name}={value}" for name, value in given.items()]
 
 
@@ -76,6 +74,9 @@ def run(
     out: str | os.PathLike[str] | None = None,
     progress: bool = True,
     strict: bool = False,
+    until: str | None = None,
+    report: bool = True,
+    executor: Executor | None = None,
 ) -> Results:
     """Does what `seedbed run` does, and returns the results. A violated check raises nothing: see `Results.holds`.
 
@@ -84,18 +85,24 @@ def run(
         protocol: A subclass of `Node`, or the name of any protocol, in the place of the scenario's. Several are compared.
         set: Keys of the scenario with other values, as for `--set`: `{"cluster.nodes": 7}`.
         seeds: How many seeds, or which. Default: `run.seeds` of the scenario.
-        jobs: The number of runs at the same time. Default: one for each core.
+        jobs: The number of runs at the same time. Default: one for each core, or all that the executor can do.
         engine: "real" runs the nodes on real sockets, disks and clocks.
         quick: Whether the scenario's table `[quick]` applies.
         out: The folder for the results. Default: `results/SCENARIO/TIME`.
         progress: Whether to show how far the experiment is.
         strict: Whether it also fails on a violated check that the scenario does not name, and on a named one that no run judges.
+        until: Adds seeds until a confidence interval is narrow enough, as `--until` does: `"latency_ms.p95 = 5%"`.
+        report: Whether to draw charts and the report. Without them, the processes of this call also stay warm for the next one.
+        executor: A `concurrent.futures.Executor` or a Dask client that does the runs. The results are the same as without it.
 
     Raises:
-        SeedbedError: The scenario or the protocol is invalid.
+        SeedbedError: The scenario or the protocol is invalid, or the executor has failed.
     """
     options = _options(seeds=_seeds(seeds), jobs=jobs, engine=engine, quick=quick, strict=strict, out=out and os.fspath(out))
-    finished = execute(["run", *options, *_scenarios.arguments(scenario, protocol, set)], progress)
+    options += _options(until=until, no_report=not report)
+    arguments = ["run", *options, *_scenarios.arguments(scenario, protocol, set)]
+    # The real engine leaves threads and signal handlers in its process.
+    finished = execute(arguments, progress, is_warm=not report and engine == "sim", pool=pool_of(executor))
     results = Results(finished.folder)
     _warn(results.warnings, finished)
     return results
@@ -119,7 +126,7 @@ def check(
     """
     __tracebackhide__ = True
     with tempfile.TemporaryDirectory() as folder:
-        options = _options(seeds=_seeds(seeds), jobs=jobs, quick=quick, strict=strict, out=folder)
+        options = _options(seeds=_seeds(seeds), jobs=jobs, quick=quick, strict=strict, out=folder, no_report=True)
         finished = execute(["run", *options, *_scenarios.arguments(scenario, protocol, set)], shows_progress=False)
         results = Results(folder)
         _warn(results.warnings, finished)
@@ -148,33 +155,40 @@ def hunt(
     jobs: int | None = None,
     out: str | os.PathLike[str] | None = None,
     strict: bool = False,
-) -> None:
+    first: bool = True,
+    raises: bool = True,
+    executor: Executor | None = None,
+) -> list[Finding]:
     """Does what `seedbed hunt --first` does: it searches this many runs of each point, with faults of its own choice.
 
     A failing run is shrunk, and saved as a scenario in `out`, or under `.seedbed/`. Without `seed`, the search takes that of the
     environment variable `SEEDBED_SEED`, or else 0. The other arguments are those of `run`.
 
+    Args:
+        first: Whether to stop at the first failure.
+        raises: Whether a finding raises, as a test needs it. If not, the findings are returned.
+
     Raises:
-        AssertionError: A check is violated. The message has the shrunk scenario, and the commands that repeat and explain it.
-        SeedbedError: The scenario or the protocol is invalid.
+        HuntFailure: A check is violated. This `AssertionError` has the `findings`. Its message has the shrunk scenario, and the
+            commands that repeat and explain it. With `raises=False`, only a check that `strict` finds unjudged raises it.
+        SeedbedError: The scenario or the protocol is invalid, or the executor has failed.
     """
     __tracebackhide__ = True
     arguments = _scenarios.arguments(scenario, protocol, set)
     seed = _seed_of_hunt(seed)
     # Two tests must not write the same file.
     folder = out or Path(".seedbed", "found", hashlib.sha256(repr((arguments, seed)).encode()).hexdigest()[:16])
-    options = _options(runs=runs, seed=seed, jobs=jobs, first=True, strict=strict, out=os.path.abspath(folder))
-    finished = execute(["hunt", *options, *arguments], shows_progress=False)
-    if finished.holds:
-        _warn(
-            (line.removeprefix(_NOT_JUDGED) for line in finished.printed.splitlines() if line.startswith(_NOT_JUDGED)), finished
-        )
-        return
+    options = _options(runs=runs, seed=seed, jobs=jobs, first=first, strict=strict, out=os.path.abspath(folder))
+    finished = execute(["hunt", *options, *arguments], shows_progress=False, pool=pool_of(executor))
+    outcome = Outcome(finished.findings)
+    if finished.holds or (outcome.findings and not raises and not outcome.fails_strictly):
+        _warn(outcome.gaps, finished)
+        return outcome.findings
     parts = [finished.printed[finished.printed.find("\u2717") :].partition("see why:")[0].rstrip()]
-    for path in dict.fromkeys(_SAVED.findall(finished.printed)):
-        command, file = command_name(), shlex.quote(path)
-        parts += [
-            Path(path).read_text(encoding="utf-8").rstrip(),
-            f"    {command} replay {file} --seed 0 --log -\n    {command} explain {file}",
-        ]
-    raise AssertionError("\n\n".join([*parts, f"The seed of this hunt is {seed}."]))
+    command = command_name()
+    for finding in outcome.findings:
+        file = shlex.quote(str(finding.path))
+        parts += [finding.scenario.rstrip(), f"    {command} replay {file} --seed 0 --log -\n    {command} explain {file}"]
+    failure = HuntFailure("\n\n".join([*parts, f"The seed of this hunt is {seed}."]))
+    failure.findings = outcome.findings
+    raise failure

@@ -41,6 +41,9 @@ PROGRESS_VARIABLE = "SEEDBED_PROGRESS_SECONDS"
 class Host:
     """`Host` in `command.rs` reads its attributes."""
 
+    # A warm process has a new host for each experiment.
+    _is_prepared = False
+
     def __init__(self, command: str) -> None:
         self._command = command
         self._sources: dict[tuple[str, Path, tuple[File, ...]], Source] = {}
@@ -87,6 +90,9 @@ class Host:
         """Before the first import of the user's code."""
         from . import _ambient, _data, _debugging, _watchdog
 
+        if Host._is_prepared:
+            return
+        Host._is_prepared = True
         _ambient.install(self.is_deployed)
         if not self.is_deployed:
             _data.install()
@@ -133,3 +139,11 @@ def command_name() -> str:
         return f"{shlex.quote(sys.executable)} -m seedbed"
     found = shutil.which("seedbed")
     return "seedbed" if found is not None and os.path.samefile(found, script) else shlex.quote(script)
+
+
+def close_standard_streams() -> None:
+    """Leaves only standard error."""
+    nowhere = os.open(os.devnull, os.O_RDWR)
+    for stream in (0, 1):
+        os.dup2(nowhere, stream)
+    os.close(nowhere)

@@ -242,7 +242,22 @@ class Dice:
 def main(host: object, arguments: list[str]) -> int:
     """Runs the command with these arguments, and returns its exit code."""
 
-def serve(host: object, redirect: Callable[[], None]) -> None:
+def main_warm(host: object, arguments: list[str]) -> int:
+    """Runs one of the many commands of a warm process."""
+
+def build_of(file: str) -> str:
+    """Identifies the build of a library."""
+
+@final
+class WorkerProcess:
+    """A process that calls `serve`. It ends with this object. The methods raise `ChildProcessError`."""
+
+    def __new__(cls, program: str, arguments: list[str], variables: list[tuple[str, str]]) -> WorkerProcess: ...
+    def greet(self, greeting: bytes) -> None: ...
+    def ask(self, order: bytes) -> bytes: ...
+    def is_usable(self) -> bool: ...
+
+def serve(start: Callable[[], object], redirect: Callable[[], None]) -> None:
     """Works for the parent process. `redirect` must take standard input and output away from the user's code."""
 
 def read_file(name: str) -> str:
@@ -299,7 +314,7 @@ def next_serial() -> int:
 def note_seed(warning: str, seed: int) -> None:
     """Notes the hash of a generator's seed. The warning is for the case that all runs have the same."""
 
-def note_data_file(name: str, is_from_working_folder: bool, path: str) -> None:
+def note_data_file(name: str, is_from_working_folder: bool, path: str, content: str) -> None:
     """Makes a file part of the experiment."""
 
 def kept_data_files(folder: Path) -> list[tuple[Path, bool, Path, Path | None]]:

@@ -9,7 +9,9 @@ from types import FrameType
 _PACKAGE = os.path.dirname(__file__) + os.sep
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 # The modules whose functions stand in for those of Python and of libraries.
-_REPLACEMENTS = frozenset(f"seedbed.{name}" for name in ("_ambient", "_data", "_dice", "_generators", "_uuids"))
+_REPLACEMENTS = frozenset(
+    f"seedbed.{name}" for name in ("_ambient", "_data", "_dice", "_executors.files", "_generators", "_uuids")
+)
 
 protocol_files: set[str] = set()
 """The files of the loaded protocols, which may be those of an installed package."""
@@ -37,6 +39,12 @@ def shown_path(path: str) -> str:
 @cache
 def _shown_once(path: str) -> str:
     return shown_path(path)
+
+
+def forget_protocols() -> None:
+    """Before another experiment, which may have another working folder."""
+    protocol_files.clear()
+    _shown_once.cache_clear()
 
 
 def calling_line() -> str | None:

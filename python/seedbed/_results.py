@@ -134,7 +134,7 @@ class Results:
 
     @property
     def report(self) -> Path:
-        """The report for a browser."""
+        """The report for a browser. After `report=False`, it exists once the command `seedbed report` has drawn it."""
         return self.folder / "report.html"
 
     def _report_tables(self) -> list[_tables.Table]:
@@ -158,7 +158,7 @@ class Results:
 
     def _repr_html_(self) -> str:
         tables = "".join(table.as_html() for table in self._report_tables())
-        notes = "\n".join([*self._lines(), f"Report: {self.report}"])
+        notes = "\n".join([*self._lines(), f"Report: {self.report}" if self.report.is_file() else f"results in {self.folder}"])
         charts = "".join(
             f'<img alt="{html.escape(name)}" style="width: 45em; max-width: 100%" '
             f'src="data:image/png;base64,{base64.b64encode(path.read_bytes()).decode()}">'

@@ -5,27 +5,25 @@ A new process has the fixed order of sets that runs need, and an interrupt ends 
 
 import os
 import re
-import signal
-import subprocess
 import sys
-import tempfile
 import time
 import warnings
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from ._host import PROGRESS_VARIABLE
+from . import _processes
+from ._channel import Closed, Command, Ended
+from ._processes import ErrorLine, ErrorsEnded, Session
+
+if TYPE_CHECKING:
+    from ._executors.pools import Pool
 
 _PROGRESS = re.compile(r"(?P<name>.*): (?P<done>\d+) of (?P<all>\d+) runs")
 _BAR_WIDTH = 30
 # Where a line cannot be written again, there is one so often.
 _SECONDS_BETWEEN_LINES = 10
-# After an interrupt, the command has so long to save its finished runs.
-_SECONDS_TO_STOP = 5
 _VIOLATED = 1
-# The command writes the path of its result folder into the file that this names. The link `latest` may lead to another call's.
-_PATH_FILE_VARIABLE = "SEEDBED_RESULTS_PATH_FILE"
 
 
 class SeedbedError(Exception):
@@ -40,6 +38,8 @@ class Finished(NamedTuple):
     # The result folder, if the command makes one.
     folder: str
     warned: list[str]
+    # The outcome of a hunt, as lines of JSON.
+    findings: bytes
 
 
 class _Progress:
@@ -75,46 +75,78 @@ class _Progress:
             self._width = 0
 
 
-def execute(arguments: Sequence[str], shows_progress: bool) -> Finished:
+def execute(arguments: Sequence[str], shows_progress: bool, *, is_warm: bool = False, pool: "Pool | None" = None) -> Finished:
     """Raises `SeedbedError` if the command fails. Its warnings become those of Python."""
     # Only a process that runs protocols has this module.
     if "seedbed._ambient" in sys.modules:
         raise SeedbedError(
             'a protocol\'s file starts an experiment when it is imported: put that under `if __name__ == "__main__"`'
         )
-    environment = {
-        # A notebook forces colours, which would end up in the texts of exceptions.
-        **{name: value for name, value in os.environ.items() if name not in ("CLICOLOR_FORCE", "FORCE_COLOR")},
-        "PYTHONHASHSEED": "0",
-        # The protocol must find the modules that the caller finds.
-        "PYTHONPATH": os.pathsep.join(os.path.abspath(path) for path in sys.path),
-        "PYTHONIOENCODING": "utf-8",
-        "NO_COLOR": "1",
-        PROGRESS_VARIABLE: "0.1",
-    }
-    progress, errors = _Progress(shows_progress), list[str]()
+    progress = _Progress(shows_progress)
+    errors: list[str] = []
     warned: list[str] = []
-    with tempfile.TemporaryFile() as output, tempfile.TemporaryDirectory() as scratch:
-        path_file = Path(scratch, "results")
-        environment[_PATH_FILE_VARIABLE] = str(path_file)
-        words = [sys.executable, "-P", "-m", "seedbed", *arguments]
-        with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.PIPE, env=environment) as process:
-            try:
-                for line in process.stderr or ():
-                    _take(line.decode(errors="replace").rstrip(), progress, errors, warned)
-            except BaseException:
-                _stop(process)
-                raise
-            finally:
-                progress.clear()
-        output.seek(0)
-        printed = output.read().decode(errors="replace")
-        folder = os.fsdecode(path_file.read_bytes()) if path_file.exists() else ""
-    if process.returncode not in (0, _VIOLATED) or (process.returncode == _VIOLATED and not printed):
-        raise SeedbedError("\n".join(errors).removeprefix("error: ") or f"seedbed has ended with the code {process.returncode}")
+    session = _processes.take(is_warm)
+    stays_warm = False
+    try:
+        session.channel.send(Command(list(arguments), str(session.output_file), is_warm, has_executor=pool is not None))
+        ended = _follow(session, pool, lambda line: _take(line, progress, errors, warned))
+        printed = _drain(session.output_file).decode(errors="replace")
+        folder = os.fsdecode(_drain(session.path_file))
+        findings = _drain(session.findings_file)
+        has_failed = ended.code not in (0, _VIOLATED) or (ended.code == _VIOLATED and not printed)
+        # After a failure, messages of the executor may still be on their way.
+        stays_warm = ended.takes_more and not has_failed
+    except BaseException:
+        session.interrupt()
+        raise
+    finally:
+        progress.clear()
+        if stays_warm:
+            _processes.keep_warm(session)
+        else:
+            session.close()
+    if has_failed:
+        raise SeedbedError("\n".join(errors).removeprefix("error: ") or f"seedbed has ended with the code {ended.code}")
     for error in errors:
         progress.say(error)
-    return Finished(process.returncode == 0, printed, folder, warned)
+    return Finished(ended.code == 0, printed, folder, warned, findings)
+
+
+def _follow(session: Session, pool: "Pool | None", take_line: Callable[[str], None]) -> Ended:
+    """Serves a command until it ends."""
+    dispatcher = None
+    if pool is not None:
+        from ._executors.dispatch import Dispatcher
+
+        dispatcher = Dispatcher(pool, session.channel, take_line)
+    ended = None
+    has_more_lines = True
+    try:
+        while ended is None or has_more_lines:
+            match session.channel.received.get() if dispatcher is None else dispatcher.next_other_event():
+                case ErrorLine(text):
+                    take_line(text)
+                case ErrorsEnded():
+                    has_more_lines = False
+                case Ended() as message:
+                    ended = message
+                case Closed():
+                    ended = Ended(session.process.wait(), takes_more=False)
+    finally:
+        if dispatcher is not None:
+            dispatcher.cancel()
+    return ended
+
+
+def _drain(file: Path) -> bytes:
+    """Returns what the command has written, and empties the file for the next one."""
+    try:
+        with file.open("r+b", buffering=0) as opened:
+            content = opened.readall()
+            opened.truncate(0)
+    except FileNotFoundError:
+        return b""
+    return content
 
 
 def _take(line: str, progress: _Progress, errors: list[str], warned: list[str]) -> None:
@@ -124,19 +156,9 @@ def _take(line: str, progress: _Progress, errors: list[str], warned: list[str]) 
     elif line.startswith("warning: "):
         progress.clear()
         warned.append(line.removeprefix("warning: "))
-        # The frames of `execute` and of `run`, `check` or `hunt` are above this one.
-        warnings.warn(warned[-1], stacklevel=4)
+        # The frames of the lambda, `_follow`, `execute`, and `run`, `check` or `hunt` are above this one.
+        warnings.warn(warned[-1], stacklevel=6)
     elif errors or line.startswith(("error", "Traceback")):
         errors.append(line)
     else:
         progress.say(line)
-
-
-def _stop(process: "subprocess.Popen[bytes]") -> None:
-    """The workers of the command end with it."""
-    try:
-        process.send_signal(signal.SIGINT if os.name == "posix" else signal.SIGTERM)
-        process.wait(_SECONDS_TO_STOP)
-    except (subprocess.TimeoutExpired, KeyboardInterrupt):
-        process.kill()
-        process.wait()

@@ -14,7 +14,7 @@ use seedbed_framework::embedding::Embedding;
 use seedbed_library::opaque::Program;
 use seedbed_runner::library;
 use seedbed_runner::run::Registry;
-use seedbed_runner::run::guests::{self, DataFile, DebuggerStop, GuestName, Loader, Parent};
+use seedbed_runner::run::guests::{self, DataFile, DebuggerStop, GuestName, Loader, Parent, Start};
 
 use crate::class::Class;
 use crate::interpreter::describe_hang;
@@ -61,6 +61,7 @@ impl PythonLoader {
         let Host { name, python, library, interpreter, progress_seconds, is_deployed } = host.extract()?;
         IS_DEPLOYED.store(is_deployed, Ordering::Relaxed);
         guests::describe_hangs_with(describe_hang);
+        seedbed_framework::embedding::find_executors_with(crate::executor::find);
         let arguments = AS_MODULE.into_iter().chain(["seedbed"]).map(OsString::from).collect();
         let progress_interval = progress_seconds.map(Duration::from_secs_f64);
         Embedding { name, program: python.clone(), arguments, library, interpreter, progress_interval }
@@ -122,16 +123,39 @@ pub(crate) fn main(host: &Bound<'_, PyAny>, arguments: Vec<OsString>) -> PyResul
     }))
 }
 
-/// Works for the parent process. `redirect` must take standard input and output away from the user's code.
+/// Runs one of the many commands of a warm process, and returns its exit code.
 #[pyfunction]
-pub(crate) fn serve(host: &Bound<'_, PyAny>, redirect: &Bound<'_, PyAny>) -> PyResult<()> {
-    let (loader, parent) = (PythonLoader::install(host)?, Parent::of_standard_streams()?);
+pub(crate) fn main_warm(host: &Bound<'_, PyAny>, arguments: Vec<OsString>) -> PyResult<u8> {
+    let loader = PythonLoader::install(host)?;
+    let arguments = std::iter::once("seedbed".into()).chain(arguments).collect();
+    Ok(host.py().detach(|| {
+        guests::begin_warm_command();
+        // Describing the commands for clusters would take longer than a tiny run.
+        let code = seedbed_framework::cli().register(|_| registry_with(loader)).run_with(arguments);
+        let _ = std::io::Write::flush(&mut std::io::stdout());
+        code
+    }))
+}
+
+fn registry_with(loader: Arc<PythonLoader>) -> Registry {
+    seedbed_maelstrom::register(Registry::from(seedbed::scenarios::run::Registry::ours())).with_loader(loader)
+}
+
+/// Works for the parent process. `start` returns a `seedbed._worker.Start` before each experiment. `redirect` must take standard
+/// input and output away from the user's code.
+#[pyfunction]
+pub(crate) fn serve(start: Py<PyAny>, redirect: &Bound<'_, PyAny>) -> PyResult<()> {
+    let parent = Parent::of_standard_streams()?;
     redirect.call0()?;
-    let registry = seedbed_maelstrom::register(Registry::from(seedbed::scenarios::run::Registry::ours()))
-        .with_loader(loader);
-    host.py().detach(|| {
+    let start = |py: Python<'_>| -> PyResult<Start<Registry>> {
+        let started = start.bind(py).call0()?;
+        let loader = PythonLoader::install(&started.getattr("host")?)?;
+        Ok(Start::new(registry_with(loader), started.getattr("files")?.extract()?))
+    };
+    redirect.py().detach(|| {
+        let served = guests::serve_each(parent, || Python::attach(start).map_err(|error| error.to_string()));
         // A pipe fails only if the parent has ended, which then needs no message.
-        std::process::exit(guests::serve(&registry, parent).is_err().into())
+        std::process::exit(served.is_err().into())
     })
 }
 
@@ -144,10 +168,15 @@ pub(crate) fn read_file(name: &str) -> PyResult<String> {
     FILES.with(|files| files.read(name)).map_err(PyOSError::new_err)
 }
 
-/// Makes a file part of the experiment. The paths are texts, because results list them as JSON.
+/// Makes a file part of the experiment. The paths are texts, because results list them as JSON. `content` is where this machine has it.
 #[pyfunction]
-pub(crate) fn note_data_file(name: &str, is_from_working_folder: bool, path: &str) -> PyResult<()> {
-    Ok(DataFile::note(name.into(), is_from_working_folder, path.into())?)
+pub(crate) fn note_data_file(
+    name: &str,
+    is_from_working_folder: bool,
+    path: &str,
+    content: PathBuf,
+) -> PyResult<()> {
+    Ok(DataFile::note_sent(name.into(), is_from_working_folder, path.into(), &content)?)
 }
 
 /// The fields of a [`DataFile`], which Python gets as a tuple.

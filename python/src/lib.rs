@@ -10,6 +10,7 @@ mod class;
 mod command;
 mod context;
 mod dice;
+mod executor;
 mod interpreter;
 mod names;
 mod node;
@@ -32,13 +33,15 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 mod _native {
     #[pymodule_export]
     use crate::command::{
-        built_in_scenario, kept_data_files, main, note_data_file, note_seed, print_to_log, read_file, serve,
-        wait_for_debugger, warn,
+        built_in_scenario, kept_data_files, main, main_warm, note_data_file, note_seed, print_to_log,
+        read_file, serve, wait_for_debugger, warn,
     };
     #[pymodule_export]
     use crate::context::{Context, clock, next_serial, steady_seconds};
     #[pymodule_export]
     use crate::dice::{Dice, Distribution, has_dice, randrange};
+    #[pymodule_export]
+    use crate::executor::{WorkerProcess, build_of};
     #[pymodule_export]
     use crate::interpreter::{note_hang, stuck_threads};
     #[pymodule_export]

@@ -43,7 +43,7 @@ pub use folder::{Experiment, sample_columns, sample_values};
 pub use formula::{ExactFormula, ExactValue, Extent, Formula, Place, Relation, Sign, Unit};
 pub use paired::PairedComparison;
 pub use quantity::{Dimension, Quantity, natural_order};
-pub use render::{Rendered, draw, render};
+pub use render::{Rendered, draw, render, render_csv};
 pub use rows::*;
 pub use summary::{Summary, summarise};
 pub use terms::BROKEN;

@@ -70,6 +70,23 @@ impl Rendered {
 ///
 /// Fails if a table is damaged, a chart refers to what is not there, or a file cannot be written.
 pub fn render(dir: &Path) -> Result<Rendered> {
+    render_only(Extent::All, dir)
+}
+
+/// Writes only the CSV files of [`render`], such as `summary.csv`. The page of the result is not written.
+///
+/// Fails if a table is damaged, or a file cannot be written.
+pub fn render_csv(dir: &Path) -> Result<Rendered> {
+    render_only(Extent::Csv, dir)
+}
+
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Extent {
+    Csv,
+    All,
+}
+
+fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let experiment = Experiment::read(dir)?;
     let verdicts = Verdicts::read(dir)?;
     let summary = summarise(&experiment);
@@ -86,6 +103,18 @@ pub fn render(dir: &Path) -> Result<Rendered> {
     let differences = paired::differences(&data, dir)?;
     files.extend(paired::write(&differences, &data, dir)?);
     matrices.extend(differences.iter().map(|table| table.grid(&data)));
+    if extent == Extent::Csv {
+        drop(data);
+        return Ok(Rendered {
+            experiment,
+            summary,
+            page: dir.join("report.html"),
+            files,
+            verdicts,
+            results,
+            matrices,
+        });
+    }
     let charts = dir.join("charts");
     std::fs::create_dir_all(&charts).map_err(Error::io(&charts))?;
     let mut keep = |(drawing, figure): (Drawing, Figure)| {

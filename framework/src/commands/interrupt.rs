@@ -24,6 +24,18 @@ struct State {
 }
 
 impl Running {
+    /// The one of this process, which listens for signals from the first call on. A warm process does many commands.
+    pub(super) fn listening() -> std::io::Result<Self> {
+        static LISTENING: Mutex<Option<Running>> = Mutex::new(None);
+        let mut listening = LISTENING.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(running) = &*listening {
+            return Ok(running.clone());
+        }
+        let running = Self::default();
+        running.listen()?;
+        Ok(listening.insert(running).clone())
+    }
+
     /// An experiment begins, or its next round.
     pub(super) fn begin(&self, name: &str, folder: &Path, kept: Arc<AtomicUsize>, all: usize, ends: bool) {
         let (name, folder) = (name.to_owned(), folder.to_path_buf());
@@ -42,7 +54,7 @@ impl Running {
     }
 
     /// Tells it when a signal asks this process to stop, and ends the process.
-    pub(super) fn listen(&self) -> std::io::Result<()> {
+    fn listen(&self) -> std::io::Result<()> {
         use std::io::Write;
         use std::time::Duration;
 

@@ -30,6 +30,7 @@ use seedbed_runner::explain::RecordedRun;
 use seedbed_runner::format::Report;
 use seedbed_runner::run::{Registry, quoted};
 
+pub(crate) use self::repeated::hash_program;
 use crate::Cli;
 use crate::embedding::Embedding;
 

@@ -59,7 +59,7 @@ fn build() -> Option<blake3::Hash> {
 }
 
 /// A hash of the content of a program. A build ID is the linker's hash of all of it, so the bytes after one need no reading.
-fn hash_program(path: &Path) -> io::Result<blake3::Hash> {
+pub(crate) fn hash_program(path: &Path) -> io::Result<blake3::Hash> {
     let program = File::open(path)?;
     let mut head = Vec::new();
     (&program).take(HEAD).read_to_end(&mut head)?;

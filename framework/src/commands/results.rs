@@ -1,11 +1,13 @@
 //! A folder that fills with runs: a new one, one whose experiment was interrupted, or one that gets more seeds. What it
 //! holds is never replaced.
 
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -20,6 +22,10 @@ use super::{Verdict, marked, print};
 const JOURNAL: &str = "runs.journal";
 /// Its tables are whole.
 const TABLE: &str = "runs.csv";
+const PAGE: &str = "report.html";
+
+/// The folders that this process has finished. One that does thousands of experiments need not search these for a journal.
+static FINISHED: Mutex<BTreeSet<OsString>> = Mutex::new(BTreeSet::new());
 
 /// The results of an experiment, as far as there are any.
 pub(super) struct Filling {
@@ -31,6 +37,7 @@ pub(super) struct Filling {
     journal: Option<Journal>,
     /// Whether it holds a part of an experiment, which says nothing of the whole.
     is_part: bool,
+    has_report: bool,
     /// Whether it has been told that runs cannot be kept.
     is_warned: AtomicBool,
 }
@@ -45,7 +52,9 @@ impl Filling {
         let name = experiment_name(experiment);
         let home = Path::new(RESULTS).join(experiment.name());
         let part = shard.map(|part| home.join(format!("shard-{}-of-{}", part.index, part.count)));
-        let folder = match (out.map(PathBuf::from).or(part), interrupted(&home, &asked(experiment, &name))) {
+        let named = out.map(PathBuf::from).or(part);
+        let unfinished = if named.is_none() { interrupted(&home, &asked(experiment, &name)) } else { None };
+        let folder = match (named, unfinished) {
             (Some(path), _) => Folder::at(path)?,
             (None, Some(path)) if experiment.check_data_of(&path).is_ok() => Folder::again(path, &home)?,
             (None, _) => Folder::create(&experiment.name(), None)?,
@@ -73,7 +82,7 @@ impl Filling {
 
     fn of(folder: Folder, is_part: bool) -> Self {
         let (runs, is_warned) = (Runs::default(), AtomicBool::new(false));
-        Self { folder, runs, before: 0, journal: None, is_part, is_warned }
+        Self { folder, runs, before: 0, journal: None, is_part, has_report: true, is_warned }
     }
 
     /// Reads what is there, and refuses what is not of this experiment.
@@ -144,6 +153,25 @@ impl Filling {
         Ok(())
     }
 
+    /// Leaves out charts and page, unless the folder has them already: they would contradict its new tables.
+    pub(super) fn skip_report(&mut self) {
+        self.has_report = self.folder.path().join(PAGE).exists();
+    }
+
+    /// No further runs can be done. Waits until the finished ones are on the disk, and returns the error of the command.
+    pub(super) fn give_up(&mut self, problem: &str) -> anyhow::Error {
+        let kept = self.kept();
+        // The count has only what is written, so it is true even if this fails.
+        let _ = self.journal.take().map(Journal::finish);
+        match kept.load(Ordering::Relaxed) {
+            0 => anyhow::anyhow!("{problem}"),
+            kept => anyhow::anyhow!(
+                "{problem}\n{} keeps the finished runs ({kept}). Run the experiment again to continue.",
+                self.folder.path().display()
+            ),
+        }
+    }
+
     /// The folder to show.
     pub(super) fn shown(&self) -> &Path {
         self.folder.shown()
@@ -175,7 +203,7 @@ impl Filling {
 
     /// Writes tables, charts and page, and shows the results.
     pub(super) fn finish(self, experiment: &Experiment, jobs: usize, ran: Duration) -> Result<Verdict> {
-        let Self { folder, runs, before, journal, is_part, .. } = self;
+        let Self { folder, runs, before, journal, is_part, has_report, .. } = self;
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
         let kept = journal.map_or(Ok(()), Journal::finish);
@@ -189,11 +217,12 @@ impl Filling {
             .and_then(|()| verdicts.write(path))
             .with_context(|| format!("cannot write the results to {}", path.display()))?;
         write_copy(experiment, path)?;
-        let rendered = reports::render(path)?;
+        let rendered = if has_report { reports::render(path) } else { reports::render_csv(path) }?;
         folder.note_run(experiment, jobs, ran, new)?;
         // The journal is not needed once the tables are on the disk.
         if sync(path).is_ok() {
             let _ = std::fs::remove_file(path.join(JOURNAL));
+            FINISHED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
         }
         if let Err(error) = kept {
             super::tell(
@@ -215,7 +244,7 @@ impl Filling {
             "{new} run{plural} in {:.1} s{more}; results in {}\n  {}\n",
             ran.as_secs_f64(),
             shown.display(),
-            shown.join("report.html").display()
+            shown.join(if has_report { PAGE } else { "summary.csv" }).display()
         ))?;
         // What the runs that have ended violate is a verdict, whatever the others would have shown.
         if stalled_runs > 0 && (is_part || tally.broken_runs == 0) {
@@ -263,7 +292,12 @@ fn interrupted(home: &Path, name: &str) -> Option<PathBuf> {
         let journal = path.join(JOURNAL);
         Journal::experiment(&journal).is_some_and(|known| known == name) && Journal::is_free(&journal)
     };
-    folders.filter(|path| !path.is_symlink() && !is_shard(path)).filter(is_ours).max()
+    let finished = FINISHED.lock().unwrap_or_else(PoisonError::into_inner);
+    folders
+        .filter(|path| {
+            !finished.contains(path.as_os_str()) && !is_shard(path) && is_ours(path) && !path.is_symlink()
+        })
+        .max()
 }
 
 /// Whether this very command was interrupted in the midst of an experiment.

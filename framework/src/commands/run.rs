@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use seedbed_runner::run::Scratch;
+use seedbed_runner::run::executor::{Executor, Remote};
 use seedbed_runner::run::run_some_real;
 use seedbed_runner::run::{
     Engine, Experiment, FinishedRun, Job, Precision, RUNS_MAX, Registry, Request, Seeds, Shard, run_some,
@@ -51,6 +52,12 @@ pub struct Run {
     /// JOB_COMPLETION_INDEX, `auto` also takes N from Slurm.
     #[arg(long, value_name = "I/N|N|auto")]
     shard: Option<Part>,
+    /// Do the runs on the workers of a Dask scheduler: its address, or its scheduler file. This needs the Python wheel.
+    #[arg(long, value_name = "ADDRESS")]
+    dask: Option<String>,
+    /// Write only the CSV files. `seedbed report` can draw the charts and the report later.
+    #[arg(long)]
+    no_report: bool,
     /// The engine that runs the scenarios.
     #[arg(long, value_enum, default_value_t = Chosen::Sim)]
     engine: Chosen,
@@ -94,14 +101,15 @@ impl Run {
             out: Some(out),
             until: None,
             shard: None,
+            dask: None,
+            no_report: false,
             engine: Chosen::Sim,
             quick: false,
             strict: false,
         };
         let pool = rayon::ThreadPoolBuilder::new().num_threads(jobs.map_or(0, usize::from)).build()?;
-        let running = Running::default();
-        running.listen().context("cannot listen for signals")?;
-        run.run(experiment, &pool, &running)
+        let running = Running::listening().context("cannot listen for signals")?;
+        run.run(experiment, &pool, None, &running)
     }
 
     pub(super) fn execute(&self, registry: &Registry) -> Done {
@@ -119,15 +127,15 @@ impl Run {
         if self.out.is_some() && experiments.len() > 1 {
             bail!("--out takes the results of one scenario, but you named several: run them one by one");
         }
+        let executor = crate::embedding::executor(self.dask.as_deref(), self.jobs)?;
         let usual = if Engine::from(self.engine) == Engine::Sim { 0 } else { 1 };
         let threads = self.jobs.map_or(usual, usize::from);
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
-        let running = Running::default();
-        running.listen().context("cannot listen for signals")?;
+        let running = Running::listening().context("cannot listen for signals")?;
         let mut verdict = Verdict::Holds;
         let is_one = experiments.len() == 1;
         // What came before an interruption is finished.
-        let first = experiments.iter().position(is_interrupted).unwrap_or(0);
+        let first = if is_one { 0 } else { experiments.iter().position(is_interrupted).unwrap_or(0) };
         for experiment in experiments.drain(..first) {
             let _ = writeln!(stderr(), "{}: finished before the interruption", experiment.name());
         }
@@ -135,14 +143,24 @@ impl Run {
             if !is_one {
                 print(&heading(experiment))?;
             }
-            if self.run(experiment, &pool, &running)? == Verdict::Violated {
+            if self.run(experiment, &pool, executor.as_deref(), &running)? == Verdict::Violated {
                 verdict = Verdict::Violated;
             }
         }
         Ok(verdict)
     }
 
-    fn run(&self, experiment: &mut Experiment, pool: &rayon::ThreadPool, running: &Running) -> Done {
+    fn run(
+        &self,
+        experiment: &mut Experiment,
+        pool: &rayon::ThreadPool,
+        executor: Option<&dyn Executor>,
+        running: &Running,
+    ) -> Done {
+        let remote = executor
+            .map(|executor| Remote::begin(executor, experiment))
+            .transpose()
+            .map_err(anyhow::Error::msg)?;
         let shard = self.shard.map(|Part(shard)| shard);
         let seeds = experiment.seeds.end - experiment.seeds.start;
         if let Some(precision) = &self.until {
@@ -150,6 +168,9 @@ impl Run {
             experiment.seeds.end = experiment.seeds.start + Precision::first(seeds);
         }
         let mut filling = Filling::open(experiment, self.out.as_deref(), shard)?;
+        if self.no_report {
+            filling.skip_report();
+        }
         if self.until.is_some() {
             // An interrupted experiment continues with the round in which it was.
             let done = experiment.seeds.end - experiment.seeds.start;
@@ -157,7 +178,14 @@ impl Run {
         }
         let began = Instant::now();
         loop {
-            self.round(experiment, pool, running, &mut filling, shard.unwrap_or(Shard::WHOLE))?;
+            self.round(
+                experiment,
+                pool,
+                remote.as_ref(),
+                running,
+                &mut filling,
+                shard.unwrap_or(Shard::WHOLE),
+            )?;
             if !self.goes_on(experiment, &filling)? {
                 break;
             }
@@ -171,6 +199,7 @@ impl Run {
         &self,
         experiment: &Experiment,
         pool: &rayon::ThreadPool,
+        remote: Option<&Remote<'_>>,
         running: &Running,
         filling: &mut Filling,
         shard: Shard,
@@ -190,14 +219,20 @@ impl Run {
         let is_sim = experiment.request.engine == Engine::Sim;
         running.begin(&name, filling.shown(), filling.kept(), all, is_sim);
         let progress = Progress::new(&name, jobs.len(), "runs", expected);
-        let found = run_on(experiment, pool, &jobs, &|done| progress.at(done), &|run| {
+        let keep = |run: &FinishedRun| {
             // What a signal or the machine has ended is not finished.
             if !running.is_interrupted() && !run.is_stalled(experiment) {
                 filling.keep(run);
             }
-        })?;
+        };
+        let found = match remote {
+            None => run_on(experiment, pool, &jobs, &|done| progress.at(done), &keep),
+            Some(remote) => remote
+                .run_some(experiment, &jobs, &|done| progress.at(done), &keep)
+                .map_err(|problem| filling.give_up(&problem)),
+        };
         progress.finish();
-        filling.add(found)
+        filling.add(found?)
     }
 
     /// Whether `--until` needs more seeds, which the experiment then has.

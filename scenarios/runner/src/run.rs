@@ -56,6 +56,13 @@ pub mod driver {
     };
 }
 
+pub mod executor {
+    //! Runs on other machines. The runner has no scheduler: a program that knows one implements [`Executor`].
+
+    pub use crate::batch::workers::executor::{Executor, Remote, Reply, Shipment};
+    pub use crate::batch::workers::process::WorkerProcess;
+}
+
 pub mod guests {
     //! Guests: protocols that are not compiled into the program. A scenario names their code, as in `gossip.py:Gossip`.
     //!
@@ -64,7 +71,8 @@ pub mod guests {
     pub use crate::batch::supervise::{describe_hangs_with, wait_for_debugger};
     pub use crate::batch::workers::data_file::DataFile;
     pub use crate::batch::workers::seeds::note_generator_seed;
-    pub use crate::batch::workers::{Parent, serve};
+    pub use crate::batch::workers::warm::begin_warm_command;
+    pub use crate::batch::workers::{Parent, Start, serve, serve_each};
     pub use crate::common::event_log::print_to_log;
     pub use crate::registry::guests::{DebuggerStop, GuestName, Loader, NEEDS_WHEEL, warn};
 }

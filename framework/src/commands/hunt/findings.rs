@@ -10,8 +10,8 @@ use seedbed_runner::hunt::{Failure, Finding, Shrunk, Tally, Target};
 use seedbed_runner::signals::Signals;
 
 use super::relative::for_file;
-use super::save;
 use super::shrinking::shrink;
+use super::{record, save};
 use crate::commands::{marked, print};
 
 /// The files of the findings of one point.
@@ -19,6 +19,7 @@ pub(super) struct Folder<'a> {
     target: &'a Target<'a>,
     out: &'a Path,
     scenario: &'a str,
+    labels: &'a [(String, String)],
     /// One for each finding so far.
     saved: Vec<Saved>,
 }
@@ -99,7 +100,12 @@ pub(super) fn save_other_way(shrunk: &Shrunk, path: &Path) -> anyhow::Result<Str
 
 impl<'a> Folder<'a> {
     pub(super) const fn new(target: &'a Target<'a>, out: &'a Path, scenario: &'a str) -> Self {
-        Self { target, out, scenario, saved: Vec::new() }
+        Self { target, out, scenario, labels: &[], saved: Vec::new() }
+    }
+
+    /// Names the point of the sweep.
+    pub(super) fn at_point(self, labels: &'a [(String, String)]) -> Self {
+        Self { labels, ..self }
     }
 
     /// Saves and prints the findings that are new, or that have another run now.
@@ -150,6 +156,7 @@ impl<'a> Folder<'a> {
         tally.warnings().for_each(|warning| eprintln!("warning: {warning}"));
         let gaps = tally.gaps(self.target);
         gaps.iter().try_for_each(|gap| print(&format!("\u{2013} {gap}\n")))?;
+        gaps.iter().try_for_each(|gap| record::gap(gap))?;
         if findings.is_empty() && interrupt.has_come() {
             print(&format!("interrupted after {runs} runs, none of which violates a check\n"))?;
             return Ok(Ending::NothingFound);
@@ -157,6 +164,7 @@ impl<'a> Folder<'a> {
         if findings.is_empty() {
             let failures = tally.strict_failures(self.target);
             failures.iter().try_for_each(|failure| print(&marked(&format!("\u{2717} {failure}\n"))))?;
+            failures.iter().try_for_each(|failure| record::strict_failure(failure))?;
             print(&marked(&match gaps.is_empty() {
                 true => format!("\u{2713} every check holds in {runs} runs\n"),
                 false => format!("no violation in {runs} runs, as far as the checks were judged\n"),
@@ -164,7 +172,8 @@ impl<'a> Folder<'a> {
             return Ok(if failures.is_empty() { Ending::NothingFound } else { Ending::NeverJudged });
         }
         self.save_news(findings)?;
-        for (Finding { case, failure, run, count }, Saved { path, .. }) in findings.iter().zip(&self.saved) {
+        for (finding, Saved { path, .. }) in findings.iter().zip(&self.saved) {
+            let Finding { case, failure, run, count } = finding;
             let found = format!(
                 "\u{2717} {}: {count} of {runs} runs, first in run {run}: {}",
                 failure.check,
@@ -173,13 +182,16 @@ impl<'a> Folder<'a> {
             let text = if shrinks && !interrupt.has_come() {
                 let shrunk = shrink(self.target, case, failure, interrupt);
                 save(path, for_file(&shrunk.text, path))?;
+                record::finding(finding, self.labels, path, &shrunk.failure, &shrunk.changes)?;
                 format!(
                     "{found} ({shrunk})\n{}{}",
                     details(&shrunk.failure, &shrunk.changes),
                     save_other_way(&shrunk, path)?
                 )
             } else {
-                format!("{found} (not shrunk)\n{}", details(failure, &self.target.changes(case)))
+                let changes = self.target.changes(case);
+                record::finding(finding, self.labels, path, failure, &changes)?;
+                format!("{found} (not shrunk)\n{}", details(failure, &changes))
             };
             print(&marked(&text))?;
         }

@@ -3,6 +3,7 @@
 mod explain;
 mod explore;
 mod findings;
+mod record;
 mod relative;
 mod score;
 mod search;

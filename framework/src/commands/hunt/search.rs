@@ -8,6 +8,7 @@ use clap::Args;
 use seedbed_contract::{Duration, FaultKind};
 use seedbed_runner::hunt::{Search, Target, try_crashpoints};
 use seedbed_runner::run::Registry;
+use seedbed_runner::run::executor::Remote;
 
 use super::findings::{Ending, Folder, Interrupt, save_other_way};
 use super::relative::for_file;
@@ -36,6 +37,9 @@ pub(in crate::commands) struct Hunt {
     /// Keep each failing run as it is
     #[arg(long)]
     no_shrink: bool,
+    /// Search on the workers of a Dask scheduler: its address, or its scheduler file. This needs the Python wheel
+    #[arg(long, value_name = "ADDRESS")]
+    dask: Option<String>,
     #[command(flatten)]
     jobs: Jobs,
     #[command(flatten)]
@@ -55,6 +59,12 @@ impl Hunt {
         let points = experiment.points.len();
         ensure!(points <= POINTS_MAX, "{}", crate::commands::replay::choose(&experiment));
         ensure!(self.out.is_dir() || !self.out.exists(), "{} is not a folder", self.out.display());
+        let executor = crate::embedding::executor(self.dask.as_deref(), self.jobs.jobs)?;
+        let remote = executor
+            .as_deref()
+            .map(|executor| Remote::begin(executor, &experiment))
+            .transpose()
+            .map_err(Error::msg)?;
         let (pool, interrupt) = (self.jobs.pool()?, Interrupt::listen()?);
         let mut ending = Ending::NothingFound;
         for (point, number) in experiment.points.iter().zip(1..) {
@@ -78,7 +88,10 @@ impl Hunt {
                     "note: all nodes come back when a run heals. To leave some down, add \"minority-down\" to `hunt.faults`"
                 );
             }
-            ending = ending.max(pool.install(|| self.search(&target, &name, points as u32, &interrupt))?);
+            let folder = Folder::new(&target, &self.out, &name).at_point(&point.labels);
+            ending = ending.max(
+                pool.install(|| self.search(&target, folder, remote.as_ref(), points as u32, &interrupt))?,
+            );
             if ending == Ending::Found && self.first || interrupt.has_come() {
                 break;
             }
@@ -91,18 +104,22 @@ impl Hunt {
     fn search(
         &self,
         target: &Target<'_>,
-        name: &str,
+        mut folder: Folder<'_>,
+        remote: Option<&Remote<'_>>,
         points: u32,
         interrupt: &Interrupt,
     ) -> anyhow::Result<Ending> {
         let (mut search, began) = (Search::new(target, self.chosen.seed), Instant::now());
-        let mut folder = Folder::new(target, &self.out, name);
         loop {
             // A hunt that may end sooner is long only once it has taken long.
             let uses_its_time = self.runs.is_none() && !self.first;
             note_if_long(if uses_its_time { self.time.into() } else { began.elapsed() * points });
             let known = search.findings.len();
-            let goes_on = search.advance(self.runs.unwrap_or(u64::MAX));
+            let runs_max = self.runs.unwrap_or(u64::MAX);
+            let goes_on = match remote {
+                None => search.advance(runs_max),
+                Some(remote) => search.advance_on(remote, runs_max).map_err(Error::msg)?,
+            };
             for found in &search.findings[known..] {
                 eprintln!("found {} after {:.2} s", found.failure.check, began.elapsed().as_secs_f64());
             }

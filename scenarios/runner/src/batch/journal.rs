@@ -8,7 +8,7 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -123,6 +123,8 @@ impl Journal {
     /// If one could not be written.
     pub fn finish(self) -> io::Result<()> {
         drop(self.give);
+        // No further run comes that the writer could wait for.
+        self.writer.thread().unpark();
         self.writer.join().unwrap_or_else(|_| Err(io::Error::other("the journal's thread has ended")))
     }
 }
@@ -139,13 +141,18 @@ fn write(mut file: File, records: &Receiver<Vec<u8>>, kept: &AtomicUsize) -> io:
     while let Ok(first) = records.recv() {
         file.write_all(&first)?;
         let mut count = 1;
-        for record in records.try_iter() {
-            file.write_all(&record)?;
+        let ending = loop {
+            match records.try_recv() {
+                Ok(record) => file.write_all(&record)?,
+                Err(ending) => break ending,
+            }
             count += 1;
-        }
+        };
         file.sync_data()?;
         kept.fetch_add(count, Ordering::Relaxed);
-        std::thread::sleep(TOGETHER);
+        if ending == TryRecvError::Empty {
+            std::thread::park_timeout(TOGETHER);
+        }
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! All points with all seeds, over all cores; what they came to, as tables.
 
 pub(crate) mod bounds;
+pub(crate) mod delegated;
 pub(crate) mod graphs;
 pub(crate) mod inputs;
 pub(crate) mod journal;
@@ -26,7 +27,6 @@ use self::bounds::Kept;
 use self::judgement::CheckOutcome;
 use self::runs::{FinishedRun, Runs, Shard};
 use self::timeline::Timeline;
-use self::workers::{AuditedRun, Order, Workers};
 use crate::common::engine::Engine;
 use crate::common::monitor::FirstPart;
 use crate::common::remarks::Remarks;
@@ -103,8 +103,8 @@ pub fn run_some(
     run_each(jobs, (progress, keep), &|job| {
         let point = &experiment.points[job.point];
         match experiment.workers_of(point) {
-            Some(workers) => run_in_worker(experiment, workers, job),
-            None => finish(experiment, job, simulate(experiment, job)),
+            Some(workers) => delegated::run_in_worker(experiment, workers, job),
+            None => run_here(experiment, job),
         }
     })
 }
@@ -116,27 +116,12 @@ fn is_repeated(experiment: &Experiment, job: Job) -> bool {
     job.seed == experiment.seeds.start && first() == Some(job.point)
 }
 
-/// Does the run of a guest. Its repeat is in another process, where objects have other addresses.
-fn run_in_worker(experiment: &Experiment, workers: &Workers, job: Job) -> FinishedRun {
-    let Job { point, seed } = job;
-    let run = |difference| {
-        let order = Order::Run { point, seed, seeds: experiment.seeds.clone(), difference };
-        workers.ask::<FinishedRun>(&order).unwrap_or_else(|message| {
-            let failure = Some(RunFailure { owed: RunGuarantee::NoPanic, at: None, message });
-            finish(experiment, job, RunOutcome { failure, ..RunOutcome::default() })
-        })
-    };
-    let mut finished = run(None);
-    finished.warnings.extend(workers.take_data_warnings());
-    if finished.failed.is_some() || !is_repeated(experiment, job) {
-        return finished;
-    }
-    workers
-        .difference(&AuditedRun::Point { point, seed })
-        .map_or(finished, |difference| run(Some(difference)))
+/// Does a run without guests.
+pub(crate) fn run_here(experiment: &Experiment, job: Job) -> FinishedRun {
+    finish(experiment, job, simulate(experiment, job))
 }
 
-/// The worker's part of [`run_in_worker`].
+/// The worker's part of [`delegated::run_in_worker`].
 pub(crate) fn run_for_parent(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
     let (mut outcome, _) = supervise::run(&experiment.points[job.point].ready, job.seed, FirstPart::Ignored);
     if let Some(difference) = difference {

@@ -12,6 +12,10 @@ pub(crate) fn note_result_folder(folder: &Path) {
     RESULT_FOLDERS.lock().unwrap_or_else(PoisonError::into_inner).insert(without_dots(folder));
 }
 
+pub(crate) fn forget_all() {
+    RESULT_FOLDERS.lock().unwrap_or_else(PoisonError::into_inner).clear();
+}
+
 pub(crate) fn is_result_folder(folder: &Path) -> bool {
     RESULT_FOLDERS.lock().unwrap_or_else(PoisonError::into_inner).contains(&without_dots(folder))
 }

@@ -59,7 +59,7 @@ impl Source {
         files: BTreeMap<String, String>,
     ) -> Self {
         let read = files.into_iter().map(|(name, text)| (name, Ok(text))).collect();
-        let files = Beside { read: RefCell::new(read), ..Beside::new(folder, false) };
+        let files = Beside { read: RefCell::new(read), is_complete: true, ..Beside::new(folder, false) };
         Self { path: path.into(), document: Some(document), files }
     }
 

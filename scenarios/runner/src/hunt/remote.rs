@@ -14,6 +14,7 @@ use super::sends::LossyCrash;
 use super::tally::Reach;
 use super::{Case, Failure, Line};
 use crate::batch::workers::Order;
+use crate::batch::workers::executor::Remote;
 use crate::common::run_failure::RunGuarantee;
 use crate::execution::ready::Ready;
 use crate::execution::trial::BranchEnd;
@@ -50,6 +51,8 @@ enum SentLine {
 pub(crate) enum CaseOrder {
     /// One run. With a seed for it, the worker also notes the coverage.
     Judge { variation: Variation, coverage_seed: Option<u64> },
+    /// See [`Case::run_fully`].
+    Search { coverage_seed: Option<u64> },
     /// See [`Case::branches`].
     Branch { crashes: Vec<StoredValue>, length: Duration },
 }
@@ -145,6 +148,33 @@ impl Case {
     }
 }
 
+/// One run of a round of a search.
+pub(super) struct SearchRun<'a> {
+    pub(super) case: &'a Case,
+    pub(super) coverage_seed: Option<u64>,
+}
+
+impl SearchRun<'_> {
+    pub(super) fn run_here(&self) -> Ran<Coverage> {
+        self.case.run_fully(self.coverage_seed)
+    }
+}
+
+/// Lets an executor do these runs. The results have their order.
+pub(super) fn run_round(remote: &Remote<'_>, runs: &[SearchRun<'_>]) -> Result<Vec<Ran<Coverage>>, String> {
+    let orders = runs.iter().map(|run| {
+        Order::Case(SentCase::of(run.case), CaseOrder::Search { coverage_seed: run.coverage_seed })
+    });
+    let mut results: Vec<Option<Ran<Coverage>>> = runs.iter().map(|_| None).collect();
+    remote.ask_all(orders, None, |place, answer| {
+        results[place] = match answer {
+            Ok(CaseAnswer(outcome)) => outcome.judged(),
+            Err(message) => Some(lost(message)),
+        };
+    })?;
+    Ok(results.into_iter().zip(runs).map(|(ran, run)| ran.unwrap_or_else(|| run.run_here())).collect())
+}
+
 impl Outcome {
     fn judged(self) -> Option<Ran<Coverage>> {
         if let Self::Judged(ran) = self { Some(*ran) } else { None }
@@ -188,6 +218,9 @@ impl<'a> CaseReceiver<'a> {
         let outcome = self.case(case).and_then(|case| match order {
             CaseOrder::Judge { variation, coverage_seed } => {
                 Some(Outcome::Judged(case.vary(*variation, *coverage_seed).into()))
+            }
+            CaseOrder::Search { coverage_seed } => {
+                Some(Outcome::Judged(case.run_fully(*coverage_seed).into()))
             }
             CaseOrder::Branch { crashes, length } => {
                 let crashes: Vec<CrashSpec> = crashes.iter().map(StoredValue::read).collect::<Option<_>>()?;

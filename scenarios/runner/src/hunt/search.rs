@@ -7,11 +7,14 @@ use rayon::prelude::*;
 use seedbed_contract::{Dice, Duration, FaultKind, Keys, Life, NodeId};
 
 use super::branch::branch;
+use super::case::Ran;
 use super::novelty::{Coverage, Sighting};
+use super::remote::{SearchRun, run_round};
 use super::sends::crash_between;
 use super::swarm::{self, EVEN, Odds, Role, spread};
 use super::vet::{must_end, note, repeat, take_machine_failure};
 use super::{Case, Finding, Tally, Target};
+use crate::batch::workers::executor::Remote;
 use crate::execution::trial::RiskKind;
 
 /// So many runs are drawn together, whatever the number of threads. The first rounds are small, so that their results guide the
@@ -184,11 +187,35 @@ impl Search {
 
     /// Does a few runs on rayon's threads. Returns whether there are more to do before `runs_max`.
     pub fn advance(&mut self, runs_max: u64) -> bool {
-        let keys = self.keys.clone();
         let round = self.draw_round(runs_max.saturating_sub(self.runs));
-        let run = |drawn: Drawn| (drawn.case.run_fully(self.is_guided.then_some(drawn.number)), drawn);
-        let round: Vec<_> = round.into_par_iter().with_max_len(1).map(run).collect();
-        for (ran, Drawn { case, number, crashes_in_sends }) in round {
+        let results = self.runs_of(&round).par_iter().with_max_len(1).map(SearchRun::run_here).collect();
+        self.take_in(round, results, runs_max)
+    }
+
+    /// The same on an executor, with the same findings. This machine still confirms each new failure.
+    ///
+    /// # Errors
+    /// If the executor has failed.
+    pub fn advance_on(&mut self, remote: &Remote<'_>, runs_max: u64) -> Result<bool, String> {
+        let round = self.draw_round(runs_max.saturating_sub(self.runs));
+        let results = run_round(remote, &self.runs_of(&round))?;
+        Ok(self.take_in(round, results, runs_max))
+    }
+
+    fn runs_of<'a>(&self, round: &'a [Drawn]) -> Vec<SearchRun<'a>> {
+        round
+            .iter()
+            .map(|drawn| SearchRun {
+                case: &drawn.case,
+                coverage_seed: self.is_guided.then_some(drawn.number),
+            })
+            .collect()
+    }
+
+    /// Learns from the results of a round. Returns whether the search continues.
+    fn take_in(&mut self, round: Vec<Drawn>, results: Vec<Ran<Coverage>>, runs_max: u64) -> bool {
+        let keys = self.keys.clone();
+        for (ran, Drawn { case, number, crashes_in_sends }) in results.into_iter().zip(round) {
             let case = Arc::new(case);
             self.runs += 1;
             self.crashes_in_sends += u64::from(crashes_in_sends);

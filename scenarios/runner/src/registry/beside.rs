@@ -15,15 +15,20 @@ pub(crate) struct Beside {
     pub(crate) folder: PathBuf,
     /// Whether the scenario is built in: then no file of the user takes the place of a built-in one.
     pub(crate) is_built_in: bool,
+    /// Whether `read` has all files that exist. A worker must not find one that its parent does not have.
+    pub(crate) is_complete: bool,
     pub(crate) read: RefCell<BTreeMap<String, Result<String, String>>>,
 }
 
 impl Beside {
     pub(crate) fn new(folder: &Path, is_built_in: bool) -> Self {
-        Self { folder: folder.into(), is_built_in, read: RefCell::default() }
+        Self { folder: folder.into(), is_built_in, is_complete: false, read: RefCell::default() }
     }
 
     fn load(&self, name: &str) -> Result<String, String> {
+        if self.is_complete {
+            return Err(format!("{name} is not among the files of the experiment"));
+        }
         if let Some(program) = name.strip_prefix(programs::PREFIX) {
             return programs::describe(program, &self.folder);
         }

@@ -155,6 +155,11 @@ pub(crate) fn take_warnings() -> Vec<String> {
     warnings.for_parent.replace(Vec::new()).unwrap_or_default()
 }
 
+/// From now on, each earlier warning is printed again when there is cause for it.
+pub(crate) fn forget_warnings() {
+    WARNINGS.lock().unwrap_or_else(PoisonError::into_inner).told.clear();
+}
+
 /// All warnings that this process has printed.
 pub(crate) fn told() -> Vec<String> {
     WARNINGS.lock().unwrap_or_else(PoisonError::into_inner).told.iter().cloned().collect()

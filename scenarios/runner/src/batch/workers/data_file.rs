@@ -8,10 +8,11 @@ use std::fs::File;
 use std::io;
 use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::path::{Component, Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
 
+use super::lock;
 use crate::common::engine::Engine;
 use crate::experiment::Experiment;
 use crate::experiment::result_folders::is_result_folder;
@@ -26,10 +27,6 @@ const FOLDER_DIGITS: usize = 16;
 
 /// The files that this process has read, and that no experiment has taken yet.
 static READ: Mutex<Vec<DataFile>> = Mutex::new(Vec::new());
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// One version of a file that a guest has read.
 #[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -70,8 +67,21 @@ impl DataFile {
     /// # Errors
     /// If it cannot be read.
     pub fn note(name: PathBuf, is_from_working_folder: bool, path: PathBuf) -> io::Result<()> {
-        let bytes = path.metadata()?.len();
-        let hash = hash_of(&path)?;
+        Self::note_sent(name, is_from_working_folder, path.clone(), &path)
+    }
+
+    /// The same for a file whose `path` is on the machine of the command. This machine has it at `content`.
+    ///
+    /// # Errors
+    /// If it cannot be read.
+    pub fn note_sent(
+        name: PathBuf,
+        is_from_working_folder: bool,
+        path: PathBuf,
+        content: &Path,
+    ) -> io::Result<()> {
+        let bytes = content.metadata()?.len();
+        let hash = hash_of(content)?;
         // People pass results on, and files such as `.env` hold secrets.
         let is_hidden = name
             .components()

@@ -7,31 +7,33 @@
 //! standard input, and answers on its standard output. It ends as soon as its input ends, so it never outlives its parent.
 
 pub(crate) mod data_file;
+pub(crate) mod executor;
 mod pipe;
+pub(crate) mod process;
 pub(crate) mod seeds;
 mod serve;
 pub(crate) mod transcript;
+pub(crate) mod warm;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::io::BufReader;
 use std::ops::Range;
 use std::path::Path;
-use std::process::{Child, ChildStdin, ChildStdout, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use data_file::{DataFile, DataStore};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-pub use serve::{Parent, serve};
+pub use serve::{Parent, Start, serve, serve_each};
 
+use self::process::WorkerProcess;
 use self::transcript::Transcript;
 use crate::experiment::sets::Set;
 use crate::hunt::{CaseOrder, SentCase};
 use crate::registry::guests::{self, Loader};
 
 /// All that a worker needs to read an experiment.
-#[derive(Deserialize, Serialize)]
+#[derive(Clone, Deserialize, Serialize)]
 pub(crate) struct SentExperiment {
     pub(crate) text: String,
     /// What reports call the scenario.
@@ -44,10 +46,17 @@ pub(crate) struct SentExperiment {
     pub(crate) program: String,
 }
 
-/// The first thing that a worker gets.
+impl SentExperiment {
+    fn into_greeting(self) -> Vec<u8> {
+        let is_copy = crate::experiment::result_folders::is_result_folder(Path::new(&self.folder));
+        Order::Read(Greeting { experiment: self, is_copy }).encode()
+    }
+}
+
+/// The first thing that a worker gets of an experiment.
 #[derive(Deserialize, Serialize)]
-struct Greeting<E> {
-    experiment: E,
+pub(crate) struct Greeting {
+    experiment: SentExperiment,
     /// Whether the scenario is the copy in a result folder.
     is_copy: bool,
 }
@@ -55,7 +64,11 @@ struct Greeting<E> {
 /// What a worker is to do.
 #[derive(Deserialize, Serialize)]
 pub(crate) enum Order {
-    /// One run of the experiment. The answer is a `FinishedRun`.
+    /// All later orders refer to this experiment. The answer is `()`.
+    Read(Greeting),
+    /// One run without guests, as the parent itself would do it. The answer is a `FinishedRun`.
+    Simulate { point: usize, seed: u64, seeds: Range<u64> },
+    /// One run with guests. The answer is a `FinishedRun`.
     Run {
         point: usize,
         seed: u64,
@@ -70,6 +83,12 @@ pub(crate) enum Order {
     Audit { run: AuditedRun, has_steps: bool },
 }
 
+impl Order {
+    fn encode(&self) -> Vec<u8> {
+        postcard::to_allocvec(self).expect("an order holds only plain values")
+    }
+}
+
 /// A run that two processes compare.
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) enum AuditedRun {
@@ -81,18 +100,18 @@ pub(crate) enum AuditedRun {
 
 #[derive(Deserialize, Serialize)]
 struct Answer<T> {
+    /// A step has not returned, and still occupies the interpreter. This comes first, so that one can read it without knowing `T`.
+    is_spoilt: bool,
     result: Result<T, String>,
     warnings: Vec<String>,
     data_files: Vec<DataFile>,
-    /// A step has not returned, and still occupies the interpreter.
-    is_spoilt: bool,
 }
 
 /// The workers of one experiment. They start when runs need them, so there are about as many as runs at a time.
 pub(crate) struct Workers {
     loader: Arc<dyn Loader>,
     experiment: SentExperiment,
-    idle: Mutex<Vec<Worker>>,
+    idle: Mutex<Vec<WorkerProcess>>,
     /// `None` unless the runs go into a result folder.
     data: Mutex<Option<DataStore>>,
 }
@@ -113,17 +132,14 @@ impl Workers {
     /// Why its process has not answered.
     pub(crate) fn ask<T: DeserializeOwned>(&self, order: &Order) -> Result<T, String> {
         let mut worker = self.take()?;
-        let answer = worker.ask(order);
-        if let Some(store) = &mut *self.data.lock().unwrap_or_else(PoisonError::into_inner) {
-            store.add(worker.data_files.drain(..), None);
-        }
+        let answer = worker.ask(&order.encode());
         self.put_back(worker);
-        answer
+        accept(&answer?, Some(self))
     }
 
     /// The warnings about the data files of the result folder since the last call.
     pub(crate) fn take_data_warnings(&self) -> Vec<String> {
-        let mut store = self.data.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut store = lock(&self.data);
         store.as_mut().map(|store| std::mem::take(&mut store.warnings)).unwrap_or_default()
     }
 
@@ -132,9 +148,15 @@ impl Workers {
     /// # Errors
     /// Why one of them has not answered.
     pub(crate) fn ask_two<T: DeserializeOwned>(&self, order: &Order) -> Result<[T; 2], String> {
-        // The first process ends here, so that the memory of a large run is not taken twice.
-        let first = self.take()?.ask(order)?;
-        Ok([first, self.ask(order)?])
+        let mut worker = self.take()?;
+        let first = accept(&worker.ask(&order.encode())?, Some(self))?;
+        if !warm::is_on() {
+            // The memory of a large run should not be taken twice.
+            worker.end();
+        }
+        let second = self.ask(order);
+        self.put_back(worker);
+        Ok([first, second?])
     }
 
     /// Does a run in two processes. If they differ, says which value differs first.
@@ -154,71 +176,52 @@ impl Workers {
         Some(first.difference(&second))
     }
 
-    fn take(&self) -> Result<Worker, String> {
-        let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
-        idle.map_or_else(|| Worker::start(&*self.loader, &self.experiment), Ok)
+    fn take(&self) -> Result<WorkerProcess, String> {
+        if let Some(worker) = lock(&self.idle).pop() {
+            return Ok(worker);
+        }
+        let greeting = self.experiment.clone().into_greeting();
+        while let Some(mut worker) = warm::take() {
+            // It may have ended meanwhile, or may choose to end now. Only the failure of a new process counts.
+            if worker.greet(&greeting).is_ok() {
+                return Ok(worker);
+            }
+        }
+        let mut worker = WorkerProcess::start(self.loader.worker())?;
+        worker.greet(&greeting)?;
+        Ok(worker)
     }
 
-    fn put_back(&self, worker: Worker) {
-        if worker.is_usable {
-            self.idle.lock().unwrap_or_else(PoisonError::into_inner).push(worker);
+    fn put_back(&self, worker: WorkerProcess) {
+        if worker.is_usable() {
+            lock(&self.idle).push(worker);
         }
     }
 }
 
-/// One process. It is killed when this is dropped.
-struct Worker {
-    process: Child,
-    orders: ChildStdin,
-    answers: BufReader<ChildStdout>,
-    is_usable: bool,
-    /// Those that it has reported, until a result folder takes them.
-    data_files: Vec<DataFile>,
-}
-
-impl Worker {
-    fn start(loader: &dyn Loader, experiment: &SentExperiment) -> Result<Self, String> {
-        let mut command = loader.worker();
-        // Ctrl-C is for the parent, which may still need its workers to save what it has found.
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::process_group(&mut command, 0);
-        let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
-        let mut process = started.map_err(|error| format!("cannot start a process for this run: {error}"))?;
-        let (orders, answers) = process.stdin.take().zip(process.stdout.take()).expect("both are pipes");
-        let mut worker = Self {
-            process,
-            orders,
-            answers: BufReader::new(answers),
-            is_usable: true,
-            data_files: Vec::new(),
-        };
-        let is_copy = crate::experiment::result_folders::is_result_folder(Path::new(&experiment.folder));
-        worker.ask::<()>(&Greeting { experiment, is_copy })?;
-        Ok(worker)
-    }
-
-    fn ask<T: DeserializeOwned>(&mut self, question: &impl Serialize) -> Result<T, String> {
-        let answered = pipe::send(&mut self.orders, question).and_then(|()| pipe::receive(&mut self.answers));
-        let Ok(Answer { result, warnings, data_files, is_spoilt }) = answered else {
-            self.is_usable = false;
-            return Err(format!("the process of this run has ended before the run ({})", self.end()));
-        };
-        self.is_usable = !is_spoilt;
-        self.data_files.extend(data_files);
-        warnings.into_iter().for_each(guests::warn);
-        result
-    }
-
-    /// Returns how the process has ended.
-    fn end(&mut self) -> String {
-        // It may have ended by itself, and then keeps its own status.
-        let _ = self.process.kill();
-        self.process.wait().map_or_else(|error| error.to_string(), |status| status.to_string())
-    }
-}
-
-impl Drop for Worker {
+impl Drop for Workers {
     fn drop(&mut self) {
-        self.end();
+        warm::release(std::mem::take(&mut *lock(&self.idle)));
     }
+}
+
+/// Opens an answer. It prints the warnings, and gives the data files to the result folder of `workers`.
+fn accept<T: DeserializeOwned>(encoded: &[u8], workers: Option<&Workers>) -> Result<T, String> {
+    let Answer::<T> { result, warnings, data_files, .. } = decode(encoded)?;
+    warnings.into_iter().for_each(guests::warn);
+    if let Some(workers) = workers
+        && let Some(store) = &mut *lock(&workers.data)
+    {
+        store.add(data_files, None);
+    }
+    result
+}
+
+/// Reads the value at the start of an answer.
+fn decode<T: DeserializeOwned>(encoded: &[u8]) -> Result<T, String> {
+    postcard::from_bytes(encoded).map_err(|error| format!("cannot read the answer of a worker: {error}"))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -9,12 +9,19 @@ use serde::de::DeserializeOwned;
 const MARK: [u8; 4] = *b"\0sb\n";
 
 pub(super) fn send(to: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
-    let encoded = postcard::to_allocvec(value).map_err(io::Error::other)?;
+    send_encoded(to, &postcard::to_allocvec(value).map_err(io::Error::other)?)
+}
+
+pub(super) fn send_encoded(to: &mut impl Write, encoded: &[u8]) -> io::Result<()> {
     let length = u32::try_from(encoded.len()).map_err(io::Error::other)?;
-    to.write_all(&[&MARK[..], &length.to_le_bytes(), &encoded].concat())
+    to.write_all(&[&MARK[..], &length.to_le_bytes(), encoded].concat())
 }
 
 pub(super) fn receive<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<T> {
+    postcard::from_bytes(&receive_encoded(from)?).map_err(io::Error::other)
+}
+
+pub(super) fn receive_encoded(from: &mut impl Read) -> io::Result<Vec<u8>> {
     // An interpreter may print something while it starts.
     let mut last = [u8::MAX; MARK.len()];
     while last != MARK {
@@ -25,7 +32,7 @@ pub(super) fn receive<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<T
     from.read_exact(&mut length)?;
     let mut encoded = vec![0; u32::from_le_bytes(length) as usize];
     from.read_exact(&mut encoded)?;
-    postcard::from_bytes(&encoded).map_err(io::Error::other)
+    Ok(encoded)
 }
 
 #[cfg(test)]

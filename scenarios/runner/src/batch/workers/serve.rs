@@ -1,14 +1,16 @@
 //! The worker's side: it reads the experiment, and carries out orders.
 
+use std::borrow::Borrow;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::channel;
+use std::sync::mpsc::{Receiver, channel};
 
 use serde::Serialize;
 
 use super::transcript::{Extent, Scribe, Transcript};
-use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data_file, pipe, seeds};
+use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data_file, pipe, seeds, warm};
 use crate::batch::runs::FinishedRun;
 use crate::batch::{self, Job, supervise};
 use crate::experiment::source::Source;
@@ -48,36 +50,88 @@ impl Parent {
 ///
 /// # Errors
 /// If a pipe fails.
-pub fn serve(registry: &Registry, Parent { orders, mut answers }: Parent) -> io::Result<()> {
+pub fn serve(registry: &Registry, parent: Parent) -> io::Result<()> {
+    serve_each(parent, || Ok(Start::new(registry, BTreeMap::new())))
+}
+
+/// What a worker begins an experiment with.
+#[derive(Debug)]
+pub struct Start<R> {
+    registry: R,
+    files: BTreeMap<String, String>,
+}
+
+impl<R> Start<R> {
+    /// `files` are those of a [`Shipment`](super::executor::Shipment). The greeting of a local parent has them itself.
+    pub const fn new(registry: R, files: BTreeMap<String, String>) -> Self {
+        Self { registry, files }
+    }
+}
+
+/// Like [`serve`], but calls `start` before each experiment, so that nothing of an earlier one remains.
+///
+/// # Errors
+/// If a pipe fails.
+pub fn serve_each<R: Borrow<Registry>>(
+    Parent { orders, mut answers }: Parent,
+    start: impl Fn() -> Result<Start<R>, String>,
+) -> io::Result<()> {
     // A worker prints no warnings.
     guests::take_warnings();
     let mut orders = BufReader::new(orders);
-    let Greeting::<SentExperiment> { experiment: sent, is_copy } = pipe::receive(&mut orders)?;
-    if is_copy {
-        crate::experiment::result_folders::note_result_folder(Path::new(&sent.folder));
-    }
+    let Order::Read(first) = pipe::receive(&mut orders)? else {
+        return Err(io::Error::other("an order has come before its experiment"));
+    };
     let (give, given) = channel::<Order>();
     std::thread::Builder::new().name("orders".into()).spawn(move || {
         while pipe::receive(&mut orders).is_ok_and(|order| give.send(order).is_ok()) {}
         std::process::exit(0)
     })?;
+    let mut next = Some(first);
+    while let Some(mut greeting) = next {
+        warm::forget_experiments();
+        let Start { registry, files } = match start() {
+            Ok(start) => start,
+            Err(problem) => return answer_greeting(&mut answers, Err(problem)),
+        };
+        greeting.experiment.files.extend(files);
+        next = serve_experiment(registry.borrow(), greeting, &given, &mut answers)?;
+    }
+    Ok(())
+}
+
+/// Returns the greeting of the next experiment.
+fn serve_experiment(
+    registry: &Registry,
+    Greeting { experiment: sent, is_copy }: Greeting,
+    given: &Receiver<Order>,
+    answers: &mut File,
+) -> io::Result<Option<Greeting>> {
+    if is_copy {
+        crate::experiment::result_folders::note_result_folder(Path::new(&sent.folder));
+    }
     let mut experiment = match read(sent, registry) {
         Ok(experiment) => experiment,
-        Err(problem) => return answer::<()>(&mut answers, Err(problem)),
+        Err(problem) => return answer_greeting(answers, Err(problem)).map(|()| None),
     };
     // The parent has loaded the same code, and has printed these itself.
     let warnings_of_load = guests::take_warnings();
-    answer(&mut answers, Ok(()))?;
+    answer_greeting(answers, Ok(()))?;
     let mut cases = CaseReceiver::new(registry, experiment.files.clone());
     for order in given {
         match order {
+            Order::Read(next) => return Ok(Some(next)),
+            Order::Simulate { point, seed, seeds } => {
+                experiment.seeds = seeds;
+                answer(answers, Ok(batch::run_here(&experiment, Job { point, seed })))
+            }
             Order::Run { point, seed, seeds, difference } => {
                 experiment.seeds = seeds;
                 let mut run = run_with_warnings(&experiment, Job { point, seed }, difference);
                 run.warnings.splice(..0, warnings_of_load.iter().cloned());
-                answer(&mut answers, Ok(run))
+                answer(answers, Ok(run))
             }
-            Order::Case(case, order) => answer(&mut answers, Ok(cases.carry_out(&case, &order))),
+            Order::Case(case, order) => answer(answers, Ok(cases.carry_out(&case, &order))),
             Order::Audit { run, has_steps } => {
                 let (case, extent) = match run {
                     AuditedRun::Case(case) => (cases.case(&case), Extent::Whole),
@@ -92,11 +146,11 @@ pub fn serve(registry: &Registry, Parent { orders, mut answers }: Parent) -> io:
                 });
                 // The run that this repeats has given the same ones.
                 guests::take_warnings();
-                answer(&mut answers, Ok(transcript))
+                answer(answers, Ok(transcript))
             }
         }?;
     }
-    Ok(())
+    Ok(None)
 }
 
 fn run_with_warnings(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
@@ -122,6 +176,14 @@ fn read(sent: SentExperiment, registry: &Registry) -> Result<Experiment, String>
     let mut experiment = experiment.map_err(|report| report.render(false))?;
     experiment.workers = None;
     Ok(experiment)
+}
+
+/// The data files that the import has read go with the next answer, because only that reaches the command from another machine.
+fn answer_greeting(to: &mut File, result: Result<(), String>) -> io::Result<()> {
+    pipe::send(
+        to,
+        &Answer { is_spoilt: result.is_err(), result, warnings: Vec::new(), data_files: Vec::new() },
+    )
 }
 
 fn answer<T: Serialize>(to: &mut File, result: Result<T, String>) -> io::Result<()> {

@@ -1,0 +1,53 @@
+"""What `seedbed.hunt` has found."""
+
+import json
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+
+@dataclass(frozen=True, kw_only=True)
+class Finding:
+    """A violated check, with a short scenario that shows it."""
+
+    check: str
+    """The name of the check."""
+    message: str
+    """What is wrong in the saved scenario."""
+    at: float
+    """The simulated time of the violation, in seconds. It is 0 for one that has no time."""
+    point: dict[str, str]
+    """The value of each axis of the sweep."""
+    run: int
+    """The first run of the hunt that has shown it."""
+    count: int
+    """The number of runs that have shown it."""
+    changes: list[str]
+    """The settings that the hunt has changed for it."""
+    path: Path
+    """The saved scenario, for `seedbed.run` and for the commands `replay` and `explain`."""
+    scenario: str = field(repr=False)
+    """The text of that file."""
+
+
+class HuntFailure(AssertionError):
+    """A hunt has found a violation, or fails in strict mode."""
+
+    findings: list[Finding]
+    """What `hunt` would have returned with `raises=False`."""
+
+
+class Outcome:
+    """The lines of `framework/src/commands/hunt/record.rs`."""
+
+    def __init__(self, lines: bytes) -> None:
+        records = [json.loads(line) for line in lines.splitlines()]
+        self.findings = [_finding(record) for record in records if record["kind"] == "finding"]
+        self.gaps: list[str] = [record["text"] for record in records if record["kind"] == "gap"]
+        self.fails_strictly = any(record["kind"] == "strict" for record in records)
+
+
+def _finding(record: dict[str, Any]) -> Finding:
+    path = Path(record["path"])
+    plain = {name: record[name] for name in ("check", "message", "at", "run", "count", "changes")}
+    return Finding(**plain, point=dict(record["point"]), path=path, scenario=path.read_text(encoding="utf-8"))

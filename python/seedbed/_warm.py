@@ -1,0 +1,66 @@
+"""Lets a process begin another experiment as if it were new. Installed packages stay imported, which is the gain."""
+
+import importlib
+import os
+import sys
+from importlib.machinery import EXTENSION_SUFFIXES
+
+from ._paths import forget_protocols, is_users, protocol_files
+
+# The runner never frees a loaded class. So a process ends after this many experiments, or after this much growth.
+_EXPERIMENTS_MAX = 1000
+_GROWTH_BYTES_MAX = 256 << 20
+
+
+class Baseline:
+    """The state of this process before any code of the user."""
+
+    def __init__(self) -> None:
+        self._path = list(sys.path)
+        self._kept_modules = set(sys.modules)
+        self._experiments = 0
+        self._first_peak = 0
+
+    def restore(self) -> bool:
+        """After an experiment. Returns False if the next one needs a new process."""
+        self._experiments += 1
+        self._first_peak = self._first_peak or _peak_bytes()
+        if self._experiments >= _EXPERIMENTS_MAX or _peak_bytes() > self._first_peak + _GROWTH_BYTES_MAX:
+            return False
+        if not protocol_files:
+            return True
+        from ._code import Code
+
+        places = {name: _place_of(sys.modules[name]) for name in sys.modules.keys() - self._kept_modules}
+        for name, place in places.items():
+            if place is None or not (place in protocol_files or is_users(place)):
+                self._kept_modules.add(name)
+            elif place.endswith(tuple(EXTENSION_SUFFIXES)):
+                # Nobody can import machine code a second time.
+                return False
+            else:
+                del sys.modules[name]
+        sys.path[:] = self._path
+        sys.meta_path[:] = [finder for finder in sys.meta_path if not isinstance(finder, Code)]
+        importlib.invalidate_caches()
+        importlib.import_module("linecache").clearcache()
+        forget_protocols()
+        return True
+
+
+def _place_of(module: object) -> str | None:
+    """Its file, or its folder if it is a package without `__init__.py`."""
+    names = getattr(module, "__dict__", {})
+    file = names.get("__file__")
+    if isinstance(file, str):
+        return file
+    return next((os.path.join(folder, "") for folder in names.get("__path__") or ()), None)
+
+
+def _peak_bytes() -> int:
+    if sys.platform == "win32":
+        return 0
+    import resource
+
+    unit = 1 if sys.platform == "darwin" else 1024
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit

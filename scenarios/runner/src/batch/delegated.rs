@@ -1,0 +1,73 @@
+//! The runs that other processes do: those of guests, and all that go to an executor.
+
+use super::runs::FinishedRun;
+use super::workers::executor::Remote;
+use super::workers::{AuditedRun, Order, Workers};
+use super::{Job, finish, is_repeated};
+use crate::common::run_failure::{RunFailure, RunGuarantee};
+use crate::common::run_outcome::RunOutcome;
+use crate::experiment::Experiment;
+
+impl Remote<'_> {
+    /// Like [`run_some`](super::run_some). `experiment` must be the one with which this began, but may have other seeds.
+    ///
+    /// # Errors
+    /// If the executor has failed. `keep` has got the runs up to then.
+    pub fn run_some(
+        &self,
+        experiment: &Experiment,
+        jobs: &[Job],
+        progress: &dyn Fn(usize),
+        keep: &dyn Fn(&FinishedRun),
+    ) -> Result<Vec<FinishedRun>, String> {
+        let workers_of = |job: Job| experiment.workers_of(&experiment.points[job.point]);
+        let orders = jobs.iter().map(|&job| match workers_of(job) {
+            Some(_) => order_of_guest(experiment, job, None),
+            None => Order::Simulate { point: job.point, seed: job.seed, seeds: experiment.seeds.clone() },
+        });
+        let mut runs: Vec<Option<FinishedRun>> = jobs.iter().map(|_| None).collect();
+        let mut done = 0;
+        self.ask_all(orders, experiment.workers.as_deref(), |place, answer| {
+            let job = jobs[place];
+            let mut run = or_lost(experiment, job, answer);
+            if let Some(workers) = workers_of(job) {
+                run = audited(experiment, workers, job, run);
+            }
+            keep(&run);
+            runs[place] = Some(run);
+            done += 1;
+            progress(done);
+        })?;
+        Ok(runs.into_iter().flatten().collect())
+    }
+}
+
+/// Does the run of a guest on this machine.
+pub(super) fn run_in_worker(experiment: &Experiment, workers: &Workers, job: Job) -> FinishedRun {
+    let run = or_lost(experiment, job, workers.ask(&order_of_guest(experiment, job, None)));
+    audited(experiment, workers, job, run)
+}
+
+fn order_of_guest(experiment: &Experiment, Job { point, seed }: Job, difference: Option<String>) -> Order {
+    Order::Run { point, seed, seeds: experiment.seeds.clone(), difference }
+}
+
+/// A run that ends its process counts as a panic.
+fn or_lost(experiment: &Experiment, job: Job, answer: Result<FinishedRun, String>) -> FinishedRun {
+    answer.unwrap_or_else(|message| {
+        let failure = Some(RunFailure { owed: RunGuarantee::NoPanic, at: None, message });
+        finish(experiment, job, RunOutcome { failure, ..RunOutcome::default() })
+    })
+}
+
+/// Repeats the first run of a guest in two processes, in which objects have different addresses.
+fn audited(experiment: &Experiment, workers: &Workers, job: Job, mut run: FinishedRun) -> FinishedRun {
+    run.warnings.extend(workers.take_data_warnings());
+    if run.failed.is_some() || !is_repeated(experiment, job) {
+        return run;
+    }
+    match workers.difference(&AuditedRun::Point { point: job.point, seed: job.seed }) {
+        None => run,
+        difference => or_lost(experiment, job, workers.ask(&order_of_guest(experiment, job, difference))),
+    }
+}

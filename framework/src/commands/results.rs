@@ -215,6 +215,7 @@ impl Filling {
         tables
             .write(path)
             .and_then(|()| verdicts.write(path))
+            .and_then(|()| reports::PairedComparison::write_all(&experiment.comparisons(), path))
             .with_context(|| format!("cannot write the results to {}", path.display()))?;
         write_copy(experiment, path)?;
         let rendered = if has_report { reports::render(path) } else { reports::render_csv(path) }?;

@@ -1,5 +1,8 @@
 //! Experiments as users run them: from a scenario file to its outcome. One program, so that the protocols are linked once.
 
+// The templates of policies call the framework by this name.
+extern crate seedbed_framework as seedbed;
+
 mod aliases;
 mod built_in;
 mod churn;
@@ -13,3 +16,4 @@ mod reports;
 #[cfg(feature = "real")]
 #[path = "../../../tests/support/slow_motion.rs"]
 mod slow_motion;
+mod templates;

@@ -1,6 +1,7 @@
-//! `seedbed new`: a scenario, a protocol or the glue of a library to start from.
+//! `seedbed new`: a scenario, a protocol, a policy or the glue of a library to start from.
 
 mod own_crate;
+mod policy;
 mod python;
 mod textbook;
 
@@ -9,20 +10,23 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use clap::Args;
+use clap::{ArgAction, Args};
 use seedbed_contract::settings::nearest;
 use seedbed_runner::library::{self, Builtin, Library};
 use seedbed_runner::run::{Registry, quoted};
 
 use self::own_crate::Example;
+use self::policy::Language;
 use self::textbook::Chapter;
 use super::{Done, Verdict, print, program};
 
-/// Write a commented scenario, a protocol in Python, or a crate with a protocol or a library, as a starting point.
+/// Write a commented scenario, a policy, a protocol in Python, or a crate with a protocol or a library, as a starting point.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed new first.toml
   seedbed new regions.toml --from quickstart
+  seedbed new --policy node mine
+  seedbed new --policy eviction mine --language rust
   seedbed new --python gossip
   seedbed new --protocol paxos
   seedbed new --protocol my-ring --from chord
@@ -46,6 +50,13 @@ pub(super) struct New {
     /// Write a crate with this name that tests code which was not written for Seedbed: glue and a scenario.
     #[arg(long, value_name = "NAME", conflicts_with = "from", group = "crate")]
     library: Option<String>,
+    /// Write a folder with a policy, its tests, and a scenario that compares it with the built-in ones. KIND is `node`, `queue`,
+    /// `workflow`, `trust`, `eviction`, `placement` or `peer`.
+    #[arg(long, num_args = 2, value_names = ["KIND", "NAME"], action = ArgAction::Set, conflicts_with = "from", group = "crate")]
+    policy: Vec<String>,
+    /// The language of the policy. Default: `python` if this command comes from the Python wheel, and otherwise `rust`.
+    #[arg(long, requires = "policy", conflicts_with_all = ["file", "python", "protocol", "library"])]
+    language: Option<Language>,
     /// The source of seedbed for the crate's dependency. Default: the source of this program.
     #[arg(long, value_name = "FOLDER|URL", requires = "crate")]
     seedbed: Option<String>,
@@ -55,6 +66,9 @@ impl New {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         if let Some(name) = &self.python {
             return python::write(name, registry);
+        }
+        if let [kind, name] = self.policy.as_slice() {
+            return policy::write(kind, name, self.language, self.seedbed.as_deref(), registry);
         }
         match (&self.protocol, &self.library, &self.file) {
             (Some(name), ..) => {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use seedbed_runner::run::Registry;
 
+use super::policy::PolicyTemplate;
 use super::textbook::Chapter;
 use crate::commands::{Done, Verdict, print};
 
@@ -13,6 +14,7 @@ use crate::commands::{Done, Verdict, print};
 pub(super) enum Example {
     Template(&'static Template),
     Textbook(Chapter),
+    Policy(&'static PolicyTemplate),
 }
 
 /// A file of a new crate.
@@ -35,7 +37,8 @@ pub(super) struct Template {
 }
 
 const MANIFEST: (&str, &str) = ("Cargo.toml", include_str!("../../../template/manifest.toml"));
-const IGNORED: (&str, &str) = (".gitignore", "/target\n/results\n/found\n/.seedbed\n/incident.html\n");
+pub(super) const IGNORED: (&str, &str) =
+    (".gitignore", "/target\n/results\n/found\n/.seedbed\n/incident.html\n");
 
 /// A package cannot hold files of another one, so three of these files are copies of those in `examples/rumour`.
 pub(super) const PROTOCOL: Template = Template {
@@ -72,17 +75,20 @@ pub(super) const LIBRARY: Template = Template {
 };
 
 /// A package of Seedbed on which the new crate can depend.
-struct Package {
+pub(super) struct Package {
     /// The word that stands for it in the manifest of the template.
-    mark: &'static str,
-    name: &'static str,
+    pub(super) mark: &'static str,
+    pub(super) name: &'static str,
     /// Its folder in the repository.
-    folder: &'static str,
+    pub(super) folder: &'static str,
 }
 
+pub(super) const FRAMEWORK: Package =
+    Package { mark: "FRAMEWORK", name: "seedbed-framework", folder: "framework" };
+pub(super) const REAL: Package = Package { mark: "REAL", name: "seedbed-real", folder: "real" };
 const PACKAGES: [Package; 5] = [
-    Package { mark: "FRAMEWORK", name: "seedbed-framework", folder: "framework" },
-    Package { mark: "REAL", name: "seedbed-real", folder: "real" },
+    FRAMEWORK,
+    REAL,
     Package { mark: "LIBRARY", name: "seedbed-library", folder: "library" },
     Package { mark: "ISOLATE", name: "seedbed-isolate", folder: "library/isolate" },
     Package { mark: "TOKIO", name: "seedbed-tokio", folder: "library/tokio" },
@@ -136,6 +142,7 @@ pub(super) fn write(example: Example, name: &str, seedbed: Option<&str>, registr
     let (holds, first_command) = match example {
         Example::Template(template) => (template.holds, template.first_command),
         Example::Textbook(_) => ("a protocol of the textbook, its scenarios and tests", "run"),
+        Example::Policy(_) => ("a policy in Rust, a scenario and tests", "run"),
     };
     print(&format!(
         "wrote {name}/: {holds}, with seedbed from {source}. Next:
@@ -153,6 +160,7 @@ impl Example {
             Self::Template(template) => {
                 Ok(template.files.iter().map(|file| template.file(*file, name, source)).collect())
             }
+            Self::Policy(template) => Ok(template.crate_files(name, source)),
             Self::Textbook(chapter) => {
                 let checkout = source.checkout().context(
                     "the textbook is part of the source of Seedbed, and this machine has no copy of that: \
@@ -180,15 +188,13 @@ impl Template {
 
     /// The same as part of a crate that stands alone.
     fn made(&self, text: &str, name: &str, source: &Source) -> String {
-        PACKAGES.iter().fold(self.named(text, name), |text, package| {
-            text.replace(&format!("{{ {} }}", package.mark), &format!("{{ {} }}", source.dependency(package)))
-        })
+        PACKAGES.iter().fold(self.named(text, name), |text, package| source.fill_in(&text, package))
     }
 }
 
 /// Where a crate finds this one.
 #[derive(Debug, PartialEq)]
-enum Source {
+pub(super) enum Source {
     Folder(PathBuf),
     Repository { url: String, commit: Option<String> },
 }
@@ -241,6 +247,11 @@ impl Source {
         let url = url.unwrap_or(address);
         let url = url.split_once('?').map_or(url, |(url, _)| url);
         Some(Self::Repository { url: url.into(), commit: commit.map(Into::into) })
+    }
+
+    /// Replaces the mark of a package in a manifest.
+    pub(super) fn fill_in(&self, text: &str, package: &Package) -> String {
+        text.replace(&format!("{{ {} }}", package.mark), &format!("{{ {} }}", self.dependency(package)))
     }
 
     /// What the manifest says of it.

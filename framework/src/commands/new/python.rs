@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::ensure;
+use anyhow::{Result, ensure};
 use seedbed_runner::run::Registry;
 use seedbed_runner::run::guests::NEEDS_WHEEL;
 
@@ -12,37 +12,79 @@ use crate::commands::{Done, Verdict, print, program};
 const MODULE: &str = "MODULE";
 const CLASS: &str = "CLASS";
 
-const TEMPLATES: [(&str, &str); 3] = [
-    ("MODULE.py", include_str!("../../../template/python/protocol.py")),
-    ("MODULE.toml", include_str!("../../../template/python/scenario.toml")),
-    ("test_MODULE.py", include_str!("../../../template/python/test.py")),
-];
-
 /// A module of such a name would hide one that the templates or their tools import. A class cannot have the name of a constant.
 const TAKEN: [&str; 10] =
     ["false", "none", "numpy", "pandas", "pathlib", "pytest", "random", "seedbed", "time", "true"];
 
+/// What Python calls the code in a new folder.
+pub(super) struct Names {
+    pub(super) module: String,
+    pub(super) class: String,
+}
+
+/// The files of a new folder.
+pub(super) struct Texts {
+    pub(super) code: String,
+    pub(super) scenario: String,
+    pub(super) test: String,
+}
+
 pub(super) fn write(name: &str, registry: &Registry) -> Done {
-    let is_name = name.starts_with(|first: char| first.is_ascii_alphabetic())
-        && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
-    ensure!(
-        is_name,
-        "`{name}` is not a valid name: begin with a letter, and use letters, digits, `-` and `_`"
-    );
-    let module = name.to_ascii_lowercase().replace('-', "_");
-    ensure!(!TAKEN.contains(&module.as_str()), "Python needs the name `{name}` itself: choose another name");
-    let capitalised = |word: &str| word[..1].to_ascii_uppercase() + &word[1..];
-    let class: String = name.split(['-', '_']).filter(|word| !word.is_empty()).map(capitalised).collect();
+    let names = Names::of(name)?;
+    let Names { module, class } = &names;
     // The name of the module has no capitals, so it cannot bring in the other placeholder.
-    let filled = |text: &str| text.replace(MODULE, &module).replace(CLASS, &class);
-    super::write(&TEMPLATES.map(|(file, text)| (Path::new(name).join(filled(file)), filled(text))))?;
+    let filled = |text: &str| text.replace(MODULE, module).replace(CLASS, class);
+    let texts = Texts {
+        code: filled(include_str!("../../../template/python/protocol.py")),
+        scenario: filled(include_str!("../../../template/python/scenario.toml")),
+        test: filled(include_str!("../../../template/python/test.py")),
+    };
+    let next = [format!("run {module}.toml"), format!("hunt {module}.toml --runs 300")];
+    write_folder(name, &names, texts, &next, registry)
+}
+
+/// Writes the files, and suggests the `next` commands.
+pub(super) fn write_folder(
+    folder: &str,
+    names: &Names,
+    texts: Texts,
+    next: &[String],
+    registry: &Registry,
+) -> Done {
+    let module = &names.module;
+    let files = [
+        (format!("{module}.py"), texts.code),
+        (format!("{module}.toml"), texts.scenario),
+        (format!("test_{module}.py"), texts.test),
+    ];
+    super::write(&files.map(|(file, text)| (Path::new(folder).join(file), text)))?;
     let program = registry.loader().map_or_else(|| "seedbed".into(), |_| program());
+    let next: Vec<String> = next.iter().map(|command| format!("  {program} {command}\n")).collect();
     print(&format!(
-        "wrote {module}.py, {module}.toml and test_{module}.py in {name}. Next:\n  cd {name}\n  {program} run {module}.toml\n  \
-         {program} hunt {module}.toml --runs 300\n  pytest\n"
+        "wrote {module}.py, {module}.toml and test_{module}.py in {folder}. Next:\n  cd {folder}\n{}  pytest\n",
+        next.concat()
     ))?;
     if registry.loader().is_none() {
         eprintln!("note: {NEEDS_WHEEL}");
     }
     Ok(Verdict::Holds)
+}
+
+impl Names {
+    pub(super) fn of(name: &str) -> Result<Self> {
+        let is_name = name.starts_with(|first: char| first.is_ascii_alphabetic())
+            && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
+        ensure!(
+            is_name,
+            "`{name}` is not a valid name: begin with a letter, and use letters, digits, `-` and `_`"
+        );
+        let module = name.to_ascii_lowercase().replace('-', "_");
+        ensure!(
+            !TAKEN.contains(&module.as_str()),
+            "Python needs the name `{name}` itself: choose another name"
+        );
+        let capitalised = |word: &str| word[..1].to_ascii_uppercase() + &word[1..];
+        let class: String = name.split(['-', '_']).filter(|word| !word.is_empty()).map(capitalised).collect();
+        Ok(Self { module, class })
+    }
 }

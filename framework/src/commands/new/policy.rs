@@ -1,0 +1,195 @@
+//! `seedbed new --policy KIND NAME`: a policy with its tests, and a scenario that compares it with the built-in ones.
+
+use anyhow::{Result, bail, ensure};
+use clap::ValueEnum;
+use seedbed_contract::settings::nearest;
+use seedbed_runner::run::Registry;
+
+use super::own_crate::{self, CrateFile, Example, Package, Source};
+use super::python;
+use crate::commands::Done;
+
+/// The language of a new policy.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(super) enum Language {
+    Python,
+    Rust,
+}
+
+/// The example of one kind of policy. The tests of `seedbed-scenarios` and of the Python package run these files.
+pub(super) struct PolicyTemplate {
+    kind: &'static str,
+    /// The system that makes the decision, its state machine, and its registration for the real engine.
+    system: &'static str,
+    core: Package,
+    service: Package,
+    scenario: &'static str,
+    rust: &'static str,
+    python: &'static str,
+    python_test: &'static str,
+}
+
+macro_rules! template {
+    ($kind:literal, $system:literal) => {
+        PolicyTemplate {
+            kind: $kind,
+            system: $system,
+            core: Package {
+                mark: "CORE",
+                name: concat!("seedbed-core-", $system),
+                folder: concat!("core/", $system),
+            },
+            service: Package {
+                mark: "SERVICE",
+                name: concat!("seedbed-system-", $system),
+                folder: concat!("systems/", $system),
+            },
+            scenario: include_str!(concat!("../../../template/policy/", $kind, "/scenario.toml")),
+            rust: include_str!(concat!("../../../template/policy/", $kind, "/policy.rs")),
+            python: include_str!(concat!("../../../template/policy/", $kind, "/my_policy.py")),
+            python_test: include_str!(concat!("../../../template/policy/", $kind, "/test.py")),
+        }
+    };
+}
+
+static TEMPLATES: [PolicyTemplate; 7] = [
+    template!("node", "tasks"),
+    template!("queue", "tasks"),
+    template!("workflow", "tasks"),
+    template!("trust", "tasks"),
+    template!("eviction", "cache"),
+    template!("placement", "files"),
+    template!("peer", "documents"),
+];
+
+/// What the templates call the policy in scenarios, its module in Python, and its class.
+const NAME: &str = "my-policy";
+const MODULE: &str = "my_policy";
+const CLASS: &str = "MyPolicy";
+
+/// The test imports the policy's module. That fails for these likely names, which are keywords or modules that pytest has loaded.
+const NOT_IMPORTABLE: [&str; 20] = [
+    "abc",
+    "async",
+    "bisect",
+    "class",
+    "code",
+    "collections",
+    "copy",
+    "global",
+    "heapq",
+    "lambda",
+    "math",
+    "pass",
+    "queue",
+    "select",
+    "signal",
+    "token",
+    "try",
+    "types",
+    "typing",
+    "yield",
+];
+
+/// Writes a folder of this name. `seedbed` is the folder or the address of this project's source.
+pub(super) fn write(
+    kind: &str,
+    name: &str,
+    language: Option<Language>,
+    seedbed: Option<&str>,
+    registry: &Registry,
+) -> Done {
+    let template = PolicyTemplate::of(kind)?;
+    let runs_python = registry.loader().is_some();
+    match language.unwrap_or(if runs_python { Language::Python } else { Language::Rust }) {
+        Language::Python => {
+            ensure!(seedbed.is_none(), "only a crate needs --seedbed: remove it, or add `--language rust`");
+            template.write_python(name, registry)
+        }
+        Language::Rust => {
+            ensure!(!template.has_baseline(name), "`{name}` is a built-in policy: choose another name");
+            own_crate::write(Example::Policy(template), name, seedbed, registry)
+        }
+    }
+}
+
+impl PolicyTemplate {
+    fn of(kind: &str) -> Result<&'static Self> {
+        if let Some(template) = TEMPLATES.iter().find(|template| template.kind == kind) {
+            return Ok(template);
+        }
+        let kinds: Vec<&str> = TEMPLATES.iter().map(|template| template.kind).collect();
+        let hint = nearest(kind, kinds.iter().copied())
+            .map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
+        bail!("unknown kind of policy `{kind}`: expected one of {}{hint}", kinds.join(", "))
+    }
+
+    /// This program may lack the system, so only the scenario's sweep knows the built-in policies.
+    fn has_baseline(&self, name: &str) -> bool {
+        let baselines = self.scenario.split_once(NAME).and_then(|(_, rest)| rest.split_once(']'));
+        baselines.is_some_and(|(list, _)| list.split('"').any(|baseline| baseline == name))
+    }
+
+    fn write_python(&self, name: &str, registry: &Registry) -> Done {
+        let names = python::Names::of(name)?;
+        let python::Names { module, class } = &names;
+        ensure!(
+            !NOT_IMPORTABLE.contains(&module.as_str()),
+            "Python needs the name `{name}` itself: choose another name"
+        );
+        let filled = |text: &str| text.replace(MODULE, module).replace(CLASS, class);
+        let texts = python::Texts {
+            code: filled(self.python),
+            scenario: self.scenario.replace(NAME, &format!("{module}.py:{class}")),
+            test: filled(self.python_test),
+        };
+        python::write_folder(name, &names, texts, &[format!("run {module}.toml")], registry)
+    }
+
+    pub(super) fn crate_files(&self, name: &str, source: &Source) -> Vec<CrateFile> {
+        let file = |path: &str, text: &str| CrateFile {
+            path: path.replace(NAME, name),
+            text: text.replace(NAME, name),
+        };
+        let manifest = include_str!("../../../template/policy/manifest.toml").replace("SYSTEM", self.system);
+        let mut manifest = file("Cargo.toml", &manifest);
+        // The paths come last, because they may contain anything.
+        for package in [&own_crate::FRAMEWORK, &own_crate::REAL, &self.core, &self.service] {
+            manifest.text = source.fill_in(&manifest.text, package);
+        }
+        let (ignore_file, ignored) = own_crate::IGNORED;
+        vec![
+            manifest,
+            file("my-policy.toml", self.scenario),
+            file("src/main.rs", include_str!("../../../template/policy/main.rs")),
+            file("src/policy.rs", self.rust),
+            file(ignore_file, ignored),
+        ]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_crate_has_its_own_name_and_depends_on_one_system() {
+        let source = Source::Repository { url: "https://example.org/seedbed".into(), commit: None };
+        for template in &TEMPLATES {
+            let files = template.crate_files("thesis", &source);
+            assert!(files.iter().all(|file| !file.path.contains(NAME) && !file.text.contains(NAME)));
+            let lines = files[0].text.lines().filter(|line| !line.starts_with('#'));
+            let packages = lines.filter_map(|line| line.split_once("package = \"")?.1.split('"').next());
+            assert_eq!(packages.collect::<Vec<_>>(), ["seedbed-framework", template.core.name]);
+            assert!(template.rust.contains(&template.core.name.replace('-', "_")), "{}", template.kind);
+        }
+    }
+
+    #[test]
+    fn a_wrong_kind_and_the_name_of_a_baseline_are_refused() {
+        let refusal =
+            |kind, name| write(kind, name, None, None, &Registry::default()).err().unwrap().to_string();
+        assert!(refusal("nodes", "mine").contains("did you mean `node`?"));
+        assert!(refusal("workflow", "heft").contains("is a built-in policy"));
+    }
+}

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::policy::Policies;
 use super::{Data, Time};
 
 /// A deterministic state machine that changes only by log entries: machines that apply the same log are equal.
@@ -38,6 +39,12 @@ pub trait Machine: Clone + Serialize + Send + 'static {
 
     /// The state before the first entry.
     fn new(rules: &Arc<Self::Rules>) -> Self;
+
+    /// Gives a new machine the policies of its group, if its [`Rules`](Self::Rules) cannot hold them. Tools that read the log
+    /// of a stopped node do not call this. By default, nothing happens.
+    fn equip(&mut self, policies: &Policies) {
+        let _ = policies;
+    }
 
     /// Applies one entry. Whatever is due by then, such as the end of a lease, happens first: see
     /// [`advance`](Self::advance).

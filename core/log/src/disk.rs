@@ -464,7 +464,7 @@ impl<M: Machine> Group<M> {
 
     /// Loads the pages of a checkpoint. Returns `None` if one is unreadable.
     fn load(&mut self, pages: Vec<Bytes>, at: Position) -> Option<()> {
-        self.state = State::new(&self.config.rules);
+        self.state = State::of_replica(&self.config);
         for page in pages {
             self.disk.bytes += page.len();
             if !self.state.load(&page) {

@@ -207,7 +207,7 @@ impl<M: Machine> Group<M> {
             installing.place.is_some() && (installing.leader, installing.at) != (from, at)
         };
         if self.installing.as_deref().is_none_or(is_other) {
-            let state = State::new(&self.config.rules);
+            let state = State::of_replica(&self.config);
             self.disk.begin_generation();
             if self.has(Flaw::InstallDropsFirst) {
                 self.disk.drop_earlier(cx);

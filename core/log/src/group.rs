@@ -163,7 +163,7 @@ impl<M: Machine> Protocol for Group<M> {
             remembered_commit: Position::default(),
             cluster_commit: Position::default(),
             lost_commit: Position::default(),
-            state: State::new(&config.rules),
+            state: State::of_replica(config),
             clock: LogClock::default(),
             leader_seen_at: Time::ZERO,
             disk: Disk::default(),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_contract::choice;
+use seedbed_contract::policy::Policies;
 use seedbed_contract::settings;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{Duration, FaultKind, NodeId};
@@ -128,6 +129,7 @@ pub struct Config<R> {
     pub(super) election: Arc<raft::Config>,
     /// What the machine needs to know.
     pub rules: Arc<R>,
+    policies: Policies,
     /// Whether the only voter keeps nothing on disk: it forgets everything when it stops.
     pub(super) is_volatile: bool,
 }
@@ -146,6 +148,7 @@ impl<R> Config<R> {
             election: Arc::new(election),
             hosts: Voters::of(Arc::new([])),
             rules: Arc::new(rules),
+            policies: Policies::default(),
             is_volatile: false,
             is_on_all_nodes: false,
             replicas: voters,
@@ -168,6 +171,18 @@ impl<R> Config<R> {
     #[must_use]
     pub fn among(self, nodes: u32) -> Self {
         Self { replicas: nodes, ..self }
+    }
+
+    /// The same with policies for [`Machine::equip`](seedbed_contract::Machine::equip).
+    #[must_use]
+    pub fn with_policies(self, policies: Policies) -> Self {
+        Self { policies, ..self }
+    }
+
+    /// The policies that each new machine gets.
+    #[must_use]
+    pub const fn policies(&self) -> &Policies {
+        &self.policies
     }
 
     /// The same for a group of one node that keeps nothing on disk.

@@ -8,6 +8,7 @@ use seedbed_contract::{Machine, Moment, Page, Time};
 use seedbed_core_elections::raft::Position;
 use serde::{Deserialize, Serialize};
 
+use super::Config;
 use super::entry::{Payload, Request, Shared};
 use super::messages::Outcome;
 use super::sessions::{Known, Session, Sessions};
@@ -62,6 +63,13 @@ enum Place {
 impl<M: Machine> State<M> {
     pub(super) fn new(rules: &Arc<M::Rules>) -> Self {
         Self::begun(M::new(rules), Position::default(), Time::ZERO)
+    }
+
+    /// The state with which a running replica begins.
+    pub(super) fn of_replica(config: &Config<M::Rules>) -> Self {
+        let mut state = Self::new(&config.rules);
+        state.machine.equip(config.policies());
+        state
     }
 
     /// The state of a machine that has a past, after a first entry that stands for it.

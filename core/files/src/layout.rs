@@ -119,6 +119,16 @@ impl StorageNode {
             .is_none_or(|limit| self.holdings.bytes.saturating_add(more.into()) <= limit / 10 * tenths)
     }
 
+    /// Whether it has so much room after a chunk of this length that no other node is preferred.
+    pub(super) fn has_plenty(&self, length: u32) -> bool {
+        self.has_room(length, FILLED)
+    }
+
+    /// Whether this node, which is `id`, may keep its copy of a chunk or get one.
+    pub(super) fn can_hold(&self, id: NodeId, chunk: &Location) -> bool {
+        if chunk.holders.contains(&id) { self.state != NodeState::Out } else { self.accepts(chunk.length) }
+    }
+
     /// Whether it can take a new chunk.
     #[must_use]
     pub fn accepts(&self, length: u32) -> bool {
@@ -164,14 +174,15 @@ impl Layout {
         super::Query::Census(counted.map(|(node, known)| (*node, known.incarnation)).collect())
     }
 
-    /// The nodes that should hold a chunk, among those that are `allowed`, the best first.
+    /// The nodes that should hold a chunk by the built-in rule, among those that are `allowed`, the best first.
     pub(super) fn targets(&self, chunk: &Location, allowed: &dyn Fn(NodeId) -> bool) -> Nodes {
         let mut candidates: SmallVec<[Candidate<'_>; 8]> = SmallVec::new();
-        for (&node, known) in self.nodes.iter().filter(|(node, _)| allowed(**node)) {
+        for (&node, known) in
+            self.nodes.iter().filter(|(node, known)| allowed(**node) && known.can_hold(**node, chunk))
+        {
             let pressure = match chunk.holders.contains(&node) {
-                true if known.state != NodeState::Out => u8::from(!known.has_room(0, OVERFILLED)),
-                false if known.accepts(chunk.length) => 2 * u8::from(!known.has_room(chunk.length, FILLED)),
-                _ => continue,
+                true => u8::from(!known.has_room(0, OVERFILLED)),
+                false => 2 * u8::from(!known.has_plenty(chunk.length)),
             };
             let Assignment { zone, weight, .. } = &known.assignment;
             let distance = distance(chunk.id, node) / u64::from(*weight).max(1);
@@ -211,7 +222,7 @@ impl Layout {
     }
 }
 
-fn word(id: BlobId) -> u64 {
+pub(super) fn word(id: BlobId) -> u64 {
     u64::from_le_bytes(id.0.as_chunks().0[1])
 }
 

@@ -30,6 +30,8 @@ mod ledger;
 mod messages;
 mod node;
 mod parameters;
+mod placement;
+pub mod policy;
 mod probe;
 mod quorum;
 mod reading;

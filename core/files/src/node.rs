@@ -17,6 +17,7 @@ use super::comparison::Comparisons;
 use super::content::Content;
 use super::health::Survey;
 use super::inventory::Inventory;
+use super::placement::Placement;
 use super::reading::Read;
 use super::repair::Coordinator;
 use super::reporting::Reporting;
@@ -56,6 +57,9 @@ pub struct Files {
     pub(super) comparisons: Comparisons,
     pub(super) scrub: Scrub,
     pub(super) transfers: Transfers,
+    /// For the writes of this gateway. The catalogue has its own.
+    #[serde(skip)]
+    pub(super) placement: Placement,
     pub(super) writes: OrderedMap<BlobId, Write>,
     pub(super) reads: OrderedMap<BlobId, Read>,
     pub(super) surveys: OrderedMap<u64, Survey>,
@@ -170,6 +174,7 @@ impl Protocol for Files {
             comparisons: Comparisons::default(),
             scrub: Scrub::default(),
             transfers: Transfers::default(),
+            placement: Placement::new(config.log.policies()),
             writes: OrderedMap::new(),
             reads: OrderedMap::new(),
             surveys: OrderedMap::new(),

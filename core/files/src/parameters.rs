@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use seedbed_contract::choice;
+use seedbed_contract::policy::Policies;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Probability, Rate};
 use seedbed_contract::{Duration, NodeId};
@@ -152,10 +153,13 @@ impl Config {
         }
         let keys = super::cipher::cluster_keys(&parameters.cluster_key);
         let parameters = Parameters { cluster_key: String::new(), ..parameters.clone() };
-        let log =
-            replication::Config::new(&parameters.log, parameters.voters.min(nodes), parameters.clone())?
-                .among(nodes);
+        let log = parameters.log_among(nodes)?;
         Ok(Self { parameters, keys, log: Arc::new(log), nodes, has_real_bytes: false })
+    }
+
+    pub(super) fn set_policies(&mut self, policies: &Policies) -> Result<(), String> {
+        self.log = Arc::new(self.parameters.log_among(self.nodes)?.with_policies(policies.clone()));
+        Ok(())
     }
 
     pub(super) fn with_real_bytes(&self) -> Self {
@@ -170,6 +174,10 @@ impl Config {
 }
 
 impl Parameters {
+    fn log_among(&self, nodes: u32) -> Result<replication::Config<Self>, String> {
+        Ok(replication::Config::new(&self.log, self.voters.min(nodes), self.clone())?.among(nodes))
+    }
+
     pub(super) fn rules(&self) -> Rules {
         let Self { copies, keep_deleted, keep_uploads, .. } = *self;
         Rules { copies, write_quorum: self.write_quorum.min(copies), keep_deleted, keep_uploads }

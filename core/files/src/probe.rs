@@ -81,6 +81,11 @@ const OF_DISKS: [(&str, &str); 4] = [
     ("health-is-true", "the catalogue had changed before each report arrived"),
 ];
 
+/// Faults hardly make a node give up the same chunk so often.
+const RESTLESS_DELETIONS: u32 = 5;
+const RESTLESS: &str = "chunks moved back and forth between nodes: a placement policy that looks at how full nodes are \
+    should keep `chunk.holders`";
+
 type World<'a> = &'a dyn View<Files>;
 
 /// Watches the store.
@@ -105,6 +110,8 @@ pub struct FilesProbe {
     has_real_reads: bool,
     /// Whether a file is lost by more faults than the store tolerates.
     has_destroyed_file: bool,
+    /// How often each node has deleted each chunk, if the placement is a custom one.
+    deletions: Option<OrderedMap<(BlobId, NodeId), u32>>,
     log: LogProbe<Catalogue>,
 }
 
@@ -123,6 +130,7 @@ impl Default for FilesProbe {
             shares: OrderedMap::new(),
             has_real_reads: false,
             has_destroyed_file: false,
+            deletions: None,
             log: LogProbe::default(),
         }
     }
@@ -164,7 +172,8 @@ fn orphans(catalogue: &Catalogue, view: World<'_>) -> usize {
 
 impl Probe<Files> for FilesProbe {
     fn new(config: &Config, _: u32) -> Self {
-        Self { rules: config.parameters.rules(), ..Self::default() }
+        let deletions = if config.log.policies().is_empty() { None } else { Some(OrderedMap::new()) };
+        Self { rules: config.parameters.rules(), deletions, ..Self::default() }
     }
 
     fn observe(&mut self, what: Observation<'_, Files>, view: World<'_>, findings: &mut Findings) {
@@ -278,6 +287,11 @@ impl Probe<Files> for FilesProbe {
         (!is_judged).then(|| reason.into())
     }
 
+    fn warnings(&self) -> Vec<String> {
+        let mut counts = self.deletions.iter().flat_map(|deletions| deletions.values());
+        if counts.any(|count| *count >= RESTLESS_DELETIONS) { vec![RESTLESS.into()] } else { Vec::new() }
+    }
+
     fn holds(&self, condition: &str, view: World<'_>) -> bool {
         if CONDITIONS.iter().all(|own| own.name != condition) {
             return self.log.holds(condition, view);
@@ -298,7 +312,7 @@ impl Probe<Files> for FilesProbe {
         match condition {
             "all-files-whole" => chunks.all(|chunk| intact(view, chunk.id).any(|node| view.is_up(node))),
             "repaired" => chunks.all(|chunk| {
-                let mut targets = catalogue.chunks.layout.targets(&chunk, &|_| true);
+                let mut targets = catalogue.chunks.targets(&chunk);
                 targets.sort_unstable();
                 intact(view, chunk.id).next().is_none()
                     || catalogue.chunks.layout.is_settled(&chunk, &targets)
@@ -494,6 +508,9 @@ impl FilesProbe {
                 self.ledger.on_damaged(id, node);
             }
             Notice::Deleted(id, index) => {
+                if let Some(deletions) = &mut self.deletions {
+                    *deletions.entry((id, node)).or_default() += 1;
+                }
                 self.ledger.on_deleted(id, node);
                 for holder in intact(view, id) {
                     self.ledger.on_stored(id, holder);

@@ -7,6 +7,7 @@ use seedbed_contract::{BlobId, Duration, NodeId, Time};
 use serde::Serialize;
 
 use super::catalogue::Chunks;
+use super::placement::Memo;
 use super::{
     Cx, Entry, Files, Location, Message, NodeState, Notice, Output, Parameters, Progress, StorageNode,
 };
@@ -40,6 +41,8 @@ pub(super) struct Coordinator {
     /// The write quorum that it has last proposed, beside that at the start of its term.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) proposed_quorum: Option<u8>,
+    #[serde(skip)]
+    memo: Memo,
 }
 
 /// The order to copy a chunk.
@@ -80,6 +83,7 @@ impl Files {
         };
         let (chunks, parameters, clock) =
             (&self.log.machine().chunks, &self.config.parameters, self.log.clock(cx.now));
+        coordinator.memo.follow(&chunks.placement, &chunks.layout);
         let verdicts = coordinator.judge(chunks, parameters, cx.now, clock);
         coordinator.settle(chunks, parameters, cx.now);
         let deadline = cx.now + parameters.timeout * 2 + parameters.heartbeat * BACKLOG as u64;
@@ -111,6 +115,7 @@ impl Coordinator {
     pub(super) fn note(&mut self, output: &Output, now: Time) {
         match output {
             Output::Freed(chunk) => {
+                self.memo.forget(chunk.id);
                 for node in &chunk.holders {
                     self.check(*node, chunk.id);
                 }
@@ -180,9 +185,9 @@ impl Coordinator {
     fn order(&mut self, chunks: &Chunks, chunk: Location, deadline: Time) {
         if !self.ordered.contains_key(&chunk.id)
             && chunks.layout.count(&chunk.holders, |known| known.state == NodeState::Up) > 0
-            && let Some(node) = chunks
-                .layout
-                .targets(&chunk, &|_| true)
+            && let Some(node) = self
+                .memo
+                .targets(&chunks.placement, &chunk)
                 .into_iter()
                 .find(|node| !chunk.holders.contains(node))
         {
@@ -228,7 +233,7 @@ impl Coordinator {
             if layout.count(&chunk.holders, is_present) < layout.copies.into() {
                 continue;
             }
-            let targets = layout.targets(&chunk, &|_| true);
+            let targets = self.memo.targets(&chunks.placement, &chunk);
             let missing = targets.iter().filter(|node| !chunk.holders.contains(node)).count() as u64;
             let mut is_misplaced = missing > 0;
             if is_misplaced && self.misplaced.len() < REMEMBERED_MAX {

@@ -1,6 +1,7 @@
 //! The store as a subject of experiments and clusters.
 
 use seedbed_contract::history::{Action, Operation, Outcome, Value};
+use seedbed_contract::policy::{Decision, Meter, Policies, Scope};
 use seedbed_contract::settings::{Bytes, Probability};
 use seedbed_contract::users::{Grant, Level};
 use seedbed_contract::{
@@ -8,6 +9,7 @@ use seedbed_contract::{
 };
 use seedbed_core_log as replication;
 
+use super::policy::PlacementPolicy;
 use super::{
     Answer, Assignment, CLUSTER_KEY, Command, Condition, Config, Entry, FileError, Files, FilesProbe, Job,
     JobOutcome, Load, NodeState, Notice, Parameters, Reply, probe, recorded,
@@ -57,6 +59,24 @@ impl Subject for Files {
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         Config::new(parameters, nodes)
+    }
+
+    fn decisions() -> Vec<Decision> {
+        let decision = Decision::new::<dyn PlacementPolicy>("where the copies of a chunk go");
+        vec![decision.with_built_in(
+            "rendezvous",
+            "Weighted rendezvous hashing across zones, which avoids nearly full nodes.",
+        )]
+    }
+
+    fn set_policies(config: &mut Config, policies: &Policies) -> Result<(), String> {
+        config.set_policies(policies)
+    }
+
+    fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {
+        if let Some(meter) = self.placement.meter() {
+            visit(Scope::Life, meter);
+        }
     }
 
     fn config_for_real_engine(config: &Config) -> Option<Config> {

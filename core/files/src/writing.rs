@@ -11,6 +11,8 @@ use super::{CHUNK, Cx, Entry, FileError, Files, Location, NewChunk, NodeState, R
 
 /// Room for what encryption adds to a chunk.
 const OVERHEAD_MAX: usize = 1024;
+/// The length of the longest chunk.
+pub(super) const LENGTH_MAX: u32 = (CHUNK + OVERHEAD_MAX) as u32;
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Write {
@@ -21,6 +23,9 @@ pub(super) struct Write {
     began: Time,
     copies: OrderedMap<NodeId, Attempt>,
     is_proposed: bool,
+    /// Whether the chunk has had targets. It matters only for the metrics of a policy, so digests leave it out.
+    #[serde(skip)]
+    is_placed: bool,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
@@ -54,7 +59,7 @@ impl Files {
     pub(super) fn write(&mut self, waiter: Waiter, mut entry: Entry, blob: Blob, cx: &mut Cx<'_>) {
         let id = blob.id();
         if entry.chunk_mut().is_none()
-            || blob.length() > (CHUNK + OVERHEAD_MAX) as u64
+            || blob.length() > u64::from(LENGTH_MAX)
             || self.writes.contains_key(&id)
         {
             return self.reply(waiter, Reply::Refused(FileError::Invalid), cx);
@@ -69,6 +74,7 @@ impl Files {
                 began: cx.now,
                 copies: OrderedMap::new(),
                 is_proposed: false,
+                is_placed: false,
             },
         );
         self.place(id, false, cx);
@@ -82,9 +88,14 @@ impl Files {
             None => is_last_resort || !self.transfers.is_suspect(node),
         };
         let length = write.blob.length();
-        for node in
-            self.layout.targets(&Location { id, length: length as u32, holders: Nodes::new() }, &allowed)
-        {
+        let chunk = Location { id, length: length as u32, holders: Nodes::new() };
+        let targets = if write.is_placed {
+            self.placement.targets(&self.layout, &chunk, &allowed)
+        } else {
+            self.placement.first_targets(&self.layout, &chunk, &allowed)
+        };
+        write.is_placed |= !targets.is_empty();
+        for node in targets {
             if !write.copies.contains_key(&node) && write.hopeful() < self.layout.copies.into() {
                 let is_sent = self.transfers.begin(
                     node,

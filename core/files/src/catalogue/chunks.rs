@@ -1,5 +1,7 @@
 //! Which nodes hold which chunks.
 
+use std::sync::Arc;
+
 use seedbed_contract::ordered::{OrderedMap, SharedMap, SharedSet};
 use seedbed_contract::{BlobId, NodeId, Time};
 use serde::{Deserialize, Serialize};
@@ -7,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::invariants::{Verdict, require};
 use super::{FileError, NewChunk, Receipt, Report};
 use crate::layout::Nodes;
+use crate::placement::Placement;
 use crate::{Flaw, Holdings, Layout};
 
 /// A chunk, and where it is.
@@ -43,15 +46,22 @@ pub(crate) struct Chunks {
     groups: SharedMap<Nodes, Holdings>,
     #[serde(skip)]
     members: SharedSet<(Nodes, BlobId)>,
+    #[serde(skip)]
+    pub(crate) placement: Arc<Placement>,
 }
 
 impl Chunks {
-    pub(super) fn of(layout: Layout) -> Self {
-        Self { layout, ..Self::default() }
+    pub(super) fn of(layout: Layout, placement: Arc<Placement>) -> Self {
+        Self { layout, placement, ..Self::default() }
     }
 
     pub(crate) fn location(&self, id: BlobId) -> Option<Location> {
         Some(self.all.get(&id)?.location(id))
+    }
+
+    /// The nodes that should hold a chunk, the best first.
+    pub(crate) fn targets(&self, chunk: &Location) -> Nodes {
+        self.placement.targets(&self.layout, chunk, &|_| true)
     }
 
     /// See [`Machine::shed`](seedbed_contract::Machine::shed).
@@ -170,7 +180,7 @@ impl Chunks {
     /// Whether a node may delete its copy: no file needs the chunk, or it has enough good copies on better nodes.
     fn is_spare(&self, id: BlobId, node: NodeId, flaw: Flaw) -> bool {
         let Some(chunk) = self.location(id) else { return true };
-        let targets = self.layout.targets(&chunk, &|_| true);
+        let targets = self.targets(&chunk);
         !targets.contains(&node) && (self.layout.is_settled(&chunk, &targets) || flaw == Flaw::EarlyDelete)
     }
 

@@ -55,7 +55,7 @@ impl Catalogue {
         self.audit = super::invariants::Audit::Off;
         let needed: OrderedSet<BlobId> = self.needed_chunks().map(|(_, chunk)| chunk.id).collect();
         let before = std::mem::take(&mut self.chunks);
-        self.chunks = Chunks::of(layout_of_one(before.layout, node, self.now));
+        self.chunks = Chunks::of(layout_of_one(before.layout, node, self.now), before.placement);
         for (id, chunk) in before.all.iter().filter(|(id, _)| needed.contains(*id)) {
             let mut chunk = chunk.clone();
             chunk.holders = [node].into_iter().collect();

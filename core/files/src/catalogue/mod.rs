@@ -36,8 +36,10 @@ pub use shares::{Person, Share, VIEW_SECONDS, VIEWS_MAX, Viewer};
 pub use uploads::Upload;
 pub use usage::Quota;
 
+use super::placement::Placement;
 use super::{Assignment, Flaw, Holdings, NodeState, Parameters, WEIGHT_MAX, ZONE_MAX};
 use seedbed_contract::ordered::{SharedMap, SharedSet};
+use seedbed_contract::policy::Policies;
 use seedbed_contract::{BlobId, Duration, Machine, Moment, NodeId, Opening, Page, Time};
 
 /// The memory for a chunk, roughly.
@@ -141,6 +143,10 @@ impl Machine for Catalogue {
 
     fn new(parameters: &Arc<Parameters>) -> Self {
         Self { parameters: Arc::clone(parameters), ..Self::default() }
+    }
+
+    fn equip(&mut self, policies: &Policies) {
+        self.chunks.placement = Arc::new(Placement::new(policies));
     }
 
     fn entry_version(entry: &Arc<Entry>) -> u16 {

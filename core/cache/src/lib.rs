@@ -11,7 +11,9 @@ mod messages;
 mod model;
 mod node;
 mod parameters;
+pub mod policy;
 mod purges;
+mod sizes;
 mod store;
 mod subject;
 #[cfg(test)]
@@ -34,6 +36,11 @@ use seedbed_contract::{BlobId, NodeId};
 pub const NAME: &str = "cache";
 
 type Cx<'a> = seedbed_contract::Context<'a, Cache>;
+
+/// 64 uniform bits that follow from these bytes.
+fn hash(bytes: &[u8]) -> u64 {
+    u64::from_le_bytes(blake3::hash(bytes).as_bytes().as_chunks().0[0])
+}
 
 /// The node that owns a key, by rendezvous hashing.
 pub fn owner(key: &[u8], nodes: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {

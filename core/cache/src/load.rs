@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::distribution::Files;
+use seedbed_contract::distribution::{Files, Reading};
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::settings::{Node, Probability, Problems, Setting, Shape, Table, Value};
+use seedbed_contract::settings::{Bytes, Node, Probability, Problems, Setting, Shape, Table, Value};
 use seedbed_contract::{Dice, Keys, Life, NodeId};
 use serde::{Deserialize, Serialize};
 
-use super::trace::{self, REQUESTS_MAX, Trace, TraceKeys};
+use super::sizes::{SIZE_MAX, path_of};
+use super::trace::{self, REQUESTS_MAX, TraceKeys};
 
 seedbed_contract::settings! {
     /// The requests of clients. They are the same in each run, because Belady's policy must know them ahead.
@@ -26,6 +27,8 @@ seedbed_contract::settings! {
         pub trace: Option<String> = None;
         /// How to read the trace.
         pub trace_keys: TraceKeys, flat;
+        /// The sizes of objects. Each object has one of them, whatever its popularity. Only `cache` has sizes. Default: 4 KiB.
+        pub sizes: Option<Vec<Bytes>> = None, in 1..=1000;
         /// The share of requests that purge their object. Only `cache` can do that.
         pub purges: Probability = Probability::NEVER;
     }
@@ -35,7 +38,15 @@ seedbed_contract::settings! {
 #[derive(Clone, Debug, Default)]
 pub struct Load {
     pub(super) written: Written,
+    supplied: Supplied,
+}
+
+/// What was read or drawn.
+#[derive(Clone, Debug, Default)]
+struct Supplied {
     requests: Arc<[Request]>,
+    /// The size of each object, if the trace has a `size_column`.
+    sizes: Arc<OrderedMap<u64, u64>>,
 }
 
 /// A request for an object.
@@ -84,26 +95,57 @@ impl Load {
     /// Reads or draws the requests, once for all points of a sweep.
     pub fn supply_shared(&mut self, files: &dyn Files) -> Result<(), (&'static str, String)> {
         let Written { keys, zipf, requests, sample, trace, trace_keys, .. } = &self.written;
+        self.check_sizes().map_err(|why| ("sizes", why))?;
         let shared = match trace {
             Some(file) => files.shared_reading(file, &format!("{file:?} {trace_keys:?}"), || {
-                let Trace { keys, reading } = trace::read(&files.read(file)?, trace_keys).map_err(|why| format!("{file}: {why}"))?;
-                let requests = linked(keys);
-let objects = requests.iter().filter(|request| request.next == u64::MAX).count();
-Ok((requests, reading.with_remark(format!("distinct keys: {objects}"))))
+                read_trace(&files.read(file)?, trace_keys).map_err(|why| format!("{file}: {why}"))
             }),
+            None if trace_keys.size_column.is_some() => Err("`size_column` needs a `trace`".into()),
             None if *trace_keys != TraceKeys::default() => Err(
                 "`column`, `separator`, `header`, `format`, `sites` and `operations` say how to read a `trace`, and there is none"
                     .into(),
             ),
-            None => files.shared(&format!("{keys} {zipf} {requests} {sample}"), || Ok(linked(self.drawn()))),
+            None => files.shared(&format!("{keys} {zipf} {requests} {sample}"), || {
+                Ok(Supplied { requests: linked(self.drawn()), sizes: Arc::default() })
+            }),
         };
-        self.requests = shared.map_err(|why| ("trace", why))?;
+        self.supplied = shared.map_err(|why| ("trace", why))?;
         Ok(())
     }
 
     /// The request with this number, unless the load has ended.
     pub fn request(&self, number: u64) -> Option<Request> {
-        self.requests.get(number as usize).copied()
+        self.supplied.requests.get(number as usize).copied()
+    }
+
+    /// The key of `[workload.command]` that gives sizes to the objects, if one does.
+    #[must_use]
+    pub const fn key_of_sizes(&self) -> Option<&'static str> {
+        match (&self.written.sizes, &self.written.trace_keys.size_column) {
+            (Some(_), _) => Some("sizes"),
+            (None, Some(_)) => Some("size_column"),
+            (None, None) => None,
+        }
+    }
+
+    /// The path at which the simulated origin serves an object.
+    pub(super) fn path(&self, key: u64) -> String {
+        let size = match &self.written.sizes {
+            Some(sizes) => Some(sizes[(super::hash(&key.to_le_bytes()) % sizes.len() as u64) as usize].0),
+            None => self.supplied.sizes.get(&key).copied(),
+        };
+        path_of(key, size)
+    }
+
+    fn check_sizes(&self) -> Result<(), String> {
+        let Some(sizes) = &self.written.sizes else { return Ok(()) };
+        if self.written.trace_keys.size_column.is_some() {
+            return Err("`size_column` gives the sizes already: leave one of them out".into());
+        }
+        if sizes.iter().any(|size| size.0 > SIZE_MAX.0) {
+            return Err(format!("no size may exceed {SIZE_MAX}"));
+        }
+        Ok(())
     }
 
     fn drawn(&self) -> Vec<u64> {
@@ -119,6 +161,20 @@ Ok((requests, reading.with_remark(format!("distinct keys: {objects}"))))
         let draws = (0..requests).map(|number| Dice::new(&seed, NodeId(0), Life(0), number).below(sum));
         draws.map(|draw| sums.partition_point(|sum| *sum <= draw) as u64).collect()
     }
+}
+
+fn read_trace(text: &str, trace_keys: &TraceKeys) -> Result<(Supplied, Reading), String> {
+    let trace = trace::read(text, trace_keys)?;
+    // A log has fewer bytes for a range or a revalidation, so the greatest size is that of the object.
+    let mut sizes = OrderedMap::<u64, u64>::new();
+    for (key, size) in trace.keys.iter().zip(trace.sizes) {
+        let greatest = sizes.entry(*key).or_default();
+        *greatest = size.max(*greatest);
+    }
+    let requests = linked(trace.keys);
+    let objects = requests.iter().filter(|request| request.next == u64::MAX).count();
+    let reading = trace.reading.with_remark(format!("distinct keys: {objects}"));
+    Ok((Supplied { requests, sizes: Arc::new(sizes) }, reading))
 }
 
 /// The requests for these keys, each with the number of the next one for its key.

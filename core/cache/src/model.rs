@@ -4,6 +4,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Blob, CommandId};
 use serde::{Deserialize, Serialize};
 
+use super::sizes::{size_of_path, stated_size};
 use super::{Cache, Cached, Config, Cx, Flaw, Header, Notice, Reply, Store, Ticket, Timer, owner};
 
 #[derive(Clone, Debug, Serialize)]
@@ -12,13 +13,18 @@ pub(super) struct Model {
     misses: OrderedMap<u64, Miss>,
 }
 
-/// The number of the request to the origin that has brought it.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
-pub(super) struct Content(u64);
+pub(super) struct Content {
+    /// The number of the request to the origin that has brought it.
+    fetch: u64,
+    /// It follows from the path, so it is set when the content is stored.
+    #[serde(skip)]
+    size: u64,
+}
 
 impl Cached for Content {
     fn size(&self) -> u64 {
-        4096
+        self.size
     }
 
     fn has_tag(&self, _: &str) -> bool {
@@ -100,17 +106,18 @@ impl Cache {
     }
 
     pub(super) fn on_origin(&mut self, number: u64, cx: &mut Cx<'_>) {
-        self.fill(number, Content(number), cx);
+        self.fill(number, Content { fetch: number, size: 0 }, cx);
     }
 
     fn fill(&mut self, number: u64, content: Content, cx: &mut Cx<'_>) {
         let Some(Miss { path, version, is_forwarded, waiters }) = self.model.misses.remove(&number) else {
             return;
         };
-        if self.model.store.is_current(&path, &content, version)
-            || self.config.parameters.flaw == Flaw::LateFill
-        {
-            self.model.store.insert(&path, content, is_forwarded);
+        let parameters = &self.config.parameters;
+        let is_current =
+            self.model.store.is_current(&path, &content, version) || parameters.flaw == Flaw::LateFill;
+        if is_current && stated_size(&path).is_none_or(|size| size <= parameters.object_max.0) {
+            self.model.store.insert(&path, Content { size: size_of_path(&path), ..content }, is_forwarded);
         }
         for waiter in waiters {
             self.respond(waiter, content, version, cx);
@@ -119,7 +126,7 @@ impl Cache {
 
     fn respond(&mut self, waiter: Waiter, content: Content, version: u64, cx: &mut Cx<'_>) {
         match waiter {
-            Waiter::Client(id) => cx.reply_now(id, Reply::Content(content.0)),
+            Waiter::Client(id) => cx.reply_now(id, Reply::Content(content.fetch)),
             Waiter::Edge((to, number)) => {
                 let response = Blob::new(postcard::to_allocvec(&(content, version)).unwrap_or_default());
                 self.mesh.send(to, Header::Response(number), response, cx);

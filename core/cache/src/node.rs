@@ -177,8 +177,13 @@ impl Protocol for Cache {
     }
 
     fn step(&mut self, input: InputOf<Self>, cx: &mut Cx<'_>) {
+        self.model.store.advance_to(cx.now);
         match input {
             Input::Start { log } => {
+                if self.is_model() {
+                    // Only now are there dice for the policy.
+                    self.model.store = self.config.store(&cx.dice);
+                }
                 self.mesh.start(cx);
                 self.step_log(Input::Start { log }, cx);
                 cx.set(Timer::Heartbeat, Duration::from_millis(10));

@@ -3,11 +3,15 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use seedbed_contract::Duration;
 use seedbed_contract::choice;
+use seedbed_contract::policy::Factory;
 use seedbed_contract::settings;
 use seedbed_contract::settings::Bytes;
+use seedbed_contract::{Dice, Duration};
 use seedbed_core_log as replication;
+
+use super::policy::{Directory, EvictionPolicy};
+use super::{Cached, Store};
 
 settings! {
     /// Parameters of the cache.
@@ -20,7 +24,7 @@ settings! {
         pub public_url: Option<String> = None, in 1..=300;
         /// Where node 0 listens. The other nodes add their numbers to the port. With port 0, each takes a free one.
         pub listen: String = "127.0.0.1:7700".into(), in 1..=64;
-        /// The memory for responses on each node. A simulated object has 4 KiB.
+        /// The memory for responses on each node. A simulated object has 4 KiB, unless the workload gives sizes.
         pub size: Bytes = Bytes(256 << 20), in Bytes(4 << 10)..=Bytes(1 << 40);
         /// Larger responses pass without being stored.
         pub object_max: Bytes = Bytes(15 << 20), in Bytes(0)..=Bytes(15 << 20);
@@ -93,4 +97,17 @@ pub struct Config {
     pub parameters: Parameters,
     pub(super) nodes: u32,
     pub(super) log: Arc<replication::Config<()>>,
+    pub(super) eviction: Option<Factory<dyn EvictionPolicy>>,
+}
+
+impl Config {
+    /// An empty store with the configured size and policy. The policy's draws follow from `dice`.
+    #[must_use]
+    pub fn store<V: Cached>(&self, dice: &Dice<'_>) -> Store<V> {
+        let capacity = self.parameters.size.0;
+        match &self.eviction {
+            Some(policy) => Store::with_policy(Directory::new(policy, capacity, dice)),
+            None => Store::new(capacity),
+        }
+    }
 }

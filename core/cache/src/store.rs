@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::Time;
 use seedbed_contract::ordered::OrderedMap;
 use serde::Serialize;
 
-use super::History;
 use super::eviction::S3Fifo;
+use super::policy::{Directory, Item};
+use super::{History, hash};
 
 /// Copies of other nodes' keys keep one part in so many of a full store.
 const COPIES_SHARE: u64 = 20;
@@ -19,7 +21,8 @@ pub trait Cached {
     fn has_tag(&self, tag: &str) -> bool;
 }
 
-/// The content of one edge: the keys that it owns, and copies of hot keys. Each kind has its own S3-FIFO.
+/// The content of one edge: the keys that it owns, and copies of hot keys. Each kind has its own S3-FIFO, unless the store
+/// has another policy.
 #[derive(Clone, Debug, Serialize)]
 pub struct Store<V> {
     capacity: u64,
@@ -27,6 +30,9 @@ pub struct Store<V> {
     queues: Queues,
     /// The purges that it has applied.
     history: Arc<History>,
+    /// With this, the queues stay empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) directory: Option<Box<Directory>>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -62,13 +68,32 @@ impl<V: Cached> Store<V> {
             entries: OrderedMap::new(),
             queues: Queues { owned: S3Fifo::new(capacity), copies: S3Fifo::new(capacity / COPIES_SHARE) },
             history: Arc::default(),
+            directory: None,
+        }
+    }
+
+    /// An empty store that follows the policy of an empty directory. Its methods panic if that policy fails.
+    #[must_use]
+    pub fn with_policy(directory: Directory) -> Self {
+        let capacity = directory.usage().capacity;
+        Self { directory: Some(Box::new(directory)), ..Self::new(capacity) }
+    }
+
+    /// Advances the clock that its policy sees.
+    pub fn advance_to(&mut self, now: Time) {
+        if let Some(directory) = &mut self.directory {
+            directory.advance_to(now);
         }
     }
 
     /// The number of keys, and their bytes.
     #[must_use]
     pub const fn used(&self) -> (u64, u64) {
-        (self.entries.len() as u64, self.queues.size())
+        let bytes = match &self.directory {
+            Some(directory) => directory.usage().used,
+            None => self.queues.size(),
+        };
+        (self.entries.len() as u64, bytes)
     }
 
     /// The number of purges that it has applied. Note it before you ask the origin.
@@ -80,7 +105,10 @@ impl<V: Cached> Store<V> {
     /// Counts a hit.
     pub fn get(&mut self, key: &str) -> Option<&V> {
         let (key, Held { value, is_copy }) = self.entries.get_key_value(key)?;
-        self.queues.of_kind(*is_copy).hit(key);
+        match &mut self.directory {
+            Some(directory) => directory.hit(hash(key.as_bytes())),
+            None => self.queues.of_kind(*is_copy).hit(key),
+        }
         Some(value)
     }
 
@@ -97,8 +125,21 @@ impl<V: Cached> Store<V> {
 
     /// Adds or replaces a value, and evicts others.
     pub fn insert(&mut self, key: &str, value: V, is_copy: bool) {
-        let is_main = self.remove(key);
         let size = value.size() + key.len() as u64;
+        if let Some(directory) = &mut self.directory {
+            let path: Arc<str> = key.into();
+            // Two paths with the same hash displace each other.
+            let admission =
+                directory.offer(Item { key: hash(key.as_bytes()), size, path: Arc::clone(&path), is_copy });
+            for item in admission.evicted {
+                self.entries.remove(&item.path);
+            }
+            if admission.is_stored {
+                self.entries.insert(path, Held { value, is_copy });
+            }
+            return;
+        }
+        let is_main = self.remove(key);
         let key = Arc::from(key);
         if size > self.capacity {
             return;
@@ -121,8 +162,12 @@ impl<V: Cached> Store<V> {
 
     /// Returns whether the key was popular.
     pub fn remove(&mut self, key: &str) -> bool {
-        let key = Arc::from(key);
-        self.entries.remove(&key);
+        let key: Arc<str> = key.into();
+        if self.entries.remove(&key).is_some()
+            && let Some(directory) = &mut self.directory
+        {
+            directory.remove(hash(key.as_bytes()));
+        }
         let was_popular_as_owned = self.queues.owned.remove(&key);
         let was_popular_as_copy = self.queues.copies.remove(&key);
         was_popular_as_owned || was_popular_as_copy
@@ -138,7 +183,10 @@ impl<V: Cached> Store<V> {
             let stays =
                 purges.clone().is_some_and(|mut purges| !purges.any(|purge| purge.covers(key, value)));
             if !stays {
-                self.queues.of_kind(*is_copy).remove(key);
+                match &mut self.directory {
+                    Some(directory) => _ = directory.remove(hash(key.as_bytes())),
+                    None => _ = self.queues.of_kind(*is_copy).remove(key),
+                }
             }
             stays
         });

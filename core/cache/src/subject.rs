@@ -2,13 +2,14 @@
 
 use seedbed_contract::distribution::Files;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::policy::{Decision, Meter, Policies, Scope};
 use seedbed_contract::{
     Answer, Check, CommandId, Dice, FaultKind, Findings, Gauge, Metric, Observation, Probe, Stopwatch,
     Subject, Time, Turn, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
-use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Purges, Reply};
+use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Purges, Reply, policy};
 
 impl Subject for Cache {
     type Settings = Parameters;
@@ -23,7 +24,24 @@ impl Subject for Cache {
             parameters: parameters.clone(),
             nodes,
             log: replication::Config::new(&parameters.log, nodes.min(3), ())?.among(nodes).into(),
+            eviction: None,
         })
+    }
+
+    fn decisions() -> Vec<Decision> {
+        let about = "S3-FIFO, once for the keys that the node owns and once for copies.";
+        vec![policy::with_classics(policy::decision().with_built_in("s3-fifo", about))]
+    }
+
+    fn set_policies(config: &mut Config, policies: &Policies) -> Result<(), String> {
+        config.eviction = policies.factory();
+        Ok(())
+    }
+
+    fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {
+        if let Some(directory) = &self.model.store.directory {
+            visit(Scope::Life, directory.meter());
+        }
     }
 
     fn metrics() -> Vec<Metric> {
@@ -105,7 +123,7 @@ impl Subject for Cache {
     }
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
-        let path = format!("/{}", load.request(turn.number)?.key);
+        let path = load.path(load.request(turn.number)?.key);
         Some(if load.written.purges.happens(dice.below(u64::MAX)) {
             Command::Purge(Purge::Path(path))
         } else {

@@ -15,6 +15,7 @@ mod tests;
 use seedbed_contract::distribution::{Reading, RowsUsed};
 use seedbed_contract::table::{ColumnName, excerpt};
 
+use crate::sizes::SIZE_MAX;
 use columns::{Separator, has_columns, is_time_key_and_size};
 use fields::Fields;
 use logs::Log;
@@ -52,6 +53,8 @@ seedbed_contract::settings! {
     pub(super) struct TraceKeys {
         /// The column of the trace with the keys: its title, or its position from 1.
         pub column: Option<ColumnName> = None;
+        /// The column of a table with the sizes of objects in bytes: its title, or its position from 1. Only `cache` has sizes.
+        pub size_column: Option<ColumnName> = None;
         /// What stands between the columns of the trace, such as `";"`. A blank stands for any number of blanks and tabs.
         pub separator: Option<String> = None, in 1..=8;
         /// Whether the first line of the trace has titles.
@@ -92,12 +95,18 @@ struct Line<'a> {
 pub(super) struct Trace {
     /// The keys of all requests, in order. A key that is not an integer becomes one by a hash.
     pub(super) keys: Vec<u64>,
+    /// The size in each request, if there is a `size_column`.
+    pub(super) sizes: Vec<u64>,
     pub(super) reading: Reading,
 }
 
 impl Trace {
     fn new(form: &str, keys: Vec<u64>) -> Self {
-        Self { reading: Reading::new(form, keys.len(), "request").with_use(RowsUsed::Commands), keys }
+        Self {
+            reading: Reading::new(form, keys.len(), "request").with_use(RowsUsed::Commands),
+            keys,
+            sizes: Vec::new(),
+        }
     }
 }
 
@@ -114,6 +123,11 @@ pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Trace, String> {
     } else {
         without_operations(text, &lines, keys)?
     };
+    if keys.size_column.is_some() && trace.sizes.len() != trace.keys.len() {
+        return Err(
+            "`size_column` is for tables: also give the position of the keys, as in `column = 2`".into()
+        );
+    }
     match trace.keys.len() as u64 {
         0 => Err("the trace has no requests".into()),
         1..=REQUESTS_MAX => Ok(trace),
@@ -150,7 +164,7 @@ fn without_operations(text: &str, lines: &[Line<'_>], keys: &TraceKeys) -> Resul
         (Some(TraceFormat::Arc), None) => blocks(&lines[usize::from(keys.header == Some(true))..]),
         (Some(_), None) => Ok(whole_lines(lines, keys)),
         (None, Some(_)) => table(lines, comment, keys),
-        (None, None) if keys.separator.is_some() => table(lines, comment, keys),
+        (None, None) if keys.separator.is_some() || keys.size_column.is_some() => table(lines, comment, keys),
         (None, None) if is_arc(lines) => blocks(lines),
         (None, None) if has_columns(lines) => table(lines, comment, keys),
         (None, None) => refuse_stray_rows(lines)
@@ -197,8 +211,7 @@ fn are_mostly_integers(lines: &[Line<'_>]) -> bool {
 }
 
 fn key(text: &str) -> u64 {
-    let hash = || u64::from_le_bytes(blake3::hash(text.trim().as_bytes()).as_bytes().as_chunks().0[0]);
-    integer(text).unwrap_or_else(hash)
+    integer(text).unwrap_or_else(|| crate::hash(text.trim().as_bytes()))
 }
 
 /// Each line is one key.
@@ -271,13 +284,18 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
         titles.get(1).is_none_or(|title| VAGUE_KEY_TITLES.iter().any(|it| it.eq_ignore_ascii_case(title)));
     let by_values =
         || (may_be_key && is_time_key_and_size(&lines[usize::from(has_header)..], separator)).then_some(1);
-    let column = match &keys.column {
-        Some(ColumnName::Position(position)) => *position as usize - 1,
-        Some(ColumnName::Title(title)) => titled(titles, title).ok_or_else(|| {
+    let position = |name: &ColumnName| match name {
+        ColumnName::Position(position) => Ok(*position as usize - 1),
+        ColumnName::Title(title) => titled(titles, title).ok_or_else(|| {
             format!("there is no column {:?}: line {} has {}", excerpt(title), lines[0].number, listed(first))
-        })?,
+        }),
+    };
+    let column = match &keys.column {
+        Some(name) => position(name)?,
         None => column_of_keys(titles).or_else(by_values).ok_or_else(|| ask_for_column(lines[0], first))?,
     };
+    let size_column = keys.size_column.as_ref().map(position).transpose()?;
+    let mut sizes = Vec::new();
     let fields = Fields::around(column, titles, keys);
     let mut requests = Requests::default();
     for line in &lines[usize::from(has_header)..] {
@@ -295,9 +313,23 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
             requests.skip();
         } else {
             fields.add(&cells, &mut requests, keys);
+            if let Some(column) = size_column {
+                sizes.push(size(*line, &cells, column)?);
+            }
         }
     }
-    requests.finish("table", fields.names(titles), keys)
+    Ok(Trace { sizes, ..requests.finish("table", fields.names(titles), keys)? })
+}
+
+fn size(line: Line<'_>, cells: &[&str], column: usize) -> Result<u64, String> {
+    cells.get(column).and_then(|cell| integer(cell)).filter(|size| *size <= SIZE_MAX.0).ok_or_else(|| {
+        format!(
+            "line {} has no number of bytes up to {SIZE_MAX} in column {}: it has {}",
+            line.number,
+            column + 1,
+            listed(cells)
+        )
+    })
 }
 
 /// Whether the first row has titles: a known one, or a word above a column of numbers.

@@ -1,13 +1,14 @@
 //! Eviction policies for objects of equal size. Real nodes use S3-FIFO, with sizes.
 
 mod adaptive;
+mod one_queue;
 mod queue;
 mod s3fifo;
 mod tinylfu;
 
 use serde::Serialize;
 
-use self::queue::{Place, Queue};
+pub(super) use self::one_queue::OneQueue;
 pub(super) use self::s3fifo::S3Fifo;
 
 seedbed_contract::choice! {
@@ -40,9 +41,7 @@ seedbed_contract::choice! {
 pub struct Eviction {
     policy: Policy,
     capacity: u64,
-    queue: Queue<u64>,
-    /// Where `sieve` continues.
-    hand: Place,
+    one_queue: OneQueue,
     s3fifo: S3Fifo<u64>,
     adaptive: adaptive::Adaptive,
     tinylfu: tinylfu::TinyLfu,
@@ -54,8 +53,7 @@ impl Eviction {
         Self {
             policy,
             capacity,
-            queue: Queue::default(),
-            hand: Place::default(),
+            one_queue: OneQueue::default(),
             s3fifo: S3Fifo::new(capacity),
             adaptive: adaptive::Adaptive::default(),
             tinylfu: tinylfu::TinyLfu::default(),
@@ -65,19 +63,10 @@ impl Eviction {
     /// Notes a request for a key that is in the cache.
     pub fn hit(&mut self, key: u64, next: u64) {
         match self.policy {
-            Policy::Fifo => {}
-            Policy::Clock | Policy::Sieve => {
-                if let Some(item) = self.queue.get_mut(&key) {
-                    item.hits = 1;
-                }
-            }
-            Policy::Lru | Policy::Lfu | Policy::Belady => {
-                let rank = self.queue.remove(&key).map_or(0, |item| item.place.rank);
-                self.enqueue(key, rank, next);
-            }
             Policy::S3Fifo => self.s3fifo.hit(&key),
             Policy::Arc => self.adaptive.hit(key),
             Policy::WTinylfu => self.tinylfu.hit(key, self.capacity),
+            policy => self.one_queue.hit(policy, key, next),
         }
     }
 
@@ -92,32 +81,10 @@ impl Eviction {
                 self.s3fifo.insert(key, 1, is_main);
                 return evicted;
             }
-            _ if self.queue.size < self.capacity => None,
-            Policy::Sieve => self.sift(),
-            _ => self.queue.pop_unused(),
+            _ if self.one_queue.len() < self.capacity => None,
+            policy => self.one_queue.evict(policy),
         };
-        self.enqueue(key, 0, next);
+        self.one_queue.insert(self.policy, key, next);
         evicted
-    }
-
-    fn enqueue(&mut self, key: u64, old_rank: u64, next: u64) {
-        let rank = match self.policy {
-            Policy::Lfu => old_rank + 1,
-            // The key that is needed last comes first.
-            Policy::Belady => u64::MAX - next,
-            _ => 0,
-        };
-        self.queue.insert(key, rank, 1, 0);
-    }
-
-    fn sift(&mut self) -> Option<u64> {
-        loop {
-            let mut rest = self.queue.order.range(self.hand..);
-            let key = *rest.next()?.1;
-            self.hand = rest.next().map_or(Place::default(), |(place, _)| *place);
-            if std::mem::take(&mut self.queue.get_mut(&key)?.hits) == 0 {
-                return self.queue.remove(&key).map(|_| key);
-            }
-        }
     }
 }

@@ -1,10 +1,11 @@
 //! A queue of keys that also finds and removes a key in its middle. All policies are made of it.
 
 use seedbed_contract::ordered::OrderedMap;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// Keys in the order of a rank, and of their arrival where that is equal.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(bound(deserialize = "K: Deserialize<'de> + Ord + Clone"))]
 pub(super) struct Queue<K> {
     items: OrderedMap<K, Item>,
     pub(super) order: OrderedMap<Place, K>,
@@ -13,7 +14,7 @@ pub(super) struct Queue<K> {
     pub(super) size: u64,
 }
 
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(super) struct Item {
     pub(super) place: Place,
     pub(super) size: u64,
@@ -21,7 +22,7 @@ pub(super) struct Item {
 }
 
 /// Where a key stands. The lowest place is the front.
-#[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub(super) struct Place {
     pub(super) rank: u64,
     arrival: u64,

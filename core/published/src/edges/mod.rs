@@ -151,8 +151,12 @@ impl Protocol for Edges {
             }
             _ if cx.me == config.origin() => {}
             input => {
-                if let Input::Message { from, message, .. } = input {
-                    self.images.receive(config, self.election.leader, from, message, cx);
+                match input {
+                    Input::Start { .. } => self.images.start(config, cx),
+                    Input::Message { from, message, .. } => {
+                        self.images.receive(config, self.election.leader, from, message, cx);
+                    }
+                    _ => {}
                 }
                 self.election.step(config, &input, cx);
             }

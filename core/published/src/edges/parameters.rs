@@ -1,8 +1,10 @@
 use seedbed_contract::choice;
+use seedbed_contract::policy::Factory;
 use seedbed_contract::settings;
 use seedbed_contract::settings::Probability;
 use seedbed_contract::{Duration, NodeId};
 use seedbed_core_cache::Policy;
+use seedbed_core_cache::policy::EvictionPolicy;
 
 const TIMES: std::ops::RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(3600);
 
@@ -58,6 +60,7 @@ choice! {
 pub struct Config {
     pub(super) parameters: Parameters,
     pub(super) edges: u32,
+    pub(super) eviction: Option<Factory<dyn EvictionPolicy>>,
 }
 
 impl Config {

@@ -1,9 +1,11 @@
 use seedbed_contract::distribution::Files;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::policy::{Decision, Key, Meter, Policies, Scope};
+use seedbed_contract::settings::{Problem, Span};
 use seedbed_contract::{
     Answer, Dice, Findings, Metric, NodeId, Observation, Probe, Protocol, Subject, Turn, View,
 };
-use seedbed_core_cache::{Load, Request};
+use seedbed_core_cache::{Load, Policy, Request, policy};
 
 use super::{Config, Content, Edges, Message, Notice, Parameters};
 
@@ -17,7 +19,32 @@ impl Subject for Edges {
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         let edges =
             nodes.checked_sub(3).ok_or("needs at least 3 nodes: an edge, the origin and the clients")? + 1;
-        Ok(Config { parameters: parameters.clone(), edges })
+        Ok(Config { parameters: parameters.clone(), edges, eviction: None })
+    }
+
+    fn decisions() -> Vec<Decision> {
+        vec![policy::decision().chosen_by::<Policy>(Key::Param("policy"))]
+    }
+
+    fn set_policies(config: &mut Config, policies: &Policies) -> Result<(), String> {
+        config.eviction = policies.factory();
+        if config.eviction.is_some() && config.parameters.capacity.is_none() {
+            return Err(
+                "an eviction policy needs `params.capacity`: without it, edges keep all images".into()
+            );
+        }
+        Ok(())
+    }
+
+    fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {
+        if let Some(directory) = &self.images.directory {
+            visit(Scope::Life, directory.meter());
+        }
+    }
+
+    fn mismatch(_: &Parameters, load: &Load) -> Option<(&'static str, Problem)> {
+        let why = "all images of `edges` have one size: use the protocol `cache`";
+        Some((load.key_of_sizes()?, Problem::new(Span::default(), why)))
     }
 
     fn metrics() -> Vec<Metric> {

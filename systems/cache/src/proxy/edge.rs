@@ -10,7 +10,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode};
 use axum::response::{IntoResponse, Response};
 use hyper::body::Incoming;
-use seedbed_contract::NodeId;
+use seedbed_contract::{Dice, Keys, Life, NodeId};
 use seedbed_core_cache::{Cache, Parameters, Status};
 use seedbed_runtime::http::{ApiState, Problem, rest};
 use tokio::sync::{Semaphore, watch};
@@ -58,7 +58,9 @@ impl Edge {
             parameters.ttl = Some(FOLDER_TTL.into());
         }
         let status = Status { address: format!("http://{address}"), ..Status::default() };
-        let state = State::new(me, parameters.size.0, status);
+        // The draws of an eviction policy need not be secret.
+        let store = api.config().store(&Dice::new(&Keys::from_seed(0), me, Life(0), 0));
+        let state = State::new(me, store, status);
         Self {
             me,
             api,

@@ -91,7 +91,8 @@ impl Edge {
                 _ => return,
             };
             let mut state = self.lock();
-            state.store.purge(&news.history);
+            state.advance_to(now());
+            state.change_store(|store| store.purge(&news.history));
             state.lease_end = began + Duration::from(news.lease);
             state.owners = news.owners;
             for (ticket, question) in news.requests {

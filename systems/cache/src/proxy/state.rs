@@ -7,12 +7,14 @@
 mod tests;
 
 use std::collections::HashMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::header::{AUTHORIZATION, COOKIE};
 use axum::http::{HeaderMap, Method};
-use seedbed_contract::NodeId;
+use seedbed_contract::policy::Failure;
+use seedbed_contract::{NodeId, Time};
 use seedbed_core_cache::{self as cache, Status, Store};
 use seedbed_runtime::http::Problem;
 use serde::{Deserialize, Serialize};
@@ -34,6 +36,8 @@ const PASS: Duration = Duration::from_secs(10);
 pub(super) struct State {
     me: NodeId,
     pub(super) store: Store<Variants>,
+    /// Whether the store's eviction policy has panicked, or has given an illegal answer.
+    has_policy_failed: bool,
     pub(super) lease_end: Duration,
     pub(super) owners: Vec<NodeId>,
     pub(super) status: Status,
@@ -44,17 +48,37 @@ pub(super) struct State {
 }
 
 impl State {
-    /// An edge without a lease, whose empty store has room for so many bytes.
-    pub(super) fn new(me: NodeId, capacity: u64, status: Status) -> Self {
+    /// An edge without a lease, with an empty store.
+    pub(super) fn new(me: NodeId, store: Store<Variants>, status: Status) -> Self {
         Self {
             me,
-            store: Store::new(capacity),
+            store,
+            has_policy_failed: false,
             lease_end: Duration::ZERO,
             owners: Vec::new(),
             status,
             flights: HashMap::new(),
             invalidations: vec![0; HASHES],
         }
+    }
+
+    /// Makes a change that may call the eviction policy. If that fails, the edge says why, drops its store, and acts as one
+    /// without a lease until it restarts. A panic alone would end one connection, and leave the store half changed.
+    pub(super) fn change_store<T: Default>(&mut self, change: impl FnOnce(&mut Store<Variants>) -> T) -> T {
+        catch_unwind(AssertUnwindSafe(|| change(&mut self.store))).unwrap_or_else(|payload| {
+            eprintln!(
+                "error: the cache now passes all requests to the origin: {}",
+                Failure::message_of(&*payload)
+            );
+            self.store = Store::new(0);
+            self.has_policy_failed = true;
+            T::default()
+        })
+    }
+
+    /// Advances the clock that the eviction policy sees.
+    pub(super) fn advance_to(&mut self, now: Duration) {
+        self.store.advance_to(Time(now.as_nanos() as u64));
     }
 
     /// Counts the request of a client. Returns the stored response if that answers it.
@@ -66,29 +90,31 @@ impl State {
         now: Duration,
     ) -> Option<Arc<Stored>> {
         self.status.requests += 1;
+        self.advance_to(now);
         if !self.is_leased(now) || !matches!(*method, Method::GET | Method::HEAD) {
             return None;
         }
-        let stored = self.store.get(key)?.matching(asked)?;
+        let stored = self.change_store(|store| store.get(key)?.matching(asked).cloned())?;
         if !stored.satisfies(asked, now) {
             return None;
         }
         self.status.hits += 1;
-        Some(Arc::clone(stored))
+        Some(stored)
     }
 
     /// Decides how a GET gets its response. The only change of state is that the store counts the request of a peer.
     pub(super) fn plan(&mut self, lookup: &Lookup<'_>, now: Duration) -> Plan {
         let &Lookup { key, asked, asker, may_wait, .. } = lookup;
+        self.advance_to(now);
         let is_leased = self.is_leased(now);
         let version = self.store.version();
         let known = match asker {
             // `hit` has counted this request already.
-            Asker::Client => self.store.peek(key),
-            Asker::Peer => self.store.get(key),
+            Asker::Client => self.store.peek(key).cloned(),
+            Asker::Peer => self.change_store(|store| store.get(key).cloned()),
         };
         // Without a lease, the edge may have missed a purge.
-        let known = known.filter(|_| is_leased).cloned().unwrap_or_default();
+        let known = known.filter(|_| is_leased).unwrap_or_default();
         let old = known.matching(asked);
         if let Some(old) = old
             && old.satisfies(asked, now)
@@ -168,7 +194,8 @@ impl State {
             known.pass_until = pass_until;
         }
         let is_copy = miss.owner.is_some();
-        self.store.insert(&miss.key, known, is_copy);
+        self.advance_to(now);
+        self.change_store(|store| store.insert(&miss.key, known, is_copy));
     }
 
     /// The old response of a miss, if it may take the place of an error of the origin.
@@ -190,13 +217,13 @@ impl State {
     }
 
     pub(super) fn is_leased(&self, now: Duration) -> bool {
-        now < self.lease_end
+        now < self.lease_end && !self.has_policy_failed
     }
 
     /// Removes these URLs, and keeps the responses that are on their way for them out of the store.
     pub(super) fn invalidate(&mut self, keys: &[String]) {
         for key in keys {
-            self.store.remove(key);
+            self.change_store(|store| store.remove(key));
             self.invalidations[counter_of(key)] += 1;
         }
     }

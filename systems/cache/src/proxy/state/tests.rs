@@ -45,7 +45,7 @@ fn response(asked: &str, answered: &str, age: u64) -> Arc<Stored> {
 }
 
 fn empty_edge() -> State {
-    let mut state = State::new(ME, 1 << 20, Status::default());
+    let mut state = State::new(ME, Store::new(1 << 20), Status::default());
     state.lease_end = at(LEASE_END);
     state.owners = vec![ME];
     state
@@ -289,4 +289,13 @@ fn a_stale_response_replaces_an_error_only_with_a_lease_and_without_a_purge() {
             "at {now} s, with a lease until {lease_end} s, {purged} purged"
         );
     }
+}
+
+#[test]
+fn an_edge_whose_policy_has_failed_has_no_lease() {
+    let mut state = State::new(ME, Store::new(1 << 20), Status::default());
+    state.lease_end = Duration::MAX;
+    state.store.insert(KEY, Variants::default(), false);
+    state.change_store::<()>(|_| panic!("the policy has a bug"));
+    assert!(!state.is_leased(Duration::ZERO) && state.store.peek(KEY).is_none());
 }

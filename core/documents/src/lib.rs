@@ -9,6 +9,7 @@ pub mod document;
 mod id;
 mod limits;
 mod pointer;
+pub mod policy;
 pub mod reconcile;
 mod refusal;
 pub mod replica;

@@ -39,6 +39,7 @@ mod merging;
 mod messages;
 mod packed;
 mod parameters;
+mod partners;
 mod preload;
 mod probe;
 mod pushing;
@@ -62,6 +63,7 @@ use self::clocks::StampLead;
 use self::copies::PendingWrite;
 use self::exchange::Exchange;
 use self::handover::Batch;
+use self::partners::Chooser;
 use self::pushing::FreshWrite;
 use self::readiness::FirstSync;
 use self::sessions::OpenRequest;
@@ -105,6 +107,9 @@ pub struct Replica {
     due: OrderedSet<Name>,
     /// The number of rounds of anti-entropy so far.
     rounds: u64,
+    /// Set if a custom policy chooses the partners of the rounds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    chooser: Option<Box<Chooser>>,
     /// The collections of the last round that wait for a session, each with the member.
     waiting: VecDeque<(NodeId, Name)>,
     /// The documents to push, each with the member that it came from.
@@ -201,6 +206,7 @@ impl Protocol for Replica {
             doubted: OrderedSet::new(),
             due: OrderedSet::new(),
             rounds: 0,
+            chooser: None,
             waiting: VecDeque::new(),
             fresh: OrderedSet::new(),
             catalogue: 0,

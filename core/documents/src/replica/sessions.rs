@@ -12,16 +12,13 @@ use seedbed_contract::{Context, Duration, NodeId};
 
 use super::exchange::{Exchange, SessionStart};
 use super::messages::{Message, Notice, SessionId, Timer};
-use super::{Peers, Replica, SyncIndex};
+use super::{Replica, SyncIndex};
 use crate::reconcile::{self, Method, Session, SessionOutcome, WRITERS_MAX};
 use crate::store::Change;
 use crate::{Name, Stamp, VersionVector};
 
 /// The maximum number of attempts to send a message, before the session is given up.
 const ATTEMPTS: u8 = 3;
-
-/// A replica that syncs with its neighbours chooses any member once in this many rounds.
-const FAR_EVERY: u64 = 5;
 
 /// A session may request up to twice as many documents as there are, plus this many.
 const GIVE_SLACK: usize = 1_000;
@@ -124,24 +121,6 @@ impl Replica {
         self.open_next(cx);
     }
 
-    fn partner(&mut self, cx: &mut Context<'_, Self>) -> Option<NodeId> {
-        if self.others.is_empty() {
-            return None;
-        }
-        self.rounds += 1;
-        let count = self.others.len() as u64;
-        let chosen = match self.config.parameters.peers {
-            Peers::Neighbours if !self.rounds.is_multiple_of(FAR_EVERY) => {
-                let after = self.others.partition_point(|&other| other < self.me) as u64;
-                // The next node in the ring of ids, then the previous one.
-                if self.rounds.is_multiple_of(2) { after % count } else { (after + count - 1) % count }
-            }
-            // A random member: to learn what every member has, a replica needs a session with each of them.
-            _ => cx.dice.below(count),
-        };
-        Some(self.others[chosen as usize])
-    }
-
     pub(super) fn open(&mut self, peer: NodeId, collection: Name, cx: &mut Context<'_, Self>) {
         let (number, salt) = drawn(cx);
         let options = self.options(&collection, peer);
@@ -153,6 +132,9 @@ impl Replica {
             local_version: set.versions().clone(),
             arrival: self.store.arrivals(),
         };
+        if let Some(chooser) = &mut self.chooser {
+            chooser.on_opened(peer, &collection, cx.now);
+        }
         self.exchanges.insert(id, Exchange::new(peer, collection, session, start));
         self.say_open(id, body, cx);
         cx.set(Timer::Answer(id), self.config.parameters.patience);
@@ -456,9 +438,17 @@ impl Replica {
         }
     }
 
-    fn notify_end(&self, exchange: &Exchange, outcome: Option<SessionOutcome>, cx: &mut Context<'_, Self>) {
+    fn notify_end(
+        &mut self,
+        exchange: &Exchange,
+        outcome: Option<SessionOutcome>,
+        cx: &mut Context<'_, Self>,
+    ) {
         let Exchange { peer, documents, bytes, .. } = *exchange;
         cx.notify(Notice::Reconciled { peer, outcome, cost: exchange.session.counters(), documents, bytes });
+        if let Some(chooser) = &mut self.chooser {
+            chooser.on_ended(exchange, outcome.is_some(), cx);
+        }
     }
 }
 

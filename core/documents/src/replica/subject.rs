@@ -1,5 +1,6 @@
 //! Replicas as a subject of experiments.
 
+use seedbed_contract::policy::{Decision, Key, Meter, Policies, Scope};
 use seedbed_contract::settings::{Probability, Problem, Span};
 use seedbed_contract::{
     Answer, Check, Dice, FaultKind, Gauge, Json, Metric, NodeId, Place, Subject, Time, Turn,
@@ -8,7 +9,9 @@ use seedbed_contract::{
 use super::forge::ENOUGH;
 use super::messages::{Command, Notice, Reply};
 use super::parameters::{Ask, Load};
-use super::{Config, Parameters, Replica, ReplicaProbe};
+use super::partners::Chooser;
+use super::{Config, Parameters, Peers, Replica, ReplicaProbe};
+use crate::policy::PeerPolicy;
 use crate::reconcile::SessionOutcome;
 use crate::store::Query;
 use crate::{DocumentId, Name};
@@ -34,6 +37,27 @@ impl Subject for Replica {
             ));
         }
         Ok(Config { parameters: parameters.clone(), nodes })
+    }
+
+    fn decisions() -> Vec<Decision> {
+        let decision = Decision::new::<dyn PeerPolicy>("with which peer a replica syncs next");
+        vec![decision.chosen_by::<Peers>(Key::Param("peers")).local()]
+    }
+
+    /// The configuration has only public fields, so it cannot take the policy. Each replica gets it in `equip`.
+    fn set_policies(_: &mut Config, _: &Policies) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn equip(&mut self, policies: &Policies) {
+        let factory = policies.factory::<dyn PeerPolicy>();
+        self.chooser = factory.map(|factory| Box::new(Chooser::new(factory.instance())));
+    }
+
+    fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {
+        if let Some(chooser) = &self.chooser {
+            visit(Scope::Life, chooser.policy.meter());
+        }
     }
 
     fn adapt(parameters: &mut Parameters, place: &Place) {

@@ -12,6 +12,7 @@ import os
 import sys
 import textwrap
 import threading
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from types import BuiltinMethodType, CodeType, MethodType
@@ -23,6 +24,7 @@ from ._node import Node
 _SAVED = '''"""The class {name}, as `seedbed.run` has saved it for the processes of an experiment."""
 
 import base64
+import io
 import linecache
 import pickle
 import sys
@@ -33,9 +35,16 @@ sys.path += [path for path in {paths!r} if path not in sys.path]
 # The lines of its cells, for tracebacks.
 linecache.cache.update({{file: (0, None, lines, file) for file, lines in {lines!r}.items()}})
 
-{name} = pickle.loads(base64.b64decode("""
+
+class _Reader(pickle.Unpickler):
+    def persistent_load(self, stand_in):
+        kind, content = stand_in
+        return kind(content)
+
+
+{name} = _Reader(io.BytesIO(base64.b64decode("""
 {pickled}
-"""))
+"""))).load()
 '''
 
 
@@ -112,12 +121,21 @@ def _evaluate_annotations(cls: type) -> None:
         getattr(declaring, "__annotations__", None)
 
 
-def _saved(cls: type) -> str:
+def _pickled(root: object, lines: dict[str, list[str]], name_of_type: Callable[[object], str]) -> bytes:
+    """The same cells must give the same bytes in a new kernel, or no experiment could resume there. Adds their `lines`."""
     import cloudpickle
 
-    lines: dict[str, list[str]] = {}
+    by_random_name = getattr(cloudpickle.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID", {})
 
     class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+        def persistent_id(self, value: Any) -> tuple[type, object] | None:
+            if type(value) is str and value in by_random_name:
+                return str, name_of_type(by_random_name[value])
+            # The order of a set of texts differs from kernel to kernel.
+            if type(value) in (set, frozenset) and len(value) > 1 and all(type(item) is str for item in value):
+                return type(value), sorted(value)
+            return None
+
         def reducer_override(self, value: object) -> Any:
             # Some versions of cloudpickle drop the name of the file, which tracebacks need.
             if isinstance(value, CodeType):
@@ -126,12 +144,25 @@ def _saved(cls: type) -> str:
                 return operator.methodcaller("replace", co_filename=file), (_Reduced(self.dispatch_table[CodeType](value)),)
             return _by_reference(value) or _reduced_type(value) or super().reducer_override(value)
 
-    _evaluate_annotations(cls)
     pickled = io.BytesIO()
+    Pickler(pickled).dump(root)
+    return pickled.getvalue()
+
+
+def _saved(cls: type) -> str:
+    lines: dict[str, list[str]] = {}
+    digests: list[str] = []
+
+    def name_of_type(inner: object) -> str:
+        """Two saved classes share the types that have the same name here. Equal types in one of them stay apart."""
+        digests.append(hashlib.sha256(_pickled(inner, {}, lambda _: "")).hexdigest())
+        return f"{digests[-1]}-{digests.count(digests[-1])}"
+
+    _evaluate_annotations(cls)
     try:
-        Pickler(pickled).dump(cls)
+        pickled = _pickled(cls, lines, name_of_type)
     except Exception as error:
         raise TypeError(f"`{cls.__name__}` refers to something that no other process can get: {error}") from error
     own_paths = [os.path.abspath(path) for path in sys.path if not path.startswith((sys.prefix, sys.base_prefix))]
-    encoded = textwrap.fill(base64.b64encode(pickled.getvalue()).decode(), 120)
+    encoded = textwrap.fill(base64.b64encode(pickled).decode(), 120)
     return _SAVED.format(name=cls.__name__, version=tuple(sys.version_info[:2]), paths=own_paths, lines=lines, pickled=encoded)

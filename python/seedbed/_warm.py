@@ -44,6 +44,8 @@ class Baseline:
         sys.meta_path[:] = [finder for finder in sys.meta_path if not isinstance(finder, Code)]
         importlib.invalidate_caches()
         importlib.import_module("linecache").clearcache()
+        # Otherwise, a class from a notebook would be the same object as in an earlier experiment.
+        getattr(sys.modules.get("cloudpickle.cloudpickle"), "_DYNAMIC_CLASS_TRACKER_BY_ID", {}).clear()
         forget_protocols()
         return True
 

@@ -18,6 +18,7 @@ from ._sync import Event, Lock, Queue, QueueEmpty, QueueFull
 from ._tasks import NO_ANSWER, Answer, Task
 
 if TYPE_CHECKING:
+    from . import policy
     from ._experiments import check, hunt, run
     from ._findings import Finding, HuntFailure
     from ._results import Results, load
@@ -67,6 +68,7 @@ __all__ = [
     "check",
     "hunt",
     "load",
+    "policy",
     "run",
 ]
 
@@ -86,10 +88,12 @@ _IMPORTED_ON_USE = {
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
-        if name not in _IMPORTED_ON_USE:
-            raise AttributeError(f"module 'seedbed' has no attribute {name!r}")
         from importlib import import_module
 
+        if name == "policy":
+            return import_module("seedbed.policy")
+        if name not in _IMPORTED_ON_USE:
+            raise AttributeError(f"module 'seedbed' has no attribute {name!r}")
         return getattr(import_module(f"seedbed.{_IMPORTED_ON_USE[name]}"), name)
 
     def __dir__() -> list[str]:

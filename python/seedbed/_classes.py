@@ -20,6 +20,7 @@ from typing import Any, NewType
 
 from ._constants import warn_of_changed_constants
 from ._node import Node
+from .policy import Policy
 
 _SAVED = '''"""The class {name}, as `seedbed.run` has saved it for the processes of an experiment."""
 
@@ -61,9 +62,9 @@ def generated_file(name: str, text: str) -> Path:
 
 
 def name_of(cls: type) -> str:
-    """The value of `protocol` for this class."""
-    if not issubclass(cls, Node):
-        raise TypeError(f"`{cls.__name__}` is not a subclass of `seedbed.Node`")
+    """The value of `protocol`, or of a key of `[policy]`, for this class."""
+    if not issubclass(cls, Node | Policy):
+        raise TypeError(f"`{cls.__name__}` is not a subclass of `seedbed.Node`, or of a policy in `seedbed.policy`")
     module = sys.modules.get(cls.__module__)
     file = getattr(module, "__file__", None) or ""
     # Importing a script again would start its experiment again.

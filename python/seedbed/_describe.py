@@ -49,13 +49,13 @@ class Description:
         for name in _handlers(Probe):
             if getattr(getattr(getattr(self.probe, name), "__code__", None), "co_flags", 0) & _SUSPENDS:
                 raise LoadError(f"a probe cannot wait: write `Probe.{name}` without `async` and without `yield`")
-        self.declarations = {**_declarations(node), **_declarations(self.probe)}
+        self.declarations = {**declarations_of(node), **declarations_of(self.probe)}
         self.conditions = {condition.name: condition for condition in self.all_of(Condition)}
         self.roles = self._names("roles")
         self.ready_checks = self._names("ready_checks")
-        loads = _nested(node, "Load") + ([] if _overrides(node, Node, "command") else [RegisterLoad])
+        loads = nested_classes(node, "Load") + ([] if overrides(node, Node, "command") else [RegisterLoad])
         self.fields = {
-            "Params": Fields("Params", _nested(node, "Params"), annotations_of),
+            "Params": Fields("Params", nested_classes(node, "Params"), annotations_of),
             "Load": Fields("Load", loads, annotations_of),
         }
         for metric in self.all_of(Metric):
@@ -103,11 +103,11 @@ class Description:
             "metrics": [{**named(metric), "unit": metric.unit, "kind": metric.kind} for metric in self.all_of(Metric)],
             "params": self.fields["Params"].declared(),
             "load": self.fields["Load"].declared(),
-            "probe_methods": {name: _overrides(self.probe, Probe, name) for name in _handlers(Probe)},
+            "probe_methods": {name: overrides(self.probe, Probe, name) for name in _handlers(Probe)},
             "has_probe": has_probe,
             "is_looked_at": has_probe or bool(self.conditions) or any(number.at_end for number in self.all_of(Number)),
             "validates": self.fields["Params"].validates,
-            "takes_commands": _overrides(self.node, Node, "on_command"),
+            "takes_commands": overrides(self.node, Node, "on_command"),
         }
         try:
             return json.dumps(declared, allow_nan=False)
@@ -117,7 +117,7 @@ class Description:
     def warn_of_misspelt_handlers(self) -> None:
         """Seedbed would never call such a method."""
         for own, base in ((self.node, Node), (self.probe, Probe)):
-            missing = [name for name in _handlers(base) if not _overrides(own, base, name)]
+            missing = [name for name in _handlers(base) if not overrides(own, base, name)]
             for name in (name for name in _handlers(own) if not hasattr(base, name)):
                 import difflib
 
@@ -130,11 +130,11 @@ def _handlers(cls: type) -> list[str]:
     return [name for name in dir(cls) if name.startswith("on_")]
 
 
-def _overrides(cls: type, base: type, name: str) -> bool:
+def overrides(cls: type, base: type, name: str) -> bool:
     return getattr(cls, name) is not getattr(base, name)
 
 
-def _nested(node: type, name: str) -> list[type]:
+def nested_classes(node: type, name: str) -> list[type]:
     """The nested classes of this name in a node and its bases, the most derived first."""
     nested = [vars(base)[name] for base in node.__mro__ if name in vars(base)]
     if not all(isinstance(cls, type) for cls in nested):
@@ -142,6 +142,6 @@ def _nested(node: type, name: str) -> list[type]:
     return list(dict.fromkeys(nested))
 
 
-def _declarations(cls: type) -> dict[str, Declaration]:
+def declarations_of(cls: type) -> dict[str, Declaration]:
     attributes = {name: value for base in reversed(cls.__mro__) for name, value in vars(base).items()}
     return {value.name: value for value in attributes.values() if isinstance(value, Declaration)}

@@ -20,9 +20,13 @@ STEP_SECONDS_MAX = 8
 """The watchdog ends a step that has computed or been blocked for this time. The runner itself would give up after 10 s."""
 
 
+def without_addresses(text: str) -> str:
+    return _ADDRESS.sub(">", text)
+
+
 def headline(error: BaseException) -> str:
     """The type and the message of an exception, on one line."""
-    message = _ADDRESS.sub(">", " ".join(str(error).split()))[:_HEADLINE_LENGTH_MAX]
+    message = without_addresses(" ".join(str(error).split()))[:_HEADLINE_LENGTH_MAX]
     return f"{type(error).__name__}: {message}" if message else type(error).__name__
 
 

@@ -142,6 +142,10 @@ class Fields:
         """For the native module."""
         return [field.declared() for field in self.all.values()]
 
+    def written(self, given: Mapping[str, object]) -> dict[str, object]:
+        """Values from Python code as a scenario would write them."""
+        return {name: _written(it, self.all[name].type.declared if name in self.all else None) for name, it in given.items()}
+
     def values(self, read: Mapping[str, object]) -> Any:
         """The object that nodes get for what the native module has read."""
         values: object = object.__new__(self._class)

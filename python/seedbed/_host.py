@@ -3,14 +3,15 @@
 import io
 import os
 import sys
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
 from . import _native
 
 if TYPE_CHECKING:
-    from ._code import File
-    from ._source import Source
+    from ._code import Code, File
+    from ._source import ImportedCode
 
 # Only these commands run the code of a scenario or a cluster. All others read its declarations from its text.
 EXECUTING_COMMANDS = frozenset(
@@ -46,7 +47,8 @@ class Host:
 
     def __init__(self, command: str) -> None:
         self._command = command
-        self._sources: dict[tuple[str, Path, tuple[File, ...]], Source] = {}
+        self._executes = command in EXECUTING_COMMANDS or command == WORKER
+        self._sources: dict[tuple[str, Path, tuple[File, ...]], ImportedCode] = {}
         self._named: set[str] = set()
         self.name = "seedbed" if command == WORKER else command_name()
         self.python = sys.executable
@@ -60,19 +62,36 @@ class Host:
         from ._code import Code
 
         code = Code(file, folder)
-        if self._command not in EXECUTING_COMMANDS and self._command != WORKER:
+        if not self._executes:
             from ._static import StaticSource
 
             # A merge with missing metrics would lose their columns.
             return StaticSource(code, class_name, must_be_whole=self._command == "merge")
         from ._source import Source
 
+        return self._imported(code, class_name, folder, lambda: Source(code, class_name, folder))
+
+    def load_policy(self, kind: str, file: str, class_name: str, folder: Path) -> object:
+        """Like `load`, for a key of `[policy]`."""
+        from ._code import Code
+
+        code = Code(file, folder)
+        if not self._executes:
+            from .policy._static import StaticPolicySource
+
+            return StaticPolicySource(code, class_name, kind, must_be_whole=self._command == "merge")
+        from .policy._source import PolicySource
+
+        return self._imported(code, f"{kind} policy {class_name}", folder, lambda: PolicySource(code, class_name, folder, kind))
+
+    def _imported(self, code: "Code", name: str, folder: Path, import_it: "Callable[[], ImportedCode]") -> object:
+        """Imports the same texts only once under each name."""
         if not self._named:
             self._prepare()
         self._name([file.path for file in code.files.values() if file.text or file is code.files[code.main]])
-        key = (class_name, folder, tuple(code.files.values()))
+        key = (name, folder, tuple(code.files.values()))
         if key not in self._sources:
-            self._sources[key] = Source(code, class_name, folder)
+            self._sources[key] = import_it()
         source = self._sources[key]
         self._name(code.read_outside(source.imported))
         return source

@@ -11,6 +11,8 @@ if TYPE_CHECKING:
     from ._tasks import Tasks
 
 VERSION: str
+bindings: Any
+"""See `policy/_bindings.pyi`."""
 
 class Context:
     """The step that is under way on this thread."""

@@ -29,24 +29,30 @@ def after_import(name: str, patch: Callable[[Any], None]) -> None:
     """Calls `patch` with a module before anybody can use it. Protocols that never import it pay nothing."""
     if name in sys.modules:
         patch(sys.modules[name])
-    else:
-        sys.meta_path.insert(0, _PatchingFinder(name, patch))
+        return
+    # Python uses only the first finder that knows a module.
+    for finder in sys.meta_path:
+        if isinstance(finder, _PatchingFinder) and finder.name == name:
+            finder.patches.append(patch)
+            return
+    sys.meta_path.insert(0, _PatchingFinder(name, patch))
 
 
 class _PatchingFinder:
     def __init__(self, name: str, patch: Callable[[Any], None]) -> None:
-        self._name = name
-        self._patch = patch
+        self.name = name
+        self.patches = [patch]
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
-        spec = PathFinder.find_spec(name, path) if name == self._name else None
+        spec = PathFinder.find_spec(name, path) if name == self.name else None
         if spec is None or spec.loader is None:
             return None
         execute = spec.loader.exec_module
 
         def execute_and_patch(module: ModuleType) -> None:
             execute(module)
-            self._patch(module)
+            for patch in self.patches:
+                patch(module)
 
         spec.loader.exec_module = execute_and_patch  # type: ignore[method-assign]
         return spec

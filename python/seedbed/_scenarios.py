@@ -22,8 +22,9 @@ Protocol: TypeAlias = str | type[Node]
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
 # `--set` takes such a text without quotes.
 _BARE_TEXT = re.compile(r"(?!(true|false|inf|nan)$)([A-Za-z/][\w/.:-]*|\d+[a-z]*s)")
+_POLICY_KEY = re.compile(r"policy\.\w+")
 # The values of these keys are never files.
-_WORDS = ("title", "question", "answer", "notes", "name", "label", "caption", "only")
+_WORDS = ("title", "question", "answer", "notes", "name", "label", "caption", "only", "candidate")
 
 
 def arguments(scenario: Scenario, protocol: Protocol | Sequence[Protocol] | None, sets: Mapping[str, object] | None) -> list[str]:
@@ -38,6 +39,8 @@ def arguments(scenario: Scenario, protocol: Protocol | Sequence[Protocol] | None
         raise ValueError("`protocol` is an empty list")
     if isinstance(scenario, Mapping) or len(protocols) > 1 or (protocols and _sweeps_protocol(scenario)):
         file = str(_write(scenario, protocols))
+        folder = Path() if isinstance(scenario, Mapping) else Path(scenario).parent
+        sets |= {key: _with_paths(value, folder) for key, value in sets.items() if _POLICY_KEY.fullmatch(key)}
     else:
         file = os.path.abspath(scenario) if os.path.exists(scenario) else os.fspath(scenario)
         if protocols:
@@ -112,16 +115,21 @@ def _write(scenario: Scenario, protocols: Sequence[Protocol]) -> Path:
     return generated_file(f"{path.stem}.toml", _document(_with_paths(keys, path.parent)))
 
 
-def _case(given: Protocol, value: Protocol) -> dict[str, object]:
-    return {"label": given.__name__ if isinstance(given, type) else given, "set": {"protocol": value}}
+def _label(given: object) -> object:
+    return given.__name__ if isinstance(given, type) else given
+
+
+def _case(given: Protocol, value: Protocol, key: str = "protocol") -> dict[str, object]:
+    return {"label": _label(given), "set": {key: value}}
 
 
 def _with_labels(axis: Mapping[str, Any]) -> Mapping[str, Any]:
     """Charts should not show the paths of classes."""
-    if axis.get("key") != "protocol" or "values" not in axis:
+    swept = str(axis.get("key"))
+    if not (swept == "protocol" or _POLICY_KEY.fullmatch(swept)) or "values" not in axis:
         return axis
     others = {key: value for key, value in axis.items() if key not in ("key", "values")}
-    return {"name": "protocol", **others, "cases": [_case(value, value) for value in axis["values"]]}
+    return {"name": swept, **others, "cases": [_case(value, value, swept) for value in axis["values"]]}
 
 
 def _located(value: Protocol, folder: Path) -> str:
@@ -134,7 +142,7 @@ def _located(value: Protocol, folder: Path) -> str:
 
 def _with_paths(value: Any, folder: Path) -> Any:
     if isinstance(value, Mapping):
-        return {key: item if key in _WORDS else _with_paths(item, folder) for key, item in value.items()}
+        return {key: _label(item) if key in _WORDS else _with_paths(item, folder) for key, item in value.items()}
     if isinstance(value, list | tuple):
         return [_with_paths(item, folder) for item in value]
     if isinstance(value, os.PathLike):

@@ -2,10 +2,11 @@
 
 import copy
 import sys
+from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from pathlib import Path
 from types import ModuleType
-from typing import Any, get_type_hints
+from typing import Any, TypeVar, get_type_hints
 
 from . import _failures, _generators, _native
 from ._code import Code
@@ -19,26 +20,28 @@ from ._paths import shown_path
 from ._shared import Namespaces, SharedState
 from ._values import Classes, attributes
 
+T = TypeVar("T")
+
 # The status of a real node shows this many attributes, with this many characters each.
 _FACTS_MAX = 8
 _FACT_LENGTH_MAX = 40
 
 
-def find_class(module: Mapping[str, object], name: str, file: str) -> type[Node]:
-    """The subclass of `Node` with this name among the globals of a module."""
+def find_class(module: Mapping[str, object], name: str, file: str, base: type[T]) -> type[T]:
+    """The subclass of `base` with this name among the globals of a module."""
     first, *inner = name.split(".")
     found = module.get(first)
     for part in inner:
         found = getattr(found, part, None)
-    if isinstance(found, type) and issubclass(found, Node):
+    if isinstance(found, type) and issubclass(found, base):
         return found
     if found is not None:
-        raise LoadError(f"`{name}` is not a subclass of `seedbed.Node`")
-    others = [key for key, value in module.items() if isinstance(value, type) and issubclass(value, Node) and value is not Node]
+        raise LoadError(f"`{name}` is not a subclass of `{base.__module__.rpartition('.')[0]}.{base.__name__}`")
+    others = [key for key, value in module.items() if isinstance(value, type) and issubclass(value, base) and value is not base]
     raise LoadError(f"{file} has no class `{name}`" + (f"\nit has {', '.join(others)}" if others else ""))
 
 
-def _annotations(cls: type) -> Mapping[str, object]:
+def annotations_of(cls: type) -> Mapping[str, object]:
     try:
         hints = get_type_hints(cls, include_extras=True)
     except Exception as error:
@@ -46,8 +49,10 @@ def _annotations(cls: type) -> Mapping[str, object]:
     return {name: hints[name] for name in cls.__annotations__}
 
 
-class Source:
-    """A class that has been imported."""
+class ImportedCode(ABC):
+    """The code of a protocol or a policy, with the guards that keep its runs independent of each other."""
+
+    ADVICE_ON_STATE = "keep state in attributes of `self` that `on_start` sets"
 
     def __init__(self, code: Code, class_name: str, folder: Path) -> None:
         self._code, self._class_name = code, class_name
@@ -56,9 +61,6 @@ class Source:
         self._import()
         self.imported = [module for name, module in sys.modules.items() if name not in before]
         """All modules that its first import has brought into this process."""
-        self.description.warn_of_misspelt_handlers()
-        self.declared = self.description.to_json()
-        self.ready_checks = self.description.ready_checks
 
     def _import(self) -> None:
         file = shown_path(self._code.files[self._code.main].path)
@@ -69,26 +71,22 @@ class Source:
         except BaseException as error:
             raise LoadError(f"cannot import {file}: {_failures.headline(error)}\n{_failures.frames(error)}") from None
         generators = _generators.end_import(file)
-        node = find_class(vars(self._modules[self._code.main]), self._class_name, file)
-        self.description = Description(node, _annotations)
-        namespaces = Namespaces(self._modules)
-        self.classes = Classes(namespaces.classes)
-        self._shared = SharedState(namespaces, generators)
+        self._namespaces = Namespaces(self._modules)
+        self._describe(vars(self._modules[self._code.main]), file)
+        self._shared = SharedState(self._namespaces, generators)
         # The parameters that the present run has used.
-        self.values: dict[Setup, Any] = {}
+        self.values: dict[object, Any] = {}
 
-    def setup(self, fields: str, read: Mapping[str, object]) -> "Setup":
-        """`fields` is "Params" or "Load"."""
-        return Setup(self, fields, read)
+    @abstractmethod
+    def _describe(self, module: Mapping[str, object], file: str) -> None:
+        """Finds the class among the globals of its module, after each import."""
 
-    def make_values(self, setup: "Setup") -> Any:
-        """Each run gets lists and dicts of its own."""
-        values = self.values[setup] = self.description.fields[setup.fields].values(copy.deepcopy(setup.read))
-        self._shared.watch_parameters(setup.fields, values)
-        return values
+    def activate(self) -> None:
+        """Lets imports find its modules."""
+        self._code.activate(self._modules)
 
     def begin_run(self, seed: int) -> None:
-        self._code.activate(self._modules)
+        self.activate()
         self._data.begin_run()
         _generators.begin_run(seed)
         self._shared.begin()
@@ -101,14 +99,37 @@ class Source:
         changed = self._shared.changed()
         for name in changed:
             _native.warn(
-                f"a run has changed {name}, which all nodes share and which survives their crashes: "
-                "keep state in attributes of `self` that `on_start` sets"
+                f"a run has changed {name}, which all nodes share and which survives their crashes: {self.ADVICE_ON_STATE}"
             )
         drawn_from = self._shared.seeded_generators_used()
         for place in drawn_from:
             _generators.warn_of_fixed_seed(place)
         if changed or drawn_from:
             self._import()
+
+
+class Source(ImportedCode):
+    """The class of a protocol that has been imported."""
+
+    def __init__(self, code: Code, class_name: str, folder: Path) -> None:
+        super().__init__(code, class_name, folder)
+        self.description.warn_of_misspelt_handlers()
+        self.declared = self.description.to_json()
+        self.ready_checks = self.description.ready_checks
+
+    def _describe(self, module: Mapping[str, object], file: str) -> None:
+        self.description = Description(find_class(module, self._class_name, file, Node), annotations_of)
+        self.classes = Classes(self._namespaces.classes)
+
+    def setup(self, fields: str, read: Mapping[str, object]) -> "Setup":
+        """`fields` is "Params" or "Load"."""
+        return Setup(self, fields, read)
+
+    def make_values(self, setup: "Setup") -> Any:
+        """Each run gets lists and dicts of its own."""
+        values = self.values[setup] = self.description.fields[setup.fields].values(copy.deepcopy(setup.read))
+        self._shared.watch_parameters(setup.fields, values)
+        return values
 
     def end_of_run(self, view: View) -> None:
         """Shows the probe the end of a run, and gives the metrics their last values."""

@@ -15,18 +15,21 @@ from typing import Any
 
 import seedbed
 
-from . import _native
+from . import _native, policy
 from ._code import Code
 from ._describe import Description
 from ._errors import LoadError
 from ._paths import shown_path
 from ._source import find_class
+from .policy._describe import KINDS
 
 _DECLARATIONS = ("Check", "Condition", "Counter", "Invariant", "Number", "Samples", "Series", "Stopwatch", "Word")
 _SEEDBED_NAMES = (*_DECLARATIONS, "Node", "Probe", "Duration", "Probability", "RandomDuration", "RandomNumber", "Size")
+_POLICIES = SimpleNamespace(**{kind.base.__name__: kind.base for kind in KINDS.values()}, Policy=policy.Policy)
 # All that the text can reach outside itself.
 _MODULES = {
-    "seedbed": SimpleNamespace(**{name: getattr(seedbed, name) for name in _SEEDBED_NAMES}),
+    "seedbed": SimpleNamespace(**{name: getattr(seedbed, name) for name in _SEEDBED_NAMES}, policy=_POLICIES),
+    "seedbed.policy": _POLICIES,
     "typing": SimpleNamespace(**{name: getattr(typing, name) for name in ("Annotated", "Any", "List", "Literal", "Optional")}),
     "enum": SimpleNamespace(Enum=enum.Enum, IntEnum=enum.IntEnum, StrEnum=enum.StrEnum, auto=enum.auto),
     "datetime": SimpleNamespace(timedelta=datetime.timedelta),
@@ -75,6 +78,8 @@ class _Reader:
         names = vars(self._modules[module])
         if isinstance(statement, ast.Import):
             names.update({alias.asname or alias.name: self.module(alias.name) for alias in statement.names})
+            if any(alias.name == "seedbed.policy" and alias.asname is None for alias in statement.names):
+                names["seedbed"] = self.module("seedbed")
         elif isinstance(statement, ast.ImportFrom):
             base = self._code.imported_from(module, statement)
             offered = vars(self.module(base))
@@ -200,33 +205,42 @@ class StaticSource:
     """What the native module needs of a class that never runs."""
 
     def __init__(self, code: Code, class_name: str, must_be_whole: bool) -> None:
-        file = shown_path(code.files[code.main].path)
-        names = vars(_Reader(code).module(code.main))
-        found = names.get(class_name)
-        unread = _unread(found) if isinstance(found, type) else []
-        is_computed = found is None and any(
-            isinstance(node, ast.Name | ast.alias | ast.ClassDef)
-            and class_name in (ast.unparse(node), getattr(node, "name", None))
-            for node in ast.walk(code.trees[code.main])
-        )
-        if is_computed:
-            node, unread = type(class_name, (seedbed.Node,), {"on_command": _function()}), [class_name]
-        elif unread and isinstance(found, type) and not issubclass(found, seedbed.Node):
-            node = type(class_name, (found, seedbed.Node), {})
-        else:
-            node = find_class(names, class_name, file)
-        if unread:
-            words = f"this command runs no code, so it cannot read all declarations in {file}: {'; '.join(unread)}"
-            if must_be_whole:
-                raise LoadError(words)
-            _native.warn(f"{words}. It takes their names for unknown ones; `run` does not")
-        description = Description(node, lambda cls: vars(cls).get(_ANNOTATIONS) or getattr(cls, "__annotations__", {}))
+        description = Description(read_class(code, class_name, must_be_whole, seedbed.Node, "on_command"), written_annotations)
         # `validate` is code.
         description.fields["Params"].validates = False
         # Only a hunt needs it, and it may be code, too.
         description.node.crash_stop = None
         description.warn_of_misspelt_handlers()
         self.declared = description.to_json()
+
+
+def read_class(code: Code, class_name: str, must_be_whole: bool, base: type, method: str) -> Any:
+    """A stand-in for a subclass of `base`. If the whole class is computed, the stand-in has only this method."""
+    file = shown_path(code.files[code.main].path)
+    names = vars(_Reader(code).module(code.main))
+    found = names.get(class_name)
+    unread = _unread(found) if isinstance(found, type) else []
+    is_computed = found is None and any(
+        isinstance(node, ast.Name | ast.alias | ast.ClassDef) and class_name in (ast.unparse(node), getattr(node, "name", None))
+        for node in ast.walk(code.trees[code.main])
+    )
+    if is_computed:
+        cls = type(class_name, (base,), {method: _function()})
+        unread = [class_name]
+    elif unread and isinstance(found, type) and not issubclass(found, base):
+        cls = type(class_name, (found, base), {})
+    else:
+        cls = find_class(names, class_name, file, base)
+    if unread:
+        words = f"this command runs no code, so it cannot read all declarations in {file}: {'; '.join(unread)}"
+        if must_be_whole:
+            raise LoadError(words)
+        _native.warn(f"{words}. It takes their names for unknown ones; `run` does not")
+    return cls
+
+
+def written_annotations(cls: type) -> Mapping[str, object]:
+    return vars(cls).get(_ANNOTATIONS) or getattr(cls, "__annotations__", {})
 
 
 def _unread(node: type) -> list[str]:

@@ -53,7 +53,7 @@ struct Named {
 }
 
 #[derive(Deserialize)]
-struct DeclaredMetric {
+pub(crate) struct DeclaredMetric {
     name: String,
     about: String,
     unit: String,
@@ -77,7 +77,7 @@ impl Named {
 }
 
 impl DeclaredMetric {
-    fn metric(&self) -> Metric {
+    pub(crate) fn metric(&self) -> Metric {
         let (name, unit, about) = (interned(&self.name), interned(&self.unit), interned(&self.about));
         match self.kind {
             MetricKind::Counter => Metric::total(name, unit, about),

@@ -10,6 +10,7 @@ use std::time::Duration;
 use pyo3::exceptions::{PyOSError, PyRuntimeError};
 use pyo3::prelude::*;
 use seedbed_contract::distribution::Files;
+use seedbed_contract::policy::Definition;
 use seedbed_framework::embedding::Embedding;
 use seedbed_library::opaque::Program;
 use seedbed_runner::library;
@@ -18,6 +19,7 @@ use seedbed_runner::run::guests::{self, DataFile, DebuggerStop, GuestName, Loade
 
 use crate::class::Class;
 use crate::interpreter::describe_hang;
+use crate::policy;
 use crate::probe::DEBUGGER_STOP;
 use crate::scope::FILES;
 
@@ -87,6 +89,24 @@ impl Loader for PythonLoader {
         #[cfg(not(unix))]
         let driver = None;
         Ok(Program::new(class).add_to(Registry::default(), name, driver))
+    }
+
+    fn load_policy(
+        &self,
+        kind: &'static str,
+        guest: GuestName<'_>,
+        folder: &Path,
+        files: &dyn Files,
+    ) -> Result<Definition, String> {
+        Python::attach(|py| {
+            let arguments = (kind, guest.file, guest.class, folder);
+            let source = FILES.set(files, || self.host.call_method1(py, "load_policy", arguments));
+            policy::definition(kind, source.map_err(|error| error.value(py).to_string())?.bind(py))
+        })
+    }
+
+    fn around_policy_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
+        policy::around_run(seed, run);
     }
 
     fn worker(&self) -> Command {

@@ -424,7 +424,8 @@ impl Context {
 pub(crate) fn clock(is_wall: bool) -> Option<u64> {
     match STEP.is_set() {
         true => Some(STEP.with(|step| if is_wall { step.io.wall.0 } else { step.io.now.0 })),
-        false => VIEW.is_set().then(|| VIEW.with(|view| view.now().0)),
+        false if VIEW.is_set() => Some(VIEW.with(|view| view.now().0)),
+        false => crate::policy::now().map(|now| now.0),
     }
 }
 

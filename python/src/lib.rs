@@ -15,6 +15,7 @@ mod interpreter;
 mod names;
 mod node;
 mod params;
+mod policy;
 mod probe;
 mod scope;
 mod steady;
@@ -44,6 +45,8 @@ mod _native {
     use crate::executor::{WorkerProcess, build_of};
     #[pymodule_export]
     use crate::interpreter::{note_hang, stuck_threads};
+    #[pymodule_export]
+    use crate::policy::bindings;
     #[pymodule_export]
     use crate::probe::{measure, not_judged, time, violate};
     #[pymodule_export]

@@ -142,7 +142,7 @@ impl Type {
 }
 
 /// JSON as the value of a scenario. TOML has no null.
-fn node_of(json: &Json) -> Option<Node> {
+pub(crate) fn node_of(json: &Json) -> Option<Node> {
     Some(Node::unwritten(match json {
         Json::Null => return None,
         Json::Bool(truth) => Value::Bool(*truth),

@@ -84,6 +84,9 @@ pub(crate) fn note(note: Note) -> PyResult<()> {
 /// Gives a metric a value. `how` is the name of a variant of [`Measure`], in lower case.
 #[pyfunction]
 pub(crate) fn measure(metric: &str, how: &str, value: &Bound<'_, PyAny>) -> PyResult<()> {
+    if crate::policy::measure(metric, how, value)? {
+        return Ok(());
+    }
     let bits = || match value.extract::<f64>()? {
         number if number.is_finite() => Ok(number.to_bits()),
         number => Err(PyValueError::new_err(format!("the metric `{metric}` cannot take {number}"))),

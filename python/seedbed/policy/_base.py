@@ -1,0 +1,23 @@
+"""What the policies of all kinds have in common."""
+
+from typing import Any
+
+
+class Policy:
+    """Derive from the class of one kind, such as `NodePolicy`.
+
+    A nested `class Params` declares the keys of `[policy.params.KIND]`. Metrics are class attributes, as for a `Node`. Set up the
+    state in `__init__`, which takes no arguments and can read `self.params`. Keep all of it in attributes of `self`.
+    """
+
+    __slots__ = ("params",)
+
+    params: Any
+    """The values of `[policy.params.KIND]`, with the names and types that `class Params` declares."""
+
+
+def instantiate(cls: type[Policy], params: object) -> Any:
+    """An object whose `__init__` has not run yet, and will find its parameters."""
+    policy = object.__new__(cls)
+    object.__setattr__(policy, "params", params)
+    return policy

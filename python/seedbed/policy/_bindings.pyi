@@ -1,0 +1,341 @@
+"""The records of policies, and other parts of the native module. Their source is in `python/src/policy`.
+
+Sizes are in bytes. Times are in seconds, and each has a second field that ends in `_ns`, with exact nanoseconds.
+"""
+
+from collections.abc import Callable, Sequence
+from typing import Any, Literal, Self, TypeVar, dataclass_transform, final
+
+_T = TypeVar("_T")
+
+@dataclass_transform(kw_only_default=True, order_default=True, frozen_default=True)
+def _record(cls: type[_T]) -> type[_T]:
+    """Only for type checkers: a record is read-only, and a test builds it from keywords."""
+
+@_record
+class Task:
+    """A task. Its times are those of the log's clock, like `cx.now`."""
+
+    id: int = ...
+    """Its number, in the order of submission."""
+    name: str = ...
+    """Its name, which is unique in its submission."""
+    user: int = ...
+    """Who has submitted it."""
+    cores: int = ...
+    """The cores that it occupies."""
+    ram: int = ...
+    """The memory that it occupies."""
+    tags: list[str] = ...
+    """The tags that its worker must have."""
+    work: float = ...
+    """Its run time at speed 1."""
+    work_ns: int = ...
+    estimate: float = ...
+    """The run time that its user expects, if it comes from a job log. Otherwise, `work`."""
+    estimate_ns: int = ...
+    input: int = ...
+    """The data that its worker must receive, besides the outputs of its dependencies."""
+    output: int = ...
+    """The data that it produces."""
+    priority: int = ...
+    """Higher values are more urgent."""
+    submitted: float = ...
+    """When the hub accepted it."""
+    submitted_ns: int = ...
+    deadline: float | None = ...
+    """When it should be done."""
+    deadline_ns: int | None = ...
+    min_trust: float = ...
+    """The trust that its worker must have."""
+    overlap: int | None = ...
+    """The number of workers that its user asks for."""
+    attempt: int = ...
+    """The number of its failed attempts."""
+    dependents: int = ...
+    """The number of tasks that directly depend on it."""
+
+@_record
+class Worker:
+    """A worker: its resources, its load and its history. A voter that is no longer registered has only its history."""
+
+    id: int = ...
+    """Its identity: the number of its node, unless it has returned under another one."""
+    cores: int = ...
+    """The number of its cores."""
+    ram: int = ...
+    """The amount of its memory."""
+    tags: list[str] = ...
+    """Its tags."""
+    speed: float = ...
+    """The seconds of work that a core does per second, as the worker claims."""
+    rate: int = ...
+    """The rate at which it receives data, in bits per second."""
+    free_cores: int = ...
+    """The cores that no running or waiting copy needs."""
+    taken_cores: int = ...
+    """The cores that running and waiting copies need. With push binding, they can exceed `cores`."""
+    free_ram: int = ...
+    """The memory that no running or waiting copy needs."""
+    load: float = ...
+    """`taken_cores / cores`."""
+    copies: int = ...
+    """The number of its running and waiting copies."""
+    backlog: float = ...
+    """The time that these copies take in full, if spread evenly over its cores."""
+    backlog_ns: int = ...
+    run_time: float = ...
+    """The time that the task in question takes there. Set only for `choose`."""
+    run_time_ns: int = ...
+    transfer_time: float = ...
+    """The time to send it the data of that task which it lacks. Set only for `choose`."""
+    transfer_time_ns: int = ...
+    trust: float = ...
+    """The hub's trust in it, between the parameters `lowest` and `highest`."""
+    reputation: float = ...
+    """Its beta reputation, from 0 to 1."""
+    valid: int = ...
+    """The number of its valid answers and passed spot-checks."""
+    invalid: int = ...
+    """The number of its invalid answers and failed spot-checks."""
+    lapses: int = ...
+    """The number of its errors, timeouts and lost copies."""
+    streak: int = ...
+    """The number of its confirmed answers since the last invalid one or lapse."""
+    passed: int = ...
+    """The number of its passed spot-checks since the last failed one."""
+    quota: int = ...
+    """BOINC's limit on its jobs per day. The hub enforces it only for `boinc-adaptive`."""
+
+@_record
+class CopyResult:
+    """The end of one worker's copy of a task."""
+
+    worker: int = ...
+    """The worker that had the copy."""
+    outcome: Literal["answered", "failed", "expired", "lost", "revoked"] = ...
+    """How it ended."""
+    took: float = ...
+    """The time since its assignment."""
+    took_ns: int = ...
+
+@_record
+class Votes:
+    """The votes in one attempt of a task. Those of blacklisted workers count only in `asked`."""
+
+    answers: list[Answer] = ...
+    """The different answers, the most frequent first. Empty answers are left out."""
+    asked: int = ...
+    """The number of workers that have or had the task."""
+    pending: int = ...
+    """The number of workers that have it under a lease."""
+    answered: int = ...
+    """The number of workers that have answered, including empty answers."""
+    replicas: int | None = ...
+    """The number in the latest `Replicate`."""
+
+@_record
+class Answer:
+    """An answer, with the workers that agree on it. A policy does not see its content."""
+
+    id: int = ...
+    """The worker whose answer represents the others."""
+    workers: list[Worker] = ...
+    """The workers, sorted by their identities."""
+
+@_record
+class Slot:
+    """Where and when a task runs. Times count from the start of the workflow."""
+
+    core: int = ...
+    """The position of the core."""
+    start: float = ...
+    """When the task starts."""
+    start_ns: int = ...
+    finish: float = ...
+    """When it ends."""
+    finish_ns: int = ...
+
+@_record
+class Item:
+    """An object that clients ask for."""
+
+    key: int = ...
+    """Identifies it. In the protocol `cache`, this is a hash of the path."""
+    size: int = ...
+    """The room that it takes: bytes in the protocol `cache`, and 1 in `edges`."""
+    path: str = ...
+    """Its path and query. Empty in `edges`."""
+    is_copy: bool = ...
+    """Whether another node owns it, so that a miss goes there and not to the origin."""
+
+@_record
+class Usage:
+    """How full a cache is, in the unit of `Item.size`."""
+
+    capacity: int = ...
+    """The room for objects."""
+    used: int = ...
+    """The sum of the sizes of the stored objects."""
+    items: int = ...
+    """Their number."""
+
+@_record
+class Chunk:
+    """A chunk that needs its places."""
+
+    id: int = ...
+    """64 uniform bits of its hash."""
+    size: int = ...
+    """Its length in bytes."""
+    copies: int = ...
+    """The number of nodes to choose: the parameter `copies`, or the number of candidates if that is less."""
+    holders: list[int] = ...
+    """The nodes that have a copy, in ascending order. Empty during the upload."""
+
+    def distance(self, node: int) -> int:
+        """A hash of the chunk and a node's `id`. Rendezvous hashing takes the nodes with the least distance per weight."""
+
+@_record
+class Server:
+    """What the catalogue knows of a storage node."""
+
+    id: int = ...
+    """The node."""
+    zone: str = ...
+    """What may fail together, such as a rack or a region. If it is empty, the node is a zone of its own."""
+    weight: int = ...
+    """Its share of the chunks, relative to other nodes."""
+    capacity: int | None = ...
+    """The most bytes of chunks that it can hold, if there is a limit."""
+    used: int = ...
+    """The bytes of its chunks. For a holder, they include the chunk in question."""
+    chunks: int = ...
+    """The number of its chunks."""
+    is_up: bool = ...
+    """Whether the leader hears it. A silent holder stays a candidate until `repair_after` has passed."""
+
+@_record
+class Round:
+    """A round of anti-entropy."""
+
+    me: int = ...
+    """The replica that chooses."""
+    number: int = ...
+    """Counts the rounds since the replica has started, from 1."""
+
+@_record
+class Peer:
+    """What a replica has learnt of another member since it has started."""
+
+    id: int = ...
+    """The member."""
+    since_synced: float | None = ...
+    """The time since a session with it left no difference, whoever opened it. None if none has."""
+    since_synced_ns: int | None = ...
+    since_chosen: float | None = ...
+    """The time since the policy chose it. None if it has not."""
+    since_chosen_ns: int | None = ...
+    sessions: int = ...
+    """The sessions with it that are under way."""
+
+@_record
+class Session:
+    """How a session has ended."""
+
+    peer: int = ...
+    """The other side."""
+    is_complete: bool = ...
+    """False if the peer was silent or has declined, or the connection has broken."""
+    took: float = ...
+    """The time since it was opened."""
+    took_ns: int = ...
+    documents: int = ...
+    """The documents that it has transferred."""
+    bytes: int = ...
+    """Their bytes."""
+
+@final
+class Workflow:
+    """A graph of tasks, and the cores on which it can run. Methods name both by their positions in `tasks` and `cores`."""
+
+    def __new__(cls, tasks: Sequence[Task], edges: Sequence[tuple[int, int, int]], cores: Sequence[Worker]) -> Self:
+        """For tests. An edge is a task, its successor, and the bytes between them."""
+
+    @property
+    def tasks(self) -> tuple[Task, ...]:
+        """The tasks, in the order of their submission."""
+
+    @property
+    def cores(self) -> tuple[Worker, ...]:
+        """The worker of each core, the fastest first."""
+
+    @property
+    def order(self) -> tuple[int, ...]:
+        """All tasks in topological order: each follows its predecessors."""
+
+    def predecessors(self, task: int) -> list[int]:
+        """The tasks that this one directly depends on."""
+
+    def successors(self, task: int) -> list[int]:
+        """The tasks that directly depend on this one."""
+
+    def cost(self, task: int, core: int) -> float:
+        """The time that a task takes on a core, including the transfer of its own input."""
+
+    def mean_cost(self, task: int) -> float:
+        """The mean of a task's cost over all cores."""
+
+    def data(self, task: int, successor: int) -> int:
+        """The data that a task passes to its successor. Zero if there is no such edge."""
+
+    def transfer(self, task: int, successor: int, from_core: int, to_core: int) -> float:
+        """The time that these data take from one core to another. Zero within a worker."""
+
+    def mean_transfer(self, task: int, successor: int) -> float:
+        """The mean of that time over all pairs of different cores."""
+
+    def upward_rank(self, task: int) -> float:
+        """The longest path from the start of a task to the end of the workflow, by mean costs and transfers."""
+
+    def downward_rank(self, task: int) -> float:
+        """The longest path from the start of the workflow to the start of a task, by mean costs and transfers."""
+
+@final
+class Plan:
+    """A plan in the making. It computes all times itself, so it is always feasible."""
+
+    def __new__(cls, workflow: Workflow) -> Self:
+        """An empty plan, in which all cores are idle."""
+
+    def ready(self) -> list[int]:
+        """The unplaced tasks whose predecessors are all placed, in ascending order. The plan is finished when there are
+        none."""
+
+    def earliest(self, task: int, core: int) -> Slot:
+        """The earliest slot of a ready task on a core: its data have arrived, and the core is idle for long enough, if need be
+        between two other tasks."""
+
+    def place(self, task: int, core: int) -> Slot:
+        """Gives a ready task its `earliest` slot on a core."""
+
+    def slot(self, task: int) -> Slot | None:
+        """The slot of a task, if it is placed."""
+
+    def makespan(self) -> float:
+        """When the last of the placed tasks ends."""
+
+    def copy(self) -> Plan:
+        """An independent plan, in which to try an alternative."""
+
+def numpy_seed() -> int | None:
+    """Draws a seed for NumPy's global generator, once in each call of a policy."""
+
+def read_params(declared: str, given: str) -> dict[str, Any]:
+    """Reads parameters as those of a scenario. Both arguments are JSON."""
+
+def record_metrics_with(recorder: Callable[[str, str, float], None]) -> None:
+    """Names the function that gets the measurements which are made outside any run."""
+
+def with_dice(seed: int, step: int, function: Callable[[], _T]) -> _T:
+    """Calls a function with the dice of this seed and step."""

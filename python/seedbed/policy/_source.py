@@ -1,0 +1,170 @@
+"""The class of a policy with its code, as the native module uses it."""
+
+import copy
+import json
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from .. import _failures, _native
+from .._code import Code
+from .._dice import DICE, RANDOM
+from .._errors import LoadError
+from .._fields import Values
+from .._source import ImportedCode, annotations_of, find_class
+from .._values import attributes
+from . import _bindings, _numpy, _state
+from ._base import Policy, instantiate
+from ._context import CX
+from ._describe import KINDS, PolicyDescription
+from ._stores import PlacementPolicy
+
+_ANSWER_SHOWN_MAX = 200
+
+
+class Run:
+    """One simulated run. It guards only the code that takes part, which may be a small share of a sweep's."""
+
+    def __init__(self, seed: int) -> None:
+        self._seed = seed
+        self._sources: list[PolicySource] = []
+
+    def join(self, source: "PolicySource") -> None:
+        if source not in self._sources:
+            self._sources.append(source)
+            source.begin_run(self._seed)
+
+    def end(self) -> None:
+        global _run
+        _run = None
+        while self._sources:
+            self._sources.pop().end_run()
+            # Two policies may have imported the same file, each for itself.
+            if self._sources:
+                self._sources[-1].activate()
+
+
+_run: Run | None = None
+
+
+def begin_run(seed: int) -> Run:
+    global _run
+    _run = Run(seed)
+    return _run
+
+
+class PolicySource(ImportedCode):
+    """A class that has been imported."""
+
+    ADVICE_ON_STATE = "keep state in attributes of `self` that `__init__` sets"
+
+    def __init__(self, code: Code, class_name: str, folder: Path, kind: str) -> None:
+        self._kind = KINDS[kind]
+        self.names = _state.Names()
+        _numpy.install()
+        super().__init__(code, class_name, folder)
+        self.description.check_methods()
+        self.description.warn_of_misspelt_names()
+        self.declared = self.description.to_json()
+
+    def _describe(self, module: Mapping[str, object], file: str) -> None:
+        cls = find_class(module, self._class_name, file, self._kind.base)
+        self.description = PolicyDescription(cls, self._kind, annotations_of)
+        metrics = [(metric.name, metric) for metric in self.description.metrics]
+        self.names.renew([("cx", CX), ("dice", DICE), ("random", RANDOM), *metrics, *self._namespaces.values()])
+
+    def setup(self, read: Mapping[str, object]) -> "PolicySetup":
+        """Raises an exception with the words for the user."""
+        try:
+            return PolicySetup(self, read)
+        except (ValueError, AssertionError) as error:
+            raise LoadError(str(error) or _failures.frames(error)) from None
+        except Exception as error:
+            raise LoadError(f"{_failures.headline(error)}\n{_failures.frames(error)}") from None
+
+    def params_of(self, setup: "PolicySetup") -> Any:
+        """Each run gets lists and dicts of its own."""
+        if setup not in self.values:
+            self.values[setup] = self.description.params.values(copy.deepcopy(setup.read))
+            self._shared.watch_parameters("Params", self.values[setup])
+        return self.values[setup]
+
+    def place(self, method: str) -> str:
+        return self.description.place(method)
+
+    def shown(self, answer: object) -> str:
+        text = _failures.without_addresses(repr(answer))
+        return text if len(text) <= _ANSWER_SHOWN_MAX else f"{text[:_ANSWER_SHOWN_MAX]}..."
+
+
+class PolicySetup:
+    """A class with the parameters of one point of a sweep."""
+
+    def __init__(self, source: PolicySource, read: Mapping[str, object]) -> None:
+        self.source = source
+        self.read = read
+        description = source.description
+        params = description.params.values(copy.deepcopy(read))
+        if description.params.validates:
+            params.validate()
+        self._options = description.options_of(instantiate(description.cls, params))
+        self.options = json.dumps(self._options)
+
+    def join_run(self) -> None:
+        if _run is not None:
+            _run.join(self.source)
+
+    def create(self) -> object:
+        description = self.source.description
+        policy = instantiate(description.cls, self.source.params_of(self))
+        if description.kind.base is PlacementPolicy:
+            # The dice of this call are those of a chunk, and each node begins with another one.
+            _bindings.with_dice(0, 0, policy.__init__)
+            return _Stateless(policy, self)
+        policy.__init__()
+        for name, value in description.options_of(policy).items():
+            if value != self._options[name]:
+                raise ValueError(f"the hub has read `{name}` before `__init__` has set it: use a class attribute or a property")
+        return policy
+
+    def save(self, policy: "Policy | _Stateless") -> bytes:
+        """A policy without state takes no room in snapshots, like a built-in one."""
+        if isinstance(policy, _Stateless) or attributes(policy).keys() == {"params"}:
+            return b""
+        return _state.save(policy, self.source.names, self._shared(policy.params))
+
+    def restore(self, state: bytes) -> object:
+        return _state.restore(state, self.source.names, self._shared(self.source.params_of(self)))
+
+    def _shared(self, params: object) -> dict[str, object]:
+        """The parameters are not state. If the policy has put something else in their place, that is."""
+        shared: dict[str, object] = {f"distribution {number}": it for number, it in enumerate(_distributions(self.read))}
+        return {"params": params, **shared} if isinstance(params, Values) else shared
+
+
+def _distributions(value: object) -> list[object]:
+    if isinstance(value, dict | list):
+        return [found for item in (value.values() if isinstance(value, dict) else value) for found in _distributions(item)]
+    return [value] if isinstance(value, _native.Distribution) else []
+
+
+class _Stateless:
+    """Stands for a placement policy, and checks that it keeps the state that `__init__` has given it."""
+
+    def __init__(self, policy: Any, setup: PolicySetup) -> None:
+        self._policy = policy
+        self._setup = setup
+        self._state = setup.save(policy)
+        self._calls = 0
+
+    def place(self, *arguments: object) -> object:
+        answer = self._policy.place(*arguments)
+        self._calls += 1
+        # A look at a large table costs much more than a call, so only calls 1, 2, 4, 8 and so on take one.
+        is_due = self._calls.bit_count() == 1 or (not self._state and vars(self._policy))
+        if is_due and self._setup.save(self._policy) != self._state:
+            raise RuntimeError(
+                f"{self._setup.source.place('place')} has changed an attribute of `self`, but placement is stateless: "
+                "build tables in `__init__`, or in a function with `functools.cache`"
+            )
+        return answer

@@ -1,0 +1,32 @@
+//! Policies in Python. The manual is `docs/policies/python.md`, and the other half of the code is in `seedbed/policy/`.
+//!
+//! One type, [`object::PythonPolicy`], implements the traits of all kinds. The impls are in `hub.rs` and `stores.rs`.
+
+mod call;
+mod class;
+mod field;
+mod hub;
+mod hub_records;
+mod object;
+mod record;
+mod stores;
+mod testing;
+mod workflow;
+
+pub(crate) use call::{measure, now};
+pub(crate) use class::{around_run, definition};
+
+/// `seedbed/policy/_bindings.pyi` has the types and the documentation of these.
+#[pyo3::pymodule(submodule, gil_used = true)]
+pub(crate) mod bindings {
+    #[pymodule_export]
+    use super::call::numpy_seed;
+    #[pymodule_export]
+    use super::hub_records::{Answer, CopyResult, Task, Votes, Worker};
+    #[pymodule_export]
+    use super::stores::{Chunk, Item, Peer, Round, Server, Session, Usage};
+    #[pymodule_export]
+    use super::testing::{read_params, record_metrics_with, with_dice};
+    #[pymodule_export]
+    use super::workflow::{Plan, Slot, Workflow};
+}

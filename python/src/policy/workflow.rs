@@ -1,0 +1,180 @@
+//! Workflows and their plans as Python classes. They check all positions, because no panic may pass through Python's frames.
+
+use pyo3::exceptions::{PyIndexError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::types::{PyList, PyTuple};
+use seedbed_contract::Duration;
+use seedbed_contract::settings::Bytes;
+use seedbed_core_tasks::dag::Edge;
+use seedbed_core_tasks::policy::{self as hub, PlanError};
+
+use super::field::{FromPython, ToPython};
+use super::record::record;
+use crate::dice::seconds;
+
+#[pyclass(frozen, module = "seedbed.policy")]
+pub(crate) struct Workflow {
+    workflow: hub::Workflow,
+    // These are made once, because policies index them in loops.
+    #[pyo3(get)]
+    tasks: Py<PyTuple>,
+    #[pyo3(get)]
+    cores: Py<PyTuple>,
+    #[pyo3(get)]
+    order: Py<PyTuple>,
+}
+
+impl Workflow {
+    fn of(py: Python<'_>, workflow: hub::Workflow) -> PyResult<Self> {
+        let tuple = |items: &dyn ToPython| -> PyResult<_> {
+            Ok(items.to_python(py)?.cast::<PyList>()?.to_tuple().unbind())
+        };
+        Ok(Self {
+            tasks: tuple(&workflow.tasks())?,
+            cores: tuple(&workflow.cores())?,
+            order: tuple(&workflow.order())?,
+            workflow,
+        })
+    }
+
+    fn task(&self, task: usize) -> PyResult<usize> {
+        let exists = task < self.workflow.tasks().len();
+        if exists { Ok(task) } else { Err(PyIndexError::new_err(PlanError::NoTask(task).to_string())) }
+    }
+
+    fn core(&self, core: usize) -> PyResult<usize> {
+        let exists = core < self.workflow.cores().len();
+        if exists { Ok(core) } else { Err(PyIndexError::new_err(PlanError::NoCore(core).to_string())) }
+    }
+}
+
+impl ToPython for hub::Workflow {
+    fn to_python<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
+        Ok(Bound::new(py, Workflow::of(py, self.clone())?)?.into_any())
+    }
+}
+
+#[pymethods]
+impl Workflow {
+    #[new]
+    fn new(
+        tasks: &Bound<'_, PyAny>,
+        edges: Vec<(u32, u32, u64)>,
+        cores: &Bound<'_, PyAny>,
+    ) -> PyResult<Self> {
+        let edges = edges.into_iter().map(|(from, to, data)| Edge { from, to, data: Bytes(data) }).collect();
+        let workflow = hub::Workflow::new(Vec::from_python(tasks)?, edges, Vec::from_python(cores)?);
+        Self::of(tasks.py(), workflow.map_err(PyValueError::new_err)?)
+    }
+
+    fn predecessors(&self, task: usize) -> PyResult<Vec<usize>> {
+        Ok(self.workflow.predecessors(self.task(task)?).to_vec())
+    }
+
+    fn successors(&self, task: usize) -> PyResult<Vec<usize>> {
+        Ok(self.workflow.successors(self.task(task)?).to_vec())
+    }
+
+    fn cost(&self, task: usize, core: usize) -> PyResult<f64> {
+        Ok(seconds(self.workflow.cost(self.task(task)?, self.core(core)?).as_nanos()))
+    }
+
+    fn mean_cost(&self, task: usize) -> PyResult<f64> {
+        Ok(self.workflow.mean_cost(self.task(task)?))
+    }
+
+    fn data(&self, task: usize, successor: usize) -> PyResult<u64> {
+        Ok(self.workflow.data(self.task(task)?, self.task(successor)?).0)
+    }
+
+    fn transfer(&self, task: usize, successor: usize, from_core: usize, to_core: usize) -> PyResult<f64> {
+        let time = self.workflow.transfer(
+            self.task(task)?,
+            self.task(successor)?,
+            self.core(from_core)?,
+            self.core(to_core)?,
+        );
+        Ok(seconds(time.as_nanos()))
+    }
+
+    fn mean_transfer(&self, task: usize, successor: usize) -> PyResult<f64> {
+        Ok(self.workflow.mean_transfer(self.task(task)?, self.task(successor)?))
+    }
+
+    fn upward_rank(&self, task: usize) -> PyResult<f64> {
+        Ok(self.workflow.upward_rank(self.task(task)?))
+    }
+
+    fn downward_rank(&self, task: usize) -> PyResult<f64> {
+        Ok(self.workflow.downward_rank(self.task(task)?))
+    }
+
+    fn __repr__(&self) -> String {
+        format!("{:?}", self.workflow)
+    }
+}
+
+#[pyclass(module = "seedbed.policy")]
+pub(crate) struct Plan {
+    pub(super) plan: hub::Plan,
+}
+
+impl Plan {
+    fn check(&self, task: usize, core: usize) -> PyResult<()> {
+        self.plan.check(task, core).map_err(|error| PyValueError::new_err(error.to_string()))
+    }
+}
+
+#[pymethods]
+impl Plan {
+    #[new]
+    fn new(workflow: &Workflow) -> Self {
+        Self { plan: hub::Plan::new(&workflow.workflow) }
+    }
+
+    fn ready(&self) -> Vec<usize> {
+        self.plan.ready()
+    }
+
+    fn earliest(&self, task: usize, core: usize) -> PyResult<Slot> {
+        self.check(task, core)?;
+        Ok(Slot::of(self.plan.earliest(task, core)))
+    }
+
+    fn place(&mut self, task: usize, core: usize) -> PyResult<Slot> {
+        self.check(task, core)?;
+        Ok(Slot::of(self.plan.place(task, core)))
+    }
+
+    fn slot(&self, task: usize) -> Option<Slot> {
+        self.plan.slot(task).map(Slot::of)
+    }
+
+    fn makespan(&self) -> f64 {
+        seconds(self.plan.makespan().as_nanos())
+    }
+
+    fn copy(&self) -> Self {
+        Self { plan: self.plan.clone() }
+    }
+}
+
+/// Unlike the slot of Rust, this one can be built from its fields, as the copy of a policy that keeps it needs.
+#[derive(Clone, Default)]
+pub(super) struct SlotFields {
+    core: usize,
+    start: Duration,
+    finish: Duration,
+}
+
+record! {
+    Slot(SlotFields) = SlotFields::default();
+    fields: core;
+    times: start / start_ns, finish / finish_ns;
+}
+
+impl Slot {
+    const fn of(slot: hub::Slot) -> Self {
+        Self(SlotFields { core: slot.core, start: slot.start, finish: slot.finish })
+    }
+}

@@ -29,6 +29,13 @@ class File(NamedTuple):
     is_package: bool
 
 
+class Companion(NamedTuple):
+    """Where the class is that the `protocol` of a `[[class]]` names."""
+
+    module: str
+    class_name: str
+
+
 class Code:
     """The modules of one protocol. Nothing here runs them but `execute`."""
 
@@ -37,17 +44,32 @@ class Code:
         self.files: dict[str, File] = {}
         self.trees: dict[str, ast.Module] = {}
         self._compiled: dict[str, CodeType] = {}
+        self._roots: list[str] = []
+        self.main = self._include(file)
+        self.companions: dict[str, Companion] = {}
+        """By their names in the scenario."""
+
+    def add_companion(self, file: str, class_name: str) -> None:
+        self.companions[f"{file}:{class_name}"] = Companion(self._include(file), class_name)
+
+    def _include(self, file: str) -> str:
+        """Adds a file that the scenario names, and returns the name of its module."""
         name = Path(file).as_posix()
         try:
             text = _native.read_file(name)
         except OSError as error:
             # The advice for tables does not fit.
             raise LoadError(str(error).partition(", in Excel")[0]) from None
-        self.main, root = self._module_name(name)
+        module, root = self._module_name(name)
         # Imports may begin at the top of the file's package, or in its own folder.
-        self._roots = list(dict.fromkeys([root, posixpath.dirname(name)]))
-        self._add(self.main, File(self._path(name), text, is_package=Path(name).stem == "__init__"))
-        self._find(self.main.rpartition(".")[0])
+        self._roots = list(dict.fromkeys([*self._roots, root, posixpath.dirname(name)]))
+        path = self._path(name)
+        if module not in self.files:
+            self._add(module, File(path, text, is_package=Path(name).stem == "__init__"))
+        elif (other := self.files[module].path) != path:
+            raise LoadError(f"{shown_path(path)} and {shown_path(other)} would both be the module `{module}`\nrename one of them")
+        self._find(module.rpartition(".")[0])
+        return module
 
     def _path(self, name: str) -> str:
         return str((self._folder / name).resolve())
@@ -129,6 +151,8 @@ class Code:
         """Imports the modules anew, whatever an earlier import has made of them."""
         self.activate({})
         __import__(self.main)
+        for companion in self.companions.values():
+            __import__(companion.module)
         self._resolve_lazy_imports()
         return self.imported()
 

@@ -2,6 +2,7 @@
 
 import enum
 import json
+from collections.abc import Mapping
 from typing import TypeVar
 
 from . import _native
@@ -27,6 +28,8 @@ _OTHER_NAMES = {
     "on_command": ("on_request", "on_local_message"),
     "on_end": ("on_finish", "on_stop", "on_done"),
 }
+# A run has only one of each of these, whatever classes its nodes have.
+_OF_WHOLE_RUN = ("Probe", "Load", "command", "perform", "bears", "crash_stop")
 # The flags of the code of a generator, a coroutine and an asynchronous generator. The module `inspect` takes long to import.
 _SUSPENDS = 0x20 | 0x80 | 0x200
 
@@ -39,9 +42,9 @@ def role_name(role: object) -> object:
 
 
 class Description:
-    """The declarations of a subclass of `Node`."""
+    """The declarations of a subclass of `Node`, and of its companions, which are the classes that a `[[class]]` names."""
 
-    def __init__(self, node: type[Node], annotations_of: Annotations) -> None:
+    def __init__(self, node: type[Node], annotations_of: Annotations, companions: Mapping[str, type[Node]]) -> None:
         self.node = node
         self.probe: type[Probe] = getattr(node, "Probe", None) or Probe
         if not (isinstance(self.probe, type) and issubclass(self.probe, Probe)):
@@ -50,9 +53,17 @@ class Description:
             if getattr(getattr(getattr(self.probe, name), "__code__", None), "co_flags", 0) & _SUSPENDS:
                 raise LoadError(f"a probe cannot wait: write `Probe.{name}` without `async` and without `yield`")
         self.declarations = {**declarations_of(node), **declarations_of(self.probe)}
-        self.conditions = {condition.name: condition for condition in self.all_of(Condition)}
         self.roles = self._names("roles")
         self.ready_checks = self._names("ready_checks")
+        self.lies = self._names("lies")
+        self.companions = {name: Description(cls, annotations_of, {}) for name, cls in companions.items()}
+        for companion in self.companions.values():
+            self._merge(companion)
+        for each in self.with_companions():
+            # If any class has roles, each node is asked for its own.
+            if self.roles and not each.node.roles and not hasattr(each.node, "role"):
+                each.node.role = None  # type: ignore[attr-defined]
+        self.conditions = {condition.name: condition for condition in self.all_of(Condition)}
         loads = nested_classes(node, "Load") + ([] if overrides(node, Node, "command") else [RegisterLoad])
         self.fields = {
             "Params": Fields("Params", nested_classes(node, "Params"), annotations_of),
@@ -70,6 +81,28 @@ class Description:
         for declaration in self.declarations.values():
             if not isinstance(declaration.about, str):
                 raise LoadError(f"the first argument of `{declaration.name}` must be a text that describes it")
+
+    def with_companions(self) -> list["Description"]:
+        return [self, *self.companions.values()]
+
+    def _merge(self, companion: "Description") -> None:
+        own = companion.node.__name__
+        for name in _OF_WHOLE_RUN:
+            if all(_attribute(companion.node, name) != _attribute(base, name) for base in self.node.__mro__):
+                raise LoadError(
+                    f"`{own}.{name}` would have no effect\ndeclare it in `{self.node.__name__}`, the scenario's `protocol`"
+                )
+        for name, declaration in companion.declarations.items():
+            known = self.declarations.setdefault(name, declaration)
+            # What the main class overrides in a common base is not a conflict.
+            is_inherited = any(declaration in vars(base).values() for base in (*self.node.__mro__, *self.probe.__mro__))
+            if not (known is declaration or is_inherited or _are_one(known, declaration)):
+                raise LoadError(
+                    f"`{own}` and another class declare `{name}` differently\nrename one, or move it to a common base"
+                )
+        self.roles += [name for name in companion.roles if name not in self.roles]
+        self.ready_checks += [name for name in companion.ready_checks if name not in self.ready_checks]
+        self.lies += [name for name in companion.lies if name not in self.lies]
 
     def all_of(self, kind: type[D]) -> list[D]:
         """The declarations of one kind, in their order."""
@@ -93,7 +126,7 @@ class Description:
         declared = {
             "about": (self.node.__doc__ or "a protocol in Python").strip().split("\n")[0],
             "roles": self.roles,
-            "lies": self._names("lies"),
+            "lies": self.lies,
             "bears": None if self.node.bears is None else self._names("bears"),
             "has_crash_stop": self.node.crash_stop is not None,
             "ready_checks": self.ready_checks,
@@ -101,22 +134,25 @@ class Description:
             "conditions": [named(it) for it in self.conditions.values() if not isinstance(it, Invariant)],
             "invariants": [named(invariant) for invariant in self.all_of(Invariant)],
             "metrics": [{**named(metric), "unit": metric.unit, "kind": metric.kind} for metric in self.all_of(Metric)],
-            "params": self.fields["Params"].declared(),
+            "params": self._declared_params(),
+            "companions": {name: it._declared_params() for name, it in self.companions.items()},
             "load": self.fields["Load"].declared(),
             "probe_methods": {name: overrides(self.probe, Probe, name) for name in _handlers(Probe)},
             "has_probe": has_probe,
             "is_looked_at": has_probe or bool(self.conditions) or any(number.at_end for number in self.all_of(Number)),
-            "validates": self.fields["Params"].validates,
-            "takes_commands": overrides(self.node, Node, "on_command"),
+            "takes_commands": any(overrides(it.node, Node, "on_command") for it in self.with_companions()),
         }
         try:
             return json.dumps(declared, allow_nan=False)
         except (TypeError, ValueError) as error:
             raise LoadError(f"a scenario cannot write the default of one of the parameters: {error}") from None
 
+    def _declared_params(self) -> dict[str, object]:
+        return {"fields": self.fields["Params"].declared(), "validates": self.fields["Params"].validates}
+
     def warn_of_misspelt_handlers(self) -> None:
         """Seedbed would never call such a method."""
-        for own, base in ((self.node, Node), (self.probe, Probe)):
+        for own, base in (*((it.node, Node) for it in self.with_companions()), (self.probe, Probe)):
             missing = [name for name in _handlers(base) if not overrides(own, base, name)]
             for name in (name for name in _handlers(own) if not hasattr(base, name)):
                 import difflib
@@ -124,6 +160,16 @@ class Description:
                 known = [meant for meant in missing if name in _OTHER_NAMES.get(meant, ())]
                 for meant in known or difflib.get_close_matches(name, missing, 1, _SIMILARITY_MIN):
                     _native.warn(f"Seedbed never calls `{own.__name__}.{name}`: did you mean `{meant}`?")
+
+
+def _attribute(cls: type, name: str) -> object:
+    """Unlike `getattr`, this does not bind a class method to `cls`."""
+    return next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), None)
+
+
+def _are_one(first: Declaration, second: Declaration) -> bool:
+    """Whether two declarations differ only in their words."""
+    return type(first) is type(second) and vars(first) | {"about": ""} == vars(second) | {"about": ""}
 
 
 def _handlers(cls: type) -> list[str]:

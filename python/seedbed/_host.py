@@ -3,7 +3,7 @@
 import io
 import os
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
@@ -57,11 +57,13 @@ class Host:
         self.progress_seconds = float(os.environ[PROGRESS_VARIABLE]) if PROGRESS_VARIABLE in os.environ else None
         self.is_deployed = command in ("node", "join")
 
-    def load(self, file: str, class_name: str, folder: Path) -> object:
-        """Raises an exception with the words for the user."""
+    def load(self, file: str, class_name: str, folder: Path, companions: Sequence[tuple[str, str]] = ()) -> object:
+        """Raises an exception with the words for the user. Each companion is a file and the name of a class."""
         from ._code import Code
 
         code = Code(file, folder)
+        for companion in companions:
+            code.add_companion(*companion)
         if not self._executes:
             from ._static import StaticSource
 
@@ -69,7 +71,9 @@ class Host:
             return StaticSource(code, class_name, must_be_whole=self._command == "merge")
         from ._source import Source
 
-        return self._imported(code, class_name, folder, lambda: Source(code, class_name, folder))
+        return self._imported(
+            code, " with ".join([class_name, *code.companions]), folder, lambda: Source(code, class_name, folder)
+        )
 
     def load_policy(self, kind: str, file: str, class_name: str, folder: Path) -> object:
         """Like `load`, for a key of `[policy]`."""

@@ -94,6 +94,11 @@ class Results:
         return self.table("summary")
 
     @cached_property
+    def differences(self) -> "pandas.DataFrame":
+        """One row for each metric and baseline of a `[[comparison]]`, with the paired difference and its 95 % interval."""
+        return self.table("differences")
+
+    @cached_property
     def samples(self) -> "pandas.DataFrame":
         """One row for each value of a metric that has many values in a run."""
         return self.table("samples")

@@ -118,16 +118,20 @@ class Source(ImportedCode):
         self.ready_checks = self.description.ready_checks
 
     def _describe(self, module: Mapping[str, object], file: str) -> None:
-        self.description = Description(find_class(module, self._class_name, file, Node), annotations_of)
+        companions = {
+            name: find_class(vars(self._modules[it.module]), it.class_name, shown_path(self._code.files[it.module].path), Node)
+            for name, it in self._code.companions.items()
+        }
+        self.description = Description(find_class(module, self._class_name, file, Node), annotations_of, companions)
         self.classes = Classes(self._namespaces.classes)
 
-    def setup(self, fields: str, read: Mapping[str, object]) -> "Setup":
-        """`fields` is "Params" or "Load"."""
-        return Setup(self, fields, read)
+    def setup(self, fields: str, read: Mapping[str, object], companion: str | None = None) -> "Setup":
+        """`fields` is "Params" or "Load". `companion` is the `protocol` of a `[[class]]`."""
+        return Setup(self, fields, read, companion)
 
     def make_values(self, setup: "Setup") -> Any:
         """Each run gets lists and dicts of its own."""
-        values = self.values[setup] = self.description.fields[setup.fields].values(copy.deepcopy(setup.read))
+        values = self.values[setup] = setup.description().fields[setup.fields].values(copy.deepcopy(setup.read))
         self._shared.watch_parameters(setup.fields, values)
         return values
 
@@ -178,8 +182,14 @@ class Source(ImportedCode):
 class Setup:
     """The values of `[params]` or of `[workload.command]` at one point of a sweep."""
 
-    def __init__(self, source: Source, fields: str, read: Mapping[str, object]) -> None:
+    def __init__(self, source: Source, fields: str, read: Mapping[str, object], companion: str | None) -> None:
         self.source, self.fields, self.read = source, fields, read
+        self._companion = companion
+
+    def description(self) -> Description:
+        """That of its own class, from the latest import."""
+        main = self.source.description
+        return main if self._companion is None else main.companions[self._companion]
 
     def _values(self) -> Any:
         values = self.source.values.get(self)
@@ -188,7 +198,7 @@ class Setup:
     def why_invalid(self) -> str | None:
         """What the method `validate` of the parameters has against them."""
         try:
-            self.source.description.fields[self.fields].values(self.read).validate()
+            self.description().fields[self.fields].values(self.read).validate()
         except (ValueError, AssertionError) as error:
             return str(error) or _failures.frames(error)
         return None
@@ -200,7 +210,7 @@ class Setup:
 
     def node(self) -> Node:
         """The object of a new life. Its `__init__` can read the parameters."""
-        node = object.__new__(self.source.description.node)
+        node = object.__new__(self.description().node)
         node.params = self._values()
         node.__init__()  # type: ignore[misc]
         return node

@@ -63,13 +63,13 @@ class _Reader:
     """Reads the modules of one protocol."""
 
     def __init__(self, code: Code) -> None:
-        self._code = code
+        self.code = code
         self._modules: dict[str, SimpleNamespace] = dict(_MODULES)
 
     def module(self, name: str) -> SimpleNamespace:
         if name not in self._modules:
             self._modules[name] = SimpleNamespace()
-            for statement in self._code.trees[name].body if name in self._code.trees else []:
+            for statement in self.code.trees[name].body if name in self.code.trees else []:
                 self._import(statement, name)
                 self._bind(statement, vars(self._modules[name]), vars(self._modules[name]))
         return self._modules[name]
@@ -81,14 +81,14 @@ class _Reader:
             if any(alias.name == "seedbed.policy" and alias.asname is None for alias in statement.names):
                 names["seedbed"] = self.module("seedbed")
         elif isinstance(statement, ast.ImportFrom):
-            base = self._code.imported_from(module, statement)
+            base = self.code.imported_from(module, statement)
             offered = vars(self.module(base))
             for alias in statement.names:
                 if alias.name == "*":
                     names.update(offered)
                 elif alias.name in offered:
                     names[alias.asname or alias.name] = offered[alias.name]
-                elif f"{base}.{alias.name}" in self._code.trees:
+                elif f"{base}.{alias.name}" in self.code.trees:
                     names[alias.asname or alias.name] = self.module(f"{base}.{alias.name}")
 
     def _bind(self, statement: ast.stmt, names: dict[str, Any], outer: Mapping[str, Any]) -> str | None:
@@ -205,9 +205,17 @@ class StaticSource:
     """What the native module needs of a class that never runs."""
 
     def __init__(self, code: Code, class_name: str, must_be_whole: bool) -> None:
-        description = Description(read_class(code, class_name, must_be_whole, seedbed.Node, "on_command"), written_annotations)
+        # With one reader, two classes have the same stand-in for a common base.
+        reader = _Reader(code)
+
+        def read(module: str, name: str) -> Any:
+            return _stand_in(reader, module, name, must_be_whole, seedbed.Node, "on_command")
+
+        companions = {name: read(it.module, it.class_name) for name, it in code.companions.items()}
+        description = Description(read(code.main, class_name), written_annotations, companions)
         # `validate` is code.
-        description.fields["Params"].validates = False
+        for each in description.with_companions():
+            each.fields["Params"].validates = False
         # Only a hunt needs it, and it may be code, too.
         description.node.crash_stop = None
         description.warn_of_misspelt_handlers()
@@ -216,13 +224,17 @@ class StaticSource:
 
 def read_class(code: Code, class_name: str, must_be_whole: bool, base: type, method: str) -> Any:
     """A stand-in for a subclass of `base`. If the whole class is computed, the stand-in has only this method."""
-    file = shown_path(code.files[code.main].path)
-    names = vars(_Reader(code).module(code.main))
+    return _stand_in(_Reader(code), code.main, class_name, must_be_whole, base, method)
+
+
+def _stand_in(reader: _Reader, module: str, class_name: str, must_be_whole: bool, base: type, method: str) -> Any:
+    file = shown_path(reader.code.files[module].path)
+    names = vars(reader.module(module))
     found = names.get(class_name)
     unread = _unread(found) if isinstance(found, type) else []
     is_computed = found is None and any(
         isinstance(node, ast.Name | ast.alias | ast.ClassDef) and class_name in (ast.unparse(node), getattr(node, "name", None))
-        for node in ast.walk(code.trees[code.main])
+        for node in ast.walk(reader.code.trees[module])
     )
     if is_computed:
         cls = type(class_name, (base,), {method: _function()})

@@ -1,5 +1,6 @@
 //! A Python class as a kind of opaque node: what it declares, and what a scenario makes of it.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
 use pyo3::prelude::*;
@@ -11,6 +12,7 @@ use seedbed_contract::{Check, Dice, FaultKind, Metric, Turn};
 use seedbed_library::library::{Command, Description};
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
 use seedbed_runner::run::guests::warn;
+use seedbed_runner::scenario::ClassSpec;
 use serde::Deserialize;
 
 use crate::claims::forget_claimed;
@@ -37,13 +39,20 @@ struct Declared {
     conditions: Vec<Named>,
     invariants: Vec<Named>,
     metrics: Vec<DeclaredMetric>,
-    params: Vec<Field>,
+    params: DeclaredParams,
+    /// The parameters of the classes that a `[[class]]` names, by these names.
+    companions: BTreeMap<String, DeclaredParams>,
     load: Vec<Field>,
     probe_methods: ProbeMethods,
     has_probe: bool,
     is_looked_at: bool,
-    validates: bool,
     takes_commands: bool,
+}
+
+#[derive(Deserialize)]
+struct DeclaredParams {
+    fields: Vec<Field>,
+    validates: bool,
 }
 
 #[derive(Deserialize)]
@@ -117,7 +126,7 @@ impl Class {
         };
         let (declared, cx, tasks) = parts().map_err(|error| error.to_string())?;
         let declared: Declared = serde_json::from_str(&declared).map_err(|error| error.to_string())?;
-        declared.params.iter().chain(&declared.load).try_for_each(Field::check_default)?;
+        declared.all_params().chain(&declared.load).try_for_each(Field::check_default)?;
         let names = |all: &[String]| &*all.iter().map(|name| interned(name)).collect::<Vec<_>>().leak();
         let (roles, lies) = (names(&declared.roles), names(&declared.lies));
         let description =
@@ -138,12 +147,60 @@ impl Class {
         }))
     }
 
+    /// Reads the parameters of the main class, or of a companion. `own` are those of `params` that only its nodes get.
+    fn setup(
+        &self,
+        companion: Option<&str>,
+        params: &Node,
+        own: Option<&Table>,
+    ) -> Result<Arc<dyn Configured>, Problems> {
+        let declared = match companion {
+            None => &self.declared.params,
+            Some(name) => self
+                .declared
+                .companions
+                .get(name)
+                .ok_or_else(|| Problem::new(params.span, format!("`{name}` is not loaded")))?,
+        };
+        // A shared key may be meant for another class. Any other key that this class lacks is an error.
+        let mut for_it = params.clone();
+        let mut for_others = Vec::new();
+        if let Value::Table(table) = &mut for_it.value {
+            for Field { name, .. } in self.declared.all_params() {
+                let is_own = own.is_some_and(|own| own.find(name).is_some());
+                if !is_own && declared.fields.iter().all(|field| field.name != *name) {
+                    for_others.extend(table.remove(name).map(|value| (name, value)));
+                }
+            }
+        }
+        let mut read = Params::read(&declared.fields, &for_it)?;
+        // The report lists all of `[params]`.
+        for (name, value) in for_others {
+            read.written.insert(name, Span::default(), value);
+        }
+        let setup = Setup::new(self.this(), companion.map(interned), read);
+        if declared.validates {
+            let why = Python::attach(|py| {
+                setup.in_python(py)?.call_method0("why_invalid")?.extract::<Option<String>>()
+            });
+            if let Some(why) = why.unwrap_or_else(|error| Some(error.to_string())) {
+                return Err(Problem::new(params.span, why).into());
+            }
+        }
+        Ok(setup)
+    }
+
     fn this(&self) -> Arc<Self> {
         self.this.upgrade().expect("only its `Arc` can call it")
     }
 }
 
 impl Declared {
+    /// The parameters of all classes. Several may have the same name.
+    fn all_params(&self) -> impl Iterator<Item = &Field> {
+        [&self.params].into_iter().chain(self.companions.values()).flat_map(|params| &params.fields)
+    }
+
     fn checks(&self) -> Result<Vec<Check>, String> {
         let ready = self.ready_checks.iter().map(|name| {
             READY_CHECKS.into_iter().find(|check| check.name == name).ok_or_else(|| {
@@ -169,20 +226,17 @@ impl Definition for Class {
     }
 
     fn params(&self) -> Shape {
-        params::shape(&self.declared.params)
+        let mut seen = BTreeSet::new();
+        params::shape(self.declared.all_params().filter(|field| seen.insert(field.name.clone())))
     }
 
     fn configure(&self, params: &Node) -> Result<Arc<dyn Configured>, Problems> {
-        let setup = Setup::new(self.this(), Params::read(&self.declared.params, params)?);
-        if self.declared.validates {
-            let why = Python::attach(|py| {
-                setup.in_python(py)?.call_method0("why_invalid")?.extract::<Option<String>>()
-            });
-            if let Some(why) = why.unwrap_or_else(|error| Some(error.to_string())) {
-                return Err(Problem::new(params.span, why).into());
-            }
-        }
-        Ok(setup)
+        self.setup(None, params, None)
+    }
+
+    fn configure_class(&self, class: &ClassSpec, params: &Node) -> Result<Arc<dyn Configured>, Problems> {
+        let companion = class.protocol.as_ref().map(|name| name.value.as_str());
+        self.setup(companion, params, class.params.as_ref().and_then(Node::table))
     }
 
     fn describe_message(&self, bytes: &[u8]) -> String {
@@ -247,18 +301,32 @@ impl Definition for Class {
 pub(crate) struct Setup {
     this: Weak<Self>,
     pub(crate) class: Arc<Class>,
+    /// The `protocol` of the `[[class]]` whose nodes it makes.
+    companion: Option<&'static str>,
     params: Params,
     in_python: PyOnceLock<Py<PyAny>>,
 }
 
 impl Setup {
-    fn new(class: Arc<Class>, params: Params) -> Arc<Self> {
-        Arc::new_cyclic(|this| Self { this: this.clone(), class, params, in_python: PyOnceLock::new() })
+    fn new(class: Arc<Class>, companion: Option<&'static str>, params: Params) -> Arc<Self> {
+        Arc::new_cyclic(|this| Self {
+            this: this.clone(),
+            class,
+            companion,
+            params,
+            in_python: PyOnceLock::new(),
+        })
     }
 
     /// Its `seedbed._source.Setup`.
     pub(crate) fn in_python<'py>(&self, py: Python<'py>) -> PyResult<&Bound<'py, PyAny>> {
-        let make = || self.class.source.call_method1(py, "setup", ("Params", self.params.in_python(py)?));
+        let make = || {
+            self.class.source.call_method1(
+                py,
+                "setup",
+                ("Params", self.params.in_python(py)?, self.companion),
+            )
+        };
         self.in_python.get_or_try_init(py, make).map(|setup| setup.bind(py))
     }
 
@@ -277,7 +345,7 @@ impl Configured for Setup {
     }
 
     fn with_files(&self, files: &dyn Files, problems: &mut Problems) -> Option<Arc<dyn Configured>> {
-        Some(Self::new(self.class.clone(), self.params.with_files(files, problems)))
+        Some(Self::new(self.class.clone(), self.companion, self.params.with_files(files, problems)))
     }
 
     fn crash_stop(&self, nodes: u32) -> Option<u32> {

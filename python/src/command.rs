@@ -76,12 +76,25 @@ impl Loader for PythonLoader {
     fn load(
         &self,
         name: &'static str,
-        GuestName { file, class }: GuestName<'_>,
+        guest: GuestName<'_>,
         folder: &Path,
         files: &dyn Files,
     ) -> Result<Registry, String> {
+        self.load_mix(name, guest, &[], folder, files)
+    }
+
+    fn load_mix(
+        &self,
+        name: &'static str,
+        GuestName { file, class }: GuestName<'_>,
+        of_classes: &[GuestName<'_>],
+        folder: &Path,
+        files: &dyn Files,
+    ) -> Result<Registry, String> {
+        let companions: Vec<_> = of_classes.iter().map(|guest| (guest.file, guest.class)).collect();
         let class = Python::attach(|py| {
-            let source = FILES.set(files, || self.host.call_method1(py, "load", (file, class, folder)));
+            let source =
+                FILES.set(files, || self.host.call_method1(py, "load", (file, class, folder, companions)));
             Class::of(source.map_err(|error| error.value(py).to_string())?.bind(py))
         })?;
         #[cfg(unix)]

@@ -39,7 +39,7 @@ enum Type {
 /// One parameter.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Field {
-    name: String,
+    pub(crate) name: String,
     about: String,
     r#type: Type,
     is_required: bool,
@@ -171,7 +171,7 @@ impl Field {
     }
 }
 
-pub(crate) fn shape(fields: &[Field]) -> Shape {
+pub(crate) fn shape<'a>(fields: impl IntoIterator<Item = &'a Field>) -> Shape {
     let described = |field: &Field| settings::Field {
         name: field.name.clone(),
         aliases: Vec::new(),
@@ -180,7 +180,7 @@ pub(crate) fn shape(fields: &[Field]) -> Shape {
         required: field.is_required,
         default: node_of(&field.default).map(|node| node.value.to_string()),
     };
-    Shape::Table(Fields { plain: fields.iter().map(described).collect(), tagged: Vec::new() })
+    Shape::Table(Fields { plain: fields.into_iter().map(described).collect(), tagged: Vec::new() })
 }
 
 impl Params {

@@ -1,0 +1,78 @@
+"""Runs per CPU second with a copy of `least-loaded` in Python, to those with the built-in policy, on 20 workers.
+
+    python benches/experiments/python_policy.py [--seeds N] [--rounds N]
+
+The time is that of the whole command and its processes, including their start. All metrics must be equal.
+"""
+
+import argparse
+import resource
+import statistics
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import NamedTuple
+
+import seedbed
+
+COPY = f"{Path(__file__).resolve().parents[2]}/examples/policies/least_loaded.py:LeastLoaded"
+WORKERS = 20
+# The hard case: each decision sees all workers, and little else happens between two decisions.
+SCENARIO = """
+protocol = "tasks"
+run.duration = "200s"
+network.latency = { distribution = "uniform", from = "1ms", to = "5ms" }
+params = { validation = "none", worker = [{ cores = 4 }] }
+
+[workload]
+kind = "poisson"
+every = "50ms"
+start = "20s"
+to = "hub"
+command.work = { distribution = "exponential", mean = "2s" }
+"""
+
+
+class Measured(NamedTuple):
+    cpu_seconds: float
+    metrics: list[dict[str, str]]
+
+
+def cpu_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def measure(policy: str, hubs: int, seeds: int) -> Measured:
+    sets = [f"--set=policy.node={policy}", f"--set=params.replicas={hubs}", f"--set=cluster.nodes={hubs + WORKERS}"]
+    command = [sys.executable, "-m", "seedbed", "run", "tasks.toml", "--jobs=1", f"--seeds={seeds}", "--out=out", *sets]
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "tasks.toml").write_text(SCENARIO)
+        began = cpu_seconds()
+        done = subprocess.run(command, cwd=folder, capture_output=True, text=True)
+        took = cpu_seconds() - began
+        if done.returncode != 0:
+            sys.exit(done.stdout + done.stderr)
+        return Measured(took, [{**run, "digest": ""} for run in seedbed.load(Path(folder, "out")).rows("runs")])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seeds", type=int, default=10)
+    parser.add_argument("--rounds", type=int, default=3)
+    options = parser.parse_args()
+    for hubs in (1, 3):
+        ratios = []
+        for _ in range(options.rounds):
+            built_in = measure("least-loaded", hubs, options.seeds)
+            copy = measure(COPY, hubs, options.seeds)
+            if copy.metrics != built_in.metrics:
+                sys.exit("the copy has other metrics than the built-in policy")
+            print(f"hubs = {hubs}: built-in {built_in.cpu_seconds:.2f} s, Python {copy.cpu_seconds:.2f} s")
+            ratios.append(built_in.cpu_seconds / copy.cpu_seconds)
+        print(f"hubs = {hubs}: median ratio {statistics.median(ratios):.2f}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,5 +1,6 @@
 //! The ids of documents.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
@@ -14,8 +15,23 @@ pub const DOCUMENT_NAME_MAX: usize = 512;
 /// The `_id` of a document can be any text of up to [`DOCUMENT_NAME_MAX`] bytes. A UUID of version 7 is the id itself; new
 /// ids have this form, and start with their creation time in milliseconds. Any other text is a *name*: the id is its hash,
 /// as a UUID of version 8, and the document's state holds the name.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct DocumentId(pub [u8; 16]);
+
+/// The order of the bytes. Comparing them as one number is faster.
+impl Ord for DocumentId {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
+    }
+}
+
+impl PartialOrd for DocumentId {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 impl DocumentId {
     /// A new id: the wall clock's milliseconds, then 74 secret random bits.

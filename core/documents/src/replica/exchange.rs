@@ -6,7 +6,6 @@ use seedbed_contract::NodeId;
 use serde::Serialize;
 
 use crate::reconcile::{self, Session, SessionOutcome};
-use crate::store::Store;
 use crate::{DocumentId, DocumentState, Name, Stamp, VersionVector};
 
 /// The state of the replica at the start of a session.
@@ -122,23 +121,6 @@ impl Exchange {
         if step.replace.is_some() {
             self.replaces = step.replace;
             self.staged = Some(Vec::new());
-        }
-    }
-
-    /// The next document to send. It stays the next one until it is [taken](Self::take_next).
-    pub(super) fn next(&mut self, store: &Store) -> Option<DocumentId> {
-        if let Some(next) = self.give.front() {
-            return Some(*next);
-        }
-        let next = store.next_entry(self.collection.as_str(), self.give_all?);
-        self.give_all = next.and(self.give_all);
-        next
-    }
-
-    /// Continues after the next document.
-    pub(super) fn take_next(&mut self, document: DocumentId) {
-        if self.give.pop_front().is_none() {
-            self.give_all = Some(Some(document));
         }
     }
 

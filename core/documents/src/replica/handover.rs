@@ -6,7 +6,7 @@ use super::Replica;
 use super::exchange::Exchange;
 use super::messages::{Message, Record, SessionId, Timer};
 use crate::reconcile::SessionOutcome;
-use crate::store::{self, Change};
+use crate::store::{self, Change, Store};
 use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
 /// The maximum size of the documents in a batch, in bytes. A single longer document gets its own batch.
@@ -25,6 +25,55 @@ pub(super) struct Batch {
     pub(super) last: bool,
 }
 
+/// The documents for the next batch.
+#[derive(Default)]
+struct Selection {
+    ids: Vec<DocumentId>,
+    bytes: usize,
+}
+
+impl Selection {
+    /// Takes as many of the documents that a session still has to send as fit into a batch.
+    fn take_from(exchange: &mut Exchange, store: &Store) -> Self {
+        let mut selection = Self::default();
+        let mut cursor = store.cursor(&exchange.collection);
+        while let Some(&id) = exchange.give.front() {
+            if !selection.try_add(id, cursor.state(id)) {
+                return selection;
+            }
+            exchange.give.pop_front();
+        }
+        let Some(after) = exchange.give_all else { return selection };
+        for (id, state) in store.entries_after(&exchange.collection, after) {
+            if !selection.try_add(id, Some(state)) {
+                return selection;
+            }
+            exchange.give_all = Some(Some(id));
+        }
+        // A full batch is never the last one of a whole collection, so an empty one may follow.
+        if !selection.is_full() {
+            exchange.give_all = None;
+        }
+        selection
+    }
+
+    const fn is_full(&self) -> bool {
+        self.bytes >= BATCH_BYTES || self.ids.len() >= BATCH_MAX
+    }
+
+    /// Adds a document and returns true, if it fits.
+    #[inline]
+    fn try_add(&mut self, id: DocumentId, state: Option<&DocumentState>) -> bool {
+        let bytes = self.bytes + state.map_or(0, |state| state.as_bytes().len());
+        let fits = !self.is_full() && (bytes <= BATCH_BYTES || self.ids.is_empty());
+        if fits {
+            self.ids.push(id);
+            self.bytes = bytes;
+        }
+        fits
+    }
+}
+
 impl Replica {
     /// Sends the next batch, unless another one is in transfer or there is nothing to send yet.
     pub(super) fn hand_over(&mut self, id: SessionId, cx: &mut Context<'_, Self>) {
@@ -34,21 +83,7 @@ impl Replica {
         if exchange.batch.is_some() || exchange.gave_all || !(is_settled || has_some) {
             return;
         }
-        let mut bytes = 0;
-        let mut batch = Vec::new();
-        while bytes < BATCH_BYTES && batch.len() < BATCH_MAX {
-            let Some(document) = exchange.next(&self.store) else { break };
-            let size = self
-                .store
-                .state(exchange.collection.as_str(), document)
-                .map_or(0, |state| state.as_bytes().len());
-            if !batch.is_empty() && bytes + size > BATCH_BYTES {
-                break;
-            }
-            exchange.take_next(document);
-            bytes += size;
-            batch.push(document);
-        }
+        let Selection { ids: batch, bytes } = Selection::take_from(exchange, &self.store);
         let is_last = is_settled && exchange.give.is_empty() && exchange.give_all.is_none();
         exchange.documents += batch.len() as u64;
         exchange.bytes += bytes as u64;
@@ -60,8 +95,9 @@ impl Replica {
         let Some(exchange) = self.exchanges.get_mut(&id) else { return };
         let Some((batch, last)) = &mut exchange.batch else { return };
         let (mut documents, mut bytes) = (Vec::with_capacity(batch.len()), 0);
+        let mut cursor = self.store.cursor(&exchange.collection);
         let mut fits = |id: &DocumentId| {
-            let Some(state) = self.store.state(exchange.collection.as_str(), *id) else { return true };
+            let Some(state) = cursor.state(*id) else { return true };
             bytes += state.as_bytes().len();
             let fits = bytes <= BATCH_BYTES || documents.is_empty();
             if fits {
@@ -134,7 +170,16 @@ impl Replica {
         cx: &mut Context<'_, Self>,
     ) {
         let mut refused = None;
-        for (document, state) in documents {
+        let mut documents = documents.into_iter();
+        loop {
+            // Most documents of a full merge are here already. A replica without memory refuses even those.
+            let known = match self.check_memory() {
+                Ok(()) => {
+                    self.store.count_known(&collection, epoch, documents.as_slice(), self.accepting_clock(cx))
+                }
+                Err(_) => 0,
+            };
+            let Some((document, state)) = documents.nth(known) else { break };
             let is_back = state.is_alive() && self.has_returned(&collection, document, &state);
             if is_back {
                 refused = self.delete_again((from, &collection), document, &state, cx).err().or(refused);

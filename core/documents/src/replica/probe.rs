@@ -572,22 +572,22 @@ fn nodes(view: WorldView<'_>) -> impl Iterator<Item = NodeId> {
 
 /// Whether all nodes that are not left down are up and hold the same documents.
 fn is_converged(view: WorldView<'_>) -> bool {
-    let summary = |replica: &Replica| -> Vec<_> {
-        let all = replica.store().collection_states();
-        all.map(|(name, state)| (name.clone(), state.clone(), replica.entries(name).map(|set| set.total())))
-            .collect()
-    };
     let mut all = nodes(view).filter(|node| !view.is_left_down(*node)).map(|node| view.state(node));
     let Some(first) = all.next() else { return true };
     let Some(first) = first else { return false };
-    let expected = summary(first);
     // One replica may have removed a tombstone that another one must keep until the absent member confirms it.
     let ignores_tombstones = nodes(view).any(|node| view.is_left_down(node));
     let agrees = |other: &Replica| {
-        summary(other) == expected && is_same(first, other)
+        has_same_fingerprints(first, other) && is_same(first, other)
             || ignores_tombstones && has_same_live_documents(first.store(), other.store())
     };
     all.all(|other| other.is_some_and(agrees))
+}
+
+fn has_same_fingerprints(one: &Replica, other: &Replica) -> bool {
+    let total = |replica: &Replica, name: &Name| replica.entries(name).map(|set| set.total());
+    one.store().collection_states().all(|(name, _)| total(one, name) == total(other, name))
+        && one.store().collection_states().eq(other.store().collection_states())
 }
 
 fn has_same_live_documents(one: &Store, other: &Store) -> bool {

@@ -2,7 +2,7 @@
 
 use std::ops::Bound;
 
-use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::ordered::{Iter, OrderedMap, OrderedSet};
 
 use super::deletions::Deletions;
 use crate::{DocumentId, DocumentState, Stamp, VersionVector, Writer};
@@ -36,6 +36,11 @@ const DOCUMENT_MEMORY: u64 = 700;
 impl CollectionIndex {
     pub(super) fn get(&self, id: DocumentId) -> Option<&IndexEntry> {
         self.documents.get(&id)
+    }
+
+    /// The documents and tombstones with this id or a greater one.
+    pub(super) fn starting_at(&self, id: DocumentId) -> Iter<'_, DocumentId, IndexEntry> {
+        self.documents.range(id..)
     }
 
     /// The number of documents and tombstones.

@@ -1,6 +1,7 @@
 //! A store: all collections of a replica, with the indexes that readers need. It does no I/O: its owner logs
 //! and sends the records that its methods return.
 
+mod cursor;
 mod deletions;
 mod index;
 mod invariants;

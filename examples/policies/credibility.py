@@ -1,9 +1,8 @@
 """A copy of the built-in trust policy `credibility`, with its blacklist."""
 
 import math
-from typing import Literal
 
-from seedbed.policy import Accept, Context, Need, Task, TrustPolicy, Votes, Worker
+from seedbed.policy import Accept, Context, Draw, Need, Task, TrustPolicy, Votes, Worker
 
 PRIOR = 0.2  # the assumed share of saboteurs
 CONFIDENCE = 0.99
@@ -14,7 +13,7 @@ class Credibility(TrustPolicy):
 
     checks_voters = True
 
-    def draw(self, cx: Context, task: Task, votes: Votes, worker: Worker) -> Literal["spot-check", "work"]:
+    def draw(self, cx: Context, task: Task, votes: Votes, worker: Worker) -> Draw:
         return "spot-check" if cx.dice.chance(1, 10) else "work"
 
     def verdict(self, cx: Context, task: Task, votes: Votes) -> Accept | Need:

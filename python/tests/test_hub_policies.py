@@ -73,9 +73,9 @@ def test_a_copy_gives_the_metrics_of_the_built_in_policy_and_the_example_of_the_
 
 def test_a_decision_counts_once_on_all_hubs(folder):
     source = """
-        import seedbed
-        class Mine(seedbed.QueuePolicy):
-            ends = seedbed.Counter()
+        from seedbed import Counter, policy
+        class Mine(policy.QueuePolicy):
+            ends = Counter()
             def key(self, cx, task):
                 return task.work
             def on_finished(self, cx, task, ending):
@@ -88,8 +88,8 @@ def test_a_decision_counts_once_on_all_hubs(folder):
 
 def test_hubs_that_diverge_are_a_violation(folder):
     source = """
-        import seedbed
-        class Mine(seedbed.QueuePolicy):
+        from seedbed import Counter, policy
+        class Mine(policy.QueuePolicy):
             def key(self, cx, task):
                 return id(self)
     """

@@ -222,7 +222,9 @@ fn replay_all<P: Subject>(
     let (mut timeline, (config, _)) =
         (open::<P>(recordings)?, configured(description, &recordings.about, None)?);
     let setup = Setup { nodes: recordings.nodes(), ..Setup::default() };
-    let mut replaying = Replaying::new(World::new(Arc::new(config), setup, JobRunner::none()));
+    let mut world = World::new(Arc::new(config), setup, JobRunner::none());
+    world.set_policies(description.policies());
+    let mut replaying = Replaying::new(world);
     or_panic(caught(|| replay(description, &mut timeline, &mut replaying, Time::MAX, None, watch))).map(drop)
 }
 

@@ -234,10 +234,11 @@ impl<P: Subject> Entry for driver::Registration<P> {
         node: NodeId,
         messages: Option<&mut Messages>,
     ) -> Result<Vec<ReplayReport>, RecordingError> {
-        recording::replay_with::<P>(
+        recording::replay_with_policies::<P>(
             dir,
             node,
             |about| Ok(recorded::configured(&*self.description, about, None)?.0),
+            &self.description.policies(),
             messages,
         )
     }
@@ -263,7 +264,7 @@ impl<P: Subject> Entry for driver::Registration<P> {
             params: recorded::policies::after_params(written(&settings), &policies),
         };
         let Registration { resources, jobs, operations, .. } = registered(self);
-        Ok(NodeRunner::new::<P>(config, about, *resources, jobs.clone(), *operations, plan))
+        Ok(NodeRunner::new::<P>(config, policies, about, *resources, jobs.clone(), *operations, plan))
     }
 
     fn operations(&self) -> &'static dyn Operations {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::policy::Policies;
 use super::{Context, Dice, Duration, InputOf, NodeId, Occasion};
 
 /// The time after which a driver writes a [lazy](Protocol::is_lazy) record, if no other record has taken it along.
@@ -156,6 +157,12 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
     /// It must accept every input in every state, because a real network delivers messages in every order
     /// sooner or later. It must not panic, whatever a message or command contains.
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>);
+
+    /// Gives the node its custom policies between [`boot`](Self::boot) and its first step, if there are any. Only a protocol whose
+    /// configuration cannot hold them needs this: see [`Subject::set_policies`](super::Subject::set_policies).
+    fn equip(&mut self, policies: &Policies) {
+        let _ = policies;
+    }
 
     /// The node's present role, such as `leader` or `worker`. Faults and clients can select nodes by
     /// role. List each role in [`Subject::roles`](super::Subject::roles). By default, the empty text: the

@@ -13,7 +13,7 @@ use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
 use super::log_hook::{LogHooks, add_cloud_flags};
-use super::policies::{self, AgreedPolicies};
+use super::policies;
 use super::service::{self, ServiceTable};
 use super::{Address, Limits, NodeRunner, ServeError};
 
@@ -248,7 +248,6 @@ impl NodePlan {
         let mut node =
             entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))?;
         for runner in &mut node.services {
-            runner.policies = AgreedPolicies::of(&entry.policies(), &entry.decisions());
             runner.flaws = super::flaws::planted(&params);
             runner.needs_revoked_voters = entry.operations().needs_revoked_voters();
         }

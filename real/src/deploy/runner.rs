@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use seedbed_contract::policy::Policies;
 use seedbed_contract::{Life, Members, NodeId, Occasion, Restore, Subject, Tag};
 use seedbed_runtime::Limits;
 use seedbed_runtime::host::{self, ExitReason, JobRunner, LifeHandle, Setup};
@@ -38,7 +39,7 @@ pub(super) struct Runner {
     pub(super) flaws: Option<String>,
     /// See [`Operations::needs_revoked_voters`](super::Operations::needs_revoked_voters).
     pub(super) needs_revoked_voters: bool,
-    pub(super) policies: AgreedPolicies,
+    policies: AgreedPolicies,
 }
 
 /// Begins a life. This alone depends on the protocol's types; all else in this file is compiled once for all
@@ -84,15 +85,17 @@ pub(super) struct Shared<'a> {
 impl Runner {
     pub(super) fn new<P: Subject>(
         config: P::Config,
+        policies: Policies,
         about: About,
         resources: Option<Resources<P>>,
         services: JobRunner<P>,
     ) -> Self {
+        let agreed = AgreedPolicies::of(&policies, &P::decisions());
         let begin = move |foundation| {
             let Foundation { me, members, limits, link, opened, observer, recorder, version } = foundation;
             let setup = Setup::new(me, Arc::new(config));
             let setup = Setup { members: Some(members), limits, services, version, ..setup };
-            let handle = host::start(setup, link, opened, (observer, recorder));
+            let handle = host::start_with_policies(setup, &policies, link, opened, (observer, recorder));
             (handle.life().clone(), typed_api(handle, resources))
         };
         Self {
@@ -105,7 +108,7 @@ impl Runner {
             about,
             flaws: None,
             needs_revoked_voters: true,
-            policies: AgreedPolicies::default(),
+            policies: agreed,
         }
     }
 

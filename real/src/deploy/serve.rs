@@ -8,6 +8,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
+use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{NodeId, Subject};
 use seedbed_runner::format::Report;
@@ -63,6 +64,7 @@ impl NodeRunner {
     /// A node of this protocol, ready to be run.
     pub(crate) fn new<P: Subject>(
         config: P::Config,
+        policies: Policies,
         about: About,
         resources: Option<Resources<P>>,
         services: JobRunner<P>,
@@ -70,7 +72,7 @@ impl NodeRunner {
         plan: &NodePlan,
     ) -> Self {
         Self {
-            services: vec![Runner::new::<P>(config, about, resources, services)],
+            services: vec![Runner::new::<P>(config, policies, about, resources, services)],
             operations: vec![operations],
             views: Vec::new(),
             plan: plan.clone(),

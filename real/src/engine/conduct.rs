@@ -161,6 +161,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             folder,
             record: None,
             config: config.clone(),
+            policies: prepared.description.policies(),
             keys: keys.clone(),
             key,
             began: Instant::now(),

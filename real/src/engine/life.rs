@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::time::{Duration as Span, Instant};
 
+use seedbed_contract::policy::Policies;
 use seedbed_contract::{Duration, Keys, Life, NodeId, Purpose, Subject};
 use seedbed_runtime::Limits;
 use seedbed_runtime::clock::Skew;
@@ -34,6 +35,7 @@ pub(super) struct Lives<P: Subject> {
     /// Where the nodes record their inputs, and what they say of themselves there.
     pub(super) record: Option<(PathBuf, About)>,
     pub(super) config: Arc<P::Config>,
+    pub(super) policies: Policies,
     pub(super) keys: Keys,
     /// What the keys of this run are made from.
     pub(super) key: [u8; 32],
@@ -74,6 +76,7 @@ impl<P: Subject> Lives<P> {
         let foundation =
             Foundation { store, links, disk, node, number, limits: setup.limits.clone(), policy, peers };
         let (network, record) = (self.network.clone(), self.record.clone());
+        let policies = self.policies.clone();
         let future = async move {
             let tell = |life, event| {
                 // The run may be over.
@@ -89,7 +92,7 @@ impl<P: Subject> Lives<P> {
                 Ok(recorder) => (Watcher::new(node, life, news.clone(), network), recorder),
                 Err(error) => return tell(life, Event::NotBegun(BeginError::Machine(error.to_string()))),
             };
-            let handle = host::start(setup, link, opened, watch);
+            let handle = host::start_with_policies(setup, &policies, link, opened, watch);
             tell(life, Event::Begun(handle.clone(), faults));
             let end = handle.ended().await;
             tell(life, Event::Ended(end));

@@ -33,7 +33,7 @@ impl<P: Protocol> World<P> {
             Some(deployed) => (&deployed.config, deployed.members.clone()),
             None => (self.config_of(node), None),
         };
-        let state = P::boot(config, me);
+        let state = self.policies.boot::<P>(config, me);
         if node == me {
             self.roster.note_up(node);
         }

@@ -23,6 +23,7 @@ mod view;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use seedbed_contract::policy::Policies;
 use seedbed_contract::{
     CommandId, Duration, EffectOf, Keys, Life, Members, NodeId, Protocol, Purpose, Store, Subject, Time,
 };
@@ -134,6 +135,7 @@ pub struct World<P: Protocol> {
     deployed: Vec<Deployed<P::Config>>,
     /// For each class, the configuration of its nodes, if they have one of their own.
     class_configs: Vec<Option<Arc<P::Config>>>,
+    policies: Policies,
     job_runner: JobRunner<P>,
     setup: Arc<Setup>,
     keys: Keys,
@@ -237,6 +239,7 @@ impl<P: Protocol> World<P> {
             config,
             deployed: Vec::new(),
             class_configs: Vec::new(),
+            policies: Policies::default(),
             job_runner,
             keys,
             now: 0,
@@ -269,6 +272,11 @@ impl<P: Protocol> World<P> {
     /// [`start`](Self::start).
     pub fn configure_classes(&mut self, configs: Vec<Option<Arc<P::Config>>>) {
         self.class_configs = configs;
+    }
+
+    /// Sets the custom policies that each node gets when it starts: see [`Protocol::equip`].
+    pub fn set_policies(&mut self, policies: Policies) {
+        self.policies = policies;
     }
 
     /// The configuration with which a node starts.

@@ -139,9 +139,11 @@ impl<P: Protocol> Replaying<P> {
     pub fn begin(&mut self, node: NodeId, life: RecordedLife<P::Config>, watch: &mut dyn Watch<P>) {
         self.end(node, watch);
         let RecordedLife { life, keys, config, changed } = life;
-        self.nodes[node.0 as usize] = Open::new(keys, changed.as_ref().map(|it| P::boot(it, node)));
+        self.nodes[node.0 as usize] =
+            Open::new(keys, changed.as_ref().map(|it| self.world.policies.boot(it, node)));
+        let state = self.world.policies.boot(&config, node);
         let slot = self.world.slot(node);
-        (slot.state, slot.life, slot.steps) = (P::boot(&config, node), number(life), 0);
+        (slot.state, slot.life, slot.steps) = (state, number(life), 0);
         (slot.origin, slot.is_up) = (Origin::ZERO, true);
         self.world.deployed[node.0 as usize].config = changed.unwrap_or(config);
     }

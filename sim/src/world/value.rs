@@ -13,6 +13,7 @@ impl<P: Protocol> Clone for World<P> {
             config: self.config.clone(),
             deployed: self.deployed.clone(),
             class_configs: self.class_configs.clone(),
+            policies: self.policies.clone(),
             job_runner: self.job_runner,
             setup: self.setup.clone(),
             keys: self.keys.clone(),

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Definition, Instance, Kind, Meter, Object};
-use crate::Metric;
 use crate::settings::{Node, Problems, StoredValue, Value};
+use crate::{Metric, NodeId, Protocol};
 
 /// What a log records of its policy. Policies with equal identities make the same decisions.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -150,6 +150,15 @@ impl Policies {
             metrics: chosen.metrics.clone(),
             make: make.clone(),
         })
+    }
+
+    /// The state in which a node with these policies starts. Engines call this in place of [`Protocol::boot`].
+    pub fn boot<P: Protocol>(&self, config: &Arc<P::Config>, me: NodeId) -> P {
+        let mut state = P::boot(config, me);
+        if !self.is_empty() {
+            state.equip(self);
+        }
+        state
     }
 
     /// The same for a deployed node.

@@ -54,6 +54,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::policy::Policies;
 use seedbed_contract::{
     CommandId, Context, Duration, Input, InputOf, Members, Never, NodeId, Protocol, Time,
 };
@@ -226,6 +227,11 @@ impl Protocol for Replica {
             logged_bytes: 0,
             is_full: false,
         }
+    }
+
+    fn equip(&mut self, policies: &Policies) {
+        let factory = policies.factory::<dyn crate::policy::PeerPolicy>();
+        self.chooser = factory.map(|factory| Box::new(Chooser::new(factory.instance())));
     }
 
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {

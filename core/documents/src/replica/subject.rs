@@ -9,7 +9,6 @@ use seedbed_contract::{
 use super::forge::ENOUGH;
 use super::messages::{Command, Notice, Reply};
 use super::parameters::{Ask, Load};
-use super::partners::Chooser;
 use super::{Config, Parameters, Peers, Replica, ReplicaProbe};
 use crate::policy::PeerPolicy;
 use crate::reconcile::SessionOutcome;
@@ -47,11 +46,6 @@ impl Subject for Replica {
     /// The configuration has only public fields, so it cannot take the policy. Each replica gets it in `equip`.
     fn set_policies(_: &mut Config, _: &Policies) -> Result<(), String> {
         Ok(())
-    }
-
-    fn equip(&mut self, policies: &Policies) {
-        let factory = policies.factory::<dyn PeerPolicy>();
-        self.chooser = factory.map(|factory| Box::new(Chooser::new(factory.instance())));
     }
 
     fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {

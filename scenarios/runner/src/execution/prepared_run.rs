@@ -125,6 +125,7 @@ impl<P: Subject> PreparedRun<P> {
         let mut world = World::new(of_run(&self.config), setup, JobRunner::registered());
         world
             .configure_classes(self.class_configs.iter().map(|config| config.as_ref().map(of_run)).collect());
+        world.set_policies(self.description.policies());
         world.expect_newcomers(&plan.newcomers);
         let duration = trial.map_or(plan.duration, |trial| trial.duration);
         let mut faults = match options.faults.take() {

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use foldhash::quality::FixedState;
+use seedbed_contract::policy::Policies;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
     Check, CommandId, Context, Declared, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life,
@@ -32,6 +33,7 @@ pub(super) const PAUSE: Duration = Duration::from_secs(86_400);
 /// The model of any protocol.
 pub(crate) struct TypedModel<'a, P: Subject> {
     config: Arc<P::Config>,
+    policies: Policies,
     plan: &'a Plan,
     spec: &'a ExploreSpec,
     declared_conditions: Vec<Check>,
@@ -101,6 +103,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
         let promises: Vec<_> = checks.map(|check| check.name).filter(is_asked).collect();
         Self {
             config,
+            policies: description.policies(),
             plan,
             spec,
             declared_conditions: description.conditions(),
@@ -201,7 +204,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
                 return Ok(vec![self.ending(before, event, left, false)]);
             }
             START | CRASH => {
-                let state = P::boot(&self.config, before.node);
+                let state = self.policies.boot::<P>(&self.config, before.node);
                 before = before.restarted(state);
                 Input::Start { log: before.log.iter().map(|(_, record)| record.clone()).collect() }
             }
@@ -259,7 +262,7 @@ impl<P: Subject> Model for TypedModel<'_, P> {
             }
         }
         for node in (0..plan.setup.nodes).map(NodeId) {
-            let local = Local::new(node, P::boot(&self.config, node));
+            let local = Local::new(node, self.policies.boot::<P>(&self.config, node));
             nodes.push(self.number_local(local.fingerprint(), Some(local)));
         }
         (nodes, commands, Box::new(vec![self.first_probe()]))

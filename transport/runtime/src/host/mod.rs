@@ -25,7 +25,7 @@ pub(crate) use effects::SENDS_BITS;
 pub(crate) use handle::Unanswered;
 pub use handle::{CommandError, ExitReason, Handle, LifeHandle};
 pub use jobs::{JobRunner, Service};
-pub use setup::{Setup, encoded_start_record, start};
+pub use setup::{Setup, encoded_start_record, start, start_with_policies};
 
 use std::collections::VecDeque;
 

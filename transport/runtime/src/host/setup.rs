@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
 use ring::rand::{SecureRandom, SystemRandom};
+use seedbed_contract::policy::Policies;
 use seedbed_contract::{Keys, Members, NodeId, Protocol, Subject};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::AbortHandle;
@@ -69,13 +70,25 @@ pub fn start<P: Protocol>(
     opened: OpenedStore<impl Store>,
     watch: impl Watch<P>,
 ) -> Handle<P> {
+    start_with_policies(setup, &Policies::default(), link, opened, watch)
+}
+
+/// Like [`start`], for a node with custom policies: see [`Protocol::equip`].
+pub fn start_with_policies<P: Protocol>(
+    setup: Setup<P>,
+    policies: &Policies,
+    link: impl Link,
+    opened: OpenedStore<impl Store>,
+    watch: impl Watch<P>,
+) -> Handle<P> {
     let OpenedStore { store, log, life } = opened;
-    begin(setup, Box::new(link), OpenedStore { store: Box::new(store), log, life }, Box::new(watch))
+    begin(setup, policies, Box::new(link), OpenedStore { store: Box::new(store), log, life }, Box::new(watch))
 }
 
 /// Compiled once for each protocol, whatever it stands on.
 fn begin<P: Protocol>(
     setup: Setup<P>,
+    policies: &Policies,
     link: Box<dyn Link>,
     opened: OpenedStore<Box<dyn Store>>,
     watch: Box<dyn Watch<P>>,
@@ -91,7 +104,7 @@ fn begin<P: Protocol>(
         setup.limits.command.into(),
         Arc::clone(&setup.config),
     );
-    match equip(setup, link, opened, watch, inbox, counters) {
+    match equip(setup, policies, link, opened, watch, inbox, counters) {
         Err(end) => drop(ended.send(Some(end))),
         Ok((node, log, closed)) => handle.attach(run(Box::pin(node.live(log)), closed, ended)),
     }
@@ -126,6 +139,7 @@ type PreparedNode<P> = (Node<P>, Vec<<P as Protocol>::Record>, oneshot::Receiver
 /// Puts together what a node needs.
 fn equip<P: Protocol>(
     setup: Setup<P>,
+    policies: &Policies,
     link: Box<dyn Link>,
     opened: OpenedStore<Box<dyn Store>>,
     mut watch: Box<dyn Watch<P>>,
@@ -152,7 +166,7 @@ fn equip<P: Protocol>(
     let node = Node {
         protocol: link.protocol(),
         link,
-        state: P::boot(&config, me),
+        state: policies.boot(&config, me),
         me,
         life,
         clock: Clock::new(&keys, me, life, skew),

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 
+use seedbed_contract::policy::{Failure, Policies};
 use seedbed_contract::{
     Context, Dice, EffectOf, Input, InputOf, Keys, Life as LifeNumber, NodeId, Protocol, Time,
 };
@@ -107,13 +108,27 @@ pub fn replay_with<P: Protocol>(
     dir: &Path,
     node: NodeId,
     configure: impl Fn(&About) -> Result<P::Config, String>,
+    messages: Option<&mut Messages>,
+) -> Result<Vec<ReplayReport>, RecordingError> {
+    replay_with_policies::<P>(dir, node, configure, &Policies::default(), messages)
+}
+
+/// The same as [`replay_with`], for a node with custom policies.
+///
+/// # Errors
+/// The same as for [`replay`].
+pub fn replay_with_policies<P: Protocol>(
+    dir: &Path,
+    node: NodeId,
+    configure: impl Fn(&About) -> Result<P::Config, String>,
+    policies: &Policies,
     mut messages: Option<&mut Messages>,
 ) -> Result<Vec<ReplayReport>, RecordingError> {
     let lives = lives(dir, node)?;
     // One after the other: there may be more files than a process can open.
     let mut replayable = Vec::new();
     for life in &lives {
-        if is_replayable::<P>(Reader::open(dir, node, *life)?, &configure) {
+        if is_replayable::<P>(Reader::open(dir, node, *life)?, &configure, policies) {
             replayable.push(*life);
         }
     }
@@ -136,7 +151,7 @@ pub fn replay_with<P: Protocol>(
             });
         }
         let config = configure(&reader.life.about).map_err(|what| reader.unusable(what))?;
-        Replayer::<P>::new(reader, &Arc::new(config)).run(messages.as_deref_mut())
+        Replayer::<P>::new(reader, &Arc::new(config), policies).run(messages.as_deref_mut())
     };
     lives.into_iter().map(run).collect()
 }
@@ -145,13 +160,16 @@ pub fn replay_with<P: Protocol>(
 fn is_replayable<P: Protocol>(
     reader: Reader,
     configure: &impl Fn(&About) -> Result<P::Config, String>,
+    policies: &Policies,
 ) -> bool {
     let version = reader.life.version;
     if !(P::OLDEST..P::VERSION).contains(&version) {
         return version == P::VERSION;
     }
     let Ok(config) = configure(&reader.life.about) else { return false };
-    Replayer::<P>::new(reader, &Arc::new(config)).run(None).is_ok_and(|report| report.is_identical())
+    Replayer::<P>::new(reader, &Arc::new(config), policies)
+        .run(None)
+        .is_ok_and(|report| report.is_identical())
 }
 
 /// A life that is lived again.
@@ -166,8 +184,8 @@ struct Replayer<P: Protocol> {
 }
 
 impl<P: Protocol> Replayer<P> {
-    fn new(reader: Reader, config: &Arc<P::Config>) -> Self {
-        let (keys, state) = (Keys::new(reader.life.key), P::boot(config, reader.life.node));
+    fn new(reader: Reader, config: &Arc<P::Config>, policies: &Policies) -> Self {
+        let (keys, state) = (Keys::new(reader.life.key), policies.boot(config, reader.life.node));
         let version = reader.life.version;
         Self { reader, keys, state, effects: VecDeque::new(), steps: 0, version }
     }
@@ -256,7 +274,7 @@ impl<P: Protocol> Replayer<P> {
         let mut cx = Context::new(now, wall, node, dice, &mut self.effects).speaking(self.version);
         let stepped = catch_unwind(AssertUnwindSafe(|| self.state.step(input, &mut cx)));
         if let Err(panic) = stepped {
-            let message = seedbed_contract::policy::Failure::message_of(&*panic);
+            let message = Failure::message_of(&*panic);
             let is_new = recorded.is_some();
             return Some(Verdict::Panicked { step: seq, input: format!("{shown:?}"), message, is_new });
         }

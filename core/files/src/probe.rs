@@ -1,6 +1,7 @@
 //! Watches the store from outside. It judges by what the disks really hold, not by what the nodes believe.
 
 mod outage;
+mod repaired;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
@@ -10,12 +11,13 @@ use seedbed_contract::{
 use seedbed_core_log::LogProbe;
 
 use self::outage::Outage;
+use self::repaired::Repaired;
 use super::content::Content;
 use super::ledger::Ledger;
 use super::shared_metrics::{FORBIDDEN_DOWNLOADS, READABLE_FILES, STORED_BYTES, reveals};
 use super::{
-    Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, NodeState, Notice, ObjectEntry,
-    Query, Reply, Rules,
+    Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, Message, NodeState, Notice,
+    ObjectEntry, Query, Reply, Rules,
 };
 
 pub(super) const METRICS: &[Metric] = &[
@@ -103,6 +105,7 @@ pub struct FilesProbe {
     /// The copies that their nodes have found damaged, and when.
     damaged: OrderedMap<(BlobId, NodeId), Time>,
     outage: Outage,
+    repaired: Repaired,
     /// For each check that had something to judge, whether the probe could do so at least once.
     judged: OrderedMap<&'static str, bool>,
     shares: OrderedMap<u64, Granted>,
@@ -126,6 +129,7 @@ impl Default for FilesProbe {
             ledger: Ledger::default(),
             damaged: OrderedMap::new(),
             outage: Outage::default(),
+            repaired: Repaired::default(),
             judged: OrderedMap::new(),
             shares: OrderedMap::new(),
             has_real_reads: false,
@@ -157,6 +161,15 @@ fn intact(view: World<'_>, id: BlobId) -> impl Iterator<Item = NodeId> {
     (0..view.nodes()).map(NodeId).filter(move |node| match view.blob(*node, id) {
         Some(state) => state == BlobState::Intact,
         None => view.state(*node).is_some_and(|state| state.inventory.chunks.contains_key(&id)),
+    })
+}
+
+/// A quick way to find most orphans: it looks only at nodes that hold other chunks than the catalogue says.
+fn has_unlisted_chunk(catalogue: &Catalogue, view: World<'_>) -> bool {
+    let chunks = &catalogue.chunks;
+    live(view).any(|(node, state)| {
+        chunks.layout.count(&[node], |known| known.holdings == state.inventory.holdings) == 0
+            && state.inventory.chunks.keys().any(|id| chunks.all.get(id).is_none())
     })
 }
 
@@ -226,6 +239,12 @@ impl Probe<Files> for FilesProbe {
                 }
             }
             Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
+            // The leader answers its own heartbeat, too.
+            Observation::Sent { from, to, message: Message::Layout(..) } if from == to => {
+                if let Some(catalogue) = self.ledger.catalogue(1) {
+                    self.repaired.find_suspect(catalogue, view);
+                }
+            }
             Observation::Down { node } => {
                 self.down.entry(node).or_insert(view.now());
                 let catalogue = self.ledger.catalogue(1);
@@ -303,7 +322,8 @@ impl Probe<Files> for FilesProbe {
         let leader = live(view)
             .filter(|(_, state)| state.log.leads() && state.log.committed() > 0)
             .max_by_key(|(_, state)| state.log.term());
-        let Some(catalogue) = leader.map(|(_, state)| state.log.machine()) else { return false };
+        let Some((_, leader)) = leader else { return false };
+        let catalogue = leader.log.machine();
         let mut chunks = catalogue
             .files
             .iter()
@@ -311,14 +331,12 @@ impl Probe<Files> for FilesProbe {
             .map(|(_, chunk)| chunk);
         match condition {
             "all-files-whole" => chunks.all(|chunk| intact(view, chunk.id).any(|node| view.is_up(node))),
-            "repaired" => chunks.all(|chunk| {
-                let mut targets = catalogue.chunks.targets(&chunk);
-                targets.sort_unstable();
-                intact(view, chunk.id).next().is_none()
-                    || catalogue.chunks.layout.is_settled(&chunk, &targets)
-                        && intact(view, chunk.id).filter(|node| view.is_up(*node)).eq(targets)
-            }),
-            "no-orphans" => catalogue.expiring.is_empty() && orphans(catalogue, view) == 0,
+            "repaired" => self.repaired.holds(leader, view),
+            "no-orphans" => {
+                catalogue.expiring.is_empty()
+                    && !has_unlisted_chunk(catalogue, view)
+                    && orphans(catalogue, view) == 0
+            }
             other => unknown_condition(other),
         }
     }

@@ -42,7 +42,7 @@ pub(super) struct Coordinator {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) proposed_quorum: Option<u8>,
     #[serde(skip)]
-    memo: Memo,
+    pub(super) memo: Memo,
 }
 
 /// The order to copy a chunk.
@@ -71,10 +71,10 @@ impl Files {
         if layout.nodes.get(&from).is_some_and(|known| Some(known.incarnation) == incarnation) {
             coordinator.heard.insert(from, cx.now);
         }
-        cx.send_now(
-            from,
-            Message::Layout(self.log.applied(), Arc::new(layout.clone()), coordinator.progress),
-        );
+        // The layout seldom changes between two heartbeats.
+        let shared =
+            if *self.layout == *layout { Arc::clone(&self.layout) } else { Arc::new(layout.clone()) };
+        cx.send_now(from, Message::Layout(self.log.applied(), shared, coordinator.progress));
     }
 
     pub(super) fn coordinate(&mut self, cx: &mut Cx<'_>) {

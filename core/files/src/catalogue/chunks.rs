@@ -33,7 +33,7 @@ pub(crate) struct Chunk {
 
 impl Chunk {
     pub(crate) fn location(&self, id: BlobId) -> Location {
-        Location { id, length: self.length, holders: self.holders.clone() }
+        Location { id, length: self.length, holders: Nodes::from_slice(&self.holders) }
     }
 }
 
@@ -146,11 +146,14 @@ impl Chunks {
         for node in holders {
             change(&mut self.layout.nodes.entry(*node).or_default().holdings);
         }
-        let mut group = self.groups.get(holders).copied().unwrap_or_default();
-        change(&mut group);
-        if group.chunks == 0 {
-            self.groups.remove(holders);
+        if let Some(group) = self.groups.get_mut(holders) {
+            change(group);
+            if group.chunks == 0 {
+                self.groups.remove(holders);
+            }
         } else {
+            let mut group = Holdings::default();
+            change(&mut group);
             self.groups.insert(holders.clone(), group);
         }
     }
@@ -180,6 +183,10 @@ impl Chunks {
     /// Whether a node may delete its copy: no file needs the chunk, or it has enough good copies on better nodes.
     fn is_spare(&self, id: BlobId, node: NodeId, flaw: Flaw) -> bool {
         let Some(chunk) = self.location(id) else { return true };
+        // Without more copies than it needs, a chunk has no spare one, wherever it belongs.
+        if chunk.holders.len() <= self.layout.copies.into() && flaw != Flaw::EarlyDelete {
+            return false;
+        }
         let targets = self.targets(&chunk);
         !targets.contains(&node) && (self.layout.is_settled(&chunk, &targets) || flaw == Flaw::EarlyDelete)
     }

@@ -28,6 +28,13 @@ struct Known {
 impl Memo {
     /// Forgets everything if this layout may give other targets than the one before.
     pub(crate) fn follow(&mut self, placement: &Placement, layout: &Layout) {
+        if !self.is_valid(placement, layout) {
+            *self = Self { layout: layout.clone(), known: OrderedMap::new() };
+        }
+    }
+
+    /// Whether this layout is sure to give the remembered targets.
+    pub(crate) fn is_valid(&self, placement: &Placement, layout: &Layout) -> bool {
         let is_alike = |old: &StorageNode, new: &StorageNode| {
             // A custom policy sees how full nodes are. The built-in rule does not care while they have plenty of room.
             let ignores_room =
@@ -35,21 +42,23 @@ impl Memo {
             let has_same_room = old.limit() == new.limit() && old.holdings == new.holdings;
             old.state == new.state && old.assignment == new.assignment && (ignores_room || has_same_room)
         };
-        let is_valid = self.layout.copies == layout.copies
+        self.layout.copies == layout.copies
             && self.layout.nodes.keys().eq(layout.nodes.keys())
-            && self.layout.nodes.values().zip(layout.nodes.values()).all(|(old, new)| is_alike(old, new));
-        if !is_valid {
-            *self = Self { layout: layout.clone(), known: OrderedMap::new() };
-        }
+            && self.layout.nodes.values().zip(layout.nodes.values()).all(|(old, new)| is_alike(old, new))
+    }
+
+    /// The targets of a chunk, if they are remembered.
+    pub(crate) fn get(&self, chunk: &Location) -> Option<Nodes> {
+        let known = self.known.get(&chunk.id)?;
+        (known.holders == chunk.holders).then(|| Nodes::from_slice(&known.targets))
     }
 
     /// The targets of a chunk in the layout that the memo has last followed.
     pub(crate) fn targets(&mut self, placement: &Placement, chunk: &Location) -> Nodes {
-        match self.known.get(&chunk.id) {
-            Some(known) if known.holders == chunk.holders => return known.targets.clone(),
-            Some(_) => self.forget(chunk.id),
-            None => {}
+        if let Some(targets) = self.get(chunk) {
+            return targets;
         }
+        self.forget(chunk.id);
         let targets = placement.targets(&self.layout, chunk, &|_| true);
         if self.known.len() < CHUNKS_MAX {
             self.known.insert(chunk.id, Known { holders: chunk.holders.clone(), targets: targets.clone() });

@@ -92,6 +92,7 @@ impl<M: Machine> Group<M> {
     /// Applies committed entries, and answers those who wait for them.
     pub(super) fn apply(&mut self, cx: &mut Cx<'_, M>) {
         let (before, outputs) = (self.state.at.index, self.outputs.len());
+        let mut of_entry = Vec::new();
         for _ in 0..APPLIED_MAX {
             if self.log.bytes_between(before, self.state.at.index) >= APPLIED_BYTES
                 || self.outputs.len() - outputs >= OUTPUTS_MAX
@@ -110,9 +111,8 @@ impl<M: Machine> Group<M> {
                 self.state.forget_requests();
             }
             let (origin, is_continued) = (self.origin(index), self.is_applying());
-            let mut outputs = Vec::new();
-            let outcome = self.state.apply(index, &entry, &mut outputs);
-            self.outputs.extend(outputs.into_iter().map(|output| (origin, output)));
+            let outcome = self.state.apply(index, &entry, &mut of_entry);
+            self.outputs.extend(of_entry.drain(..).map(|output| (origin, output)));
             if self.is_applying() {
                 break;
             }

@@ -15,6 +15,11 @@ pub(super) struct Blocks<T> {
     len: usize,
 }
 
+struct Position {
+    block: usize,
+    offset: usize,
+}
+
 impl<T> Blocks<T> {
     pub(super) const fn new() -> Self {
         Self { blocks: VecDeque::new(), len: 0 }
@@ -57,18 +62,27 @@ impl<T> Blocks<T> {
 
     /// The items from this place on.
     pub(super) fn from(&self, place: usize) -> impl Iterator<Item = &T> {
-        (place..self.len).map(|place| &self[place])
+        let Position { block, offset } = self.position(place.min(self.len));
+        let first = self.blocks.get(block).map(|items| items.range(offset..));
+        first.into_iter().flatten().chain(self.blocks.iter().skip(block + 1).flatten())
+    }
+
+    #[inline]
+    fn position(&self, place: usize) -> Position {
+        match place.checked_sub(self.blocks.front().map_or(0, VecDeque::len)) {
+            None => Position { block: 0, offset: place },
+            Some(rest) => Position { block: 1 + rest / BLOCK, offset: rest % BLOCK },
+        }
     }
 }
 
 impl<T> Index<usize> for Blocks<T> {
     type Output = T;
 
+    #[inline]
     fn index(&self, place: usize) -> &T {
-        match place.checked_sub(self.blocks[0].len()) {
-            None => &self.blocks[0][place],
-            Some(rest) => &self.blocks[1 + rest / BLOCK][rest % BLOCK],
-        }
+        let Position { block, offset } = self.position(place);
+        &self.blocks[block][offset]
     }
 }
 
@@ -99,6 +113,9 @@ mod tests {
             model.truncate(model.len().saturating_sub(cut));
             blocks.truncate(model.len());
             assert!(blocks.from(0).eq(&model) && blocks.back() == model.back(), "round {round}");
+            for place in counts {
+                assert_eq!(blocks.from(place).next(), model.get(place), "round {round}");
+            }
         }
     }
 }

@@ -90,7 +90,7 @@ impl<E: Serialize> Log<E> {
 
     /// The same for an entry whose encoded length is known.
     pub(super) fn push_sized(&mut self, entry: Shared<E>, size: usize) {
-        let end = self.end(self.last().index) + size;
+        let end = self.entries.back().map_or(self.forgotten, |last| last.end) + size;
         self.entries.push_back(Held { entry, end });
     }
 
@@ -117,9 +117,13 @@ impl<E: Serialize> Log<E> {
     pub(super) fn batch(&self, from: u64, count: usize, bytes: usize) -> Vec<Shared<E>> {
         let Some(place) = self.place(from) else { return Vec::new() };
         let limit = self.end(from - 1).saturating_add(bytes);
-        let rest = self.entries.from(place).take(count);
-        let fitting = rest.take_while(|held| held.end <= limit).count().max(1);
-        self.entries.from(place).take(fitting).map(|held| held.entry.clone()).collect()
+        let mut fitting = count.clamp(1, self.entries.len() - place);
+        if self.entries[place + fitting - 1].end > limit {
+            fitting = self.entries.from(place).take_while(|held| held.end <= limit).count().max(1);
+        }
+        let mut batch = Vec::with_capacity(fitting);
+        self.entries.from(place).take(fitting).for_each(|held| batch.push(held.entry.clone()));
+        batch
     }
 
     /// The last position that this log may share with one that has the entry `other`: not after it, and not of a later

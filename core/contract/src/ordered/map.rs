@@ -198,7 +198,13 @@ impl<K: Ord + Clone, V> OrderedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let run = self.bounds.partition_point(|bound| bound.borrow() <= key);
+        // Where keys count up, as the indexes of a log do, most searches are for a recent one.
+        let is_in_last_run = self.bounds.last().is_none_or(|bound| bound.borrow() <= key);
+        let run = if is_in_last_run {
+            self.bounds.len()
+        } else {
+            self.bounds.partition_point(|bound| bound.borrow() <= key)
+        };
         let Some(entries) = self.runs.get(run) else { return Err((0, 0)) };
         match entries.binary_search_by(|(known, _)| known.borrow().cmp(key)) {
             Ok(at) => Ok((run, at)),

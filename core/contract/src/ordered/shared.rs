@@ -50,6 +50,10 @@ impl<K: Clone + Ord, V: Clone> SharedMap<K, V> {
     where
         K: Borrow<Q>,
     {
+        // Where keys count up, as those of tasks do, most searches are for a recent one.
+        if self.firsts.last().is_some_and(|first| first.borrow() <= key) {
+            return self.firsts.len() - 1;
+        }
         self.firsts.partition_point(|first| first.borrow() <= key).saturating_sub(1)
     }
 

@@ -202,6 +202,15 @@ fn parameters_are_swept_beside_built_in_policies() {
 }
 
 #[test]
+fn a_bound_on_a_metric_must_select_the_points_that_have_it() {
+    let bound_at = |name: &str| {
+        read(&format!("{SWEEP}\n[[check]]\nmetric = 'walked >= 1'\nonly.'policy.pick' = '{name}'"))
+    };
+    bound_at("striding").unwrap();
+    assert!(bound_at("one").unwrap_err().contains("unknown figure `walked`"));
+}
+
+#[test]
 fn measurements_count_for_each_life_and_once_for_a_log() {
     let text =
         "policy.pick = 'striding'\nrun.heal = '1s'\nfault = [{ kind = 'crash', target = '0', at = '50ms' }]";

@@ -40,6 +40,7 @@ use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
 use crate::plan::WorkloadKind;
 use crate::plan::checks;
 use crate::plan::metrics::{self, Column, Measured};
+use crate::plan::prepare::unknown_figure;
 use crate::registry::Registry;
 use crate::registry::entry::declarations;
 use crate::registry::guests::GuestName;
@@ -506,6 +507,12 @@ fn make(
     checks::refuse_unknown(&unchecked, &scenario, &declared)?;
     let own_columns = metrics::columns(&declared, Measured::of(&scenario));
     policies::refuse_taken_metrics(entry, &policy, &own_columns)?;
+    let mut checks_here =
+        scenario.check.iter().filter(|it| it.is_for(&scenario.protocol) && it.is_at(&point.labels));
+    if let Some(problem) = checks_here.find_map(|check| unknown_figure(check.metric.as_ref()?, &own_columns))
+    {
+        return Err(problem.into());
+    }
     add_columns(columns, own_columns);
     let policy = policy.write().as_ref().map(StoredValue::from);
     ready.amend(&Additions { strict, unchecked: left_out.into_iter().collect(), crash_stop, policy });

@@ -23,8 +23,8 @@ use super::metrics::{self, Column, Measured};
 use super::parts::Parts;
 use super::{Plan, byzantine};
 use crate::scenario::{
-    Additions, Arrivals, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario, Ties, What,
-    Workload, distribution, members,
+    Additions, Arrivals, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario, Threshold,
+    Ties, What, Workload, distribution, members,
 };
 
 /// Collects problems while values are built.
@@ -394,20 +394,12 @@ impl Builder<'_> {
                     Problem::new(within.span, "this leaves no time in which the condition could stay true");
                 self.problems.push(problem.expected(format!("less than `run.heal` = {}", scenario.run.heal)));
             }
-            // Formulas may name axes of the sweep, so they are checked together with those of charts.
-            if let Some(threshold) = check.metric.as_ref().filter(|threshold| !threshold.has_formula()) {
-                let figures = figures(&metrics::columns(declared, Measured::of(scenario)));
-                if !figures.contains(&threshold.metric) {
-                    let names = figures.iter().map(String::as_str);
-                    let problem = Problem::unknown(threshold.span, "figure", &threshold.metric, names);
-                    let mean = format!("{}.mean", threshold.metric);
-                    self.problems.push(match figures.contains(&mean) {
-                        true => Problem { nearest: None, ..problem }.help(format!(
-                            "it has many values per run: set the bound for one of its figures, such as `{mean}`"
-                        )),
-                        false => problem,
-                    });
-                }
+            // A plan does not know its point. A bound for other points may name the metric of another policy.
+            if check.only.is_empty()
+                && let Some(bound) = &check.metric
+            {
+                self.problems
+                    .extend(unknown_figure(bound, &metrics::columns(declared, Measured::of(scenario))));
             }
             rules.extend(check.rule());
         }
@@ -498,6 +490,23 @@ const HINTED_NODES_MAX: u32 = 10_000;
 
 /// The most links that one exception may be about.
 const EXCEPTIONS_MAX: usize = 1_000_000;
+
+/// The problem with a bound whose figure is not among these columns.
+pub(crate) fn unknown_figure(bound: &Spanned<Threshold>, columns: &[Column]) -> Option<Problem> {
+    let figures = figures(columns);
+    // Formulas may name axes of the sweep, so they are checked together with those of charts.
+    if bound.has_formula() || figures.contains(&bound.metric) {
+        return None;
+    }
+    let problem = Problem::unknown(bound.span, "figure", &bound.metric, figures.iter().map(String::as_str));
+    let mean = format!("{}.mean", bound.metric);
+    Some(match figures.contains(&mean) {
+        true => Problem { nearest: None, ..problem }.help(format!(
+            "it has many values per run: set the bound for one of its figures, such as `{mean}`"
+        )),
+        false => problem,
+    })
+}
 
 /// The figures that a threshold can name: the number columns of `runs.csv`.
 pub(crate) fn figures(columns: &[Column]) -> Vec<String> {

@@ -179,6 +179,10 @@ impl<const LIVES: usize> TryFrom<Vec<(Writer, u64)>> for VersionVector<LIVES> {
     type Error = VersionVectorError;
 
     fn try_from(entries: Vec<(Writer, u64)>) -> Result<Self, VersionVectorError> {
+        // Most states of documents begin with two empty vectors.
+        if entries.is_empty() {
+            return Ok(Self::default());
+        }
         let ascends = entries.is_sorted_by(|one, next| one.0 < next.0);
         let entries = Entries::from(entries);
         if ascends && entries.iter().all(|entry| entry.1 > 0) && listed(entries.clone(), LIVES) == entries {

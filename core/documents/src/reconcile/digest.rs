@@ -52,22 +52,28 @@ fn items(body: &mut Reader<'_>) -> Result<Vec<Item>, SessionError> {
 }
 
 impl Digest {
-    /// The entries of the next list, and the position of the first one after it.
+    /// The entries of the next list, and the position of the first one after it. `matched` has documents that are known to be in
+    /// `skip`. If they are in the order of the set, they are not hashed again.
     fn list(
         turn: &mut SessionTurn<'_>,
         from: Key,
         to: Option<Key>,
         skip: &OrderedSet<Item>,
+        matched: &[DocumentId],
     ) -> (Vec<Item>, Option<Key>) {
         let (mut items, mut next, mut seen) = (Vec::new(), None, 0);
         let key = turn.key;
+        let mut matched = matched.iter().peekable();
         turn.set.range(from, to, |at, entry| {
-            let item = (entry.id, key.entry(&entry));
             seen += 1;
             if items.len() == LIST_MAX {
                 next = Some(at);
                 return false;
             }
+            if matched.next_if_eq(&&entry.id).is_some() {
+                return true;
+            }
+            let item = (entry.id, key.entry(&entry));
             if !skip.contains(&item) {
                 items.push(item);
             }
@@ -79,7 +85,7 @@ impl Digest {
 
     /// Sends the leader's next list.
     fn tell(&mut self, turn: &mut SessionTurn<'_>) {
-        let (items, next) = Self::list(turn, self.cursor, None, &OrderedSet::new());
+        let (items, next) = Self::list(turn, self.cursor, None, &OrderedSet::new(), &[]);
         turn.out.push(u8::from(next.is_some()));
         if let Some(next) = next {
             turn.out.extend(next.prefix.to_le_bytes());
@@ -93,6 +99,7 @@ impl Digest {
     /// Answers a list: first the entries that this side lacks, then its additional ones.
     fn answer(&mut self, turn: &mut SessionTurn<'_>, body: &mut Reader<'_>) -> Result<Next, SessionError> {
         let mut lacking = Vec::new();
+        let mut matched = Vec::new();
         if !body.is_empty() {
             self.upper = match body.byte()? {
                 0 => None,
@@ -103,14 +110,16 @@ impl Digest {
             lacking = vec![0; listed.len().div_ceil(8)];
             for (nth, &(id, short)) in listed.iter().enumerate() {
                 let same = turn.set.entry(id).is_some_and(|entry| turn.key.entry(&entry) == short);
-                if !same {
+                if same {
+                    matched.push(id);
+                } else {
                     lacking[nth / 8] |= 1 << (nth % 8);
                     turn.step.want.push(WantedEntry::Document(id));
                 }
             }
             self.theirs = listed.into_iter().collect();
         }
-        let (extras, rest) = Self::list(turn, self.cursor, self.upper, &self.theirs);
+        let (extras, rest) = Self::list(turn, self.cursor, self.upper, &self.theirs, &matched);
         turn.out.push(u8::from(rest.is_some()));
         put_varint(&mut turn.out, lacking.len() as u64);
         turn.out.extend(lacking);

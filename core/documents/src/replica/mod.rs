@@ -412,12 +412,15 @@ impl Replica {
     /// Merges a change of another replica. Returns whether anything is new.
     fn apply(&mut self, change: &Change, cx: &mut Context<'_, Self>) -> Result<bool, Refusal> {
         if let Change::Document { collection, id, state, .. } = change {
-            let mine = self.store.state(collection.as_str(), *id);
             if self.has_returned(collection, *id, state) {
                 return Ok(false);
             }
-            let is_tie = mine.is_some_and(|mine| mine.version() == state.version());
-            if is_tie && self.config.parameters.flaw == Flaw::EqualVersions {
+            let is_tie = || {
+                self.store
+                    .state(collection.as_str(), *id)
+                    .is_some_and(|mine| mine.version() == state.version())
+            };
+            if self.config.parameters.flaw == Flaw::EqualVersions && is_tie() {
                 return Ok(false);
             }
             if state.is_alive() {
@@ -481,8 +484,9 @@ impl Replica {
             store::Record::Changed { change: Change::Document { collection, id, state, .. }, .. } => {
                 let Some(SyncIndex { key, set, .. }) = self.indexes.get_mut(collection) else { return };
                 let hash = key.hash(*id, state.as_bytes());
-                let origins: Vec<Stamp> = state.seen().writes().collect();
-                set.insert(&Entry { id: *id, version: state.version(), hash }, &origins);
+                let seen = state.seen();
+                let origins: Vec<Stamp> = seen.writes().collect();
+                set.insert(&Entry { id: *id, version: seen.latest(), hash }, &origins);
             }
             store::Record::Changed { change: Change::Collection { name, state }, .. } => {
                 if self.indexes.get(name).is_none_or(|index| index.epoch != state.epoch) {

@@ -85,3 +85,25 @@ const fn word(node: NodeId) -> usize {
 const fn bit(node: NodeId) -> u64 {
     1 << (node.0 as usize % WORD_BITS)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_forms_hold_the_same_links() {
+        const NODES: u32 = 70;
+        let mut sparse = LinkSet::new(NODES, 1);
+        let mut dense = LinkSet::new(NODES, NODES - 1);
+        assert!(matches!((&sparse, &dense), (LinkSet::Sparse(_), LinkSet::Dense(_))));
+        for step in 0..3 * NODES * NODES {
+            let link = [NodeId(step % NODES), NodeId(step / NODES % NODES)];
+            let is_new = sparse.take(link);
+            assert_eq!(dense.take(link), is_new, "{link:?}");
+            if is_new && step.is_multiple_of(3) {
+                sparse.remove(link);
+                dense.remove(link);
+            }
+        }
+    }
+}

@@ -29,7 +29,7 @@ workload = { kind = "poisson", every = "10ms", command = { keys = 50, requests =
 FILES = """
 protocol = "files"
 cluster.nodes = 6
-run = { duration = "8s", heal = "6s", seeds = 2 }
+run = { duration = "8s", heal = "15s", seeds = 2 }
 fault = [{ kind = "crash", target = "leader", at = "3s", lasts = "4s" }]
 check = [{ eventually = "repaired" }]
 

@@ -184,7 +184,7 @@ fn a_built_in_name_sets_the_older_parameter() {
         assert_eq!(run(&text).digest, digest);
         assert_eq!(
             read(&text).unwrap().warnings(),
-            ["`params.rule` has no effect: `policy.pick` replaces it"]
+            ["`params.rule = \"zero\"` has no effect: `policy.pick` replaces it"]
         );
     }
 }

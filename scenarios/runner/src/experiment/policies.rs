@@ -223,9 +223,11 @@ fn apply_to_older_keys(
                     Some(name) => written.text() != Some(name.as_str()),
                     None => name.is_some() && built_in.is_none(),
                 };
+                // Under its bare name, the key counts as used, because no table of the protocol hides it.
+                let setting = format!("`{key} = {}`", written.value);
                 match decision.key == Some(*key) {
-                    true => ignored.note(written.span, format!("`{key}`"), is_replaced, &why),
-                    false => ignored.note_for_other_points(written, format!("`{key}`"), is_replaced, &why),
+                    true => ignored.note(written.span, setting, is_replaced, &why),
+                    false => ignored.note_for_other_points(written, setting, is_replaced, &why),
                 }
             }
             if let Some(name) = to_write {

@@ -15,7 +15,6 @@ nodes = 3
 service.access.protocol = "access"
 
 [service.tasks]
-replicas = 3
 heartbeat = "500ms"
 silence = "1500ms"
 validation = "none"
@@ -51,6 +50,7 @@ def test_a_policy_survives_failover_and_restore_and_guards_its_data(tmp_path):
         alpha.kill()
         assert_only_urgent_tasks_run(old)
 
+        assert (alpha.folder / "data/format").read_text().startswith("seedbed data 2\n")
         file = (alpha.folder / "NODE.toml").read_text()
         other = file.replace("priority_min = 5", "priority_min = 6")
         built_in = file.replace('"urgent-only", params = { node = { priority_min = 5 } }', '"least-loaded"')

@@ -106,11 +106,7 @@ impl std::fmt::Display for AgreedPolicies {
 }
 
 /// What a node calls its protocol when it connects, so that nodes with other policies refuse it.
-pub(super) fn protocol_in_hello<'a>(
-    protocol: &str,
-    services: impl Iterator<Item = &'a AgreedPolicies>,
-) -> String {
-    let lines: Vec<&str> = services.flat_map(|policies| &policies.0).map(String::as_str).collect();
+pub(super) fn protocol_in_hello(protocol: &str, AgreedPolicies(lines): &AgreedPolicies) -> String {
     if lines.is_empty() {
         return protocol.into();
     }

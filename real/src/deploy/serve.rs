@@ -337,16 +337,15 @@ impl Data {
         let files = KeyFiles::at(plan.path(&plan.file.key));
         let path = plan.path(&plan.file.data);
         make_folder(&path)?;
-        let format = DataFormat::check(&path, &plan.file.protocol, versions)?;
+        let mut format = DataFormat::check(&path, &plan.file.protocol, versions)?;
         let epochs = Epochs::check(&path, &plan.file)?;
         let (roster_service, next_key) = roster_service(plan, &files, &path)?;
         let services = services.into_iter().map(|runner| runner.open(path.clone(), epochs.is_known()));
-        let services = services.collect::<Result<_, _>>()?;
+        let services: Vec<Opened> = services.collect::<Result<_, _>>()?;
         epochs.remember()?;
-        // A single protocol shares this file with its node, and has saved it with its policies.
-        if plan.is_cloud() {
-            format.save()?;
-        }
+        // So a release without policies refuses a cloud's folder before it opens any of its services.
+        format.policies.0 = services.iter().flat_map(|service| service.policies().0.clone()).collect();
+        format.save()?;
         Ok(Self { path, format, files, next_key, roster_service, services })
     }
 
@@ -392,7 +391,7 @@ impl Connections {
             life: data.services[0].life(),
             // Nodes of different epochs count different voters: they must not talk.
             cluster: format!("{} (epoch {})", *file.cluster, file.epoch),
-            protocol: protocol_in_hello(&file.protocol, data.services.iter().map(Opened::policies)),
+            protocol: protocol_in_hello(&file.protocol, &data.format.policies),
             version: newest,
             // Members write kinds of this version already.
             oldest: data.format.agreed,

@@ -3,6 +3,7 @@
 import re
 
 import pytest
+import seedbed
 from conftest import REPOSITORY
 
 NETWORK = 'network.latency = { distribution = "uniform", from = "1ms", to = "5ms" }\n'
@@ -58,10 +59,10 @@ workload = { kind = "poisson", every = "100ms", stop = "3s" }
 """
 
 
-def run_mine(folder, scenario, kind, source, code=0):
+def run_mine(folder, scenario, kind, source):
     folder.write("mine.py", f"import seedbed.policy\nclass Mine(seedbed.policy.{kind.title()}Policy):{source}")
     folder.write("mine.toml", f'policy.{kind} = "mine.py:Mine"\n{NETWORK}{scenario}')
-    return folder.run("--set", "run.seeds=1", code=code)
+    return seedbed.run("mine.toml", seeds=1, jobs=1, report=False, progress=False)
 
 
 @pytest.mark.parametrize(
@@ -82,7 +83,7 @@ def test_a_copy_gives_the_metrics_of_the_built_in_policy_and_the_example_of_the_
     names = [built_in, f"twin.py:{built_in.title()}", "mine.py:Mine"]
     folder.write("mine.toml", f'{NETWORK}{scenario}\n[[sweep]]\nname = "policy"\nkey = "policy.{kind}"\nvalues = {names}')
 
-    results = folder.run()
+    results = seedbed.run("mine.toml", jobs=1, report=False, progress=False)
     assert results.rows("violations") == []
     assert not any("back and forth" in warning for warning in results.warnings)
     runs = {}
@@ -132,14 +133,14 @@ def test_a_peer_policy_hears_of_each_session(folder):
         (self.complete if session.is_complete else self.broken).add(1)
     """
     (run,) = run_mine(folder, DOCUMENTS, "peer", source).rows("runs")
-    assert (run["complete"], run["broken"]) == (run["sessions"], run["given_up"])
-    assert float(run["broken"]) > 0
+    assert float(run["complete"]) + float(run["broken"]) == float(run["sessions"])
+    assert float(run["broken"]) == float(run["given_up"]) > 0
 
 
 def test_a_replica_that_chooses_itself_is_a_violation(folder):
     source = """
     def choose(self, cx, round, peers): return round.me
     """
-    message = run_mine(folder, DOCUMENTS, "peer", source, code=1).rows("violations")[0]["message"]
+    message = run_mine(folder, DOCUMENTS, "peer", source).rows("violations")[0]["message"]
     assert "not among the peers" in message
     assert "mine.py:3" in message

@@ -83,8 +83,8 @@ const OF_DISKS: [(&str, &str); 4] = [
     ("health-is-true", "the catalogue had changed before each report arrived"),
 ];
 
-/// Faults hardly make a node give up the same chunk so often.
-const RESTLESS_DELETIONS: u32 = 5;
+/// A node that gives up the same chunk so often, while no node changes, shows that the placement is unstable.
+const RESTLESS_DELETIONS: u32 = 3;
 const RESTLESS: &str = "chunks moved back and forth between nodes: a placement policy that looks at how full nodes are \
     should keep `chunk.holders`";
 
@@ -113,8 +113,9 @@ pub struct FilesProbe {
     has_real_reads: bool,
     /// Whether a file is lost by more faults than the store tolerates.
     has_destroyed_file: bool,
-    /// How often each node has deleted each chunk, if the placement is a custom one.
+    /// How often each node has deleted each chunk since a node last changed, if the placement is a custom one.
     deletions: Option<OrderedMap<(BlobId, NodeId), u32>>,
+    is_restless: bool,
     log: LogProbe<Catalogue>,
 }
 
@@ -135,6 +136,7 @@ impl Default for FilesProbe {
             has_real_reads: false,
             has_destroyed_file: false,
             deletions: None,
+            is_restless: false,
             log: LogProbe::default(),
         }
     }
@@ -191,6 +193,11 @@ impl Probe<Files> for FilesProbe {
 
     fn observe(&mut self, what: Observation<'_, Files>, view: World<'_>, findings: &mut Findings) {
         self.log.observe(&what, view, findings);
+        if let Some(deletions) = &mut self.deletions
+            && changes_a_node(&what)
+        {
+            deletions.clear();
+        }
         match what {
             Observation::Sent { from: node, .. }
             | Observation::Notice { node, .. }
@@ -307,8 +314,7 @@ impl Probe<Files> for FilesProbe {
     }
 
     fn warnings(&self) -> Vec<String> {
-        let mut counts = self.deletions.iter().flat_map(|deletions| deletions.values());
-        if counts.any(|count| *count >= RESTLESS_DELETIONS) { vec![RESTLESS.into()] } else { Vec::new() }
+        if self.is_restless { vec![RESTLESS.into()] } else { Vec::new() }
     }
 
     fn holds(&self, condition: &str, view: World<'_>) -> bool {
@@ -339,6 +345,14 @@ impl Probe<Files> for FilesProbe {
             }
             other => unknown_condition(other),
         }
+    }
+}
+
+fn changes_a_node(what: &Observation<'_, Files>) -> bool {
+    match what {
+        Observation::Notice { notice, .. } => matches!(notice, Notice::Storage { .. } | Notice::Damaged(_)),
+        Observation::Command { command, .. } => matches!(entry(command), Some(Entry::Assign(..))),
+        _ => false,
     }
 }
 
@@ -527,7 +541,9 @@ impl FilesProbe {
             }
             Notice::Deleted(id, index) => {
                 if let Some(deletions) = &mut self.deletions {
-                    *deletions.entry((id, node)).or_default() += 1;
+                    let count = deletions.entry((id, node)).or_default();
+                    *count += 1;
+                    self.is_restless |= *count >= RESTLESS_DELETIONS;
                 }
                 self.ledger.on_deleted(id, node);
                 for holder in intact(view, id) {

@@ -20,6 +20,12 @@ impl Transition<'_> {
         candidates: &mut [Candidate],
     ) -> Option<Identity> {
         if candidates.is_empty() {
+            // `power-of-d` draws even then, which moves the later draws of this event. Its copy must get the same ones.
+            if self.node_policy == NodePolicy::Random {
+                for _ in 0..self.rules.hub.choices {
+                    self.dice.below(0);
+                }
+            }
             return None;
         }
         // The first of equals is then the one that a built-in policy takes. Random draws need the order of the search.

@@ -19,6 +19,8 @@ pub(super) struct PolicyProbe {
     next_comparison: u64,
     has_diverged: bool,
     has_lost_log: bool,
+    /// Whether the run has reached its end. If not, the first decision of a policy may be what has stopped it.
+    has_ended: bool,
 }
 
 impl PolicyProbe {
@@ -53,6 +55,7 @@ impl PolicyProbe {
                 }
             }
             Observation::End => {
+                self.has_ended = true;
                 for hub_node in hubs(config, view) {
                     self.compare(hub_node, config, view, findings);
                 }
@@ -92,7 +95,8 @@ impl PolicyProbe {
 
     pub(super) fn warnings(&self, config: &Config) -> Vec<String> {
         let is_asked = |kind: &str| self.usage.asked.iter().any(|asked| *asked == kind);
-        let unasked = config.rules.custom_policies().filter(|policy| !is_asked(&policy.kind));
+        let unasked =
+            config.rules.custom_policies().filter(|policy| self.has_ended && !is_asked(&policy.kind));
         let unasked =
             unasked.map(|it| format!("the {} policy `{}` was never asked for a decision", it.kind, it.name));
         let others = self.usage.bypasses.iter().copied().chain(self.has_lost_log.then_some(LOST_LOG));

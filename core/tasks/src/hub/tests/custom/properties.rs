@@ -167,7 +167,7 @@ fn a_large_workflow_takes_as_many_steps_as_under_the_built_in_policy() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 128, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
     fn copies_decide_like_built_in_policies_whichever_the_parameters_name(

@@ -14,7 +14,7 @@ class Credibility(TrustPolicy):
     checks_voters = True
 
     def draw(self, cx: Context, task: Task, votes: Votes, worker: Worker) -> Draw:
-        return "spot-check" if cx.dice.chance(1, 10) else "work"
+        return "spot-check" if cx.dice.chance(0.1) else "work"
 
     def verdict(self, cx: Context, task: Task, votes: Votes) -> Accept | Need:
         odds = [math.prod(1 / doubt(worker) - 1 for worker in answer.workers) for answer in votes.answers]

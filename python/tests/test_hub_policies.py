@@ -3,6 +3,7 @@
 import re
 
 import pytest
+import seedbed
 from conftest import REPOSITORY
 
 # Small checkpoints and crashes send each policy through snapshots, replays and failovers.
@@ -38,10 +39,14 @@ workflow = { shape = "layers", layers = 2, width = 3, data = "10MB" }
 """
 
 
+def run(**options):
+    return seedbed.run("mine.toml", jobs=1, report=False, progress=False, **options)
+
+
 def metrics_by_policy(folder, kind, names):
     """For each policy, the metrics of its runs."""
     folder.write("mine.toml", f'{SCENARIO}\n[[sweep]]\nname = "policy"\nkey = "policy.{kind}"\nvalues = {names}')
-    results = folder.run()
+    results = run()
     assert results.rows("violations") == []
     metrics = {}
     for row in results.rows("runs"):
@@ -94,8 +99,8 @@ def test_hubs_that_diverge_are_a_violation(folder):
                 return id(self)
     """
     folder.write("mine.py", source)
-    folder.write("mine.toml", f'strict = true\npolicy.queue = "mine.py:Mine"\n{SCENARIO}')
-    violations = folder.run("--set", "run.duration=6s", code=1).rows("violations")
+    folder.write("mine.toml", f'policy.queue = "mine.py:Mine"\n{SCENARIO}')
+    violations = run(seeds=1, set={"run.duration": "5s"}).rows("violations")
     assert any(row["check"] == "the-hub-is-sound" and "differ" in row["message"] for row in violations)
 
 
@@ -103,4 +108,4 @@ def test_a_policy_that_decides_nothing_is_reported(folder):
     folder.write("heft.py", (REPOSITORY / "examples/policies/heft.py").read_text())
     independent_tasks = SCENARIO.partition("workflow =")[0]
     folder.write("mine.toml", f'policy.workflow = "heft.py:Heft"\n{independent_tasks}')
-    assert any("never asked" in warning for warning in folder.run("--set", "run.duration=6s").warnings)
+    assert any("never asked" in warning for warning in run(seeds=1, set={"run.duration": "5s"}).warnings)

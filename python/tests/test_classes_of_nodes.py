@@ -63,7 +63,7 @@ def test_a_shrunk_scenario_finds_the_file_of_each_class(shop):
     shop.seedbed("hunt", "mine.toml", "--runs", 3, "--jobs", 1, "--set", "class.large.params.amount=500", code=1)
     [found] = (shop.path / "found").glob("*.toml")
     assert 'protocol = "../customer.py:Customer"' in found.read_text()
-    assert "AssertionError" in shop.seedbed("replay", found, code=1)
+    assert "AssertionError" in shop.seedbed("replay", found, "--seed", 0, code=1)
 
 
 def test_what_would_have_no_effect_is_refused(shop):

@@ -6,6 +6,8 @@ import pytest
 import seedbed
 from conftest import REPOSITORY
 
+pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")  # the tests read them from the results
+
 # Small checkpoints and crashes send each policy through snapshots, replays and failovers.
 SCENARIO = """
 protocol = "tasks"
@@ -50,7 +52,8 @@ def metrics_by_policy(folder, kind, names):
     assert results.rows("violations") == []
     metrics = {}
     for row in results.rows("runs"):
-        del row["point"], row["digest"]
+        # A formula is not measured, and only built-in trust policies have one.
+        del row["point"], row["digest"], row["error_formula"]
         metrics.setdefault(row.pop("policy"), []).append(row)
     return list(metrics.values())
 

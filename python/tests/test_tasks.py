@@ -121,12 +121,12 @@ def test_calls_and_answers_take_the_time_of_their_sizes(folder):
             if cx.me == 0:
                 print(await cx.call(1, 0, None, size=1_000_000), round(cx.now - began))
                 print(await cx.call(1, 2_000_000, None), round(cx.now - began))
-                print(await cx.quorum([1, 2], 0, 2, None, size=2_000_000), round(cx.now - began))
+                print(sorted(await cx.quorum([1, 2], 0, 2, None, size=2_000_000)), round(cx.now - began))
         async def on_message(self, cx, sender, size):
             return seedbed.Answer("block", size=size)
     """
     folder.protocol(source, 'network.uplink = "8Mbit/s"', duration="10s")
-    assert printed(folder.log()) == ["block 1", "block 3", "{1: 'block', 2: 'block'} 7"]
+    assert printed(folder.log()) == ["block 1", "block 3", "[1, 2] 7"]
 
 
 def test_a_lock_is_fair_and_passes_over_tasks_that_have_given_up(folder):

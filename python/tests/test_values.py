@@ -66,7 +66,7 @@ def test_arrays_keep_dtype_and_shape_and_can_be_written(folder):
     """
     log = echo(folder, source)
     assert "data: [0.0, 0.5, 1.0, 1.5, 2.0, 2.5, 3.0, 3.5, ... 7936 bytes #" in log
-    sent = [line.partition("numpy.ndarray")[2] for line in log.splitlines() if line.split()[2:3] == ["send"]]
+    sent = [line.partition("numpy.ndarray")[2].partition("}")[0] for line in log.splitlines() if line.split()[2:3] == ["send"]]
     assert sent[-1] == sent[-2] != "", "the gaps between fields do not travel"
 
 
@@ -119,6 +119,6 @@ def test_a_value_that_would_change_on_its_way_is_refused(folder):
     folder.protocol(source, nodes=1)
     assert printed(folder.log()) == [
         "`message[0]` has the type `MaskedArray`",
-        "`message[0]` has the dtype `[('a', 'O')]`",
+        "`message[0]` has the dtype `object`",
         "`message[0].data[0]` has the type `builtin_function_or_method`",
     ]

@@ -9,11 +9,12 @@ import time
 from collections.abc import Callable
 from functools import wraps
 from pathlib import Path
+from types import FrameType
 from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import LoadError
-from ._patching import BuiltIn, after_import
+from ._patching import after_import, replace_file_function
 from ._paths import calling_line, is_users, shown_path
 
 _FILES_MAX = 10_000
@@ -26,6 +27,9 @@ WRITES = os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_CREAT
 _active: "DataFiles | None" = None
 _is_redirecting = False
 _machine_folders: tuple[str, ...] = _SYSTEM_FOLDERS
+
+reported: set[str] = set()
+"""The paths of the data files that this process has read for the present experiment."""
 
 
 def install() -> None:
@@ -59,6 +63,13 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         _active.written.add(os.path.abspath(name))
     else:
         _active.note_read(name, may_write=event != "open" or bool(arguments[2] & os.O_RDWR))
+
+
+def _is_called_by(module: str) -> bool:
+    frame: FrameType | None = sys._getframe()
+    while frame is not None and frame.f_globals.get("__name__") != module:
+        frame = frame.f_back
+    return frame is not None
 
 
 class _Version(NamedTuple):
@@ -107,7 +118,7 @@ class DataFiles:
         global _active
         _active = self
         if self._copies:
-            _redirect_to_copies()
+            redirect_to_copies()
 
     def _is_data(self, path: str) -> bool:
         return not (path in self._targets or path in self.written or is_of_machine(path))
@@ -153,6 +164,7 @@ class DataFiles:
             self._report(name, path, content)
 
     def _report(self, name: str, path: str, content: str | None = None) -> None:
+        reported.add(path)
         is_relative = not os.path.isabs(name)
         try:
             _native.note_data_file(
@@ -164,7 +176,7 @@ class DataFiles:
     def note_listing(self, name: str) -> None:
         path = os.path.abspath(name)
         # Libraries search the whole import path for their plug-ins.
-        if self._is_data(os.path.join(path, "")) and sys._getframe(2).f_globals.get("__name__") != "importlib.metadata":
+        if self._is_data(os.path.join(path, "")) and not _is_called_by("importlib.metadata"):
             _native.warn(f"{calling_line()} lists a folder: results keep the files that runs read, but do not notice new ones")
 
     def redirected(self, name: object) -> object:
@@ -177,7 +189,7 @@ class DataFiles:
         return self._copies[path]
 
 
-def _redirect_to_copies() -> None:
+def redirect_to_copies() -> None:
     """An audit hook cannot change a path, so the copy of a scenario needs other functions."""
     global _is_redirecting
     if _is_redirecting:
@@ -204,4 +216,4 @@ def _redirect(module: object, name: str, writes: Callable[..., bool] | None = No
             return real(*arguments, **options)
         return real(_active.redirected(arguments[0]), *arguments[1:], **options)
 
-    setattr(module, name, BuiltIn(redirecting))
+    replace_file_function(module, name, redirecting)

@@ -62,6 +62,12 @@ def _seeds(seeds: int | range | None) -> object:
     return f"{seeds.start}..{seeds.stop}"
 
 
+def _may_be_warm(scenario: Path, engine: str) -> bool:
+    # The real engine leaves threads and signal handlers in its process. The copy of a scenario among results must replace `open`
+    # before any library takes it.
+    return engine == "sim" and not (scenario.parent / "data-files.json").exists()
+
+
 def run(
     scenario: Scenario,
     *,
@@ -101,8 +107,8 @@ def run(
     options = _options(seeds=_seeds(seeds), jobs=jobs, engine=engine, quick=quick, strict=strict, out=out and os.fspath(out))
     options += _options(until=until, no_report=not report)
     arguments = ["run", *options, *_scenarios.arguments(scenario, protocol, set)]
-    # The real engine leaves threads and signal handlers in its process.
-    finished = execute(arguments, progress, is_warm=not report and engine == "sim", pool=pool_of(executor))
+    is_warm = not report and _may_be_warm(Path(arguments[-1]), engine)
+    finished = execute(arguments, progress, is_warm=is_warm, pool=pool_of(executor))
     results = Results(finished.folder)
     _warn(results.warnings, finished)
     return results

@@ -259,7 +259,7 @@ class WorkerProcess:
     def ask(self, order: bytes) -> bytes: ...
     def is_usable(self) -> bool: ...
 
-def serve(start: Callable[[], object], redirect: Callable[[], None]) -> None:
+def serve(host: Callable[[], object], redirect: Callable[[], None]) -> None:
     """Works for the parent process. `redirect` must take standard input and output away from the user's code."""
 
 def read_file(name: str) -> str:

@@ -1,6 +1,7 @@
 """The means by which the package replaces parts of Python and of libraries."""
 
 import gc
+import os
 import sys
 from collections.abc import Callable, Sequence
 from importlib.machinery import ModuleSpec, PathFinder
@@ -13,6 +14,15 @@ class BuiltIn(staticmethod):  # type: ignore[type-arg]
 
     def __deepcopy__(self, memo: dict[int, object]) -> Self:
         return self
+
+
+def replace_file_function(module: object, name: str, function: Callable[..., object]) -> None:
+    """Libraries such as `shutil` look a function up in the sets of `os`, and take another way if it is not there."""
+    replacement = BuiltIn(function)
+    for able in (os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks):
+        if getattr(module, name) in able:
+            able.add(replacement)
+    setattr(module, name, replacement)
 
 
 def set_on_native_class(cls: type, name: str, value: object) -> None:

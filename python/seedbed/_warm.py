@@ -29,6 +29,7 @@ class Baseline:
             return False
         if not protocol_files:
             return True
+        from . import _data
         from ._code import Code
 
         places = {name: _place_of(sys.modules[name]) for name in sys.modules.keys() - self._kept_modules}
@@ -46,6 +47,7 @@ class Baseline:
         importlib.import_module("linecache").clearcache()
         # Otherwise, a class from a notebook would be the same object as in an earlier experiment.
         getattr(sys.modules.get("cloudpickle.cloudpickle"), "_DYNAMIC_CLASS_TRACKER_BY_ID", {}).clear()
+        _data.reported.clear()
         forget_protocols()
         return True
 

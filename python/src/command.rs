@@ -174,14 +174,14 @@ fn registry_with(loader: Arc<PythonLoader>) -> Registry {
     seedbed_maelstrom::register(Registry::from(seedbed::scenarios::run::Registry::ours())).with_loader(loader)
 }
 
-/// Works for the parent process. `start` returns a `seedbed._worker.Start` before each experiment. `redirect` must take standard
+/// Works for the parent process. `host()` gives a `seedbed._worker.Start` for each experiment. `redirect` must take standard
 /// input and output away from the user's code.
 #[pyfunction]
-pub(crate) fn serve(start: Py<PyAny>, redirect: &Bound<'_, PyAny>) -> PyResult<()> {
+pub(crate) fn serve(host: Py<PyAny>, redirect: &Bound<'_, PyAny>) -> PyResult<()> {
     let parent = Parent::of_standard_streams()?;
     redirect.call0()?;
     let start = |py: Python<'_>| -> PyResult<Start<Registry>> {
-        let started = start.bind(py).call0()?;
+        let started = host.bind(py).call0()?;
         let loader = PythonLoader::install(&started.getattr("host")?)?;
         Ok(Start::new(registry_with(loader), started.getattr("files")?.extract()?))
     };

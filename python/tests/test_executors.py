@@ -26,7 +26,6 @@ READER = """
         drawn = seedbed.Samples("a random number")
 
         def on_start(self, cx, log):
-            assert not os.path.exists("absent.txt")
             with open("offset.txt") as file:
                 self.drawn.add(helper.FACTOR * WEIGHT + int(file.read()) + cx.dice.below(1000))
             if cx.dice.below(8) == 0:
@@ -113,7 +112,7 @@ def test_dask_gives_the_local_tables_although_a_worker_is_killed(folder):
 def test_tasks_need_no_shared_folder_and_carry_large_data_once(folder, monkeypatch):
     write_reader(folder)
     folder.write("library/far.py", "FACTOR = 2")
-    folder.write("helper.py", HELPER.replace("FACTOR = 2", "from far import FACTOR"))
+    folder.write("helper.py", HELPER.replace("FACTOR = 2", "from far import FACTOR; assert not os.path.exists('absent.txt')"))
     monkeypatch.syspath_prepend(folder.path / "library")
     executor = Inline()
     for seeds in (12, 13):

@@ -14,7 +14,7 @@ from typing import Any, NoReturn, Self
 from urllib.parse import unquote, urlsplit
 
 from .. import _data
-from .._patching import BuiltIn, after_import
+from .._patching import BuiltIn, after_import, replace_file_function
 from .._paths import calling_line
 from .messages import Fact, Failed, Job, Question
 
@@ -74,7 +74,8 @@ class CallersFiles:
         self._replace(os, "access", self._access)
         self._replace(os, "listdir", lambda real, name: [entry.name for entry in self._scan(name)])
         self._replace(os, "scandir", lambda real, name: self._scan(name))
-        after_import("sqlite3", lambda module: self._replace(module, "connect", self._connect))
+        # Only one patch can wait for each module, and `_data` has one for `sqlite3`, which takes the function from here.
+        after_import("sqlite3.dbapi2", lambda module: self._replace(module, "connect", self._connect))
         # From Python 3.13 on, `pathlib` keeps the functions with which it searches.
         globber = getattr(sys.modules.get("glob"), "_StringGlobber", None)
         for name in ("scandir", "lstat"):
@@ -88,6 +89,8 @@ class CallersFiles:
 
         vars(os.path)["realpath"] = callers_real_path
         vars(os)["getcwd"] = BuiltIn(lambda: self._working_folder)
+        # Any later job may be the copy among results. By then, libraries such as NumPy have taken `open` as it was.
+        _data.redirect_to_copies()
         sys.addaudithook(self._audit)
 
     def _replace(self, module: object, name: str, replacement: Callable[..., object]) -> None:
@@ -102,7 +105,7 @@ class CallersFiles:
                 return replacement(real, *arguments, **options)
             return real(*arguments, **options)
 
-        setattr(module, name, BuiltIn(choosing))
+        replace_file_function(module, name, choosing)
 
     def _read(self, name: Any) -> str:
         content = self.content_of(name)

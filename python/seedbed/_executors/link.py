@@ -5,7 +5,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from .. import _native
+from .. import _data, _native
 from .._channel import Channel
 from .messages import Begin, Failed, Orders, Origin, Reply, build
 
@@ -21,7 +21,9 @@ class Link:
         origin = None
         if guest_folder is not None:
             import_path = [os.path.abspath(folder) for folder in sys.path]
-            origin = Origin(os.getcwd(), str(guest_folder), import_path, _native.kept_data_files(guest_folder))
+            origin = Origin(
+                os.getcwd(), str(guest_folder), import_path, sorted(_data.reported), _native.kept_data_files(guest_folder)
+            )
         self._channel.send(Begin(build(), greeting, files, origin, self._tasks_max))
 
     def submit(self, orders: list[bytes]) -> None:

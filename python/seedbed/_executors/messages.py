@@ -37,6 +37,8 @@ class Origin(NamedTuple):
     working_folder: str
     scenario_folder: str
     import_path: list[str]
+    # Those that the import has read there.
+    data_files: list[str]
     # What `_native.kept_data_files` returns there.
     kept_files: list[tuple[Path, bool, Path, Path | None]]
 

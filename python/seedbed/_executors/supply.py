@@ -82,6 +82,9 @@ class Supply:
                 folders.add(os.path.dirname(os.path.realpath(path)))
                 # The text that the command has read counts, even if the file has changed since.
                 self._job.facts[Question("read", os.path.normpath(path))] = Fact(content=content)
+        for path in origin.data_files:
+            self._look_up(Question("read", path))
+            self._look_up(Question("stat", path))
         for folder in folders:
             self._look_up(Question("list", folder))
 

@@ -14,7 +14,7 @@ from typing import Any, NoReturn, Self
 from urllib.parse import unquote, urlsplit
 
 from .. import _data
-from .._patching import BuiltIn, after_import, replace_file_function
+from .._patching import after_import, replace_file_function
 from .._paths import calling_line
 from .messages import Fact, Failed, Job, Question
 
@@ -72,8 +72,8 @@ class CallersFiles:
         self._replace(os, "stat", self._stat)
         self._replace(os, "lstat", self._stat)
         self._replace(os, "access", self._access)
-        self._replace(os, "listdir", lambda real, name: [entry.name for entry in self._scan(name)])
-        self._replace(os, "scandir", lambda real, name: self._scan(name))
+        self._replace(os, "listdir", self._list)
+        self._replace(os, "scandir", self._scan)
         # Only one patch can wait for each module, and `_data` has one for `sqlite3`, which takes the function from here.
         after_import("sqlite3.dbapi2", lambda module: self._replace(module, "connect", self._connect))
         # From Python 3.13 on, `pathlib` keeps the functions with which it searches.
@@ -88,7 +88,7 @@ class CallersFiles:
             return real_path(name, **options) if _data.is_of_machine(path) else self._real_paths.get(path, path)
 
         vars(os.path)["realpath"] = callers_real_path
-        vars(os)["getcwd"] = BuiltIn(lambda: self._working_folder)
+        vars(os)["getcwd"] = lambda: self._working_folder
         # Any later job may be the copy among results. By then, libraries such as NumPy have taken `open` as it was.
         _data.redirect_to_copies()
         sys.addaudithook(self._audit)
@@ -131,7 +131,10 @@ class CallersFiles:
     def _access(self, real: object, name: Any, mode: int, **options: object) -> bool:
         return self.fact(Question("stat", _absolute(name))).errno is None
 
-    def _scan(self, name: Any) -> "_Entries":
+    def _list(self, real: object, name: Any) -> list[str]:
+        return [entry.name for entry in self._scan(real, name)]
+
+    def _scan(self, real: object, name: Any) -> "_Entries":
         folder = os.fsdecode(name)
         if (data := _data.active()) is not None:
             data.note_listing(folder)

@@ -6,6 +6,8 @@ import pytest
 import seedbed
 from conftest import REPOSITORY
 
+pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
+
 NETWORK = 'network.latency = { distribution = "uniform", from = "1ms", to = "5ms" }\n'
 
 EDGES = """

@@ -6,6 +6,7 @@ step_lint() {
     cargo fmt --all --check
     cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml
     cargo fmt --check --manifest-path examples/openraft/Cargo.toml
+    cargo fmt --check --manifest-path benches/peers/kernel/Cargo.toml
     cargo clippy --workspace --all-targets --features seedbed-benches/harnesses,seedbed-python/extension -- -D warnings
     cargo clippy -p seedbed --no-default-features -- -D warnings
 }
@@ -105,10 +106,18 @@ lint_python_scripts() {
 # Lints of the Python package, its tests, its examples and its template, and the types of all but the tests.
 lint_python_package() {
     local config=python/pyproject.toml
-    local all=(python examples/python framework/template/python docs/tutorial/python.ipynb)
+    local folder
+    local benchmarks=(benches/experiments/{*.py,compare,scaling})
+    local all=(python examples/{python,policies,tuning} framework/template/{python,policy} docs/tutorial/python.ipynb "${benchmarks[@]}")
+    local mypy=(env MYPYPATH=python "$python_bin/mypy" --config-file "$config" --cache-dir "$scratch/mypy")
     "$python_bin/ruff" format --check --no-cache --config $config "${all[@]}"
     "$python_bin/ruff" check --no-cache --config $config "${all[@]}"
-    "$python_bin/mypy" --config-file $config --cache-dir "$scratch/mypy" python/seedbed examples/python/*.py framework/template/python/*.py
+    "${mypy[@]}" python/seedbed examples/python/*.py framework/template/python/*.py
+    "${mypy[@]}" --scripts-are-modules "${benchmarks[@]}"
+    # These folders have modules of the same name.
+    for folder in examples/{policies,tuning}/ framework/template/policy/*/; do
+        "${mypy[@]}" "$folder"*.py
+    done
 }
 
 step readme "the README's blocks of commands: the first report, the quick tests and the example"
@@ -163,11 +172,12 @@ step_data() {
     fi
 }
 
-step python "the wheel, with its tests, its notebook and its tutorial"
+step python "the wheel, with its tests, its notebook and its tutorials"
 step_python() {
     need_wheel
     "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 2 python/tests
     python3 tests/tutorial/follow.py "$python_bin/seedbed" python.md
+    python3 tests/tutorial/follow.py "$python_bin/seedbed" policy.md
 }
 
 step pythons "the same wheel on the oldest and the newest Python that it admits"

@@ -5,6 +5,7 @@ import sys
 from dataclasses import dataclass
 
 import simpy
+from simpy.events import ProcessGenerator
 
 SERVERS = 100
 THINK_RATE = 10
@@ -30,23 +31,23 @@ answers = 0
 waited = 0.0
 
 
-def deliver(sender, receiver, message):
+def deliver(sender: int, receiver: int, message: Request | Response) -> ProcessGenerator:
     yield env.timeout(random.uniform(0.005, 0.015))
     inboxes[receiver].put((sender, message))
 
 
-def serve(me, sender, request):
+def serve(me: int, sender: int, request: Request) -> ProcessGenerator:
     yield env.timeout(random.expovariate(SERVICE_RATE))
     env.process(deliver(me, sender, Response(request.id, 1)))
 
 
-def server(me):
+def server(me: int) -> ProcessGenerator:
     while True:
         sender, request = yield inboxes[me].get()
         env.process(serve(me, sender, request))
 
 
-def client(me):
+def client(me: int) -> ProcessGenerator:
     global answers, waited
     while True:
         yield env.timeout(random.expovariate(THINK_RATE))

@@ -59,12 +59,13 @@ def test_a_policy_survives_failover_and_restore_and_guards_its_data(tmp_path):
         assert "priority_min = 6" in refusal(PROGRAM, alpha, other)
         assert "only in the simulator" in refusal(PROGRAM, alpha, file.replace("urgent-only", "mine.py:Mine"))
 
-        # If its own folder no longer stops the node, its peers do.
-        stored = alpha.folder / "data/services/scheduler/format"
-        stored.write_text(stored.read_text().replace("priority_min = 5", "priority_min = 6"))
-        (alpha.folder / "NODE.toml").write_text(other)
-        alpha.start()
-        wait_for("a refused link", lambda: "with custom policies" in alpha.log.read_text())
+        # If its own folder no longer stops a node, its peers do. It is not the founder, whose file the others would adopt.
+        beta = old["beta"]
+        beta.kill()
+        for path in (beta.folder / "data/services/scheduler/format", beta.folder / "NODE.toml"):
+            path.write_text(path.read_text().replace("priority_min = 5", "priority_min = 6"))
+        beta.start()
+        wait_for("a refused link", lambda: "with custom policies" in beta.log.read_text())
 
     assert "urgent-only" in run(PLAIN, "cloud", "verify", tmp_path / "backup.tar", status=2).err
     with Cloud(tmp_path / "new", program=PROGRAM) as new:

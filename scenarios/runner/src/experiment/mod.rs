@@ -306,7 +306,7 @@ impl Experiment {
 
     /// The processes that do the simulated runs of a point. `None` if this process does them.
     pub(crate) fn workers_of(&self, point: &Point) -> Option<&Arc<Workers>> {
-        self.workers.as_ref().filter(|_| point.has_guests())
+        if point.has_guests() { self.workers.as_ref() } else { None }
     }
 
     /// One sentence for each key that every point ignores. The tables of its runs have these warnings, and further ones.

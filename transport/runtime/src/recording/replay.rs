@@ -185,7 +185,8 @@ struct Replayer<P: Protocol> {
 
 impl<P: Protocol> Replayer<P> {
     fn new(reader: Reader, config: &Arc<P::Config>, policies: &Policies) -> Self {
-        let (keys, state) = (Keys::new(reader.life.key), policies.boot(config, reader.life.node));
+        let keys = Keys::new(reader.life.key);
+        let state = policies.boot(config, reader.life.node);
         let version = reader.life.version;
         Self { reader, keys, state, effects: VecDeque::new(), steps: 0, version }
     }

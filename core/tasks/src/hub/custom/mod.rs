@@ -154,10 +154,13 @@ impl Hub {
         fn load<K: ?Sized>(instance: &mut Option<Instance<K>>, bytes: &[u8]) -> Option<()> {
             match instance {
                 Some(instance) => instance.load(bytes).ok(),
-                None => bytes.is_empty().then_some(()),
+                None if bytes.is_empty() => Some(()),
+                // The snapshot has the state of a policy that this hub lacks.
+                None => None,
             }
         }
         self.start_policies();
+        // As above: saved state without a policy to read it is refused.
         let Some(custom) = &mut self.custom else { return bytes.is_empty().then_some(()) };
         let [node, queue, workflow, trust]: [&[u8]; 4] =
             if bytes.is_empty() { Default::default() } else { postcard::from_bytes(bytes).ok()? };

@@ -137,12 +137,24 @@ pub fn fingerprint(value: &(impl Hash + ?Sized)) -> u64 {
 /// The hashers of the standard library may change with its version, and fingerprints are part of a run's digest.
 struct Fingerprint(u64);
 
+impl Fingerprint {
+    #[inline]
+    fn absorb(&mut self, word: u64, bytes: usize) {
+        self.0 = scatter(self.0 ^ word).wrapping_add(bytes as u64);
+    }
+}
+
 impl Hasher for Fingerprint {
+    // Most calls are for one integer, and take a few instructions once the length is known.
+    #[inline]
     fn write(&mut self, bytes: &[u8]) {
-        for chunk in bytes.chunks(8) {
-            let mut word = [0; 8];
-            word[..chunk.len()].copy_from_slice(chunk);
-            self.0 = scatter(self.0 ^ u64::from_le_bytes(word)).wrapping_add(chunk.len() as u64);
+        let (words, rest) = bytes.as_chunks::<8>();
+        for word in words {
+            self.absorb(u64::from_le_bytes(*word), word.len());
+        }
+        if !rest.is_empty() {
+            let word = rest.iter().rfold(0_u64, |word, byte| (word << u8::BITS) | u64::from(*byte));
+            self.absorb(word, rest.len());
         }
     }
 

@@ -4,7 +4,7 @@ use crate::chart::{Drawing, Figure};
 use crate::data::Data;
 use crate::grid::Grid;
 use crate::opening::{self, Opening};
-use crate::paired::{self, Differences};
+use crate::paired;
 use crate::rows::Chart;
 use crate::summary::{self, Summary, summarise};
 use crate::{Error, Experiment, Result, Verdicts, chart, latex, markdown, overlay, page, tables, terminal};
@@ -100,7 +100,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         .collect::<Result<_>>()?;
     summary::write(&experiment, &summary, dir)?;
     let mut files = vec![dir.join("summary.csv")];
-    let differences = paired::differences(&data, dir)?;
+    let differences = paired::differences(&data, &verdicts, dir)?;
     files.extend(paired::write(&differences, &data, dir)?);
     matrices.extend(differences.iter().map(|table| table.grid(&data)));
     if extent == Extent::Csv {
@@ -137,8 +137,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let shown = results.clone().limited(RESULT_ROWS_MAX, "summary.csv");
     let matrix = |grid: &Grid| grid.clone().limited(tables::MATRIX_SIDE_MAX, "runs.csv");
     let grids: Vec<Grid> = [shown].into_iter().chain(matrices.iter().map(matrix)).collect();
-    let compared: Vec<String> = differences.iter().map(Differences::name).collect();
-    write("tables.tex", latex::tables(&experiment, &grids, &compared))?;
+    write("tables.tex", latex::tables(&experiment, &grids, &paired::labels(&differences)))?;
     write("figures.tex", latex::figures(&experiment, &rows, &figures))?;
     write("tables.md", grids.iter().map(Grid::markdown).collect::<Vec<_>>().join("\n"))?;
     let opening = Opening::new(&data, &verdicts, &figures)?;

@@ -3,22 +3,27 @@
 //! `comparisons.csv` says what to compare, and `differences.csv` has the results. Folders without a comparison have neither file.
 
 mod output;
+mod pairs;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use self::pairs::{Compared, Pair};
 use crate::censored::Censored;
 use crate::chart::Measure;
 use crate::data::Data;
 use crate::folder::{read_rows, write_rows};
 use crate::rows::{Role, Row, Run, Statistic, Verdict, row};
-use crate::stats::{Contrast, contrast, holm, mean};
+use crate::stats::holm;
 use crate::terms::Terms;
-use crate::{Error, Result};
+use crate::{Error, Result, RunResult, Verdicts};
 
-pub(crate) use output::write;
+pub(crate) use output::{labels, write};
+
+/// The checks whose violation ends a run early. Its counts and samples cover less time than those of its partner.
+const ABORTS: [&str; 4] = ["no-panic", "no-hang", "bounded-run", "machine"];
 
 /// One metric of a `[[comparison]]` (`comparisons.csv`).
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -61,45 +66,75 @@ struct Difference<'e> {
     /// The number of all other seeds of the two points.
     left_out: usize,
     /// `None` without a pair.
-    contrast: Option<Contrast>,
+    compared: Option<Compared>,
     corrected_p: Option<f64>,
     censored: Censored,
-    /// The number of runs on both sides that violate a check.
-    violated: usize,
 }
 
+/// The runs of one point.
+#[derive(Clone, Copy)]
 struct Side<'e> {
-    /// Any run of its point.
+    /// Any of them.
     run: &'e Run,
-    /// Over the pairs alone, so that the two means differ by the difference.
-    mean: Option<f64>,
+    /// The number of those that violate a check, also one that the scenario does not name.
+    violated: usize,
+    /// The number of those that have ended early.
+    aborted: usize,
+}
+
+/// A point with the values of one metric.
+struct Measured<'e> {
+    side: Side<'e>,
+    /// For each seed that was run, its value if it counts.
+    values: BTreeMap<u64, Option<f64>>,
+    /// The runs that have reached their end.
+    complete: Vec<&'e Run>,
 }
 
 /// Computes all comparisons that a folder asks for.
-pub(crate) fn differences<'e>(data: &Data<'e>, dir: &Path) -> Result<Vec<Differences<'e>>> {
+pub(crate) fn differences<'e>(
+    data: &Data<'e>,
+    verdicts: &Verdicts,
+    dir: &Path,
+) -> Result<Vec<Differences<'e>>> {
+    let unnamed = verdicts.runs.iter().filter(|row| row.outcome == RunResult::Violated);
+    let unnamed: BTreeSet<(u32, u64)> = unnamed.map(|row| (row.point, row.seed)).collect();
+    let violates = |run: &Run| run.verdict == Verdict::Violated || unnamed.contains(&(run.point, run.seed));
     let compute = |(index, asked)| {
-        Differences::new(asked, data).map_err(|problem| Error::record(PairedComparison::FILE, index, problem))
+        Differences::new(asked, data, &violates)
+            .map_err(|problem| Error::record(PairedComparison::FILE, index, problem))
     };
     read_rows::<PairedComparison>(dir)?.into_iter().enumerate().map(compute).collect()
 }
 
 impl<'e> Differences<'e> {
-    fn new(asked: PairedComparison, data: &Data<'e>) -> std::result::Result<Self, String> {
+    fn new(
+        asked: PairedComparison,
+        data: &Data<'e>,
+        violates: &dyn Fn(&Run) -> bool,
+    ) -> std::result::Result<Self, String> {
         let axis = data.experiment.columns_of(&[Role::Key]).position(|key| key.name == asked.axis);
         let axis = axis.ok_or_else(|| format!("expected a swept key, found `{}`", asked.axis))?;
         let terms = Terms::new(data);
         let measure = Measure::new(&asked.metric, false, Statistic::Mean, data, &terms)
             .map_err(|problem| format!("metric: {problem}"))?;
-        let (candidates, baselines): (Vec<Vec<&Run>>, Vec<Vec<&Run>>) =
-            data.points().into_values().partition(|runs| runs[0].keys[axis] == asked.candidate);
+        // `samples.csv` may have only some of the samples, but `runs.csv` has the mean of all.
+        let exact = format!("{}.mean", asked.metric);
+        let values = |runs: &[&'e Run]| {
+            if data.is_value(&exact) { data.means(&exact, runs) } else { measure.means(data, &terms, runs) }
+        };
+        let points = data.points().into_values().map(|runs| Measured::new(&runs, values, violates));
+        let (candidates, baselines): (Vec<Measured<'e>>, Vec<Measured<'e>>) =
+            points.partition(|point| point.side.run.keys[axis] == asked.candidate);
         let mut rows = Vec::new();
         for candidate in &candidates {
-            for baseline in baselines.iter().filter(|baseline| is_comparable(candidate[0], baseline[0], axis))
+            for baseline in baselines.iter().filter(|it| is_comparable(candidate.side.run, it.side.run, axis))
             {
-                rows.push(Difference::new(candidate, baseline, &measure, data, &terms));
+                let both = [candidate.complete.as_slice(), baseline.complete.as_slice()].concat();
+                rows.push(Difference::new(candidate, baseline, measure.censored(data, &terms, &both)));
             }
         }
-        let p_values: Vec<Option<f64>> = rows.iter().map(|row| row.contrast?.p_value).collect();
+        let p_values: Vec<Option<f64>> = rows.iter().map(|row| row.compared?.contrast.p_value).collect();
         for (row, corrected) in rows.iter_mut().zip(holm(&p_values)) {
             row.corrected_p = corrected;
         }
@@ -113,34 +148,37 @@ fn is_comparable(one: &Run, other: &Run, axis: usize) -> bool {
     labels.all(|(place, (one, other))| place == axis || one == other)
 }
 
-impl<'e> Difference<'e> {
+impl<'e> Measured<'e> {
     fn new(
-        candidate: &[&'e Run],
-        baseline: &[&'e Run],
-        measure: &Measure<'e>,
-        data: &Data<'e>,
-        terms: &Terms<'_, 'e>,
+        runs: &[&'e Run],
+        values_of: impl Fn(&[&'e Run]) -> Vec<(u64, f64)>,
+        violates: &dyn Fn(&Run) -> bool,
     ) -> Self {
-        // With unpaired values, `contrast` might fall back to a test of independent runs.
-        let by_seed: BTreeMap<u64, f64> = measure.means(data, terms, baseline).into_iter().collect();
-        let mut of_candidate = measure.means(data, terms, candidate);
-        of_candidate.retain(|(seed, _)| by_seed.contains_key(seed));
-        let of_baseline: Vec<(u64, f64)> =
-            of_candidate.iter().map(|(seed, _)| (*seed, by_seed[seed])).collect();
-        let side = |run, values: &[(u64, f64)]| {
-            let values: Vec<f64> = values.iter().map(|(_, value)| *value).collect();
-            Side { run, mean: mean(&values) }
+        let is_aborted = |run: &Run| run.violated.iter().any(|check| ABORTS.contains(&check.as_str()));
+        let complete: Vec<&'e Run> = runs.iter().copied().filter(|run| !is_aborted(run)).collect();
+        let mut values: BTreeMap<u64, Option<f64>> = runs.iter().map(|run| (run.seed, None)).collect();
+        values.extend(values_of(&complete).into_iter().map(|(seed, value)| (seed, Some(value))));
+        let violated = runs.iter().filter(|run| violates(run)).count();
+        Self { side: Side { run: runs[0], violated, aborted: runs.len() - complete.len() }, values, complete }
+    }
+}
+
+impl<'e> Difference<'e> {
+    fn new(candidate: &Measured<'e>, baseline: &Measured<'e>, censored: Censored) -> Self {
+        let seeds: BTreeSet<u64> = candidate.values.keys().chain(baseline.values.keys()).copied().collect();
+        let pair = |&seed: &u64| {
+            let value = |point: &Measured<'e>| point.values.get(&seed).copied().flatten();
+            Some(Pair { seed, candidate: value(candidate)?, baseline: value(baseline)? })
         };
-        let both = [candidate, baseline].concat();
+        let pairs: Vec<Pair> = seeds.iter().filter_map(pair).collect();
         Self {
-            candidate: side(candidate[0], &of_candidate),
-            baseline: side(baseline[0], &of_baseline),
-            pairs: of_candidate.len(),
-            left_out: candidate.len().max(baseline.len()) - of_candidate.len(),
-            contrast: contrast(&of_baseline, &of_candidate, true),
+            candidate: candidate.side,
+            baseline: baseline.side,
+            pairs: pairs.len(),
+            left_out: seeds.len() - pairs.len(),
+            compared: Compared::of(&pairs),
             corrected_p: None,
-            censored: measure.censored(data, terms, &both),
-            violated: both.iter().filter(|run| run.verdict == Verdict::Violated).count(),
+            censored,
         }
     }
 }

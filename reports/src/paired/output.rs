@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Difference, Differences, remove};
+use super::{Difference, Differences, Side, remove};
 use crate::Result;
 use crate::censored::MARK;
 use crate::data::Data;
@@ -52,36 +52,65 @@ pub(crate) fn write(all: &[Differences<'_>], data: &Data<'_>, dir: &Path) -> Res
     Ok(Some(path))
 }
 
-impl<'e> Differences<'e> {
-    /// What the label in LaTeX is made of.
-    pub(crate) fn name(&self) -> String {
-        format!("{}-{}", self.asked.name, self.asked.metric)
+/// What the labels in LaTeX are made of. Formulas that differ only in their signs, such as `a / b` and `a * b`, get numbers.
+pub(crate) fn labels(all: &[Differences<'_>]) -> Vec<String> {
+    let mut labels: Vec<String> = Vec::new();
+    for table in all {
+        let name = format!("{} {}", table.asked.name, table.asked.metric);
+        let words =
+            name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+        let mut label = words.collect::<Vec<_>>().join("-");
+        if labels.contains(&label) {
+            // With one hyphen, this would be the label of a wide table's further part.
+            label = format!("{label}--{}", labels.len() + 1);
+        }
+        labels.push(label);
     }
+    labels
+}
 
+impl<'e> Differences<'e> {
     pub(crate) fn grid(&self, data: &Data<'e>) -> Grid {
         let runs: Vec<&Run> = self.rows.iter().map(|row| row.candidate.run).collect();
         let other_axes = data.varying(&runs);
         let header = other_axes.iter().chain(&["baseline", "its mean", "difference", "change (%)", "p"]);
+        let most_pairs = self.most_pairs();
         let cells = |row: &Difference<'e>| {
             let labels = other_axes
                 .iter()
                 .copied()
                 .chain([self.asked.axis.as_str()])
                 .map(|axis| data.key(row.baseline.run, axis));
-            labels.map(str::to_owned).chain(row.figures()).map(Cell::from).collect()
+            labels.map(str::to_owned).chain(row.figures(most_pairs)).map(Cell::from).collect()
         };
         let grid = Grid {
             title: format!("{} minus each baseline: {}", self.asked.candidate, self.heading),
             header: header.map(|name| (*name).to_owned()).collect(),
             rows: self.rows.iter().map(cells).collect(),
-            note: self.note(),
+            note: self.note(data),
             keys: other_axes.len() + 1,
         };
         grid.limited(ROWS_MAX, FILE)
     }
 
-    fn note(&self) -> String {
-        let mut note = match self.rows.iter().map(|row| row.pairs).max() {
+    fn most_pairs(&self) -> Option<usize> {
+        self.rows.iter().map(|row| row.pairs).max()
+    }
+
+    /// The values of the axis that have such a point, each once. `None` if there is none.
+    fn sides_with(&self, data: &Data<'e>, is_meant: fn(&Side<'e>) -> bool) -> Option<String> {
+        let mut names = Vec::new();
+        for side in self.rows.iter().flat_map(|row| [row.candidate, row.baseline]).filter(is_meant) {
+            let name = data.key(side.run, &self.asked.axis);
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        (!names.is_empty()).then(|| names.join(", "))
+    }
+
+    fn note(&self, data: &Data<'e>) -> String {
+        let mut note = match self.most_pairs() {
             None => format!(
                 "Nothing is compared: that needs runs of {} and of another value of {}.",
                 self.asked.candidate, self.asked.axis
@@ -97,6 +126,12 @@ impl<'e> Differences<'e> {
             1 => note += " p: paired t-test.",
             tests => note += &format!(" p: paired t-test, corrected for {tests} comparisons (Holm)."),
         }
+        if self.rows.iter().any(|row| row.pairs > 1 && row.corrected_p.is_none()) {
+            note += " ± 0: all pairs differ by the same amount, perhaps because the seed changes nothing that matters.";
+        }
+        if let Some(names) = self.sides_with(data, |side| side.aborted > 0) {
+            note += &format!(" Some runs of {names} failed before their end, and have no value here.");
+        }
         if self.rows.iter().any(|row| row.left_out > 0) {
             note += " Seeds without a value on both sides are left out.";
         }
@@ -105,8 +140,8 @@ impl<'e> Differences<'e> {
                 " {MARK} Means leave out values that timed out or had not ended when their run did, which favours the side with more of them."
             );
         }
-        if self.rows.iter().any(|row| row.violated > 0) {
-            note += " Some of these runs violate a check.";
+        if let Some(names) = self.sides_with(data, |side| side.violated > side.aborted) {
+            note += &format!(" Some runs of {names} violate a check, and are included.");
         }
         note
     }
@@ -123,28 +158,35 @@ impl<'e> Differences<'e> {
         record.push(data.key(row.baseline.run, &asked.axis).to_owned());
         record.extend([row.candidate.run.point.to_string(), row.baseline.run.point.to_string()]);
         record.extend([row.pairs.to_string(), row.left_out.to_string()]);
-        record.extend([row.candidate.mean, row.baseline.mean].map(number));
-        record.extend(with_interval(row.contrast.map(|it| it.difference)));
-        record.extend(with_interval(row.contrast.and_then(|it| it.ratio)));
-        record.extend([row.contrast.and_then(|it| it.p_value), row.corrected_p].map(number));
-        record.extend([row.censored.count.to_string(), row.violated.to_string()]);
+        record.push(number(row.compared.map(|it| it.candidate_mean)));
+        record.push(number(row.compared.map(|it| it.baseline_mean)));
+        let contrast = row.compared.map(|it| it.contrast);
+        record.extend(with_interval(contrast.map(|it| it.difference)));
+        record.extend(with_interval(contrast.and_then(|it| it.ratio)));
+        record.extend([contrast.and_then(|it| it.p_value), row.corrected_p].map(number));
+        record.push(row.censored.count.to_string());
+        record.push((row.candidate.violated + row.baseline.violated).to_string());
         record
     }
 }
 
 impl Difference<'_> {
     /// The baseline's mean, the difference, the change and the p-value.
-    fn figures(&self) -> [String; 4] {
-        let difference = self.contrast.map(|it| {
+    fn figures(&self, most_pairs: Option<usize>) -> [String; 4] {
+        let contrast = self.compared.map(|it| it.contrast);
+        let difference = contrast.map(|it| {
             let figure = self.censored.marked(measured(it.difference.value, it.difference.interval));
-            if self.left_out == 0 { figure } else { format!("{figure} (n = {})", self.pairs) }
+            let has_all = self.left_out == 0 && Some(self.pairs) == most_pairs;
+            if has_all { figure } else { format!("{figure} (n = {})", self.pairs) }
         });
-        let percent = |ratio: f64| (ratio - 1.0) * 100.0;
-        let change = self.contrast.and_then(|it| it.ratio).map(|ratio| {
-            let interval = ratio.interval.map(|it| Interval { low: percent(it.low), high: percent(it.high) });
-            measured(percent(ratio.value), interval)
-        });
-        [self.baseline.mean.map(plain), difference, change, self.corrected_p.map(probability)]
-            .map(|figure| figure.map_or_else(|| NO_VALUE.into(), |figure| figure.replace('-', "\u{2212}")))
+        let change =
+            contrast.and_then(|it| it.ratio).map(|ratio| format!("{:.1}", (ratio.value - 1.0) * 100.0));
+        [
+            self.compared.map(|it| plain(it.baseline_mean)),
+            difference,
+            change,
+            self.corrected_p.map(probability),
+        ]
+        .map(|figure| figure.map_or_else(|| NO_VALUE.into(), |figure| figure.replace('-', "\u{2212}")))
     }
 }

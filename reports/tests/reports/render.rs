@@ -413,6 +413,21 @@ fn a_candidate_is_compared_with_each_baseline_in_pairs() {
     assert_eq!(differences.lines().count(), 3, "wards are not compared with each other: {differences}");
     assert!(differences.contains(",0.70011") && differences.contains(",2.45988"), "{differences}");
 
+    // A run that has panicked gives no pair, and a wrong one is named.
+    for (run, check) in [(0, "agreement"), (10, "no-panic")] {
+        experiment.runs[run].verdict = Verdict::Violated;
+        experiment.runs[run].violated = vec![check.into()];
+    }
+    experiment.write(&dir).unwrap();
+    let formulas = "name,axis,candidate,metric\ntrial,drug,new,sleep * 2\ntrial,drug,new,sleep / 2\n";
+    std::fs::write(dir.join("comparisons.csv"), formulas).unwrap();
+    render(&dir).unwrap();
+    let tables = read("tables.md");
+    for part in ["(n = 9)", "runs of new failed", "runs of old violate"] {
+        assert!(tables.contains(part), "{part}: {tables}");
+    }
+    assert_eq!(read("tables.tex").matches("\\label{tab:trial-sleep-2}").count(), 1);
+
     PairedComparison::write_all(&[], &dir).unwrap();
     render(&dir).unwrap();
     assert!(!dir.join("differences.csv").exists());

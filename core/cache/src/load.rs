@@ -12,7 +12,7 @@ use super::sizes::{SIZE_MAX, path_of};
 use super::trace::{self, REQUESTS_MAX, TraceKeys};
 
 seedbed_contract::settings! {
-    /// The requests of clients. They are the same in each run, because Belady's policy must know them ahead.
+    /// The requests of clients. By default, they are the same in each run, because Belady's policy must know them ahead.
     pub(super) struct Written {
         /// The number of objects.
         pub keys: u64 = 1000, in 1..=REQUESTS_MAX;
@@ -22,6 +22,8 @@ seedbed_contract::settings! {
         pub requests: u64 = 100_000, in 1..=REQUESTS_MAX;
         /// Another number draws other requests.
         pub sample: u64 = 0;
+        /// Whether each seed draws its own requests. Otherwise, intervals over seeds leave out the variation of the workload.
+        pub per_seed: bool = false;
         /// A file with the requests instead: a key on each line, a table, a web server's log, or a trace of ARC, Twitter or
         /// libCacheSim.
         pub trace: Option<String> = None;
@@ -47,6 +49,28 @@ struct Supplied {
     requests: Arc<[Request]>,
     /// The size of each object, if the trace has a `size_column`.
     sizes: Arc<OrderedMap<u64, u64>>,
+    /// With `per_seed`, this takes the place of `requests`.
+    popularity: Option<Popularity>,
+}
+
+/// Zipf's law: for each key, the sum of the weights up to it.
+#[derive(Clone, Debug)]
+struct Popularity(Arc<[u64]>);
+
+impl Popularity {
+    fn new(keys: u64, exponent: f64) -> Self {
+        let mut sum = 0;
+        let sums = (1..=keys).map(|rank| {
+            sum += (1e12 * libm::pow(rank as f64, -exponent)) as u64;
+            sum
+        });
+        Self(sums.collect())
+    }
+
+    fn draw(&self, dice: &mut Dice<'_>) -> u64 {
+        let draw = dice.below(*self.0.last().expect("a load has at least one key"));
+        self.0.partition_point(|sum| *sum <= draw) as u64
+    }
 }
 
 /// A request for an object.
@@ -94,7 +118,13 @@ impl Load {
 
     /// Reads or draws the requests, once for all points of a sweep.
     pub fn supply_shared(&mut self, files: &dyn Files) -> Result<(), (&'static str, String)> {
-        let Written { keys, zipf, requests, sample, trace, trace_keys, .. } = &self.written;
+        let Written { keys, zipf, requests, sample, per_seed, trace, trace_keys, .. } = &self.written;
+        if *per_seed && (trace.is_some() || *sample != 0) {
+            return Err((
+                "per_seed",
+                "`trace` and `sample` fix the requests, so a seed cannot draw them".into(),
+            ));
+        }
         self.check_sizes().map_err(|why| ("sizes", why))?;
         let shared = match trace {
             Some(file) => files.shared_reading(file, &format!("{file:?} {trace_keys:?}"), || {
@@ -105,17 +135,32 @@ impl Load {
                 "`column`, `separator`, `header`, `format`, `sites` and `operations` say how to read a `trace`, and there is none"
                     .into(),
             ),
+            None if *per_seed => files.shared(&format!("{keys} {zipf} per seed"), || {
+                Ok(Supplied { popularity: Some(Popularity::new(*keys, *zipf)), ..Supplied::default() })
+            }),
             None => files.shared(&format!("{keys} {zipf} {requests} {sample}"), || {
-                Ok(Supplied { requests: linked(self.drawn()), sizes: Arc::default() })
+                Ok(Supplied { requests: linked(self.drawn()), ..Supplied::default() })
             }),
         };
         self.supplied = shared.map_err(|why| ("trace", why))?;
         Ok(())
     }
 
-    /// The request with this number, unless the load has ended.
+    /// The request with this number, unless the load has ended, or leaves its requests to [`Self::request_of_run`].
     pub fn request(&self, number: u64) -> Option<Request> {
         self.supplied.requests.get(number as usize).copied()
+    }
+
+    /// The same in a run, whose dice draw the key if the load [says so](Self::is_per_seed).
+    pub fn request_of_run(&self, number: u64, dice: &mut Dice<'_>) -> Option<Request> {
+        let Some(popularity) = &self.supplied.popularity else { return self.request(number) };
+        (number < self.written.requests).then(|| Request { key: popularity.draw(dice), next: u64::MAX })
+    }
+
+    /// Whether each run draws its own requests, so that [`Request::next`] is unknown.
+    #[must_use]
+    pub const fn is_per_seed(&self) -> bool {
+        self.written.per_seed
     }
 
     /// The key of `[workload.command]` that gives sizes to the objects, if one does.
@@ -151,15 +196,10 @@ impl Load {
     fn drawn(&self) -> Vec<u64> {
         let Written { keys, zipf, requests, sample, .. } = self.written;
         let seed = Keys::from_seed(sample);
-        // For each key, the sum of the weights up to it.
-        let mut sums = Vec::new();
-        let mut sum = 0;
-        for rank in 1..=keys {
-            sum += (1e12 * libm::pow(rank as f64, -zipf)) as u64;
-            sums.push(sum);
-        }
-        let draws = (0..requests).map(|number| Dice::new(&seed, NodeId(0), Life(0), number).below(sum));
-        draws.map(|draw| sums.partition_point(|sum| *sum <= draw) as u64).collect()
+        let popularity = Popularity::new(keys, zipf);
+        (0..requests)
+            .map(|number| popularity.draw(&mut Dice::new(&seed, NodeId(0), Life(0), number)))
+            .collect()
     }
 }
 
@@ -174,7 +214,7 @@ fn read_trace(text: &str, trace_keys: &TraceKeys) -> Result<(Supplied, Reading),
     let requests = linked(trace.keys);
     let objects = requests.iter().filter(|request| request.next == u64::MAX).count();
     let reading = trace.reading.with_remark(format!("distinct keys: {objects}"));
-    Ok((Supplied { requests, sizes: Arc::new(sizes) }, reading))
+    Ok((Supplied { requests, sizes: Arc::new(sizes), popularity: None }, reading))
 }
 
 /// The requests for these keys, each with the number of the next one for its key.

@@ -123,7 +123,7 @@ impl Subject for Cache {
     }
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
-        let path = load.path(load.request(turn.number)?.key);
+        let path = load.path(load.request_of_run(turn.number, dice)?.key);
         Some(if load.written.purges.happens(dice.below(u64::MAX)) {
             Command::Purge(Purge::Path(path))
         } else {

@@ -162,3 +162,19 @@ fn objects_get_their_sizes_from_a_list_or_a_column() {
         assert!(load.supply(&mut |_| Ok(text.into())).unwrap_err().1.contains(why));
     }
 }
+
+#[test]
+fn requests_follow_the_seed_only_if_the_load_says_so() {
+    let requests = |per_seed, seed| {
+        let mut load = Load::default();
+        load.written.requests = 20;
+        load.written.per_seed = per_seed;
+        load.supply(&mut |_| Ok(String::new())).unwrap();
+        let keys = Keys::from_seed(seed);
+        let request = |number| load.request_of_run(number, &mut Dice::new(&keys, NodeId(0), Life(0), number));
+        (0..30).filter_map(request).map(|request| request.key).collect::<Vec<_>>()
+    };
+    assert_eq!(requests(false, 1), requests(false, 2));
+    assert_ne!(requests(true, 1), requests(true, 2));
+    assert_eq!(requests(true, 0), requests(false, 0), "with the dice of `sample`, both follow the same law");
+}

@@ -42,7 +42,11 @@ impl Subject for Edges {
         }
     }
 
-    fn mismatch(_: &Parameters, load: &Load) -> Option<(&'static str, Problem)> {
+    fn mismatch(parameters: &Parameters, load: &Load) -> Option<(&'static str, Problem)> {
+        if load.is_per_seed() && parameters.policy == Policy::Belady {
+            let why = "`belady` must know all requests ahead: sweep `workload.command.sample` instead";
+            return Some(("per_seed", Problem::new(Span::default(), why)));
+        }
         let why = "all images of `edges` have one size: use the protocol `cache`";
         Some((load.key_of_sizes()?, Problem::new(Span::default(), why)))
     }
@@ -92,8 +96,8 @@ impl Subject for Edges {
         load.supply_shared(files)
     }
 
-    fn command(load: &Load, turn: Turn, _: &mut Dice<'_>) -> Option<Request> {
-        load.request(turn.number)
+    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Request> {
+        load.request_of_run(turn.number, dice)
     }
 
     fn answer(reply: &Content) -> Answer {

@@ -26,13 +26,20 @@ pub struct Call<'a> {
     method: &'static str,
     now: Time,
     input: &'a dyn Debug,
+    is_decision: bool,
 }
 
 impl<'a> Call<'a> {
-    /// A call of this method. The input is formatted only if the call fails.
+    /// A call of a method that decides. The input is formatted only if the call fails.
     #[must_use]
     pub const fn new(method: &'static str, now: Time, input: &'a dyn Debug) -> Self {
-        Self { method, now, input }
+        Self { method, now, input, is_decision: true }
+    }
+
+    /// A call that only tells the policy of an event. A run warns of a policy that gets no other calls.
+    #[must_use]
+    pub const fn of_hook(method: &'static str, now: Time, input: &'a dyn Debug) -> Self {
+        Self { method, now, input, is_decision: false }
     }
 }
 
@@ -47,7 +54,7 @@ impl<K: ?Sized> Instance<K> {
         dice: &mut Dice<'_>,
         method: impl FnOnce(&mut K, &mut Context<'_>) -> T,
     ) -> T {
-        self.meter.was_called = true;
+        self.meter.has_decided |= call.is_decision;
         let mut cx = Context { now: call.now, dice: dice.clone(), meter: &mut self.meter };
         let answer = catch_unwind(AssertUnwindSafe(|| method(self.object.policy_mut(), &mut cx)));
         dice.drawn = cx.dice.drawn;

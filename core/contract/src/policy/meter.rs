@@ -72,7 +72,7 @@ pub enum Scope {
 pub struct Meter {
     kind: &'static str,
     declared: Arc<[Metric]>,
-    pub(super) was_called: bool,
+    pub(super) has_decided: bool,
     /// The number of the first measurement in `blocks`.
     first: u64,
     /// The number of the next measurement.
@@ -91,7 +91,7 @@ struct Measurement {
 
 impl Meter {
     pub(super) const fn new(kind: &'static str, declared: Arc<[Metric]>) -> Self {
-        Self { kind, declared, was_called: false, first: 0, next: 0, blocks: VecDeque::new() }
+        Self { kind, declared, has_decided: false, first: 0, next: 0, blocks: VecDeque::new() }
     }
 
     /// An empty meter of the same policy that continues after so many measurements.
@@ -105,10 +105,10 @@ impl Meter {
         self.kind
     }
 
-    /// Whether the policy has had a [`call`](super::Instance::call) since it was made or loaded.
+    /// Whether the policy has had a [`call`](super::Instance::call) for a decision since it was made or loaded.
     #[must_use]
-    pub const fn was_called(&self) -> bool {
-        self.was_called
+    pub const fn has_decided(&self) -> bool {
+        self.has_decided
     }
 
     pub(super) const fn count(&self) -> u64 {

@@ -17,6 +17,9 @@ pub(crate) struct Remarks {
     /// The checks and conditions that were not judged, each with the reason.
     pub(crate) unjudged: BTreeMap<String, String>,
     pub(crate) warnings: BTreeSet<String>,
+    /// Those warnings that come from [`warn_of_omission`].
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) omissions: BTreeSet<String>,
 }
 
 thread_local! {
@@ -40,6 +43,15 @@ pub(crate) fn add_warning(findings: &mut Findings, text: String) {
             remarks.warnings.insert(text);
         }
     });
+}
+
+/// Warns of something that a run has not done. A hunt's own faults can be the cause, so it shows the warning only if all its runs
+/// give it.
+pub(crate) fn warn_of_omission(findings: &mut Findings, text: String) {
+    Remarks::change(findings, |remarks| {
+        remarks.omissions.insert(text.clone());
+    });
+    add_warning(findings, text);
 }
 
 /// Moves the warnings of this thread into the findings of the run that has just ended.

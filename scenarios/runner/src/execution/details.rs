@@ -1,11 +1,10 @@
 //! What a hunt must know of a run besides its [`RunOutcome`](crate::run::RunOutcome), which cannot grow.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use seedbed_contract::{Findings, Subject};
+use seedbed_contract::Subject;
 
 use super::run::Run;
-use crate::common::remarks::Remarks;
 use crate::scenario::DiskLoss;
 use crate::workload::anomalies::take_anomalies;
 
@@ -20,11 +19,6 @@ pub(crate) struct Details {
     /// Whether a `[[message]]` has met its message.
     pub(crate) has_changed_message: bool,
     pub(crate) has_used_disk: bool,
-}
-
-/// The warnings of a run.
-pub(crate) fn warnings(findings: &Findings) -> BTreeSet<String> {
-    Remarks::of(findings).warnings
 }
 
 impl Details {

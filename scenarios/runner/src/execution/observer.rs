@@ -218,6 +218,9 @@ impl<P: Subject> Observer<P> {
         self.probe.observe(what, view, &mut self.findings);
         if is_end {
             self.note_unjudged(view);
+            if let Some(policies) = &self.policies {
+                policies.warn_of_unasked(&mut self.findings);
+            }
         }
     }
 

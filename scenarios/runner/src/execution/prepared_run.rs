@@ -215,15 +215,21 @@ impl<P: Subject> PreparedRun<P> {
             }
             run.play(&mut watch);
         });
-        let details = Details::of(&run, played.as_ref().err().and_then(|panic| panic.place.clone()));
+        let mut details = Details::of(&run, played.as_ref().err().and_then(|panic| panic.place.clone()));
         if let Err(panic) = played {
             run.failure = panicked(Some(run.world.now()), panic);
         }
         monitor.rest();
+        // This may be the first time that a state is encoded, which runs the user's code.
+        let digest = catch(|| run.last_digest()).unwrap_or_else(|panic| {
+            details.place.clone_from(&panic.place);
+            run.failure = panicked(Some(run.world.now()), panic);
+            run.world.history_digest()
+        });
         Examined {
             events: run.events,
             is_cut_short: run.is_cut_short,
-            outcome: run.outcome(),
+            outcome: run.outcome(digest),
             details: details.with_anomalies(),
             branches,
             copies,

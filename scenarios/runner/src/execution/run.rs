@@ -205,7 +205,18 @@ impl<P: Subject> Run<'_, P> {
             .then(|| format!("the run was ended to save memory: it had measured {values} values"))
     }
 
-    pub(crate) fn outcome(self) -> RunOutcome {
+    /// The digest of a run whose last event is over.
+    pub(super) fn last_digest(&self) -> u64 {
+        let ends_after_first_part = self.observer.monitor.has_ended_after_first_part();
+        // After a panic the states of nodes may be anything. A run that ends after its first part has told their digest already.
+        let has_panicked = |it: &RunFailure| {
+            matches!(it.owed, RunGuarantee::NoPanic | RunGuarantee::NoHang | RunGuarantee::Machine)
+        };
+        let is_sound = !self.failure.as_ref().is_some_and(has_panicked) && !ends_after_first_part;
+        if is_sound { self.world.digest() } else { self.world.history_digest() }
+    }
+
+    pub(crate) fn outcome(self, digest: u64) -> RunOutcome {
         let evidence = Evidence {
             generators: self.world.faults().impacts(),
             messages: self.world.network().applied_rules(),
@@ -217,7 +228,6 @@ impl<P: Subject> Run<'_, P> {
             None => self.prepared.plan.unused(&evidence, &self.observer),
             Some(_) => Vec::new(),
         };
-        let ends_after_first_part = self.observer.monitor.has_ended_after_first_part();
         let (mut findings, undecided) =
             self.observer.finish(self.world.now(), self.world.traffic(), self.world.tally());
         for unused in unused {
@@ -239,13 +249,8 @@ impl<P: Subject> Run<'_, P> {
         if let Some(graph) = self.graph.filter(|_| self.trial.is_none()) {
             network_metrics::note_overlay(&graph, &mut findings);
         }
-        // After a panic the states of nodes may be anything. A run that ends after its first part has told their digest already.
-        let has_panicked = |it: &RunFailure| {
-            matches!(it.owed, RunGuarantee::NoPanic | RunGuarantee::NoHang | RunGuarantee::Machine)
-        };
-        let is_sound = !self.failure.as_ref().is_some_and(has_panicked) && !ends_after_first_part;
         RunOutcome {
-            digest: Some(if is_sound { self.world.digest() } else { self.world.history_digest() }),
+            digest: Some(digest),
             broken: self.conditions.finish(self.failure.is_none() && !self.is_cut_short),
             faults: self.world.fault_trace().to_vec(),
             healed: self.healed,

@@ -12,9 +12,8 @@ use super::failure::name_of;
 use super::line::{kind_of, kind_of_crash};
 use super::swarm::is_crash;
 use super::{Case, Line, Target};
-use crate::common::remarks::unjudged;
+use crate::common::remarks::{Remarks, unjudged};
 use crate::common::run_failure::RunFailure;
-use crate::execution::details::warnings;
 use crate::execution::trial::Examined;
 use crate::experiment::Point;
 use crate::scenario::{Check, DiskLoss, Expect, Rule};
@@ -62,6 +61,8 @@ pub(crate) struct Reach {
     /// When it has ended, unless it is a branch.
     end: Option<Time>,
     warnings: BTreeSet<String>,
+    /// Further warnings, which count only if all runs give them.
+    omissions: BTreeSet<String>,
 }
 
 const fn bit(kind: FaultKind) -> u32 {
@@ -94,12 +95,14 @@ impl Reach {
         if let Some(undecided) = undecided {
             unjudged.entry(LINEARIZABLE.name.into()).or_insert(undecided.message);
         }
+        let Remarks { warnings, omissions, .. } = Remarks::of(&outcome.findings);
         Self {
             struck: kinds.into_iter().map(bit).sum(),
             has_used_disk: details.has_used_disk,
             unjudged,
             end: Some(outcome.end),
-            warnings: warnings(&outcome.findings),
+            warnings: &warnings - &omissions,
+            omissions,
         }
     }
 
@@ -180,6 +183,8 @@ pub struct Tally {
     /// By the label of the rule.
     unjudged: BTreeMap<String, Unjudged>,
     warnings: BTreeSet<String>,
+    /// Those that all runs so far have in common.
+    omissions: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -193,6 +198,8 @@ impl Tally {
     /// Counts a run. `file` is any case with the checks of the file.
     pub(super) fn add(&mut self, file: &Case, case: &Case, reach: &Reach, has_passed: bool) {
         self.runs += 1;
+        self.omissions =
+            if self.runs == 1 { reach.omissions.clone() } else { &self.omissions & &reach.omissions };
         self.warnings.extend(reach.warnings.iter().take(WARNINGS_MAX - self.warnings.len()).cloned());
         self.has_used_disk |= reach.has_used_disk;
         for kind in FaultKind::ALL.iter().filter(|kind| reach.struck & bit(**kind) != 0) {
@@ -225,7 +232,7 @@ impl Tally {
 
     /// The first different warnings of the runs.
     pub fn warnings(&self) -> impl Iterator<Item = &String> {
-        self.warnings.iter()
+        self.warnings.iter().chain(&self.omissions)
     }
 
     /// The number of runs in which a fault of this kind has struck.

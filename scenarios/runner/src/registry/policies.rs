@@ -171,7 +171,7 @@ impl Registry {
     }
 }
 
-pub(crate) const BUILT_IN_PARAMS: &str = "built-in policies have their parameters in `[params]`";
+pub(crate) const BUILT_IN_PARAMS: &str = "built-in policies have their parameters in `[params]`; your own policy must declare them in its `Params`";
 
 /// The decision that a key of `[policy]` names.
 pub(crate) fn decision_of(entry: &dyn Entry, kind: &Spanned<String>) -> Result<Decision, Problem> {

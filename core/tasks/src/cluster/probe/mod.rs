@@ -143,7 +143,7 @@ impl Probe<Cluster> for ClusterProbe {
     }
 
     fn warnings(&self) -> Vec<String> {
-        self.policies.as_ref().map(|policies| policies.warnings(&self.config)).unwrap_or_default()
+        self.policies.as_ref().map(PolicyProbe::warnings).unwrap_or_default()
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {

@@ -1,4 +1,4 @@
-//! Watches the custom policies of the hubs: whether they decide at all, and whether all replicas decide alike.
+//! Watches the custom policies of the hubs: which decisions pass them by, and whether all replicas decide alike.
 
 use seedbed_contract::{Findings, Observation};
 use seedbed_core_log as replication;
@@ -19,8 +19,6 @@ pub(super) struct PolicyProbe {
     next_comparison: u64,
     has_diverged: bool,
     has_lost_log: bool,
-    /// Whether the run has reached its end. If not, the first decision of a policy may be what has stopped it.
-    has_ended: bool,
 }
 
 impl PolicyProbe {
@@ -47,7 +45,6 @@ impl PolicyProbe {
             Observation::Notice { node, .. } => {
                 let Some(hub_node) = view.state(node).and_then(Cluster::hub) else { return };
                 if let Some(usage) = hub_node.hub().policy_usage() {
-                    self.usage.asked.extend(usage.asked.iter().copied());
                     self.usage.bypasses.extend(usage.bypasses.iter().copied());
                 }
                 if hub_node.log().applied() >= self.next_comparison {
@@ -55,7 +52,6 @@ impl PolicyProbe {
                 }
             }
             Observation::End => {
-                self.has_ended = true;
                 for hub_node in hubs(config, view) {
                     self.compare(hub_node, config, view, findings);
                 }
@@ -93,14 +89,9 @@ impl PolicyProbe {
         self.has_lost_log = true;
     }
 
-    pub(super) fn warnings(&self, config: &Config) -> Vec<String> {
-        let is_asked = |kind: &str| self.usage.asked.iter().any(|asked| *asked == kind);
-        let unasked =
-            config.rules.custom_policies().filter(|policy| self.has_ended && !is_asked(&policy.kind));
-        let unasked =
-            unasked.map(|it| format!("the {} policy `{}` was never asked for a decision", it.kind, it.name));
-        let others = self.usage.bypasses.iter().copied().chain(self.has_lost_log.then_some(LOST_LOG));
-        unasked.chain(others.map(String::from)).collect()
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let bypasses = self.usage.bypasses.iter().copied();
+        bypasses.chain(self.has_lost_log.then_some(LOST_LOG)).map(String::from).collect()
     }
 }
 

@@ -50,8 +50,6 @@ pub(super) struct Custom {
 /// What has happened to the custom policies since a replica started or loaded a snapshot. No decision depends on it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Usage {
-    /// The kinds that have made a decision.
-    pub(crate) asked: OrderedSet<&'static str>,
     /// Why a decision was made without its policy, as warnings for the user.
     pub(crate) bypasses: OrderedSet<&'static str>,
 }

@@ -1,11 +1,11 @@
 //! Asks a custom node policy.
 
 use seedbed_contract::Duration;
-use seedbed_contract::policy::{Call, Kind};
+use seedbed_contract::policy::Call;
 
 use crate::hub::state::Alarm;
 use crate::hub::{Candidate, NodePolicy, TaskId, Transition};
-use crate::policy::{self, Choice, Worker};
+use crate::policy::{Choice, Worker};
 use crate::trust::Identity;
 
 impl Transition<'_> {
@@ -43,7 +43,6 @@ impl Transition<'_> {
         let workers: Vec<Worker> = candidates.iter().map(record).collect();
 
         let custom = self.custom.as_deref_mut()?;
-        custom.usage.asked.insert(<dyn policy::NodePolicy>::NAME);
         let instance = custom.node.as_mut()?;
         let input = (&task, &workers);
         let call = Call::new("choose", self.state.now, &input);

@@ -12,7 +12,7 @@ use crate::trust::{Identity, Judgement};
 macro_rules! tell_all {
     ($step:ident, $custom:ident . $hook:ident($($argument:expr),+)) => {{
         let input = ($($argument,)+);
-        let call = Call::new(stringify!($hook), $step.state.now, &input);
+        let call = Call::of_hook(stringify!($hook), $step.state.now, &input);
         if let Some(node) = &mut $custom.node {
             node.call(call, &mut $step.dice, |policy, cx| policy.$hook($($argument,)+ cx));
         }

@@ -1,10 +1,10 @@
 //! Asks a custom queue policy.
 
 use seedbed_contract::Duration;
-use seedbed_contract::policy::{Call, Kind};
+use seedbed_contract::policy::Call;
 
 use crate::hub::{Key, Spec, TaskId, Transition};
-use crate::policy::{QueuePolicy, Task};
+use crate::policy::Task;
 
 impl Transition<'_> {
     /// The key of a task. Returns `None` if a built-in policy decides.
@@ -36,7 +36,6 @@ impl Transition<'_> {
     fn ask_for_key(&mut self, task: &Task) -> Option<Key> {
         let custom = self.custom.as_deref_mut()?;
         let instance = custom.queue.as_mut()?;
-        custom.usage.asked.insert(<dyn QueuePolicy>::NAME);
         let call = Call::new("key", self.state.now, task);
         match instance.call(call, &mut self.dice, |policy, cx| policy.key(task, cx)).position() {
             Ok(position) => Some(Key::of(position)),

@@ -4,7 +4,7 @@
 //! `custom_*` return `None` if a built-in policy decides.
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::policy::{Call, Instance, Kind};
+use seedbed_contract::policy::{Call, Instance};
 
 use crate::hub::state::Task;
 use crate::hub::{Rules, TaskId, Transition};
@@ -38,7 +38,6 @@ impl Transition<'_> {
             custom.usage.bypasses.insert(OWN_VALIDATION);
             return None;
         }
-        custom.usage.asked.insert(<dyn TrustPolicy>::NAME);
         Some((self.state.task_record(id)?, self.state.votes_record(&task.votes, &self.rules.comparator)))
     }
 

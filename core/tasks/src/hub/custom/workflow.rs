@@ -1,11 +1,11 @@
 //! Asks a custom workflow policy.
 
-use seedbed_contract::policy::{Call, Kind};
+use seedbed_contract::policy::Call;
 
 use crate::dag::{Instance, Schedule};
 use crate::hub::plan::PLANNED_AT_ONCE;
 use crate::hub::{TaskId, Transition};
-use crate::policy::{Workflow, WorkflowPolicy};
+use crate::policy::Workflow;
 use crate::trust::Identity;
 
 const WITHOUT_WORKERS: &str = "the workflow policy was not asked for a workflow that no registered worker could take: let the \
@@ -43,7 +43,6 @@ impl Transition<'_> {
     ) -> Option<FinishedPlan> {
         let custom = self.custom.as_deref_mut()?;
         let instance = custom.workflow.as_mut()?;
-        custom.usage.asked.insert(<dyn WorkflowPolicy>::NAME);
         let state = &*self.state;
         let tasks = (first.0..).take(costs.graph().len()).map(|id| state.task_record(TaskId(id)));
         let cores = owners.iter().map(|who| state.worker_record(*who));

@@ -1,9 +1,9 @@
 """What the class of a policy declares: its methods, options, parameters and metrics."""
 
-import dis
 import inspect
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from types import CodeType
 from typing import NamedTuple, get_args
 
 from .. import _native
@@ -12,6 +12,7 @@ from .._errors import LoadError
 from .._fields import Annotations, Fields
 from .._metrics import Counter, Metric, Number, Samples, Series
 from .._paths import shown_path
+from . import _returns
 from ._base import Policy
 from ._hub import NodePolicy, Overtaking, QueuePolicy, Search, TrustPolicy, WorkflowPolicy
 from ._stores import EvictionPolicy, PeerPolicy, PlacementPolicy
@@ -50,6 +51,9 @@ class PolicyDescription:
         self.kind = kind
         self.params = Fields("Params", nested_classes(cls, "Params"), annotations_of)
         self.methods = [name for name in _methods(kind.base) if overrides(cls, kind.base, name)]
+        answering = (name for name in self.methods if getattr(kind.base, name).__annotations__["return"] is not None)
+        self.watched = {name: code for name in answering if (code := self._code_of(name)) and _returns.has_several(code)}
+        """The methods whose answer can come from several lines."""
         self.metrics: list[Metric] = []
         for declared in declarations_of(cls).values():
             if not isinstance(declared, Counter | Number | Samples | Series) or getattr(declared, "at_end", None):
@@ -103,14 +107,13 @@ class PolicyDescription:
                 raise ValueError(f"`{self.cls.__name__}.{name}` must be one of {', '.join(map(repr, legal))}")
         return options
 
-    def place(self, method: str) -> str:
-        """The line at which a method returns. If it has several, its first line."""
-        code = getattr(inspect.unwrap(getattr(self.cls, method)), "__code__", None)
-        if code is None:
-            return f"`{self.cls.__name__}.{method}`"
-        returns = (it.positions for it in dis.get_instructions(code) if it.opname in ("RETURN_VALUE", "RETURN_CONST"))
-        lines = {position.lineno for position in returns if position and position.lineno}
-        return f"{shown_path(code.co_filename)}:{lines.pop() if len(lines) == 1 else code.co_firstlineno}"
+    def place(self, method: str, line_of: Callable[[CodeType], int] = lambda code: code.co_firstlineno) -> str:
+        """The file of a method, and one of its lines."""
+        code = self._code_of(method)
+        return f"`{self.cls.__name__}.{method}`" if code is None else f"{shown_path(code.co_filename)}:{line_of(code)}"
+
+    def _code_of(self, method: str) -> CodeType | None:
+        return getattr(inspect.unwrap(getattr(self.cls, method)), "__code__", None)
 
     def to_json(self) -> str:
         """As `Declared` in `policy/class.rs` reads it."""
@@ -120,6 +123,7 @@ class PolicyDescription:
             "metrics": [{"name": it.name, "about": it.about, "unit": it.unit, "kind": it.kind} for it in self.metrics],
             "params": self.params.declared(),
             "methods": self.methods,
+            "traced": list(self.watched) if _returns.NEEDS_TRACED_CALLS else [],
         }
         try:
             return json.dumps(declared, allow_nan=False)

@@ -13,7 +13,7 @@ from .._errors import LoadError
 from .._fields import Values
 from .._source import ImportedCode, annotations_of, find_class
 from .._values import attributes
-from . import _bindings, _numpy, _state
+from . import _bindings, _numpy, _returns, _state
 from ._base import Policy, instantiate
 from ._context import CX
 from ._describe import KINDS, PolicyDescription
@@ -70,6 +70,8 @@ class PolicySource(ImportedCode):
     def _describe(self, module: Mapping[str, object], file: str) -> None:
         cls = find_class(module, self._class_name, file, self._kind.base)
         self.description = PolicyDescription(cls, self._kind, annotations_of)
+        for code in self.description.watched.values():
+            _returns.watch(code)
         metrics = [(metric.name, metric) for metric in self.description.metrics]
         self.names.renew([("cx", CX), ("dice", DICE), ("random", RANDOM), *metrics, *self._namespaces.values()])
 
@@ -89,8 +91,12 @@ class PolicySource(ImportedCode):
             self._shared.watch_parameters("Params", self.values[setup])
         return self.values[setup]
 
+    def call_traced(self, policy: object, method: str, arguments: tuple[object, ...]) -> object:
+        return _returns.call_traced(self.description.watched[method], getattr(policy, method), arguments)
+
     def place(self, method: str) -> str:
-        return self.description.place(method)
+        """Where a method has given its latest answer."""
+        return self.description.place(method, _returns.latest_line)
 
     def shown(self, answer: object) -> str:
         text = _failures.without_addresses(repr(answer))
@@ -164,7 +170,7 @@ class _Stateless:
         is_due = self._calls.bit_count() == 1 or (not self._state and vars(self._policy))
         if is_due and self._setup.save(self._policy) != self._state:
             raise RuntimeError(
-                f"{self._setup.source.place('place')} has changed an attribute of `self`, but placement is stateless: "
+                f"{self._setup.source.description.place('place')} has changed an attribute of `self`, but placement is stateless: "
                 "build tables in `__init__`, or in a function with `functools.cache`"
             )
         return answer

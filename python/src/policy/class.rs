@@ -26,6 +26,7 @@ struct Declared {
     metrics: Vec<DeclaredMetric>,
     params: Vec<Field>,
     methods: Vec<String>,
+    traced: Vec<String>,
 }
 
 pub(super) struct Class {
@@ -36,6 +37,8 @@ pub(super) struct Class {
     pub(super) metrics: &'static [Metric],
     /// Those that it overrides. Calls of other methods cost nothing.
     pub(super) methods: Vec<String>,
+    /// Those whose calls must note the line that answers: see `seedbed/policy/_returns.py`.
+    pub(super) traced: Vec<String>,
     params: Vec<Field>,
 }
 
@@ -78,6 +81,7 @@ fn definition_of<K: KindOf<PythonPolicy> + ?Sized>(source: &Bound<'_, PyAny>) ->
         name: declared.name.clone(),
         metrics: metrics.clone().leak(),
         methods: declared.methods,
+        traced: declared.traced,
         params: declared.params,
     });
     let mut definition = Definition::new(<K as Kind>::NAME, declared.name, move |written: &Node| {

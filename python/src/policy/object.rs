@@ -113,7 +113,13 @@ impl PythonPolicy {
                 all.push(argument.to_python(py)?);
             }
             lend(cx, class.metrics, || {
-                let value = object.call_method1((method.interned)(py), PyTuple::new(py, all)?)?;
+                let name = (method.interned)(py);
+                let all = PyTuple::new(py, all)?;
+                let value = if class.traced.iter().any(|traced| traced == method.name) {
+                    class.source.bind(py).call_method1(intern!(py, "call_traced"), (object, name, all))?
+                } else {
+                    object.call_method1(name, all)?
+                };
                 match A::read(&value) {
                     Some(answer) => Ok(Ok(answer)),
                     None => {

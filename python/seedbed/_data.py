@@ -20,7 +20,8 @@ from ._paths import calling_line, is_users, shown_path
 _FILES_MAX = 10_000
 # These belong to the machine, like installed packages.
 _SYSTEM_FOLDERS = ("/dev/", "/etc/", "/proc/", "/sys/", "/usr/lib/", "/usr/share/", os.path.join(sys.base_prefix, "share", ""))
-_EVENTS = frozenset(["open", "sqlite3.connect", "os.listdir", "os.scandir", "os.rename"])
+_CHANGES_OF_SURROUNDINGS = ("os.chdir", "os.putenv", "os.unsetenv")
+_EVENTS = frozenset(["open", "sqlite3.connect", "os.listdir", "os.scandir", "os.rename", *_CHANGES_OF_SURROUNDINGS])
 WRITES = os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_CREAT
 
 # Those of the protocol that was imported or run last.
@@ -30,6 +31,9 @@ _machine_folders: tuple[str, ...] = _SYSTEM_FOLDERS
 
 reported: set[str] = set()
 """The paths of the data files that this process has read for the present experiment."""
+
+are_surroundings_changed = False
+"""Whether the code has changed the working folder or an environment variable."""
 
 
 def install() -> None:
@@ -51,10 +55,13 @@ def active() -> "DataFiles | None":
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    global are_surroundings_changed
     if event not in _EVENTS or _active is None or isinstance(arguments[0], int) or calling_line() is None:
         return
     name = os.fsdecode(arguments[0] or os.curdir)
-    if event in ("os.listdir", "os.scandir"):
+    if event in _CHANGES_OF_SURROUNDINGS:
+        are_surroundings_changed = True
+    elif event in ("os.listdir", "os.scandir"):
         _active.note_listing(name)
     elif event == "os.rename":
         if os.path.abspath(name) in _active.written:

@@ -10,7 +10,17 @@ _PACKAGE = os.path.dirname(__file__) + os.sep
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 # The modules whose functions stand in for those of Python and of libraries.
 _REPLACEMENTS = frozenset(
-    f"seedbed.{name}" for name in ("_ambient", "_data", "_dice", "_executors.files", "_generators", "_uuids", "policy._numpy")
+    f"seedbed.{name}"
+    for name in (
+        "_ambient",
+        "_data",
+        "_dice",
+        "_executors.files",
+        "_executors.variables",
+        "_generators",
+        "_uuids",
+        "policy._numpy",
+    )
 )
 
 protocol_files: set[str] = set()

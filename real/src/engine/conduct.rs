@@ -15,6 +15,7 @@ use seedbed_runner::run::driver::CORES_MAX;
 use seedbed_runner::run::driver::Conditions;
 use seedbed_runner::run::driver::Evidence;
 use seedbed_runner::run::driver::Observer;
+use seedbed_runner::run::driver::PanicPlaces;
 use seedbed_runner::run::driver::PreparedRun;
 use seedbed_runner::run::driver::{caught, left_down};
 use seedbed_runtime::Limits;
@@ -102,6 +103,7 @@ struct RealRun<'a, P: Subject> {
     events: u64,
     healed: Option<Time>,
     failure: Option<RunFailure>,
+    panics: PanicPlaces,
 }
 
 /// Nodes find each other again sooner than they would in earnest: in a simulation nobody has to. Nor does
@@ -128,6 +130,14 @@ fn disk(model: &DiskModel) -> Settings {
     }
 }
 
+/// The threads of all nodes of a run.
+fn runtime(panics: PanicPlaces) -> std::io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_multi_thread()
+        .on_thread_start(move || panics.watch_this_thread())
+        .enable_all()
+        .build()
+}
+
 /// How long the threads of a run that is over may take to end.
 const SHUTDOWN: Span = Span::from_secs(5);
 
@@ -141,7 +151,8 @@ impl<'a, P: Subject> RealRun<'a, P> {
         let (plan, mut network) = (&prepared.plan, prepared.plan.setup.network.clone());
         let ((_, keys), (seed, key)) = (plan.first_keys(&plan.script, seed), plan.seed_of_nodes(seed));
         plan.script.message.iter().for_each(|message| network.script(message.rule()));
-        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+        let panics = PanicPlaces::default();
+        let runtime = runtime(panics.clone())?;
         let folder = (0..).map(|number| scratch.join(format!("run-{number}")));
         let folder = folder.map(|path| (std::fs::create_dir(&path), path));
         let made = |(created, _): &(std::io::Result<()>, _)| {
@@ -191,6 +202,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             events: 0,
             healed: None,
             failure: None,
+            panics,
         })
     }
 
@@ -342,7 +354,10 @@ impl<'a, P: Subject> RealRun<'a, P> {
                 let now = seedbed_contract::View::<P>::now(&self.cluster);
                 self.observer.replied(&self.cluster.lives.keys, id, &reply, now);
             }
-            Event::Ended(end) => {
+            Event::Ended(mut end) => {
+                if let ExitReason::Panicked(message) = &mut end {
+                    *message = self.panics.with_place(message);
+                }
                 if self.cluster.ended(node, &mut self.observer) {
                     match self.cluster.trouble(node, &end) {
                         None => self.cluster.tally.halts += 1,

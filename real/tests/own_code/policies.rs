@@ -270,6 +270,17 @@ fn the_real_engine_runs_a_policy_in_rust_and_refuses_one_in_python() {
 }
 
 #[test]
+fn a_panic_on_the_real_engine_names_place_and_input() {
+    let text = format!("{SMALL}policy = {{ pick = 'striding', params.pick.stride = 0 }}");
+    let message = run_until(Engine::Real, registry, &text, |outcome| outcome.failure.is_some())
+        .failure
+        .unwrap()
+        .message;
+    assert!(message.contains(&format!("no stride, at {}:", file!())), "{message}");
+    assert!(message.ends_with("`striding`, with the input 0"), "{message}");
+}
+
+#[test]
 fn a_recording_continues_only_with_its_own_policy() {
     let scratch = Scratch::new().unwrap();
     read("policy.pick = 'striding'").unwrap().points[0].ready.record(0, Engine::Sim, scratch.path()).unwrap();

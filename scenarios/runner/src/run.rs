@@ -41,6 +41,7 @@ pub mod driver {
     #[doc(hidden)]
     pub use crate::{
         common::description::configure,
+        common::panic_places::PanicPlaces,
         common::panics::caught,
         execution::conditions::Conditions,
         execution::no_effect::Evidence,

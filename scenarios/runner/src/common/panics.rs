@@ -8,6 +8,7 @@ use std::sync::{Mutex, Once, PoisonError};
 
 use seedbed_contract::policy::Failure;
 
+use super::panic_places::PanicPlaces;
 use super::run_failure::RunGuarantee;
 
 /// What a panic says to end a run on purpose.
@@ -163,11 +164,18 @@ pub fn take_backtrace() -> Option<String> {
     BACKTRACE.lock().unwrap_or_else(PoisonError::into_inner).take()
 }
 
-fn listen() {
+pub(super) fn listen() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let usual = take_hook();
-        set_hook(Box::new(move |info| if IS_CATCHING.get() { note(info) } else { usual(info) }));
+        set_hook(Box::new(move |info| {
+            if IS_CATCHING.get() {
+                note(info);
+            } else {
+                PanicPlaces::note(info);
+                usual(info);
+            }
+        }));
     });
 }
 
@@ -197,7 +205,7 @@ fn note(info: &PanicHookInfo<'_>) {
 }
 
 /// Shortens a place in a package from a registry to `raft-0.6.0/src/log.rs:1:1`, which is the same on every machine.
-fn from_package(place: &str) -> &str {
+pub(super) fn from_package(place: &str) -> &str {
     let in_registry = place.split_once("/registry/src/").or_else(|| place.split_once("\\registry\\src\\"));
     in_registry.and_then(|(_, rest)| rest.split_once(['/', '\\'])).map_or(place, |(_registry, rest)| rest)
 }

@@ -4,13 +4,30 @@ mod policy;
 
 use std::process::ExitCode;
 
+use seedbed::scenarios::library::Library;
+use seedbed::scenarios::run::Registry;
+
 fn main() -> ExitCode {
-    seedbed::cli().register(policy::register).run()
+    #[cfg(not(feature = "real"))]
+    let cli = seedbed::cli();
+    #[cfg(feature = "real")]
+    let cli = seedbed_real::cli().commands::<seedbed_system_SYSTEM::Command>();
+    cli.register(register).run()
+}
+
+/// Lets scenarios name the system and the policy.
+fn register(registry: Registry) -> Registry {
+    #[cfg(not(feature = "real"))]
+    let registry = registry.SIMULATED;
+    #[cfg(feature = "real")]
+    let registry = seedbed_system_SYSTEM::register(registry);
+    let larger_program =
+        "`cargo run --features real` adds the real engine, and the command `seedbed` has all other systems";
+    policy::register(registry).with_library(Library { larger_program, ..Library::default() })
 }
 
 /// A failure tells the command that repeats the run.
 #[test]
 fn the_checks_of_the_scenario_hold() {
-    let registry = |_| policy::register(seedbed::scenarios::run::Registry::default());
-    seedbed::Check::of_file("my-policy.toml".as_ref(), registry).quick().seeds(0..2);
+    seedbed::Check::of_file("my-policy.toml".as_ref(), |_| register(Registry::default())).quick().seeds(0..2);
 }

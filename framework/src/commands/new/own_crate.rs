@@ -251,7 +251,7 @@ impl Source {
 
     /// Replaces the mark of a package in a manifest.
     pub(super) fn fill_in(&self, text: &str, package: &Package) -> String {
-        text.replace(&format!("{{ {} }}", package.mark), &format!("{{ {} }}", self.dependency(package)))
+        text.replace(&format!(" {} }}", package.mark), &format!(" {} }}", self.dependency(package)))
     }
 
     /// What the manifest says of it.

@@ -23,6 +23,8 @@ pub(super) struct PolicyTemplate {
     system: &'static str,
     core: Package,
     service: Package,
+    /// The calls that add the system to a registry, for the simulator alone.
+    simulated: &'static str,
     scenario: &'static str,
     rust: &'static str,
     python: &'static str,
@@ -30,7 +32,7 @@ pub(super) struct PolicyTemplate {
 }
 
 macro_rules! template {
-    ($kind:literal, $system:literal) => {
+    ($kind:literal, $system:literal, $simulated:expr) => {
         PolicyTemplate {
             kind: $kind,
             system: $system,
@@ -44,6 +46,7 @@ macro_rules! template {
                 name: concat!("seedbed-system-", $system),
                 folder: concat!("systems/", $system),
             },
+            simulated: $simulated,
             scenario: include_str!(concat!("../../../template/policy/", $kind, "/scenario.toml")),
             rust: include_str!(concat!("../../../template/policy/", $kind, "/policy.rs")),
             python: include_str!(concat!("../../../template/policy/", $kind, "/my_policy.py")),
@@ -52,14 +55,17 @@ macro_rules! template {
     };
 }
 
+const HUB: &str =
+    r#"with::<seedbed_core_tasks::cluster::Cluster>("scheduler").with_alias("scheduler", "tasks")"#;
+
 static TEMPLATES: [PolicyTemplate; 7] = [
-    template!("node", "tasks"),
-    template!("queue", "tasks"),
-    template!("workflow", "tasks"),
-    template!("trust", "tasks"),
-    template!("eviction", "cache"),
-    template!("placement", "files"),
-    template!("peer", "documents"),
+    template!("node", "tasks", HUB),
+    template!("queue", "tasks", HUB),
+    template!("workflow", "tasks", HUB),
+    template!("trust", "tasks", HUB),
+    template!("eviction", "cache", r#"with::<seedbed_core_cache::Cache>("cache")"#),
+    template!("placement", "files", r#"with::<seedbed_core_files::Files>("files")"#),
+    template!("peer", "documents", r#"with::<seedbed_core_documents::replica::Replica>("documents")"#),
 ];
 
 /// What the templates call the policy in scenarios, its module in Python, and its class.
@@ -157,11 +163,14 @@ impl PolicyTemplate {
         for package in [&own_crate::FRAMEWORK, &own_crate::REAL, &self.core, &self.service] {
             manifest.text = source.fill_in(&manifest.text, package);
         }
+        let main = include_str!("../../../template/policy/main.rs")
+            .replace("SYSTEM", self.system)
+            .replace("SIMULATED", self.simulated);
         let (ignore_file, ignored) = own_crate::IGNORED;
         vec![
             manifest,
             file("my-policy.toml", self.scenario),
-            file("src/main.rs", include_str!("../../../template/policy/main.rs")),
+            file("src/main.rs", &main),
             file("src/policy.rs", self.rust),
             file(ignore_file, ignored),
         ]
@@ -178,7 +187,7 @@ mod tests {
         for template in &TEMPLATES {
             let files = template.crate_files("thesis", &source);
             assert!(files.iter().all(|file| !file.path.contains(NAME) && !file.text.contains(NAME)));
-            let lines = files[0].text.lines().filter(|line| !line.starts_with('#'));
+            let lines = files[0].text.lines().filter(|line| !line.contains("optional = true"));
             let packages = lines.filter_map(|line| line.split_once("package = \"")?.1.split('"').next());
             assert_eq!(packages.collect::<Vec<_>>(), ["seedbed-framework", template.core.name]);
             assert!(template.rust.contains(&template.core.name.replace('-', "_")), "{}", template.kind);

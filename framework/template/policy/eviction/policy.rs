@@ -4,7 +4,6 @@ use seedbed::contract::Metric;
 use seedbed::contract::policy::{Context, Policy};
 use seedbed::ordered::OrderedMap;
 use seedbed::scenarios::run::Registry;
-use seedbed_core_cache::Cache;
 use seedbed_core_cache::policy::{EvictionPolicy, Item, Usage};
 use serde::{Deserialize, Serialize};
 
@@ -73,9 +72,9 @@ impl EvictionPolicy for MyPolicy {
     }
 }
 
-/// Lets scenarios name the system and the policy.
+/// Lets scenarios name the policy.
 pub(crate) fn register(registry: Registry) -> Registry {
-    registry.with::<Cache>("cache").with_policy::<dyn EvictionPolicy, MyPolicy>()
+    registry.with_policy::<dyn EvictionPolicy, MyPolicy>()
 }
 
 #[cfg(test)]

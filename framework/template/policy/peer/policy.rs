@@ -4,7 +4,6 @@ use seedbed::contract::policy::{Context, Policy};
 use seedbed::contract::{Duration, Metric, NodeId};
 use seedbed::scenarios::run::Registry;
 use seedbed_core_documents::policy::{Peer, PeerPolicy, Round, Session};
-use seedbed_core_documents::replica::Replica;
 use serde::{Deserialize, Serialize};
 
 seedbed::settings! {
@@ -53,9 +52,9 @@ impl PeerPolicy for MyPolicy {
     }
 }
 
-/// Lets scenarios name the system and the policy.
+/// Lets scenarios name the policy.
 pub(crate) fn register(registry: Registry) -> Registry {
-    registry.with::<Replica>("documents").with_policy::<dyn PeerPolicy, MyPolicy>()
+    registry.with_policy::<dyn PeerPolicy, MyPolicy>()
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 use seedbed::contract::policy::{Context, Policy};
 use seedbed::contract::{Metric, NodeId};
 use seedbed::scenarios::run::Registry;
-use seedbed_core_files::Files;
 use seedbed_core_files::policy::{Chunk, PlacementPolicy, Server};
 use serde::{Deserialize, Serialize};
 
@@ -56,9 +55,9 @@ impl PlacementPolicy for MyPolicy {
     }
 }
 
-/// Lets scenarios name the system and the policy.
+/// Lets scenarios name the policy.
 pub(crate) fn register(registry: Registry) -> Registry {
-    registry.with::<Files>("files").with_policy::<dyn PlacementPolicy, MyPolicy>()
+    registry.with_policy::<dyn PlacementPolicy, MyPolicy>()
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 use seedbed::contract::policy::{Context, Policy};
 use seedbed::contract::{Metric, Time};
 use seedbed::scenarios::run::Registry;
-use seedbed_core_tasks::cluster::Cluster;
 use seedbed_core_tasks::policy::{QueueKey, QueuePolicy, Task};
 use serde::{Deserialize, Serialize};
 
@@ -42,12 +41,9 @@ impl QueuePolicy for MyPolicy {
     }
 }
 
-/// Lets scenarios name the system and the policy.
+/// Lets scenarios name the policy.
 pub(crate) fn register(registry: Registry) -> Registry {
-    registry
-        .with::<Cluster>("scheduler")
-        .with_alias("scheduler", "tasks")
-        .with_policy::<dyn QueuePolicy, MyPolicy>()
+    registry.with_policy::<dyn QueuePolicy, MyPolicy>()
 }
 
 #[cfg(test)]

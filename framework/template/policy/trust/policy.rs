@@ -3,7 +3,6 @@
 use seedbed::contract::Metric;
 use seedbed::contract::policy::{Context, Policy};
 use seedbed::scenarios::run::Registry;
-use seedbed_core_tasks::cluster::Cluster;
 use seedbed_core_tasks::policy::{Draw, Task, TrustPolicy, Verdict, Votes, Worker};
 use serde::{Deserialize, Serialize};
 
@@ -62,12 +61,9 @@ impl TrustPolicy for MyPolicy {
     }
 }
 
-/// Lets scenarios name the system and the policy.
+/// Lets scenarios name the policy.
 pub(crate) fn register(registry: Registry) -> Registry {
-    registry
-        .with::<Cluster>("scheduler")
-        .with_alias("scheduler", "tasks")
-        .with_policy::<dyn TrustPolicy, MyPolicy>()
+    registry.with_policy::<dyn TrustPolicy, MyPolicy>()
 }
 
 #[cfg(test)]

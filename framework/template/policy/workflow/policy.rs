@@ -3,7 +3,6 @@
 use seedbed::contract::Metric;
 use seedbed::contract::policy::{Context, Policy};
 use seedbed::scenarios::run::Registry;
-use seedbed_core_tasks::cluster::Cluster;
 use seedbed_core_tasks::policy::{Plan, Workflow, WorkflowPolicy};
 use serde::{Deserialize, Serialize};
 
@@ -55,12 +54,9 @@ impl WorkflowPolicy for MyPolicy {
     }
 }
 
-/// Lets scenarios name the system and the policy.
+/// Lets scenarios name the policy.
 pub(crate) fn register(registry: Registry) -> Registry {
-    registry
-        .with::<Cluster>("scheduler")
-        .with_alias("scheduler", "tasks")
-        .with_policy::<dyn WorkflowPolicy, MyPolicy>()
+    registry.with_policy::<dyn WorkflowPolicy, MyPolicy>()
 }
 
 #[cfg(test)]

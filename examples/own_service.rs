@@ -1,4 +1,4 @@
-//! The command `seedbed` with one more service for its clouds, a replicated sum, and with a policy for their tasks.
+//! The command `seedbed` with one more service for its clouds, a replicated sum, and with policies for their tasks and files.
 //!
 //! ```sh
 //! cargo build --example own_service
@@ -12,13 +12,15 @@
 //! target/debug/examples/own_service ask --service sum '{"Change": {"entry": 5}}'
 //! ```
 //!
-//! A cloud that is founded with `--set service.tasks.policy.node=urgent-only` uses the policy.
+//! A cloud that is founded with `--set service.tasks.policy.node=urgent-only` or `--set service.files.policy.placement=in-order`
+//! uses a policy.
 
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use seedbed::contract::policy::{Context, Policy};
-use seedbed::contract::{Duration, Machine, Moment, Never, Page};
+use seedbed::contract::{Duration, Machine, Moment, Never, NodeId, Page};
+use seedbed::objects::policy::{Chunk, PlacementPolicy, Server};
 use seedbed::replication::{MachineSubject, Parameters};
 use seedbed::scheduler::policy::{Choice, NodePolicy, Task, Worker};
 use serde::{Deserialize, Serialize};
@@ -100,6 +102,29 @@ impl NodePolicy for UrgentOnly {
     }
 }
 
+#[derive(Clone, Deserialize, Serialize)]
+struct InOrder;
+
+impl Policy for InOrder {
+    const NAME: &'static str = "in-order";
+    const ABOUT: &'static str = "fills the first nodes, and keeps the others as spares";
+    type Params = ();
+
+    fn new((): &()) -> Self {
+        Self
+    }
+}
+
+impl PlacementPolicy for InOrder {
+    fn place(&self, chunk: &Chunk, candidates: &[Server], _: &[Server], _: &mut Context<'_>) -> Vec<NodeId> {
+        candidates.iter().take(chunk.copies).map(|server| server.id).collect()
+    }
+}
+
 fn main() -> ExitCode {
-    seedbed::cli().machine::<Sum>("sum").policy::<dyn NodePolicy, UrgentOnly>().run()
+    seedbed::cli()
+        .machine::<Sum>("sum")
+        .policy::<dyn NodePolicy, UrgentOnly>()
+        .policy::<dyn PlacementPolicy, InOrder>()
+        .run()
 }

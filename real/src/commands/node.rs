@@ -88,7 +88,7 @@ impl RunNode {
             let path = std::path::absolute(dir);
             plan.record = Some(path.with_context(|| format!("cannot record in {}", dir.display()))?);
         }
-        Ok(plan.host(registry)?.serve())
+        Ok(plan.host(registry)?.serve_with(Some(registry)))
     }
 }
 

@@ -14,7 +14,7 @@ use seedbed_runtime::store::StoreError;
 
 use super::home::voters;
 use super::operations::operations_of;
-use super::policies::{self, AgreedPolicies};
+use super::policies::AgreedPolicies;
 use super::service::Run;
 use super::{ClusterPlan, NodeFile, StoredService, StoredVoters};
 
@@ -100,10 +100,7 @@ impl Change<'_> {
 
     /// Refuses other policies than those that the data were written with. No node would start with them.
     fn check_policies(&self, run: Run<'_>, stored: &StoredService) -> Result<(), Problems> {
-        let Some(entry) = self.registry.find(run.protocol) else { return Ok(()) };
-        let mut params = self.registry.params(run.protocol, run.params);
-        let bound = policies::bind(entry, &mut params, self.registry)?;
-        let agreed = AgreedPolicies::of(&bound.entry().policies(), &entry.decisions());
+        let agreed = AgreedPolicies::of_run(run, self.registry)?;
         let checked = stored.folders().try_for_each(|folder| agreed.check(folder, run.protocol));
         checked.map_err(|message| Problem::new(NOWHERE, message).into())
     }

@@ -9,6 +9,8 @@ use seedbed_sort::ColdSort;
 
 use super::NodeFile;
 
+const NAME: &str = "epoch";
+
 /// Why a node must not run with its file.
 #[derive(Debug, thiserror::Error)]
 pub enum EpochError {
@@ -65,7 +67,7 @@ pub(super) struct Epochs {
 impl Epochs {
     /// Checks that a node's file is of the epoch that its data are of, or of a later one.
     pub(super) fn check(data: &Path, file: &NodeFile) -> Result<Self, EpochError> {
-        let path = data.join("epoch");
+        let path = data.join(NAME);
         let seen = match fs::read_to_string(&path) {
             Ok(text) => Some(text.trim().to_owned()),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
@@ -84,6 +86,11 @@ impl Epochs {
             }
         }
         Ok(Self { path, line, seen })
+    }
+
+    /// Whether a node has run in this folder.
+    pub(super) fn is_in(data: &Path) -> bool {
+        data.join(NAME).exists()
     }
 
     /// Whether the node has run before: then it must find what it has promised.

@@ -1,5 +1,6 @@
 //! The file that describes one node: who it is, whom it knows, where its things lie.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::choice;
@@ -13,7 +14,7 @@ use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
 use super::log_hook::{LogHooks, add_cloud_flags};
-use super::policies;
+use super::policies::{self, AgreedPolicies};
 use super::service::{self, ServiceTable};
 use super::{Address, Limits, NodeRunner, ServeError};
 
@@ -158,6 +159,8 @@ pub struct NodePlan {
     pub(super) has_cluster_key: bool,
     /// The hooks of its protocols that have a replicated log.
     pub(super) logs: LogHooks,
+    /// By the names of its services.
+    pub(super) policies: BTreeMap<String, AgreedPolicies>,
     /// To show what is wrong.
     document: Document,
 }
@@ -198,8 +201,11 @@ impl NodePlan {
         );
         let has_cluster_key = file.protocols().any(|run| run.has_cluster_key(registry));
         let logs = LogHooks::of(&file, registry);
+        let policies = file.policies_by_service(registry);
         match problems.is_empty() {
-            true => Ok(Self { file, home, alone: false, record: None, has_cluster_key, logs, document }),
+            true => {
+                Ok(Self { file, home, alone: false, record: None, has_cluster_key, logs, policies, document })
+            }
             false => Err(document.report(problems)),
         }
     }

@@ -3,6 +3,7 @@
 //! `ClusterFile`, `NodeFile` and `Service` are frozen, so the table is kept as `params.policy`. In that place it reaches the files of
 //! nodes, machines that join, and backups. Releases without policies refuse it as an unknown parameter.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use seedbed_contract::policy::{Decision, Policies};
@@ -11,7 +12,41 @@ use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::{BoundEntry, Entry, Registry};
 use seedbed_runner::scenario::PolicySpec;
 
+use super::epoch::Epochs;
 use super::format::DataFormat;
+use super::service::{self, Run};
+use super::{NodeFile, NodePlan};
+
+impl NodePlan {
+    /// The custom policies on which the data of a service depend, in a stable form: one line each, with name, version and parameters.
+    #[must_use]
+    pub fn agreed_policies(&self, service: &str) -> &[String] {
+        self.policies.get(service).map_or(&[], |policies| &policies.0)
+    }
+}
+
+impl NodeFile {
+    /// Checks that this program has the file's policies, and that the data of a node were written with them. It changes nothing.
+    ///
+    /// # Errors
+    /// Which policy is missing, or how they differ.
+    pub fn check_policies(&self, data: &Path, registry: &Registry) -> Result<(), String> {
+        for run in self.protocols() {
+            let agreed = AgreedPolicies::of_run(run, registry)
+                .map_err(|problems| problems.to_string().trim_end().to_owned())?;
+            let folder = run.service.map_or_else(|| data.to_owned(), |name| service::folder(data, name));
+            agreed.check(&folder, run.protocol)?;
+        }
+        Ok(())
+    }
+
+    /// Leaves out services whose policies are invalid: reading the file reports those.
+    pub(super) fn policies_by_service(&self, registry: &Registry) -> BTreeMap<String, AgreedPolicies> {
+        let of_service =
+            |run: Run<'_>| Some((run.service?.to_owned(), AgreedPolicies::of_run(run, registry).ok()?));
+        self.protocols().filter_map(of_service).collect()
+    }
+}
 
 /// Moves a top-level `[policy]` among the parameters. `[service.NAME.policy]` gets there like any other key of a service.
 pub(super) fn move_into_params(document: &mut Document) -> Result<(), Report> {
@@ -77,6 +112,12 @@ impl AgreedPolicies {
         )
     }
 
+    pub(super) fn of_run(run: Run<'_>, registry: &Registry) -> Result<Self, Problems> {
+        let Some(entry) = registry.find(run.protocol) else { return Ok(Self::default()) };
+        let bound = bind(entry, &mut registry.params(run.protocol, run.params), registry)?;
+        Ok(Self::of(&bound.entry().policies(), &entry.decisions()))
+    }
+
     /// Checks that the data of `protocol` in this folder, if there are any, were written with these policies.
     pub(super) fn check(&self, folder: &Path, protocol: &str) -> Result<(), String> {
         // The node reports any other trouble with the file when it opens its data.
@@ -84,7 +125,9 @@ impl AgreedPolicies {
         else {
             return Ok(());
         };
-        if stored == *self || !DataFormat::is_in(folder) {
+        // A folder of the first release has an epoch, but no format.
+        let is_new = !DataFormat::is_in(folder) && !Epochs::is_in(folder);
+        if is_new || stored == *self {
             return Ok(());
         }
         Err(format!(
@@ -112,4 +155,23 @@ pub(super) fn protocol_in_hello(protocol: &str, AgreedPolicies(lines): &AgreedPo
     }
     // A hello is short, and parameters may be long.
     format!("{protocol} with custom policies {:08x}", crc32c::crc32c(lines.join("\n").as_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_runner::run::Scratch;
+
+    use super::*;
+
+    #[test]
+    fn a_folder_of_the_first_release_has_built_in_policies() {
+        let scratch = Scratch::new().unwrap();
+        let custom = AgreedPolicies(vec!["node = \"mine\", version 1, {}".into()]);
+        assert_eq!(custom.check(scratch.path(), "scheduler"), Ok(()));
+        std::fs::write(scratch.path().join("epoch"), "1 0").unwrap();
+        assert!(
+            custom.check(scratch.path(), "scheduler").unwrap_err().contains("written with built-in policies")
+        );
+        assert_eq!(AgreedPolicies::default().check(scratch.path(), "scheduler"), Ok(()));
+    }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use seedbed_contract::NodeId;
 use seedbed_runner::format::Document;
+use seedbed_runner::run::Registry;
 use seedbed_runtime::identity::{Configuration, FIRST_JOINED, RosterService};
 
 use super::admission::settings_file;
@@ -17,7 +18,12 @@ use super::private_files::replace;
 use super::{NodeFile, NodePlan};
 
 /// Returns once the node has a new file. Nodes that the operator has set up never do.
-pub(super) async fn reconfigured(plan: NodePlan, roster_service: RosterService, log: Log) {
+pub(super) async fn reconfigured(
+    plan: NodePlan,
+    roster_service: RosterService,
+    registry: Option<&Registry>,
+    log: Log,
+) {
     if *plan.file.node < FIRST_JOINED {
         return std::future::pending().await;
     }
@@ -26,9 +32,7 @@ pub(super) async fn reconfigured(plan: NodePlan, roster_service: RosterService, 
         let voters = plan.file.member.iter().filter(|member| member.voter).count();
         let agreed = agreed(&configurations.borrow_and_update(), voters).cloned();
         if let Some(file) = agreed.and_then(|agreed| adopted(&plan, &roster_service, &agreed)) {
-            let head =
-                "# Written by `seedbed join`, and again after each change of the cluster's configuration.\n";
-            match replace(&plan.path(NODE_FILE), format!("{head}{}", file.document()).as_bytes()) {
+            match adopt(&plan, &file, registry) {
                 Ok(()) => {
                     log.info(format_args!(
                         "the cluster has a new configuration of epoch {}: starting again with it",
@@ -43,6 +47,16 @@ pub(super) async fn reconfigured(plan: NodePlan, roster_service: RosterService, 
             return std::future::pending().await;
         }
     }
+}
+
+/// Replaces the node's file, unless its program or its data would refuse the new policies: then it could not start again.
+fn adopt(plan: &NodePlan, file: &NodeFile, registry: Option<&Registry>) -> Result<(), String> {
+    if let Some(registry) = registry {
+        file.check_policies(&plan.path(&file.data), registry)?;
+    }
+    let head = "# Written by `seedbed join`, and again after each change of the cluster's configuration.\n";
+    replace(&plan.path(NODE_FILE), format!("{head}{}", file.document()).as_bytes())
+        .map_err(|error| error.to_string())
 }
 
 /// The configuration that more than half of the voters have.

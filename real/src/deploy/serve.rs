@@ -12,6 +12,7 @@ use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{NodeId, Subject};
 use seedbed_runner::format::Report;
+use seedbed_runner::run::Registry;
 use seedbed_runtime::host::{ExitReason, JobRunner, LifeHandle};
 use seedbed_runtime::http::events::EventLog;
 use seedbed_runtime::http::{
@@ -84,6 +85,11 @@ impl NodeRunner {
     /// # Errors
     /// What kept it from starting, or how its life ended otherwise.
     pub fn serve(self) -> Result<(), ServeError> {
+        self.serve_with(None)
+    }
+
+    /// The same. With a registry, the node adopts no configuration whose policies it could not start with.
+    pub(crate) fn serve_with(self, registry: Option<&Registry>) -> Result<(), ServeError> {
         // With pages of 2 MiB, buffers that come and go take three times the memory.
         #[cfg(target_os = "linux")]
         let _ = rustix::thread::disable_transparent_huge_pages(true);
@@ -97,7 +103,7 @@ impl NodeRunner {
         };
         let runtime = builder.enable_all().build();
         let runtime = runtime.map_err(|error| ServeError::System(error.to_string()))?;
-        runtime.block_on(live(self))
+        runtime.block_on(live(self, registry))
     }
 }
 
@@ -198,7 +204,7 @@ const CLOUD_VERSION: u16 = 1;
 /// The longest file of events; there may be two.
 const EVENTS_FILE_MAX: u64 = 16 << 20;
 
-async fn live(node: NodeRunner) -> Result<(), ServeError> {
+async fn live(node: NodeRunner, registry: Option<&Registry>) -> Result<(), ServeError> {
     let log = Log::new(node.plan.file.log);
     let mut stop = Stop::listen().map_err(|error| ServeError::System(error.to_string()))?;
     let plan = node.plan.clone();
@@ -226,7 +232,7 @@ async fn live(node: NodeRunner) -> Result<(), ServeError> {
             outdated = Some(returning::note_outdated(&plan, &log));
             lives.stop().await
         }
-        () = reconfigured(plan.clone(), roster_service.clone(), log.clone()) => {
+        () = reconfigured(plan.clone(), roster_service.clone(), registry, log.clone()) => {
             tokio::select! {
                 ended = lives.stop() => {
                     is_reconfigured = true;

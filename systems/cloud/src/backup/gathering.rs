@@ -95,7 +95,12 @@ impl Documents {
     }
 
     pub(super) fn describe(&self, about: &mut About) {
-        about.services.push(Part { name: self.service.clone(), protocol: DOCUMENTS.into(), at: None });
+        about.services.push(Part {
+            name: self.service.clone(),
+            protocol: DOCUMENTS.into(),
+            at: None,
+            policies: Vec::new(),
+        });
         for name in &self.failed {
             about.warnings.push(format!("the latest documents of {name} may be missing"));
         }

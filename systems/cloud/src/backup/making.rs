@@ -148,6 +148,7 @@ async fn take_log(service: LogService<'_>) -> Result<(Part, LogState), Problem> 
             name: service.name.into(),
             protocol: service.service.about.protocol.clone(),
             at: state.position(),
+            policies: service.node.site.plan.agreed_policies(service.name).to_vec(),
         },
         state,
     ))

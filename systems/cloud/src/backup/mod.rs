@@ -137,4 +137,7 @@ pub(crate) struct Part {
     pub(crate) protocol: String,
     /// For a replicated log, the entry after which its pages were taken.
     pub(crate) at: Option<Position>,
+    /// See [`NodePlan::agreed_policies`](seedbed_real::deploy::NodePlan::agreed_policies). The settings lack versions and defaults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) policies: Vec<String>,
 }

@@ -87,6 +87,7 @@ pub(crate) fn read(
         purpose,
         keys: ClusterKeys { of_operator: cluster_key, in_backup: None },
         has_settings: false,
+        accepts_settings: false,
         has_token: false,
         settings: None,
         current: None,
@@ -104,6 +105,8 @@ struct Reader<'a, 'sink> {
     purpose: Purpose<'sink>,
     keys: ClusterKeys,
     has_settings: bool,
+    /// Whether the settings are decrypted, and a node of this program would start with them.
+    accepts_settings: bool,
     has_token: bool,
     settings: Option<Settings>,
     /// The entries of a service follow each other, so only one of them is in memory at a time.
@@ -245,6 +248,7 @@ impl Reader<'_, '_> {
         };
         let checked = Settings::parse(&text, &self.keys)
             .and_then(|settings| self.settings.insert(settings).check(about, self.registry));
+        self.accepts_settings = checked.is_ok();
         checked.or_else(|error| self.cannot_restore(error.context("no node would start with its settings")))
     }
 
@@ -299,7 +303,7 @@ impl Reader<'_, '_> {
         match self.page_loader(about, part, hook) {
             Ok(load) => return Ok(State::Log(log, load)),
             Err(error) if self.settings.is_some() => self.cannot_restore(error)?,
-            // The protocol has a parameter without a default.
+            // The service has a custom policy, or a parameter without a default.
             Err(_) => self
                 .cautions
                 .push(format!("without the cluster key, the state of `{}` is not checked", part.name)),
@@ -308,6 +312,12 @@ impl Reader<'_, '_> {
     }
 
     fn page_loader(&self, about: &About, part: &Part, hook: &ReplicatedLog) -> Result<PageLoader> {
+        // A machine with other policies would take the pages for damaged.
+        ensure!(
+            self.accepts_settings || part.policies.is_empty(),
+            "the state of `{}` needs its custom policies",
+            part.name
+        );
         let shared = self.settings.as_ref().map_or_else(|| defaults(about), Settings::shared);
         hook.page_loader(self.registry, &shared.example_node()?, &part.protocol).map_err(anyhow::Error::msg)
     }

@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use seedbed_contract::settings::Value;
 use seedbed_core_files as files;
 use seedbed_core_files::cipher::{self, Purpose};
+use seedbed_real::commands::client::plain;
 use seedbed_real::deploy::{NodeFile, NodePlan, Service};
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::Registry;
@@ -98,7 +99,18 @@ impl Settings {
         }
         let hide = |report: Report| without_source(&report);
         let document = Document::parse(NODE_FILE, &self.shared().example_node()?.document()).map_err(hide)?;
-        NodePlan::read(document, ".".into(), registry).map_err(hide)?.host(registry).map_err(hide)?;
+        let plan = NodePlan::read(document, ".".into(), registry).map_err(hide)?;
+        plan.host(registry).map_err(hide)?;
+        for part in &about.services {
+            let own = plan.agreed_policies(&part.name);
+            ensure!(
+                part.policies == own,
+                "`{}` was written with the policies `{}`, but this program has `{}`: use the program that the cloud runs",
+                part.name,
+                plain(&part.policies.join("; ")),
+                own.join("; ")
+            );
+        }
         Ok(())
     }
 

@@ -93,6 +93,8 @@ impl Folder {
             stores.insert(name.clone(), store);
         }
         let data = plan.path(&plan.file.data);
+        // Another policy would make other decisions when the log is replayed.
+        plan.file.check_policies(&data, registry).map_err(anyhow::Error::msg)?;
         // Without this file, messages call other nodes by their numbers.
         let names =
             fs::read(data.join("names.json")).ok().and_then(|text| serde_json::from_slice(&text).ok());

@@ -110,7 +110,9 @@ impl Inputs {
                 modules = Modules::find(&service.sources, &mut about);
             }
             let at = if let State::Log(pages) = &state { Some(pages.at) } else { None };
-            about.services.push(Part { name: name.clone(), protocol: protocol.into(), at });
+            // A state has a source, and the settings come from the first one.
+            let policies = service.sources[0].folder.plan.agreed_policies(name).to_vec();
+            about.services.push(Part { name: name.clone(), protocol: protocol.into(), at, policies });
             states.push(state);
         }
         ensure!(

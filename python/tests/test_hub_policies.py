@@ -112,3 +112,20 @@ def test_a_policy_that_decides_nothing_is_reported(folder):
     independent_tasks = SCENARIO.partition("workflow =")[0]
     folder.write("mine.toml", f'policy.workflow = "heft.py:Heft"\n{independent_tasks}')
     assert any("never asked" in warning for warning in run(seeds=1, set={"run.duration": "5s"}).warnings)
+
+
+def test_likely_mistakes_are_reported_and_a_tiny_wait_is_legal(folder):
+    source = """
+        from seedbed import policy
+        class Mine(policy.QueuePolicy, policy.NodePolicy):
+            def key(self, cx, task):
+                return cx.now * 1e-12
+            def choose(self, cx, task, workers):
+                return workers[0] if cx.now > task.submitted else policy.Wait(1e-16)
+    """
+    folder.write("mine.py", source)
+    folder.write("mine.toml", f'policy = {{ queue = "mine.py:Mine", node = "mine.py:Mine" }}\n{SCENARIO}')
+    results = run(seeds=1, set={"run.duration": "5s", "params.candidates": 2})
+    assert results.rows("violations") == []
+    for advice in ["is_dynamic", "nine decimals", "params.candidates"]:
+        assert advice in " ".join(results.warnings)

@@ -36,7 +36,7 @@ KINDS = {
     "node": Kind(NodePolicy, "choose", {"search": get_args(Search)}),
     "queue": Kind(QueuePolicy, "key", {"is_dynamic": (False, True), "overtaking": get_args(Overtaking)}),
     "workflow": Kind(WorkflowPolicy, "plan"),
-    "trust": Kind(TrustPolicy, "verdict", {"checks_voters": (False, True)}),
+    "trust": Kind(TrustPolicy, "verdict", {"checks_voters": (False, True), "accepts_majority": (False, True)}),
     "eviction": Kind(EvictionPolicy, "evict"),
     "placement": Kind(PlacementPolicy, "place"),
     "peer": Kind(PeerPolicy, "choose"),
@@ -98,6 +98,18 @@ class PolicyDescription:
                 _native.warn(f"{unused}: did you mean `{similar[0]}`?")
             elif name.startswith("on_"):
                 _native.warn(f"{unused}: it calls {', '.join(_methods(self.kind.base))}")
+
+    def warn_of_stale_keys(self) -> None:
+        """Keys that were computed from the clock at different times are rarely meant to be compared."""
+        if self.kind.base is not QueuePolicy:
+            return
+        is_declared = any("is_dynamic" in vars(cls) for cls in self.cls.__mro__ if cls is not QueuePolicy)
+        code = getattr(getattr(self.cls, self.kind.decision), "__code__", None)
+        if not is_declared and code is not None and {"now", "now_ns"} & set(code.co_names):
+            _native.warn(
+                f"`{self.cls.__name__}.key` reads the time, but the hub asks only once for each task: "
+                "set `is_dynamic = True` to renew the keys, or `False` to keep them"
+            )
 
     def options_of(self, policy: object) -> dict[str, object]:
         """The values of its options. Each may be a property that reads the parameters."""

@@ -51,7 +51,7 @@ TrustChange: TypeAlias = float | Literal["blacklist"] | None
 Judgement: TypeAlias = Literal["confirmed", "unconfirmed", "refuted"]
 """An answer is "unconfirmed" if it is the accepted one, but no other worker has given it."""
 Ending: TypeAlias = Literal["validated", "failed", "cancelled"]
-Search: TypeAlias = Literal["emptiest", "fullest", "random", "next"]
+Search: TypeAlias = Literal["emptiest", "fullest", "random", "sample", "next"]
 Overtaking: TypeAlias = Literal["allowed", "never", "backfill"]
 
 
@@ -92,11 +92,11 @@ class QueuePolicy(HubPolicy):
     """Decides which task is next: `policy.queue`."""
 
     is_dynamic: bool = False
-    """Whether the order of waiting tasks can change. If so, the hub renews all their keys whenever a worker gets room."""
+    """Whether the order of waiting tasks can change. If so, the hub renews all their keys before each assignment."""
     overtaking: Overtaking = "allowed"
     """Whether a task may start while an earlier one waits for room."""
 
-    def key(self, cx: Context, task: Task, /) -> float | tuple[float, float]:
+    def key(self, cx: Context, task: Task, /) -> float | tuple[float, ...]:
         """The key of a task that has become ready. The smallest key is next; of equals, the task that was submitted first."""
         raise NotImplementedError
 
@@ -114,6 +114,8 @@ class TrustPolicy(HubPolicy):
 
     checks_voters: bool = False
     """Whether the voters of a task get spot-checks when no other worker is left for it."""
+    accepts_majority: bool = False
+    """Whether the hub waits for pending answers that could make a majority, if no worker is left to replace a lost copy."""
 
     def verdict(self, cx: Context, task: Task, votes: Votes, /) -> Verdict:
         """Evaluates the votes on a task. The hub asks when an attempt begins, and whenever its votes may have changed."""

@@ -65,6 +65,7 @@ class PolicySource(ImportedCode):
         super().__init__(code, class_name, folder)
         self.description.check_methods()
         self.description.warn_of_misspelt_names()
+        self.description.warn_of_stale_keys()
         self.declared = self.description.to_json()
 
     def _describe(self, module: Mapping[str, object], file: str) -> None:
@@ -73,7 +74,8 @@ class PolicySource(ImportedCode):
         for code in self.description.watched.values():
             _returns.watch(code)
         metrics = [(metric.name, metric) for metric in self.description.metrics]
-        self.names.renew([("cx", CX), ("dice", DICE), ("random", RANDOM), *metrics, *self._namespaces.values()])
+        classes = [(it.__name__, it) for it in self._namespaces.classes if _state.is_local_class(it)]
+        self.names.renew([("cx", CX), ("dice", DICE), ("random", RANDOM), *metrics, *classes, *self._namespaces.values()])
 
     def setup(self, read: Mapping[str, object]) -> "PolicySetup":
         """Raises an exception with the words for the user."""

@@ -3,6 +3,7 @@
 use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyString, PyTuple};
+use seedbed_contract::Duration;
 use seedbed_contract::policy::Context;
 use seedbed_core_tasks::policy::{
     Choice, CopyResult, Draw, Ending, Judgement, NodePolicy, Overtaking, Plan, QueueKey, QueuePolicy, Search,
@@ -52,6 +53,7 @@ impl NodePolicy for PythonPolicy {
             Some("emptiest") => Search::Emptiest,
             Some("fullest") => Search::Fullest,
             Some("random") => Search::Random,
+            Some("sample") => Search::Sample,
             Some("next") => Search::Next,
             other => unreachable!("the package allows no `search` {other:?}"),
         }
@@ -114,6 +116,10 @@ impl TrustPolicy for PythonPolicy {
         self.call_optional(method!("settle_check"), cx, &[worker, &is_right]).unwrap_or(TrustChange::Default)
     }
 
+    fn accepts_majority(&self) -> bool {
+        self.setup.options["accepts_majority"].as_bool() == Some(true)
+    }
+
     fn checks_voters(&self) -> bool {
         self.setup.options["checks_voters"].as_bool() == Some(true)
     }
@@ -137,7 +143,11 @@ impl Answer for Choice {
         if let Ok(worker) = value.cast::<hub_records::Worker>() {
             Some(Self::Worker(worker.get().0.id))
         } else if is_a(value, "Wait") {
-            duration(&value.getattr(intern!(value.py(), "seconds")).ok()?).ok().map(Self::Wait)
+            let seconds = value.getattr(intern!(value.py(), "seconds")).ok()?;
+            // The rest of a wait, computed from `cx.now` in floats, can be a rounding error above zero.
+            let is_positive = seconds.extract::<f64>().is_ok_and(|seconds| seconds > 0.0);
+            let shortest = Duration::from_nanos(is_positive.into());
+            Some(Self::Wait(duration(&seconds).ok()?.max(shortest)))
         } else {
             whole_number(value).map(Self::Worker)
         }
@@ -145,11 +155,11 @@ impl Answer for Choice {
 }
 
 impl Answer for QueueKey {
-    const EXPECTED: &'static str = "a number, or a tuple of two numbers";
+    const EXPECTED: &'static str = "a number, or a tuple of numbers";
 
     fn read(value: &Bound<'_, PyAny>) -> Option<Self> {
         if value.is_instance_of::<PyTuple>() {
-            value.extract::<(f64, f64)>().ok().map(Self::from)
+            value.extract::<Vec<f64>>().ok().map(|numbers| numbers.as_slice().into())
         } else {
             value.extract::<f64>().ok().map(Self::from)
         }

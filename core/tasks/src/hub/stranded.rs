@@ -102,8 +102,7 @@ impl Transition<'_> {
     /// Whether the workers that have the task cannot decide it.
     fn needs_further_worker(&self, task: &Task) -> bool {
         if self.has_custom_trust(task) {
-            // By its latest verdict.
-            return task.wanted > task.extra;
+            return self.custom_needs_further_worker(task);
         }
         self.rules.policy(task.spec.validation).needs_further_worker(
             &self.state.book,

@@ -60,6 +60,7 @@ mod workflow;
 
 pub use node::{Choice, NodePolicy, Search};
 pub use plan::{Plan, PlanError, Slot};
+pub(crate) use queue::{KeyForm, Tuple};
 pub use queue::{Overtaking, QueueKey, QueuePolicy};
 pub use records::{CopyResult, Ending, Outcome, Task, Worker};
 pub use trust::{Answer, Draw, TrustChange, TrustPolicy, Verdict, Votes};

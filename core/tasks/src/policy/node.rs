@@ -38,8 +38,10 @@ pub enum Search {
     Emptiest,
     /// Those with the fewest free cores, as for `best-fit`. They are sorted by their identities.
     Fullest,
-    /// Those from a random one on, as for `power-of-d`.
+    /// Those from a random one on, as for `random`.
     Random,
+    /// The same, as for `power-of-d`. It differs only in the number of draws that the hub skips if it finds no worker.
+    Sample,
     /// Those after the one that was chosen last, as for `round-robin`. The first one is next in turn.
     Next,
 }

@@ -2,6 +2,7 @@
 
 use seedbed_contract::policy::Context;
 use seedbed_contract::{Duration, Time, policy_kind};
+use smallvec::SmallVec;
 
 use super::Task;
 
@@ -10,7 +11,7 @@ pub trait QueuePolicy {
     /// The key of a task that has become ready. The smallest key is next; of equals, the task that was submitted first.
     fn key(&mut self, task: &Task, cx: &mut Context<'_>) -> QueueKey;
 
-    /// Whether the order of waiting tasks can change. If so, the hub renews all their keys whenever a worker gets room. It asks
+    /// Whether the order of waiting tasks can change. If so, the hub renews all their keys before each assignment. It asks
     /// once, before the first decision.
     fn is_dynamic(&self) -> bool {
         false
@@ -41,74 +42,96 @@ pub enum Overtaking {
 /// The answer of a [`QueuePolicy`]. Make it with `into()`.
 ///
 /// - An `f64` counts to nine decimals, and is infinite or within ±10^22. A [`Time`] or [`Duration`] counts as its seconds.
-/// - A pair `(f64, f64)` is compared by its first number, then by its second. Each counts to twelve significant digits. All pairs
-///   come after all finite single numbers.
+/// - A *tuple* is an array or slice of one to eight `f64`. It is compared exactly: by its first number, then by its second, and
+///   so on.
 ///
-/// NaN is illegal.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub struct QueueKey(Result<i128, &'static str>);
+/// NaN is illegal, and so is a mix of tuples and finite single numbers.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub struct QueueKey(pub(crate) KeyForm);
 
-/// The bits of each number in a pair. The hub's queue has 108 bits for a key, including the sign.
-const PAIR_BITS: u32 = 53;
-/// Pairs begin above all finite single numbers.
-const FIRST_PAIR: i128 = 1 << (2 * PAIR_BITS);
+/// The variants are in the order of the queue.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum KeyForm {
+    First,
+    /// Seconds become nanoseconds, which are the keys of the built-in policies. So both take the same room in snapshots.
+    Number {
+        billionths: i128,
+        /// Whether rounding has changed it by more than [`ROUNDING_MAX`].
+        is_coarse: bool,
+    },
+    Tuple(Tuple),
+    Last,
+    /// With the reason.
+    Illegal(&'static str),
+}
+
+/// The numbers of a key, as integers of the same order.
+pub(crate) type Tuple = SmallVec<[u64; 4]>;
+
+const TUPLE_LENGTH_MAX: usize = 8;
 const NUMBER_MAX: f64 = 1e22;
+/// A share of the number.
+const ROUNDING_MAX: f64 = 1e-3;
 const BILLION: i128 = 1_000_000_000;
 
 impl QueueKey {
     /// The key that comes last, such as that of a task without a deadline.
-    pub const LAST: Self = Self(Ok(i128::MAX));
-    const NAN: Self = Self(Err("the key is NaN"));
-
-    /// The key as an integer of the same order.
-    ///
-    /// # Errors
-    /// Why the key is illegal.
-    pub const fn position(self) -> Result<i128, &'static str> {
-        self.0
-    }
+    pub const LAST: Self = Self(KeyForm::Last);
 }
 
 impl From<f64> for QueueKey {
     fn from(number: f64) -> Self {
-        match number {
-            f64::INFINITY => Self::LAST,
-            f64::NEG_INFINITY => Self(Ok(i128::MIN)),
-            _ if number.is_nan() => Self::NAN,
-            _ if number.abs() > NUMBER_MAX => Self(Err("the key is finite, but not between -1e22 and 1e22")),
-            // Seconds become nanoseconds, which are the keys of the built-in policies. So both take the same room in snapshots.
-            _ => Self(Ok(number as i128 * BILLION + (number.fract() * BILLION as f64).round() as i128)),
-        }
+        Self(match number {
+            f64::INFINITY => KeyForm::Last,
+            f64::NEG_INFINITY => KeyForm::First,
+            _ if number.is_nan() => KeyForm::Illegal("the key is NaN"),
+            _ if number.abs() > NUMBER_MAX => {
+                KeyForm::Illegal("a single number must be infinite, or between -1e22 and 1e22")
+            }
+            _ => {
+                let billionths = number as i128 * BILLION + (number.fract() * BILLION as f64).round() as i128;
+                let error = billionths as f64 / BILLION as f64 - number;
+                KeyForm::Number { billionths, is_coarse: error.abs() > number.abs() * ROUNDING_MAX }
+            }
+        })
     }
 }
 
-impl From<(f64, f64)> for QueueKey {
-    fn from((first, second): (f64, f64)) -> Self {
-        if first.is_nan() || second.is_nan() {
-            return Self::NAN;
-        }
-        Self(Ok(FIRST_PAIR + (ordered_bits(first) << PAIR_BITS) + ordered_bits(second)))
+impl From<&[f64]> for QueueKey {
+    fn from(numbers: &[f64]) -> Self {
+        Self(if !(1..=TUPLE_LENGTH_MAX).contains(&numbers.len()) {
+            KeyForm::Illegal("a tuple must have one to eight numbers")
+        } else if numbers.iter().any(|number| number.is_nan()) {
+            KeyForm::Illegal("the key contains NaN")
+        } else {
+            KeyForm::Tuple(numbers.iter().copied().map(ordered_bits).collect())
+        })
+    }
+}
+
+impl<const N: usize> From<[f64; N]> for QueueKey {
+    fn from(numbers: [f64; N]) -> Self {
+        numbers.as_slice().into()
     }
 }
 
 impl From<Duration> for QueueKey {
     fn from(duration: Duration) -> Self {
-        Self(Ok(duration.as_nanos().into()))
+        Self(KeyForm::Number { billionths: duration.as_nanos().into(), is_coarse: false })
     }
 }
 
 impl From<Time> for QueueKey {
     fn from(time: Time) -> Self {
-        Self(Ok(time.0.into()))
+        time.since(Time::ZERO).into()
     }
 }
 
-/// The leading bits of a number, changed so that they have the order of the numbers.
-fn ordered_bits(number: f64) -> i128 {
+/// The bits of a number, changed so that they have the order of the numbers.
+fn ordered_bits(number: f64) -> u64 {
     const SIGN: u64 = 1 << 63;
     // Both zeros take the second branch.
-    let bits = if number < 0.0 { !number.to_bits() } else { number.to_bits() | SIGN };
-    (bits >> (u64::BITS - PAIR_BITS)).into()
+    if number < 0.0 { !number.to_bits() } else { number.to_bits() | SIGN }
 }
 
 #[cfg(test)]
@@ -122,9 +145,9 @@ mod tests {
     fn keys_have_the_order_of_their_numbers() {
         assert!(ASCENDING.map(QueueKey::from).is_sorted_by(|a, b| a < b));
         let pairs =
-            ASCENDING.into_iter().flat_map(|first| ASCENDING.map(|second| QueueKey::from((first, second))));
+            ASCENDING.into_iter().flat_map(|first| ASCENDING.map(|second| QueueKey::from([first, second])));
         assert!(pairs.is_sorted_by(|a, b| a < b));
-        assert_eq!(QueueKey::from((-0.0, 1.0)), QueueKey::from((0.0, 1.0)));
+        assert_eq!(QueueKey::from([-0.0, 1.0]), QueueKey::from([0.0, 1.0]));
     }
 
     #[test]
@@ -134,8 +157,7 @@ mod tests {
 
     #[test]
     fn numbers_without_a_position_are_illegal() {
-        for key in [QueueKey::from(f64::NAN), QueueKey::from(1e30), QueueKey::from((0.0, f64::NAN))] {
-            assert!(key.position().is_err());
-        }
+        let keys: [QueueKey; 4] = [f64::NAN.into(), 1e30.into(), [0.0, f64::NAN].into(), [0.0; 9].into()];
+        assert!(keys.iter().all(|key| matches!(key.0, KeyForm::Illegal(_))));
     }
 }

@@ -41,6 +41,12 @@ pub trait TrustPolicy {
         false
     }
 
+    /// Whether a majority of the requested answers is enough, as under `quorum`. If no worker is left to replace a lost copy, the
+    /// hub then waits for pending answers that could make one. It asks once, before the first decision.
+    fn accepts_majority(&self) -> bool {
+        false
+    }
+
     outcome_hooks!();
 }
 

@@ -45,7 +45,7 @@ impl PolicyProbe {
             Observation::Notice { node, .. } => {
                 let Some(hub_node) = view.state(node).and_then(Cluster::hub) else { return };
                 if let Some(usage) = hub_node.hub().policy_usage() {
-                    self.usage.bypasses.extend(usage.bypasses.iter().copied());
+                    self.usage.warnings.extend(usage.warnings.iter().copied());
                 }
                 if hub_node.log().applied() >= self.next_comparison {
                     self.compare(hub_node, config, view, findings);
@@ -90,8 +90,8 @@ impl PolicyProbe {
     }
 
     pub(super) fn warnings(&self) -> Vec<String> {
-        let bypasses = self.usage.bypasses.iter().copied();
-        bypasses.chain(self.has_lost_log.then_some(LOST_LOG)).map(String::from).collect()
+        let warnings = self.usage.warnings.iter().copied();
+        warnings.chain(self.has_lost_log.then_some(LOST_LOG)).map(String::from).collect()
     }
 }
 

@@ -9,6 +9,7 @@ mod outcomes;
 mod queue;
 mod records;
 mod trust;
+mod tuples;
 mod workflow;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -16,6 +17,7 @@ use seedbed_contract::policy::{Call, Factory, Instance, Kind, Meter};
 use seedbed_contract::{Dice, Life, NodeId, Time};
 
 pub(super) use factories::Factories;
+use tuples::Tuples;
 pub(super) use workflow::FinishedPlan;
 
 use super::state::{Alarm, SlotState, State};
@@ -36,11 +38,15 @@ pub(super) struct Custom {
     pub(super) queues_like: Option<QueuePolicy>,
     has_dynamic_keys: bool,
     checks_voters: bool,
+    accepts_majority: bool,
+    tuples: Tuples,
+    /// Whether rounding has spoilt the latest key. Only a warning depends on it.
+    was_key_coarse: bool,
     /// When each copy under a lease was assigned. It follows from the alarms, so snapshots leave it out.
     assigned_at: OrderedMap<CopyId, Time>,
     /// The time of each [`Alarm::Reconsider`].
     reconsider_at: OrderedMap<TaskId, Time>,
-    /// Whether dynamic keys must be renewed before the next assignment.
+    /// Whether keys have changed, or must be renewed, since the hub began to go through the queue.
     has_stale_keys: bool,
     /// Workers that are blacklisted in the book, and not yet barred. Empty between events.
     to_bar: OrderedSet<Identity>,
@@ -50,8 +56,8 @@ pub(super) struct Custom {
 /// What has happened to the custom policies since a replica started or loaded a snapshot. No decision depends on it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Usage {
-    /// Why a decision was made without its policy, as warnings for the user.
-    pub(crate) bypasses: OrderedSet<&'static str>,
+    /// Why a decision was made without its policy, or otherwise than its author may think.
+    pub(crate) warnings: OrderedSet<&'static str>,
 }
 
 impl Custom {
@@ -65,6 +71,7 @@ impl Custom {
             Search::Emptiest => NodePolicy::LeastLoaded,
             Search::Fullest => NodePolicy::BestFit,
             Search::Random => NodePolicy::Random,
+            Search::Sample => NodePolicy::PowerOfD,
             Search::Next => NodePolicy::RoundRobin,
         });
         let queues_like = declared(&queue, rules, "overtaking", |it| match it.overtaking() {
@@ -77,6 +84,10 @@ impl Custom {
             queues_like,
             has_dynamic_keys: declared(&queue, rules, "is_dynamic", |it| it.is_dynamic()).unwrap_or(false),
             checks_voters: declared(&trust, rules, "checks_voters", |it| it.checks_voters()).unwrap_or(false),
+            accepts_majority: declared(&trust, rules, "accepts_majority", |it| it.accepts_majority())
+                .unwrap_or(false),
+            tuples: Tuples::default(),
+            was_key_coarse: false,
             node,
             queue,
             workflow: factories.workflow.as_ref().map(Factory::instance),
@@ -133,18 +144,18 @@ impl Hub {
         }
     }
 
-    /// Encodes the states of the custom policies. The result is empty if none of them has a state.
+    /// Encodes the states of the custom policies, and keys that are tuples. The result is empty if there are none.
     pub(crate) fn save_policies(&self) -> Vec<u8> {
         fn save<K: ?Sized>(instance: &Option<Instance<K>>) -> Vec<u8> {
             instance.as_ref().map(Instance::save).unwrap_or_default()
         }
         let Some(custom) = &self.custom else { return Vec::new() };
         let states = [save(&custom.node), save(&custom.queue), save(&custom.workflow), save(&custom.trust)];
-        if states.iter().all(Vec::is_empty) {
+        if states.iter().all(Vec::is_empty) && custom.tuples.is_empty() {
             return Vec::new();
         }
         // Writing to memory fails only if there is none left.
-        postcard::to_allocvec(&states).unwrap_or_default()
+        postcard::to_allocvec(&(states, &custom.tuples)).unwrap_or_default()
     }
 
     /// Restores what [`save_policies`](Self::save_policies) has encoded. Returns `None` if the policies cannot read it.
@@ -160,8 +171,9 @@ impl Hub {
         self.start_policies();
         // As above: saved state without a policy to read it is refused.
         let Some(custom) = &mut self.custom else { return bytes.is_empty().then_some(()) };
-        let [node, queue, workflow, trust]: [&[u8]; 4] =
+        let ([node, queue, workflow, trust], tuples): ([&[u8]; 4], Tuples) =
             if bytes.is_empty() { Default::default() } else { postcard::from_bytes(bytes).ok()? };
+        custom.tuples = tuples;
         load(&mut custom.node, node)?;
         load(&mut custom.queue, queue)?;
         load(&mut custom.workflow, workflow)?;

@@ -8,6 +8,8 @@ use crate::hub::{Candidate, NodePolicy, TaskId, Transition};
 use crate::policy::{Choice, Worker};
 use crate::trust::Identity;
 
+const TOO_MANY_WORKERS: &str = "the node policy saw only `params.candidates` of the workers at a time, as built-in policies do: raise it to show all";
+
 impl Transition<'_> {
     pub(in crate::hub) fn has_custom_node(&self) -> bool {
         self.custom.as_ref().is_some_and(|custom| custom.node.is_some())
@@ -19,17 +21,20 @@ impl Transition<'_> {
         id: TaskId,
         candidates: &mut [Candidate],
     ) -> Option<Identity> {
+        let draws = match self.node_policy {
+            NodePolicy::Random => 1,
+            NodePolicy::PowerOfD => self.rules.hub.choices,
+            _ => 0,
+        };
         if candidates.is_empty() {
-            // `power-of-d` draws even then, which moves the later draws of this event. Its copy must get the same ones.
-            if self.node_policy == NodePolicy::Random {
-                for _ in 0..self.rules.hub.choices {
-                    self.dice.below(0);
-                }
+            // Built-in policies draw even then, which moves the later draws of this event. Their copies must get the same ones.
+            for _ in 0..draws {
+                self.dice.below(0);
             }
             return None;
         }
         // The first of equals is then the one that a built-in policy takes. Random draws need the order of the search.
-        if self.node_policy != NodePolicy::Random {
+        if draws == 0 {
             let last =
                 if self.node_policy == NodePolicy::RoundRobin { self.state.workers.last } else { None };
             candidates.sort_unstable_by_key(|it| (Some(it.who) <= last, it.who));
@@ -43,6 +48,12 @@ impl Transition<'_> {
         let workers: Vec<Worker> = candidates.iter().map(record).collect();
 
         let custom = self.custom.as_deref_mut()?;
+        // The other searches reach every worker in time.
+        let is_biased = matches!(self.node_policy, NodePolicy::LeastLoaded | NodePolicy::BestFit);
+        let limit = self.rules.hub.candidates as usize;
+        if is_biased && workers.len() == limit && self.state.workers.len() > limit {
+            custom.usage.warnings.insert(TOO_MANY_WORKERS);
+        }
         let instance = custom.node.as_mut()?;
         let input = (&task, &workers);
         let call = Call::new("choose", self.state.now, &input);

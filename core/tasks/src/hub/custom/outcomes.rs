@@ -73,6 +73,7 @@ impl Transition<'_> {
     pub(in crate::hub) fn tell_finished(&mut self, id: TaskId, stage: TaskStage) {
         let Some(custom) = &mut self.custom else { return };
         let Some(task) = self.state.task_record(id) else { return };
+        custom.tuples.remove(id);
         let ending = match stage {
             TaskStage::Validated(_) => Ending::Validated,
             TaskStage::Cancelled => Ending::Cancelled,

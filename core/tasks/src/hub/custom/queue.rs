@@ -3,15 +3,20 @@
 use seedbed_contract::Duration;
 use seedbed_contract::policy::Call;
 
-use crate::hub::{Key, Spec, TaskId, Transition};
-use crate::policy::Task;
+use super::tuples::POSITION_MAX;
+use crate::hub::{Binding, Key, Spec, TaskId, Transition};
+use crate::policy::{KeyForm, Task, Tuple};
+
+const MIXED_FORMS: &str = "some keys are tuples, and others finite single numbers";
+const COARSE_KEYS: &str = "keys of the queue policy are so small that rounding them to nine decimals can change their order: \
+                           scale them up, or return tuples, which are exact";
 
 impl Transition<'_> {
     /// The key of a task. Returns `None` if a built-in policy decides.
     pub(in crate::hub) fn custom_key(&mut self, id: TaskId) -> Option<Key> {
         self.custom.as_ref()?.queue.as_ref()?;
         let task = self.state.task_record(id)?;
-        self.ask_for_key(&task)
+        self.ask_for_key(&task, 1)
     }
 
     /// The same for a workflow of `count` tasks from `first` on, which `whole` sums up.
@@ -30,23 +35,64 @@ impl Transition<'_> {
             estimate: tasks.fold(Duration::ZERO, |sum, task| sum + task.estimate),
             ..self.state.task_record(first)?
         };
-        self.ask_for_key(&task)
+        self.ask_for_key(&task, count)
     }
 
-    fn ask_for_key(&mut self, task: &Task) -> Option<Key> {
+    /// The key for `count` tasks from this one on.
+    fn ask_for_key(&mut self, task: &Task, count: usize) -> Option<Key> {
         let custom = self.custom.as_deref_mut()?;
         let instance = custom.queue.as_mut()?;
         let call = Call::new("key", self.state.now, task);
-        match instance.call(call, &mut self.dice, |policy, cx| policy.key(task, cx)).position() {
-            Ok(position) => Some(Key::of(position)),
-            Err(why) => instance.illegal(call, why),
+        let position = match instance.call(call, &mut self.dice, |policy, cx| policy.key(task, cx)).0 {
+            KeyForm::Illegal(why) => instance.illegal(call, why),
+            KeyForm::First => i128::MIN,
+            KeyForm::Last => i128::MAX,
+            KeyForm::Number { .. } if !custom.tuples.is_empty() => instance.illegal(call, MIXED_FORMS),
+            KeyForm::Number { billionths, is_coarse } => {
+                // A single key can be near zero by chance.
+                if is_coarse && custom.was_key_coarse {
+                    custom.usage.warnings.insert(COARSE_KEYS);
+                }
+                custom.was_key_coarse = is_coarse;
+                billionths
+            }
+            KeyForm::Tuple(tuple) => {
+                let is_finite = |(key, _): &(Key, TaskId)| key.policy().abs() < POSITION_MAX;
+                if custom.tuples.is_empty()
+                    && self.state.queue.busy().any(|(_, lane)| lane.queue.first().is_some_and(is_finite))
+                {
+                    instance.illegal(call, MIXED_FORMS);
+                }
+                return self.key_of_tuple(&tuple, task.id, count);
+            }
+        };
+        // A dynamic key may have been a tuple before it became infinite.
+        custom.tuples.remove(task.id);
+        Some(Key::of(position))
+    }
+
+    /// Notes the tuple of `count` tasks from `first` on, and returns their key.
+    fn key_of_tuple(&mut self, tuple: &Tuple, first: TaskId, count: usize) -> Option<Key> {
+        loop {
+            let custom = self.custom.as_deref_mut()?;
+            if let Some(position) = custom.tuples.position_for(tuple) {
+                for id in (first.0..).take(count) {
+                    custom.tuples.insert(TaskId(id), tuple, position);
+                }
+                return Some(Key::of(position));
+            }
+            // A pass through the queue remembers the key that it has reached, so it must begin anew.
+            custom.has_stale_keys = true;
+            for (id, position) in custom.tuples.renumber() {
+                self.change_key(id, Key::of(position));
+            }
         }
     }
 
     /// Notes that time has passed, or that the policy has heard of an assignment.
     pub(in crate::hub) fn outdate_keys(&mut self) {
         if let Some(custom) = &mut self.custom {
-            custom.has_stale_keys = custom.has_dynamic_keys;
+            custom.has_stale_keys |= custom.has_dynamic_keys;
         }
     }
 
@@ -55,25 +101,44 @@ impl Transition<'_> {
         self.custom.as_ref().is_some_and(|custom| custom.has_stale_keys) && self.state.workers.idle() > 0
     }
 
-    /// Asks for the keys of all queued tasks again.
+    /// Asks a dynamic policy for the keys of all queued tasks again.
     pub(in crate::hub) fn renew_keys(&mut self) {
+        if self.custom.as_ref().is_some_and(|custom| custom.has_dynamic_keys) {
+            let queued: Vec<TaskId> = self.state.queue.tasks().collect();
+            for id in queued {
+                if let Some(key) = self.custom_key(id) {
+                    self.change_key(id, key);
+                }
+            }
+        }
         if let Some(custom) = &mut self.custom {
             custom.has_stale_keys = false;
         }
-        let queued: Vec<TaskId> = self.state.queue.tasks().collect();
-        for id in queued {
-            let Some(key) = self.custom_key(id) else { continue };
-            let Some(task) = self.state.tasks.get_mut(&id) else { continue };
-            let old = task.key;
-            task.key = key.then(old.rank());
-            if task.key == old {
-                continue;
-            }
+    }
+
+    /// Moves a task wherever it waits. It keeps its rank within its workflow.
+    fn change_key(&mut self, id: TaskId, key: Key) {
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let old = task.key;
+        task.key = key.then(old.rank());
+        if task.key == old {
+            return;
+        }
+        if task.needs_workers {
             // In this order the lane is never empty, so it stays blocked if it was.
-            self.state.queue.push(task.lane, task.key, id);
-            self.state.queue.remove(task.lane, old, id);
-            if self.unassigned.remove(&(old, id)) {
-                self.unassigned.insert((task.key, id));
+            state.queue.push(task.lane, task.key, id);
+            state.queue.remove(task.lane, old, id);
+        }
+        if self.unassigned.remove(&(old, id)) {
+            self.unassigned.insert((task.key, id));
+        }
+        // With push binding, lines have the order of arrival.
+        if self.rules.hub.binding == Binding::Late {
+            for (who, place) in &mut task.bound {
+                state.workers.step_out(*who, (*place, id), &task.spec);
+                state.workers.line_up(*who, (task.key, id), &task.spec);
+                *place = task.key;
             }
         }
     }

@@ -30,12 +30,24 @@ impl Transition<'_> {
         }
     }
 
+    /// Whether the workers that have a task cannot decide it, by the policy's latest verdict.
+    pub(in crate::hub) fn custom_needs_further_worker(&self, task: &Task) -> bool {
+        let unassigned = task.wanted.saturating_sub(task.extra) as usize;
+        if !self.custom.as_ref().is_some_and(|custom| custom.accepts_majority) {
+            return unassigned > 0;
+        }
+        let votes = self.state.votes_record(&task.votes, &self.rules.comparator);
+        let mut sizes = votes.answers.iter().map(|answer| answer.workers.len());
+        let best_support = sizes.next().unwrap_or(0) + votes.pending as usize;
+        best_support <= sizes.sum::<usize>() + unassigned
+    }
+
     /// What the policy sees of a task that it validates.
     fn task_and_votes(&mut self, id: TaskId) -> Option<(policy::Task, Votes)> {
         let custom = self.custom.as_deref_mut().filter(|custom| custom.trust.is_some())?;
         let task = self.state.tasks.get(&id)?;
         if task.spec.validation.is_some() {
-            custom.usage.bypasses.insert(OWN_VALIDATION);
+            custom.usage.warnings.insert(OWN_VALIDATION);
             return None;
         }
         Some((self.state.task_record(id)?, self.state.votes_record(&task.votes, &self.rules.comparator)))

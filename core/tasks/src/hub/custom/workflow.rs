@@ -60,7 +60,7 @@ impl Transition<'_> {
         if let Some(custom) = &mut self.custom
             && custom.workflow.is_some()
         {
-            custom.usage.bypasses.insert(if has_workers { TOO_LARGE } else { WITHOUT_WORKERS });
+            custom.usage.warnings.insert(if has_workers { TOO_LARGE } else { WITHOUT_WORKERS });
         }
     }
 }

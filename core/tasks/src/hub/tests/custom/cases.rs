@@ -76,6 +76,32 @@ fn dynamic_keys_are_renewed_after_each_assignment() {
     }
 }
 
+/// Task 0 is first, and then the latest one. So each new key halves the same gap.
+#[derive(Clone, Default, Deserialize, Serialize)]
+struct Latest;
+plain_policy!(Latest);
+
+impl policy::QueuePolicy for Latest {
+    fn key(&mut self, task: &Task, _: &mut Context<'_>) -> QueueKey {
+        [task.id.0.min(1) as f64, 0.1, task.id.0 as f64 * -1e-300].into()
+    }
+}
+
+#[test]
+fn tuples_keep_their_exact_order_through_renumberings_and_snapshots() {
+    let mut bench = bench(Definition::of::<dyn policy::QueuePolicy, Latest>());
+    for _ in 0..2 {
+        bench.submit((0..60).map(spec).collect(), Vec::new());
+        bench.hub = paged(&bench.hub);
+    }
+    bench.join(1, 1);
+    for task in [0].into_iter().chain((1..120).rev()) {
+        assert_eq!(bench.running(), [(1, task)]);
+        bench.answer(1, task, "right");
+    }
+    assert!(bench.hub.save_policies().is_empty(), "finished tasks leave no tuples");
+}
+
 /// Takes the majority of three, and blacklists the minority.
 #[derive(Clone, Default, Deserialize, Serialize)]
 struct Harsh;
@@ -160,8 +186,12 @@ impl policy::NodePolicy for Illegal {
 }
 
 impl policy::QueuePolicy for Illegal {
-    fn key(&mut self, _: &Task, _: &mut Context<'_>) -> QueueKey {
-        f64::NAN.into()
+    fn key(&mut self, task: &Task, _: &mut Context<'_>) -> QueueKey {
+        match task.name.as_str() {
+            "key" => f64::NAN.into(),
+            "tuple" => [0.0].into(),
+            _ => 0.0.into(),
+        }
     }
 }
 
@@ -212,6 +242,17 @@ fn an_illegal_answer_ends_the_step_with_its_reason_and_input() {
         });
         let message = Failure::message_of(&*run.expect_err(name));
         assert!(message.contains(reason) && message.contains("cores: "), "{message}");
+    }
+}
+
+#[test]
+fn tuples_and_numbers_do_not_mix() {
+    for names in [["tuple", "number"], ["number", "tuple"]] {
+        let run = catch_unwind(|| {
+            let tasks = names.map(|name| Spec { name: name.into(), ..spec(0) });
+            bench(Definition::of::<dyn policy::QueuePolicy, Illegal>()).submit(tasks.into(), Vec::new());
+        });
+        assert!(Failure::message_of(&*run.expect_err("a violation")).contains("some keys are tuples"));
     }
 }
 

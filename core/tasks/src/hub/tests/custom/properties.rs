@@ -21,7 +21,7 @@ impl policy::NodePolicy for Twin {
     }
 
     fn search(&self) -> Search {
-        Search::Random
+        Search::Sample
     }
 }
 
@@ -54,6 +54,43 @@ impl policy::TrustPolicy for Twin {
             Some(_) => Verdict::Need(1),
             None => Verdict::Need(2),
         }
+    }
+}
+
+/// Copies of `random`, `sjf` and `quorum`.
+#[derive(Clone, Default, Deserialize, Serialize)]
+struct Baseline;
+plain_policy!(Baseline);
+
+impl policy::NodePolicy for Baseline {
+    fn choose(&mut self, _: &Task, workers: &[Worker], cx: &mut Context<'_>) -> Choice {
+        Choice::Worker(workers[cx.dice.below(workers.len() as u64) as usize].id)
+    }
+
+    fn search(&self) -> Search {
+        Search::Random
+    }
+}
+
+impl policy::QueuePolicy for Baseline {
+    fn key(&mut self, task: &Task, _: &mut Context<'_>) -> QueueKey {
+        [task.work.as_secs_f64()].into()
+    }
+}
+
+impl policy::TrustPolicy for Baseline {
+    fn verdict(&mut self, task: &Task, votes: &Votes, _: &mut Context<'_>) -> Verdict {
+        let wanted = task.overlap.unwrap_or(3);
+        let useful: u32 = votes.answers.iter().map(|answer| answer.workers.len() as u32).sum();
+        match votes.answers.first() {
+            Some(best) if best.workers.len() as u32 > wanted.max(useful) / 2 => Verdict::accept(best),
+            _ if useful >= wanted => Verdict::Fail,
+            _ => Verdict::Need(wanted - useful),
+        }
+    }
+
+    fn accepts_majority(&self) -> bool {
+        true
     }
 }
 
@@ -90,7 +127,10 @@ impl policy::NodePolicy for Erratic {
 
 impl policy::QueuePolicy for Erratic {
     fn key(&mut self, _: &Task, cx: &mut Context<'_>) -> QueueKey {
-        (cx.dice.below(9) as f64 - 4.0).into()
+        match cx.dice.below(9) {
+            0 => QueueKey::LAST,
+            number => [number as f64].into(),
+        }
     }
 
     fn is_dynamic(&self) -> bool {
@@ -183,6 +223,23 @@ proptest! {
         }
         prop_assert_eq!(custom.hub.state(), built_in.hub.state());
         prop_assert!(custom.hub.save_policies().is_empty());
+    }
+
+    #[test]
+    fn copies_of_baselines_decide_like_them((others, validation) in parameters(), deeds in deeds()) {
+        let parameters = Parameters { node: NodePolicy::Random, queue: QueuePolicy::Sjf, ..others.clone() };
+        let mut built_in = Bench::new(&parameters, Validation::Quorum);
+        let copies = [
+            Definition::of::<dyn policy::NodePolicy, Baseline>(),
+            Definition::of::<dyn policy::QueuePolicy, Baseline>(),
+            Definition::of::<dyn policy::TrustPolicy, Baseline>(),
+        ];
+        let mut custom = Bench::with_policies(&others, validation, &copies);
+        for deed in deeds {
+            let event = built_in.event(deed);
+            custom.at = built_in.at;
+            prop_assert_eq!(custom.apply_unseen(event.clone()), built_in.apply_unseen(event));
+        }
     }
 
     #[test]

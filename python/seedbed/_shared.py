@@ -98,7 +98,7 @@ def _is_data(name: str, value: object) -> bool:
     return not is_code and not name.startswith(("__", "_abc_")) and type(value).__module__ != "typing"
 
 
-def _is_of_library(cls: type) -> bool:
+def is_of_library(cls: type) -> bool:
     return cls.__module__ != "__main__" and not is_users(getattr(sys.modules.get(cls.__module__), "__file__", None) or "")
 
 
@@ -106,9 +106,9 @@ def _is_cache(cls: type, attribute: str) -> bool:
     """Whether a library fills this attribute when somebody only reads its object."""
     if attribute.startswith("__") and attribute.endswith("cache__"):
         return True
-    if attribute.startswith("_") and "cache" in attribute and _is_of_library(cls):
+    if attribute.startswith("_") and "cache" in attribute and is_of_library(cls):
         return True
-    return any(isinstance(vars(base).get(attribute), cached_property) and _is_of_library(base) for base in cls.__mro__)
+    return any(isinstance(vars(base).get(attribute), cached_property) and is_of_library(base) for base in cls.__mro__)
 
 
 class _SharedClasses(Classes):

@@ -5,6 +5,7 @@ import copy
 import enum
 import heapq
 import itertools
+import queue
 import random
 import re
 from collections import Counter, OrderedDict, defaultdict, deque
@@ -42,6 +43,8 @@ class Bounded(OrderedDict):
 class Learner:
     def __init__(self):
         self.prior = 1
+        self.bits = 1 << 20_000
+        self.pattern = re.compile("a")
         self.counts = defaultdict(lambda: [self.prior, 1])
         self.nested = defaultdict(partial(defaultdict, float))
         self.rules = [lambda x: x + 1, lambda x: x * 2, numpy.sqrt]
@@ -100,8 +103,21 @@ def test_a_long_linked_list_is_copied():
     assert link is first is not ring[0]
 
 
+def arm_of(learner):
+    class Arm:
+        prior = learner.prior
+
+    return Arm()
+
+
 @pytest.mark.parametrize(
-    ("make", "words"), [(lambda it: (x for x in it.heap), "generator"), (lambda it: it.table[0], "shares its memory")]
+    ("make", "words"),
+    [
+        (lambda it: (x for x in it.heap), "generator"),
+        (lambda it: it.table[0], "shares its memory"),
+        (lambda it: queue.PriorityQueue(), "heapq"),
+        (arm_of, "`Arm` is defined in a function"),
+    ],
 )
 def test_what_cannot_be_copied_is_named(make, words):
     learner = Learner()

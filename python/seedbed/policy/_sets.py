@@ -49,6 +49,8 @@ def in_fixed_order(members: Iterable[Any]) -> list[Any]:
 
 def _text(value: object, depth: int = 0) -> str:
     """Like `repr`, without addresses."""
+    if type(value) is int:
+        return hex(value)
     if isinstance(value, int | float | str | bytes | None):
         return repr(value)
     if isinstance(value, tuple | frozenset):

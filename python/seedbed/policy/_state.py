@@ -7,6 +7,7 @@ The bytes are JSON: a flat table of objects that refer to each other by position
 never leave their process, and unlike a pickle they import nothing: they can name only the code that a saved state has held.
 """
 
+import copyreg
 import enum
 import itertools
 import json
@@ -17,12 +18,15 @@ from collections.abc import Iterable, Mapping
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
+from .._shared import is_of_library
 from .._values import attributes
 from ._sets import CopiedSet, in_fixed_order
 
 BYTES_MAX = 64 << 20
 
-_SCALARS = frozenset([type(None), bool, int, float, str])
+_SCALARS = frozenset([type(None), bool, float, str])
+# Python refuses to write a long number, such as a Bloom filter, with decimal digits.
+_DECIMAL_BITS_MAX = 256
 # Subclasses come before their bases.
 _CONTAINERS: tuple[type, ...] = (OrderedDict, defaultdict, Counter, dict, list, deque, set)
 # The version of `__reduce_ex__` that `copy.deepcopy` asks for.
@@ -47,7 +51,7 @@ class Names:
             self.add(f"{name} {number}", value)
 
     def add(self, name: str, value: object) -> str:
-        """A class that each instance defines for itself has one name, under which copies get the first."""
+        """A `namedtuple` that each instance defines for itself has one name, under which copies get the first."""
         if id(value) not in self.by_identity:
             self._kept.append(value)
             self.values.maps[0].setdefault(name, value)
@@ -106,13 +110,18 @@ def _container_base(cls: type) -> Any:
     return base if base is not None and cls.__reduce__ is base.__reduce__ else None
 
 
+def is_local_class(value: object) -> bool:
+    """Whether a function of the user's has made this class, so that others may have the same name."""
+    return isinstance(value, type) and "<locals>" in value.__qualname__ and not is_of_library(value)
+
+
 def _name_of_code(value: Any) -> str | None:
     """None for anything but code that copies can share."""
     if isinstance(value, ModuleType):
         return value.__name__
     if isinstance(value, CodeType):
         # Only their columns tell the lambdas of one line apart.
-        constants = [it for it in value.co_consts if type(it) in _SCALARS]
+        constants = [it for it in value.co_consts if type(it) in _SCALARS or type(it) is int]
         details = repr((list(value.co_positions()), value.co_names, constants)).encode()
         return f"{value.co_qualname} {zlib.crc32(details + value.co_code)}"
     if isinstance(value, enum.Enum):
@@ -182,6 +191,8 @@ class _Writer:
         cls = type(value)
         if cls in _SCALARS:
             return value
+        if cls is int:
+            return value if value.bit_length() <= _DECIMAL_BITS_MAX else ["int", hex(value)]
         if cls is tuple:
             return ["tuple", self._values(value)]
         if cls is bytes:
@@ -192,6 +203,9 @@ class _Writer:
             return ["record", self._value(cls), self._values(value)]
         if id(value) in self._references:
             return self._references[id(value)]
+        if is_local_class(value) and id(value) not in self._names.by_identity:
+            # Copies would share it, with all that it has taken from the first instance and its parameters.
+            raise TypeError(f"the class `{value.__name__}` is defined in a function. Move it to the top level")
         if name := self._names.by_identity.get(id(value)) or _name_of_code(value):
             reference: object = ["named", self._names.add(name, value)]
         else:
@@ -238,8 +252,11 @@ class _Writer:
 
     def _reduced(self, value: Any) -> _Entry:
         """Takes any other object apart as `copy.deepcopy` does."""
+        if type(value).__module__ in ("queue", "_queue"):
+            raise TypeError(f"it holds a `{type(value).__name__}`, which is for threads. Use a `deque`, or a list with `heapq`")
+        registered = copyreg.dispatch_table.get(type(value))
         try:
-            reduced = value.__reduce_ex__(_REDUCE_VERSION)
+            reduced: Any = registered(value) if registered else value.__reduce_ex__(_REDUCE_VERSION)
         except TypeError:
             raise TypeError(f"it holds a `{type(value).__name__}`. Keep plain data, such as a list and a position") from None
         if isinstance(reduced, str):
@@ -294,6 +311,8 @@ class _Reader:
                 return tuple.__new__(self._value(cls), self._values(items))
             case ["frozenset", items]:
                 return frozenset(map(self.whole, items))
+            case ["int", digits]:
+                return int(digits, 16)
             case ["bytes", digits]:
                 return bytes.fromhex(digits)
             case ["shared", name]:

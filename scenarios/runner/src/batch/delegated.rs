@@ -7,6 +7,7 @@ use super::{Job, finish, is_repeated};
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::experiment::Experiment;
+use crate::registry::guests;
 
 impl Remote<'_> {
     /// Like [`run_some`](super::run_some). `experiment` must be the one with which this began, but may have other seeds.
@@ -27,18 +28,33 @@ impl Remote<'_> {
         });
         let mut runs: Vec<Option<FinishedRun>> = jobs.iter().map(|_| None).collect();
         let mut done = 0;
+        let mut lost = None;
         self.ask_all(orders, experiment.workers.as_deref(), |place, answer| {
             let job = jobs[place];
-            let mut run = or_lost(experiment, job, answer);
-            if let Some(workers) = workers_of(job) {
-                run = audited(experiment, workers, job, run);
-            }
+            let run = match (answer, workers_of(job)) {
+                (Ok(run), Some(workers)) => audited(experiment, workers, job, run),
+                (Ok(run), None) => run,
+                // The worker may just have too little memory. The code is at fault only if it ends a process here, too.
+                (Err(ending), Some(workers)) => {
+                    guests::warn(format!(
+                        "this machine repeats the runs that the executor has lost: {ending}"
+                    ));
+                    run_in_worker(experiment, workers, job)
+                }
+                (Err(ending), None) => {
+                    lost = Some(format!(
+                        "the executor cannot do seed {} of point {}: {ending}",
+                        job.seed, job.point
+                    ));
+                    return;
+                }
+            };
             keep(&run);
             runs[place] = Some(run);
             done += 1;
             progress(done);
         })?;
-        Ok(runs.into_iter().flatten().collect())
+        lost.map_or_else(|| Ok(runs.into_iter().flatten().collect()), Err)
     }
 }
 

@@ -35,6 +35,7 @@ use crate::common::run_outcome::RunOutcome;
 use crate::execution::no_effect::{Part, Reason, Unused};
 use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::Column;
+use crate::registry::mixed::Mix;
 use crate::scenario::{ChartSpec, Kind, Rule};
 
 /// The most values of one metric that are kept of one run: of more, every second, third, ... is kept. Fewer,
@@ -109,11 +110,32 @@ pub fn run_some(
     })
 }
 
-/// Whether this is the first run of its protocol, which is repeated to see whether it comes out the same.
+/// Whether this is the first run of its code, which is repeated to see whether it comes out the same.
 fn is_repeated(experiment: &Experiment, job: Job) -> bool {
-    let protocol = &experiment.points[job.point].scenario.protocol;
-    let first = || experiment.points.iter().position(|first| first.scenario.protocol == *protocol);
-    job.seed == experiment.seeds.start && first() == Some(job.point)
+    if job.seed != experiment.seeds.start {
+        return false;
+    }
+    let code = Code::of(&experiment.points[job.point]);
+    // In a large sweep, a point with the same code is usually near.
+    !experiment.points[..job.point].iter().rev().any(|earlier| Code::of(earlier) == code)
+}
+
+/// The names of all code that a point runs.
+#[derive(PartialEq)]
+struct Code<'a> {
+    protocol: &'a str,
+    of_classes: Option<Mix>,
+    policies: Vec<String>,
+}
+
+impl<'a> Code<'a> {
+    fn of(point: &'a Point) -> Self {
+        Self {
+            protocol: point.scenario.protocol.as_str(),
+            of_classes: Mix::of(&point.scenario),
+            policies: point.ready.additions().policy().names().map(|name| name.value.clone()).collect(),
+        }
+    }
 }
 
 /// Does a run without guests.

@@ -169,7 +169,8 @@ pub(super) fn run_round(remote: &Remote<'_>, runs: &[SearchRun<'_>]) -> Result<V
     remote.ask_all(orders, None, |place, answer| {
         results[place] = match answer {
             Ok(CaseAnswer(outcome)) => outcome.judged(),
-            Err(message) => Some(lost(message)),
+            // The worker may just have too little memory, so this machine does the run again.
+            Err(_) => None,
         };
     })?;
     Ok(results.into_iter().zip(runs).map(|(ran, run)| ran.unwrap_or_else(|| run.run_here())).collect())

@@ -158,8 +158,7 @@ impl Cli {
             ));
             return FAILED;
         }
-        let command = self.with_headings(self.with_own_examples(self.arguments(), &program()));
-        let matches = command.get_matches_from(arguments);
+        let matches = self.parse(arguments);
         let group = matches.subcommand_name().and_then(|name| self.group_of(name));
         let group = group.expect("the parser demands a subcommand, and knows only those of the groups");
         match (group.execute)(&matches, &self) {
@@ -184,6 +183,19 @@ impl Cli {
 
     pub(crate) const fn has_real_engine(&self) -> bool {
         self.recordings.is_some()
+    }
+
+    /// Ends the process after help or an error.
+    fn parse(&self, arguments: Vec<OsString>) -> ArgMatches {
+        // Only help and errors need all subcommands and their texts, which take longer to prepare than a small run.
+        let group = arguments.get(1).and_then(|name| self.group_of(name.to_str()?));
+        if let Some(group) = group
+            && let Ok(matches) = with_negative_numbers((group.add_to)(Command::new("seedbed")))
+                .try_get_matches_from(&arguments)
+        {
+            return matches;
+        }
+        self.with_headings(self.with_own_examples(self.arguments(), &program())).get_matches_from(arguments)
     }
 
     fn group_of(&self, name: &str) -> Option<&Group> {

@@ -3,8 +3,8 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use pyo3::exceptions::{PyOSError, PyRuntimeError};
@@ -171,7 +171,12 @@ pub(crate) fn main_warm(host: &Bound<'_, PyAny>, arguments: Vec<OsString>) -> Py
 }
 
 fn registry_with(loader: Arc<PythonLoader>) -> Registry {
-    seedbed_maelstrom::register(Registry::from(seedbed::scenarios::run::Registry::ours())).with_loader(loader)
+    static FIRST: LazyLock<Registry> = LazyLock::new(built_in_protocols);
+    built_in_protocols().with_keys_of(&FIRST).with_loader(loader)
+}
+
+fn built_in_protocols() -> Registry {
+    seedbed_maelstrom::register(Registry::from(seedbed::scenarios::run::Registry::ours()))
 }
 
 /// Works for the parent process. `host()` gives a `seedbed._worker.Start` for each experiment. `redirect` must take standard

@@ -23,6 +23,8 @@ const JOURNAL: &str = "runs.journal";
 /// Its tables are whole.
 const TABLE: &str = "runs.csv";
 const PAGE: &str = "report.html";
+/// New tables without a report are not synced if their runs took less. A search would spend most of its time on that.
+const UNSYNCED_WORK_MAX: Duration = Duration::from_secs(1);
 
 /// The folders that this process has finished. One that does thousands of experiments need not search these for a journal.
 static FINISHED: Mutex<BTreeSet<OsString>> = Mutex::new(BTreeSet::new());
@@ -221,7 +223,8 @@ impl Filling {
         let rendered = if has_report { reports::render(path) } else { reports::render_csv(path) }?;
         folder.note_run(experiment, jobs, ran, new)?;
         // The journal is not needed once the tables are on the disk.
-        if sync(path).is_ok() {
+        let is_cheap_to_repeat = !has_report && before == 0 && ran < UNSYNCED_WORK_MAX;
+        if is_cheap_to_repeat || sync(path).is_ok() {
             let _ = std::fs::remove_file(path.join(JOURNAL));
             FINISHED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
         }

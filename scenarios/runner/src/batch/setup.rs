@@ -147,7 +147,7 @@ fn duration(scenario: &Scenario) -> String {
 fn told<T: Setting>(points: &[Point], except: &[&str], section: impl Fn(&Scenario) -> Option<&T>) -> String {
     let mut said = Said::default();
     points.iter().filter_map(|point| section(&point.scenario)).for_each(|section| said.add(&keys(section)));
-    said.told(except, &T::shape())
+    if said.keys.is_empty() { String::new() } else { said.told(except, &T::shape()) }
 }
 
 fn classes(points: &[Point]) -> String {

@@ -182,7 +182,13 @@ impl Experiment {
                 std::io::Error::other("it is a file of yours, which is not replaced: choose another folder");
             return Err((copy, error));
         }
-        let write = |path: PathBuf, text: &str| std::fs::write(&path, text).map_err(|error| (path, error));
+        let write = |path: PathBuf, text: &str| {
+            // A file system such as ext4 sends a file to the disk at once if its content is replaced.
+            if std::fs::read(&path).is_ok_and(|known| known == text.as_bytes()) {
+                return Ok(());
+            }
+            std::fs::write(&path, text).map_err(|error| (path, error))
+        };
         let mut files = Vec::new();
         if !self.files.is_empty() {
             std::fs::create_dir_all(dir.join(FOLDER)).map_err(|error| (dir.join(FOLDER), error))?;

@@ -21,7 +21,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use seedbed_contract::Metric;
-use seedbed_contract::settings::{Aliases, Problem, Problems, Setting, Spanned, StoredValue, Value};
+use seedbed_contract::settings::{Problem, Problems, Setting, Spanned, StoredValue, Value};
 use seedbed_sim::distribution::Files;
 
 use self::copy::{Asked, Remembered};
@@ -176,7 +176,7 @@ impl Experiment {
     pub fn read(source: &Source, registry: &Registry, request: Request) -> Result<Self, Report> {
         let document = source.document(registry.library())?;
         let text: Arc<str> = copy::original(&document.text()).into();
-        let mut document = document.with_aliases(aliases(registry));
+        let mut document = document.with_aliases(registry.key_names().older.clone());
         let asked = part::<Asked>(&document, copy::KEY)?;
         document.remove(copy::KEY);
         let copy_of = asked.as_ref().map(|asked| PathBuf::from(&asked.file));
@@ -368,12 +368,6 @@ impl Experiment {
         }
         path.file_stem().map_or_else(|| "scenario".into(), |stem| stem.to_string_lossy().into_owned())
     }
-}
-
-/// The older names of the keys that a scenario may have, those of all protocols included.
-fn aliases(registry: &Registry) -> Aliases {
-    let protocols = registry.entries().flat_map(|(_, entry)| [entry.params(), entry.load()]);
-    Aliases::of(protocols.chain([ScenarioFile::shape()]))
 }
 
 /// Adds what the values of these axes are called: a file may name those that `--quick` or `--set` leave out.

@@ -1,7 +1,7 @@
 //! Second names of protocols. Users may write either name; data, recordings and frames hold only the *stored name*, under
 //! which the protocol is registered.
 
-use seedbed_contract::settings::{Fields, Node, Shape, Value};
+use seedbed_contract::settings::{Node, Value};
 
 use super::Registry;
 use super::guests::GuestName;
@@ -56,13 +56,8 @@ impl Registry {
         if self.names_unloaded_guest(assigned.root()) {
             return Ok(document);
         }
-        let shapes: Vec<Shape> = self.entries().map(|(_, entry)| entry.params()).collect();
-        let is_taken = |alias: &str| {
-            self.is_table_name(alias)
-                || shapes
-                    .iter()
-                    .any(|shape| matches!(shape, Shape::Table(fields) if takes_table(fields, alias)))
-        };
+        let keys = self.key_names();
+        let is_taken = |alias: &str| self.is_table_name(alias) || keys.of_tables.contains(alias);
         let free = self.aliases.iter().filter(|(_, alias)| !is_taken(alias));
         document.with_table_aliases(TableAliases(free.map(|(&stored, &alias)| (alias, stored)).collect()))
     }
@@ -74,21 +69,5 @@ impl Registry {
             Value::Table(table) => table.entries().iter().any(|entry| self.names_unloaded_guest(&entry.node)),
             _ => false,
         }
-    }
-}
-
-/// Whether there is a parameter of this name whose value can be a table.
-fn takes_table(fields: &Fields, name: &str) -> bool {
-    let mut named =
-        fields.plain.iter().filter(|it| it.name == name || it.aliases.iter().any(|old| old == name));
-    let mut variants = fields.tagged.iter().flat_map(|tagged| &tagged.variants);
-    named.any(|field| can_be_table(&field.shape))
-        || variants.any(|variant| takes_table(&variant.fields, name))
-}
-
-fn can_be_table(shape: &Shape) -> bool {
-    match shape {
-        Shape::Either(shapes) => shapes.iter().any(can_be_table),
-        other => matches!(other, Shape::Table(_) | Shape::Map(_) | Shape::Any),
     }
 }

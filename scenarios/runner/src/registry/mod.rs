@@ -4,6 +4,7 @@ mod aliases;
 pub(crate) mod beside;
 pub(crate) mod entry;
 pub(crate) mod guests;
+mod key_names;
 pub(crate) mod mixed;
 pub(crate) mod policies;
 pub mod programs;
@@ -13,7 +14,7 @@ mod with_policies;
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use seedbed_contract::Subject;
 use seedbed_contract::settings::{Node, Problem, Spanned, Table, Value};
@@ -33,6 +34,8 @@ pub struct Registry {
     entries: BTreeMap<&'static str, Box<dyn Entry>>,
     /// The aliases of protocols, by their stored names.
     aliases: BTreeMap<&'static str, &'static str>,
+    /// Those of `entries`, once a scenario has needed them.
+    key_names: OnceLock<Arc<key_names::KeyNames>>,
     library: Library,
     policies: policies::Known,
     loader: Option<Arc<dyn Loader>>,
@@ -70,6 +73,7 @@ impl Registry {
         driver: Option<Arc<dyn Driver<P>>>,
     ) -> Self {
         self.entries.insert(name, Box::new(Registration { driver, description }));
+        self.key_names.take();
         self
     }
 

@@ -74,7 +74,7 @@ def test_a_policy_survives_failover_and_restore_and_guards_its_data(tmp_path):
         assert "priority_min = 6" in refusal(PROGRAM, alpha, other)
         assert "only in the simulator" in refusal(PROGRAM, alpha, file.replace("urgent-only", "mine.py:Mine"))
         (alpha.folder / "NODE.toml").write_text(other)
-        assert "priority_min = 6" in run(PROGRAM, "cloud", "rescue", alpha.folder, "--out", tmp_path / "rescued.tar", status=2).err
+        assert "priority_min = 6" in run(PROGRAM, "cloud", "rescue", alpha.folder, tmp_path / "rescued.tar", status=2).err
 
         # If its own folder no longer stops the founder, its peers do, and they keep their files.
         stored = alpha.folder / "data/services/scheduler/format"

@@ -12,12 +12,14 @@ use serde::{Deserialize, Serialize};
 #[serde(transparent)]
 pub struct BlobId(pub [u8; 32]);
 
-/// The order of the bytes. Two hashes nearly always differ in their first word, which saves the call of `memcmp`.
+/// The order of the bytes. Two hashes are nearly always equal or differ in their first word, and neither case calls `memcmp`.
 impl Ord for BlobId {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         let first = |id: &Self| u64::from_be_bytes(id.0.as_chunks().0[0]);
-        first(self).cmp(&first(other)).then_with(|| self.0.cmp(&other.0))
+        first(self)
+            .cmp(&first(other))
+            .then_with(|| if self == other { Ordering::Equal } else { self.0.cmp(&other.0) })
     }
 }
 

@@ -338,7 +338,8 @@ impl<'a, P: Protocol> Context<'a, P> {
     #[cold]
     #[inline(never)]
     fn grow(&mut self) {
-        self.effects.reserve(16);
+        // An embedded protocol gets a new list in each step, and allocators are fastest for small blocks.
+        self.effects.reserve(4);
     }
 }
 
@@ -411,6 +412,7 @@ impl<P: Embeds<C>, C: Protocol> Wrap<P, C> for InSlot<P::Slot> {
     }
 }
 
+#[inline]
 fn lift<P: Protocol, C: Protocol>(
     wrap: impl Wrap<P, C>,
     effect: EffectOf<C>,

@@ -293,16 +293,19 @@ impl<P: Protocol> World<P> {
         parcel: Parcel<P::Message>,
         mut lose: impl FnMut(&mut Self, &Passage, Drop),
     ) {
-        let copy = self.twin_of(parcel.passage.to).map(|twin| {
-            self.traffic.duplicated += 1;
-            let draw = self.keys.roll(Purpose::Network).at(parcel.draw, twin.0.into());
-            Parcel { draw, passage: Passage { to: twin, ..parcel.passage }, ..parcel.clone() }
-        });
-        for Parcel { draw, passage, tampering, message, blob } in std::iter::once(parcel).chain(copy) {
-            match self.network.send(self.keys.roll(Purpose::Network), draw, passage) {
-                Ok(fate) => self.push_packed(passage, tampering.applied_to(fate), message, blob),
-                Err(why) => lose(self, &passage, why),
-            }
+        let Some(twin) = self.twin_of(parcel.passage.to) else { return self.pass_link(parcel, &mut lose) };
+        self.traffic.duplicated += 1;
+        let draw = self.keys.roll(Purpose::Network).at(parcel.draw, twin.0.into());
+        let copy = Parcel { draw, passage: Passage { to: twin, ..parcel.passage }, ..parcel.clone() };
+        self.pass_link(parcel, &mut lose);
+        self.pass_link(copy, &mut lose);
+    }
+
+    fn pass_link(&mut self, parcel: Parcel<P::Message>, lose: &mut dyn FnMut(&mut Self, &Passage, Drop)) {
+        let Parcel { draw, passage, tampering, message, blob } = parcel;
+        match self.network.send(self.keys.roll(Purpose::Network), draw, passage) {
+            Ok(fate) => self.push_packed(passage, tampering.applied_to(fate), message, blob),
+            Err(why) => lose(self, &passage, why),
         }
     }
 

@@ -4,6 +4,7 @@ use std::borrow::Borrow;
 use std::ops::{Bound, Index, RangeBounds};
 
 use super::iter::{IntoIter, Iter, IterMut, Keys, Values};
+use super::search::search;
 
 /// A map in the order of its keys, like `std::collections::BTreeMap`, with the part of its interface that the
 /// protocols use.
@@ -206,7 +207,7 @@ impl<K: Ord + Clone, V> OrderedMap<K, V> {
             self.bounds.partition_point(|bound| bound.borrow() <= key)
         };
         let Some(entries) = self.runs.get(run) else { return Err((0, 0)) };
-        match entries.binary_search_by(|(known, _)| known.borrow().cmp(key)) {
+        match search(entries, key) {
             Ok(at) => Ok((run, at)),
             Err(at) => Err((run, at)),
         }

@@ -7,6 +7,7 @@
 
 mod iter;
 mod map;
+mod search;
 mod set;
 mod shared;
 mod shared_set;

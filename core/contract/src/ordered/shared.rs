@@ -6,6 +6,8 @@ use std::sync::Arc;
 
 use serde::{Serialize, Serializer};
 
+use super::search::search;
+
 /// A map in the order of its keys, for large states that are cloned while they change. A clone takes a few nanoseconds for
 /// each run of some 64 entries, and a change copies one run at most.
 #[derive(Clone)]
@@ -64,7 +66,7 @@ impl<K: Clone + Ord, V: Clone> SharedMap<K, V> {
     {
         let run = self.run(key);
         let entries = self.runs.get(run)?;
-        Some((run, entries.binary_search_by(|(other, _)| other.borrow().cmp(key))))
+        Some((run, search(entries.as_slice(), key)))
     }
 
     /// The value of a key.

@@ -3,7 +3,6 @@
 use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyString, PyTuple};
-use seedbed_contract::Duration;
 use seedbed_contract::policy::Context;
 use seedbed_core_tasks::policy::{
     Choice, CopyResult, Draw, Ending, Judgement, NodePolicy, Overtaking, Plan, QueueKey, QueuePolicy, Search,
@@ -143,11 +142,7 @@ impl Answer for Choice {
         if let Ok(worker) = value.cast::<hub_records::Worker>() {
             Some(Self::Worker(worker.get().0.id))
         } else if is_a(value, "Wait") {
-            let seconds = value.getattr(intern!(value.py(), "seconds")).ok()?;
-            // The rest of a wait, computed from `cx.now` in floats, can be a rounding error above zero.
-            let is_positive = seconds.extract::<f64>().is_ok_and(|seconds| seconds > 0.0);
-            let shortest = Duration::from_nanos(is_positive.into());
-            Some(Self::Wait(duration(&seconds).ok()?.max(shortest)))
+            duration(&value.getattr(intern!(value.py(), "seconds")).ok()?).ok().map(Self::Wait)
         } else {
             whole_number(value).map(Self::Worker)
         }

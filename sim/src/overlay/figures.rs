@@ -52,6 +52,8 @@ impl Figures {
                 let far = farthest(overlay, start).node;
                 Diameter::AtLeast(farthest(overlay, far).hops)
             }
+            // A dense ring has long paths, so its searches cannot end early. But they are all alike.
+            Some(start) if is_circulant(overlay) => Diameter::Exactly(farthest(overlay, start).hops),
             _ => {
                 let all: Vec<NodeId> = nodes().collect();
                 let hops = all.chunks(SOURCES_MAX).map(|sources| most_hops(overlay, sources));
@@ -66,6 +68,19 @@ impl Figures {
             diameter,
         }
     }
+}
+
+/// Whether each node has the neighbours of node 0, turned by its own number. There must be a node.
+fn is_circulant(overlay: &Overlay) -> bool {
+    let nodes = overlay.nodes();
+    let of_first = overlay.neighbours(NodeId(0));
+    let mut is_step = vec![false; nodes as usize];
+    of_first.iter().for_each(|neighbour| is_step[neighbour.0 as usize] = true);
+    (1..nodes).all(|node| {
+        let own = overlay.neighbours(NodeId(node));
+        own.len() == of_first.len()
+            && own.iter().all(|neighbour| is_step[((neighbour.0 + nodes - node) % nodes) as usize])
+    })
 }
 
 /// A set of the sources of a search, with one bit for each.

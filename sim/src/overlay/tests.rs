@@ -46,6 +46,20 @@ fn regular_graphs_have_their_textbook_figures() {
 }
 
 #[test]
+fn a_regular_graph_is_not_taken_for_a_ring() {
+    // A single search would stay in the larger part, which has the shorter paths.
+    let ring = Generator::Ring { degree: 4 }.draw(40, 0);
+    let random = Generator::RandomRegular { degree: 4 }.draw(60, 0);
+    let mut links = Vec::new();
+    for (part, first) in [(&random, 0), (&ring, 60)] {
+        for (node, own) in (first..).zip(lists(part)) {
+            links.extend(own.into_iter().map(|other| [NodeId(node), NodeId(first + other)]));
+        }
+    }
+    assert_eq!(Figures::of(&Overlay::new(100, &links)).diameter, Diameter::Exactly(10));
+}
+
+#[test]
 fn a_large_overlay_has_a_lower_bound_for_its_diameter() {
     let line = Generator::Tree { children: 1 }.draw(EXACT_DIAMETER_NODES_MAX + 1, 0);
     assert_eq!(Figures::of(&line).diameter, Diameter::AtLeast(EXACT_DIAMETER_NODES_MAX));

@@ -51,6 +51,12 @@ class Code:
 
     def add_companion(self, file: str, class_name: str) -> None:
         self.companions[f"{file}:{class_name}"] = Companion(self._include(file), class_name)
+        # Each class must get the modules that it would get alone, and not those of another folder with the same names.
+        for module, own in Code(file, self._folder).files.items():
+            other = self.files.get(module, own)
+            if other.path != own.path and (own.text or other.text):
+                paths = f"{shown_path(own.path)} and {shown_path(other.path)}"
+                raise LoadError(f"{paths} would both be the module `{module}`\nrename one of them")
 
     def _include(self, file: str) -> str:
         """Adds a file that the scenario names, and returns the name of its module."""
@@ -63,11 +69,8 @@ class Code:
         module, root = self._module_name(name)
         # Imports may begin at the top of the file's package, or in its own folder.
         self._roots = list(dict.fromkeys([*self._roots, root, posixpath.dirname(name)]))
-        path = self._path(name)
         if module not in self.files:
-            self._add(module, File(path, text, is_package=Path(name).stem == "__init__"))
-        elif (other := self.files[module].path) != path:
-            raise LoadError(f"{shown_path(path)} and {shown_path(other)} would both be the module `{module}`\nrename one of them")
+            self._add(module, File(self._path(name), text, is_package=Path(name).stem == "__init__"))
         self._find(module.rpartition(".")[0])
         return module
 

@@ -22,7 +22,8 @@ Protocol: TypeAlias = str | type[Node]
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
 # `--set` takes such a text without quotes.
 _BARE_TEXT = re.compile(r"(?!(true|false|inf|nan)$)([A-Za-z/][\w/.:-]*|\d+[a-z]*s)")
-_POLICY_KEY = re.compile(r"policy\.\w+")
+# The values of these keys may be classes.
+_CODE_KEY = re.compile(r"policy\.\w+|(class\..+\.)?protocol")
 # The values of these keys are never files.
 _WORDS = ("title", "question", "answer", "notes", "name", "label", "caption", "only", "candidate")
 
@@ -40,7 +41,7 @@ def arguments(scenario: Scenario, protocol: Protocol | Sequence[Protocol] | None
     if isinstance(scenario, Mapping) or len(protocols) > 1 or (protocols and _sweeps_protocol(scenario)):
         file = str(_write(scenario, protocols))
         folder = Path() if isinstance(scenario, Mapping) else Path(scenario).parent
-        sets |= {key: _with_paths(value, folder) for key, value in sets.items() if _POLICY_KEY.fullmatch(key)}
+        sets |= {key: _with_paths(value, folder) for key, value in sets.items() if _CODE_KEY.fullmatch(key)}
     else:
         file = os.path.abspath(scenario) if os.path.exists(scenario) else os.fspath(scenario)
         if protocols:
@@ -126,10 +127,17 @@ def _case(given: Protocol, value: Protocol, key: str = "protocol") -> dict[str, 
 def _with_labels(axis: Mapping[str, Any]) -> Mapping[str, Any]:
     """Charts should not show the paths of classes."""
     swept = str(axis.get("key"))
-    if not (swept == "protocol" or _POLICY_KEY.fullmatch(swept)) or "values" not in axis:
+    if not _CODE_KEY.fullmatch(swept) or "values" not in axis:
         return axis
     others = {key: value for key, value in axis.items() if key not in ("key", "values")}
-    return {"name": swept, **others, "cases": [_case(value, value, swept) for value in axis["values"]]}
+    values = list(axis["values"])
+    cases = [_case(value, value, swept) for value in values]
+    # The classes that one function makes all have the same name.
+    for value, case in zip(values, cases, strict=True):
+        namesakes = [other for other in values if _label(other) == _label(value)]
+        if any(other != value for other in namesakes):
+            case["label"] = f"{_label(value)} {namesakes.index(value) + 1}"
+    return {"name": swept, **others, "cases": cases}
 
 
 def _located(value: Protocol, folder: Path) -> str:

@@ -55,7 +55,7 @@ def shop(folder):
 
 
 def test_classes_share_their_messages_and_keep_their_own_parameters(shop):
-    run = shop.run().rows("runs")[0]
+    run = shop.run("--no-report").rows("runs")[0]
     assert (run["ordered"], run["sold"]) == ("4", "22")
 
 
@@ -64,6 +64,35 @@ def test_a_shrunk_scenario_finds_the_file_of_each_class(shop):
     [found] = (shop.path / "found").glob("*.toml")
     assert 'protocol = "../customer.py:Customer"' in found.read_text()
     assert "AssertionError" in shop.seedbed("replay", found, "--seed", 0, code=1)
+
+
+def test_a_class_never_gets_the_module_of_another_folder(shop):
+    shop.write("prices.py", "PRICE = 1")
+    shop.write("abroad/prices.py", "PRICE = 2")
+    shop.write("abroad/tourist.py", f"import prices{CUSTOMER}")
+    refusal = shop.seedbed("check", "mine.toml", "--set", "class.large.protocol=abroad/tourist.py:Customer", code=2)
+    assert "abroad/prices.py and prices.py would both be the module `prices`" in refusal
+
+
+def test_classes_from_a_notebook_share_their_messages_and_label_a_sweep(folder):
+    folder.write("idle.py", "import seedbed\nclass Idle(seedbed.Node): ...")
+    script = """
+def ordering(amount):
+    class Customer(seedbed.Node):
+        def on_start(self, cx, log):
+            cx.send(0, Order(amount))
+    return Customer
+
+scenario = {
+    "cluster.nodes": 3,
+    "run": {"duration": "1s", "seeds": 1},
+    "class": [{"name": name, "count": 1} for name in ("shop", "buyers", "others")],
+    "sweep": {"key": "class.buyers.protocol", "values": [ordering(7), ordering(8)]},
+}
+results = seedbed.run(scenario, protocol=Mine, set={"class.others.protocol": "idle.py:Idle"}, jobs=1, report=False)
+assert [(run["class.buyers.protocol"], run["sold"]) for run in results.rows("runs")] == [("Customer 1", "7"), ("Customer 2", "8")]
+"""
+    folder.script(SERVER + script)
 
 
 def test_what_would_have_no_effect_is_refused(shop):

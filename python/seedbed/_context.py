@@ -9,7 +9,7 @@ from . import _native
 from ._dice import DICE, RANDOM, Dice
 from ._futures import Call, Collection, Future, Sleep
 from ._params import Delay
-from ._sync import Operation
+from ._sync import Operation, Selection
 from ._tasks import Task
 
 T = TypeVar("T")
@@ -78,7 +78,8 @@ class Context(_native.Context):
             # If it were left running, it would take a lock or an item that nobody gets.
             if isinstance(given, Operation):
                 owned.append(awaited[position])
-        return Collection(self._tasks, awaited, len(awaited) if need is None else need, timeout, None, owned)
+        kind = Selection if owned else Collection
+        return kind(self._tasks, awaited, len(awaited) if need is None else need, timeout, None, owned)
 
     def __deepcopy__(self, memo: dict[int, object]) -> Self:
         return self

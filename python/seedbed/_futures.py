@@ -18,6 +18,8 @@ T = TypeVar("T")
 
 # The timers of a node's tasks are numbered from 1.
 NO_TIMER = 0
+# The engines keep the size of a message in 32 bits.
+_SIZE_MAX = 2**32 - 1
 
 _cx = _native.Context()
 _set_sleep = _cx._set_sleep
@@ -116,7 +118,7 @@ class Timed(Future[T]):
 
 
 class Sleep(Timed[None]):
-    """What `cx.sleep` returns. It warns if it ends and nobody has ever looked at it."""
+    """What `cx.sleep` returns."""
 
     __slots__ = ("_is_used",)
 
@@ -137,6 +139,8 @@ class Sleep(Timed[None]):
 
     def _expire(self) -> None:
         self._is_done = True
+        if not self._is_used:
+            self.__class__ = _UnusedSleep
         callbacks = self._callbacks
         while callbacks:
             callbacks.pop(0)()
@@ -153,8 +157,14 @@ class Sleep(Timed[None]):
             raise self._error
         return self._result
 
+
+class _UnusedSleep(Sleep):
+    """A sleep that has ended before anybody has looked at it. Only these pay for a finalizer."""
+
+    __slots__ = ()
+
     def __del__(self) -> None:
-        if not self._is_used and self._is_done and self._error is None:
+        if not self._is_used:
             _native.warn("`cx.sleep` has no effect without `await`")
 
 
@@ -170,7 +180,7 @@ class Call(Timed[Any]):
         self._tasks = tasks
         self._receiver = to
         tasks.last_number += 1
-        self._number = _cx._send_call(to, message, tasks.last_number, size)
+        self._number = _cx._send_call(to, message, tasks.last_number, None if size is None else checked_size(size))
         self._timer = tasks.set_timer(self, _set_timeout, timeout)
         tasks.calls[self._number] = self
 
@@ -251,6 +261,13 @@ class Collection(Timed[dict[int, T]]):
         for future in self._owned:
             if not future._is_done:
                 future.cancel()
+
+
+def checked_size(size: int) -> int:
+    """Refuses what cannot be the size of a call or an answer."""
+    if not hasattr(size, "__index__") or not 0 <= size <= _SIZE_MAX:
+        raise ValueError(f"{size!r} is not a size: expected an `int` from 0 to {_SIZE_MAX}, in bytes")
+    return size
 
 
 def label(future: Future[Any]) -> str:

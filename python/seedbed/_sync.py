@@ -6,8 +6,9 @@ from functools import wraps
 from typing import Any, Generic, Literal, ParamSpec, TypeVar
 
 from . import _native
-from ._futures import Cancelled, Timed
+from ._futures import Cancelled, Collection, Timed
 from ._params import Delay
+from ._tasks import Task
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -48,6 +49,24 @@ class Operation(Coroutine[Any, Any, T]):
         if not self._is_used:
             self._coroutine.close()
             _native.warn(f"`{self._name}` has no effect without `await`")
+
+
+class Selection(Collection[T]):
+    """What `cx.wait` returns if it owns the tasks of some operations."""
+
+    __slots__ = ()
+
+    def _finish(self) -> None:
+        ready = self._tasks.ready
+        ready_before = len(ready)
+        super()._finish()
+        # An operation may have taken a lock or an item, so those who await it must resume before any other task can cancel them.
+        ready.rotate(len(ready) - ready_before)
+        # Only the cancelled operations come before them, to give back what they were promised.
+        for task in self._owned:
+            if isinstance(task, Task) and not task.done():
+                ready.remove(task)
+                ready.appendleft(task)
 
 
 def _operation(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:

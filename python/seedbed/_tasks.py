@@ -9,7 +9,7 @@ from types import CoroutineType
 from typing import Any, TypeVar, final
 
 from . import _native
-from ._futures import NO_TIMER, Call, Cancelled, Future, Timed
+from ._futures import NO_TIMER, Call, Cancelled, Future, Timed, checked_size
 from ._params import Delay
 
 T = TypeVar("T")
@@ -18,8 +18,6 @@ USE_CX = (
     "a node has no event loop of asyncio: use `cx.sleep`, `cx.call`, `cx.wait`, `cx.spawn`, "
     "and `Future`, `Lock`, `Event` and `Queue` of `seedbed`"
 )
-# The engines keep the size of a message in 32 bits.
-_SIZE_MAX = 2**32 - 1
 
 _cx = _native.Context()
 
@@ -44,10 +42,8 @@ class Answer:
 
     def __init__(self, value: object, *, size: int) -> None:
         # The answer is sent after its handler has returned, so only an error from here names the user's line.
-        if not hasattr(size, "__index__") or not 0 <= size <= _SIZE_MAX:
-            raise ValueError(f"{size!r} is not a size: expected a whole number of bytes from 0 to {_SIZE_MAX}")
+        self.size = checked_size(size)
         self.value = value
-        self.size = size
 
 
 class Task(Future[T]):
@@ -104,20 +100,17 @@ class Task(Future[T]):
                 raise
             self.set_exception(raised)
         else:
-            self._wait_for(awaited)
+            if isinstance(awaited, Future):
+                self._awaited = awaited
+                awaited._callbacks.append(self._wake)
+                if self._to_throw is not None:
+                    # The task has cancelled itself.
+                    self.cancel()
+            else:
+                self._to_throw = RuntimeError(USE_CX)
+                self._wake()
             return
         del self._tasks.living[self]
-
-    def _wait_for(self, awaited: object) -> None:
-        if not isinstance(awaited, Future):
-            self._to_throw = RuntimeError(USE_CX)
-            self._wake()
-            return
-        self._awaited = awaited
-        awaited._callbacks.append(self._wake)
-        if self._to_throw is not None:
-            # The task has cancelled itself.
-            self.cancel()
 
 
 class _Command(Task[object]):

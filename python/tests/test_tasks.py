@@ -90,6 +90,7 @@ def test_a_crash_drops_tasks_and_the_answers_to_their_calls(folder):
         ("import asyncio; await asyncio.sleep(1)", "use `cx.sleep`"),
         ("import asyncio; await asyncio.sleep(0)", "use `cx.sleep`"),
         ('await cx.call(3, "ask", 1)', "TimeoutError: n3 has not answered in mine.py:11"),
+        ('await cx.call(1, "ask", 1, size=1e6)', "1000000.0 is not a size: expected an `int`"),
         ('await cx.quorum([1], "ask", 2, 1)', "cannot wait for 2 of 1 answers"),
     ],
 )
@@ -195,6 +196,22 @@ def test_a_queue_holds_its_producer_back_and_loses_no_item(folder):
     assert printed(log) == expected
     assert "`Queue.put` has no effect without `await`" in log
     assert "`Queue.get`" not in log
+
+
+def test_a_task_that_waits_for_two_queues_cannot_be_cancelled_with_an_item_in_hand(folder):
+    body = """
+            first, second = seedbed.Queue(), seedbed.Queue()
+            async def consume():
+                say(await cx.wait([first.get(), second.get()], need=1), second.qsize())
+            async def stop():
+                consumer.cancel()
+            consumer = cx.spawn(consume())
+            await cx.sleep(1)
+            first.put_nowait("a")
+            cx.spawn(stop())
+            second.put_nowait("b")
+    """
+    assert printed(run(folder, body)) == ["1.0 {0: 'a'} 1"]
 
 
 def test_nodes_cannot_share_a_lock(folder):

@@ -11,7 +11,7 @@ use super::{Stamp, Writer};
 ///
 /// Each life of a replica is a writer of its own. The vector lists only the latest lives of each replica. One
 /// more entry covers all other lives up to a time, so vectors stay short however often replicas restart.
-#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[derive(Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 // Not deserialized as a `SmallVec`, which would trust any length.
 #[serde(try_from = "Vec<(Writer, u64)>")]
 pub struct VersionVector<const LIVES: usize = LIVES_LISTED>(Entries);
@@ -175,6 +175,13 @@ fn listed(entries: Entries, most: usize) -> Entries {
     kept
 }
 
+/// A `SmallVec` would clone its entries one by one.
+impl<const LIVES: usize> Clone for VersionVector<LIVES> {
+    fn clone(&self) -> Self {
+        Self(Entries::from_slice(&self.0))
+    }
+}
+
 impl<const LIVES: usize> TryFrom<Vec<(Writer, u64)>> for VersionVector<LIVES> {
     type Error = VersionVectorError;
 
@@ -185,7 +192,10 @@ impl<const LIVES: usize> TryFrom<Vec<(Writer, u64)>> for VersionVector<LIVES> {
         }
         let ascends = entries.is_sorted_by(|one, next| one.0 < next.0);
         let entries = Entries::from(entries);
-        if ascends && entries.iter().all(|entry| entry.1 > 0) && listed(entries.clone(), LIVES) == entries {
+        if ascends
+            && entries.iter().all(|entry| entry.1 > 0)
+            && listed(Entries::from_slice(&entries), LIVES) == entries
+        {
             Ok(Self(entries))
         } else {
             Err(VersionVectorError)

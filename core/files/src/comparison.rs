@@ -64,7 +64,7 @@ struct TurnResult {
 }
 
 fn set_of<'a>(ids: impl Iterator<Item = &'a BlobId>) -> EntrySet {
-    let mut set = EntrySet::new(Order::Id);
+    let mut set = EntrySet::without_cells(Order::Id);
     for id in ids {
         set.insert(&Entry { id: DocumentId(id.0.as_chunks().0[0]), version: Stamp::ZERO, hash: id.0 }, &[]);
     }

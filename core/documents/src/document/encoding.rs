@@ -10,6 +10,7 @@ use std::borrow::Cow;
 
 use seedbed_contract::{DEPTH_MAX, Json};
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use super::super::pointer::MARK;
 use super::super::{Stamp, VersionVector, Writer};
@@ -80,24 +81,46 @@ enum Slot<'a> {
 /// The part before the registers, and whether they start with a root, as those of a document do.
 pub(super) struct Head {
     pub(super) epoch: Stamp,
-    pub(super) seen: VersionVector,
+    seen_beyond: VersionVector,
     pub(super) deleted: VersionVector,
+    stamps: SmallVec<[(Writer, u64); 4]>,
     pub(super) has_root: bool,
 }
 
 impl Head {
-    /// Decodes only this part.
+    /// Decodes only this part. Each merge does so several times, so the usual head needs no allocation.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        type Front = (Epoch, VersionVector, VersionVector, Vec<(Writer, u64)>);
-        let ((epoch, seen_beyond, deleted, stamps), rest): (Front, _) =
-            postcard::take_from_bytes(bytes).ok()?;
-        let stamp = |(writer, time)| Stamp { time, writer };
-        let epoch = epoch.stamp(&stamps)?;
-        let mut seen = implied(epoch, &deleted, stamps.into_iter().map(stamp));
-        seen.join(&seen_beyond);
+        let (epoch, rest): (Epoch, _) = postcard::take_from_bytes(bytes).ok()?;
+        let (seen_beyond, rest) = take_vector(rest)?;
+        let (deleted, rest) = take_vector(rest)?;
+        let (count, mut rest): (usize, _) = postcard::take_from_bytes(rest).ok()?;
+        let mut stamps: SmallVec<[(Writer, u64); 4]> = SmallVec::new();
+        for _ in 0..count {
+            let (stamp, after) = postcard::take_from_bytes(rest).ok()?;
+            stamps.push(stamp);
+            rest = after;
+        }
         // The number of registers, then the length of the first path.
-        let (count, rest): (u32, _) = postcard::take_from_bytes(rest).ok()?;
-        Some(Self { epoch, seen, deleted, has_root: count > 0 && rest.first() == Some(&0) })
+        let (registers, rest): (u32, _) = postcard::take_from_bytes(rest).ok()?;
+        let has_root = registers > 0 && rest.first() == Some(&0);
+        Some(Self { epoch: epoch.stamp(&stamps)?, seen_beyond, deleted, stamps, has_root })
+    }
+
+    /// See [`Parts::seen`].
+    pub(super) fn seen(&self) -> VersionVector {
+        let stamps = self.stamps.iter().map(|&(writer, time)| Stamp { time, writer });
+        let mut seen = implied(self.epoch, &self.deleted, stamps);
+        seen.join(&self.seen_beyond);
+        seen
+    }
+}
+
+/// Decodes a vector from the front, and returns the rest. Most are empty.
+#[inline]
+fn take_vector(bytes: &[u8]) -> Option<(VersionVector, &[u8])> {
+    match bytes {
+        [0, rest @ ..] => Some((VersionVector::default(), rest)),
+        _ => postcard::take_from_bytes(bytes).ok(),
     }
 }
 

@@ -185,7 +185,7 @@ impl DocumentState {
     /// All writes that the state has merged, even if later ones replaced them.
     #[must_use]
     pub fn seen(&self) -> VersionVector {
-        Head::decode(&self.0).map(|head| head.seen).unwrap_or_default()
+        Head::decode(&self.0).map(|head| head.seen()).unwrap_or_default()
     }
 
     /// When the current life of the document started; for a tombstone, the stamp of the deletion.
@@ -206,7 +206,9 @@ impl DocumentState {
     /// Whether the document exists, and is not a tombstone.
     #[must_use]
     pub fn is_alive(&self) -> bool {
-        Head::decode(&self.0).is_some_and(|head| head.has_root && !is_deleted(&head.deleted, &head.seen))
+        Head::decode(&self.0).is_some_and(|head| {
+            head.has_root && (head.deleted.is_empty() || !is_deleted(&head.deleted, &head.seen()))
+        })
     }
 
     /// The document as readers see it, with its `_id`; `None` if it is deleted.

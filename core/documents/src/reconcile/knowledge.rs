@@ -139,9 +139,10 @@ impl Writes {
         let from = self.chunks.range(..=(writer, time, u32::MAX)).next_back().map(|(first, _)| *first);
         let from = from.filter(|first| first.0 == writer).unwrap_or((writer, 0, 0));
         let chunks = self.chunks.range(from..=(writer, u64::MAX, u32::MAX));
-        chunks
-            .flat_map(|(_, chunk)| chunk.times.iter().copied().zip(chunk.slots.iter().copied()))
-            .skip_while(move |&(at, _)| at <= time)
+        chunks.flat_map(move |(_, chunk)| {
+            let first = chunk.times.partition_point(|&at| at <= time);
+            chunk.times[first..].iter().copied().zip(chunk.slots[first..].iter().copied())
+        })
     }
 }
 

@@ -50,10 +50,16 @@ pub(super) fn guess(seen: &[(u64, bool)]) -> u64 {
     let expected = |differences: u64| -> f64 {
         seen.iter().map(|&(place, _)| power(place as f64 / (place as f64 + 2.0), differences)).sum()
     };
-    let (mut low, mut high) = (1, GUESS_MAX);
+    let is_too_few = |differences: u64| expected(differences) > empty + 0.5;
+    // Most sessions have few differences, and large powers are slow. So the search begins at the low end.
+    let mut high: u64 = 1;
+    while high < GUESS_MAX && is_too_few(high) {
+        high *= 2;
+    }
+    let mut low = high / 2 + 1;
     while low < high {
         let middle = low.midpoint(high);
-        if expected(middle) > empty + 0.5 { low = middle + 1 } else { high = middle }
+        if is_too_few(middle) { low = middle + 1 } else { high = middle }
     }
     low
 }

@@ -133,7 +133,8 @@ pub struct EntrySet {
     by_short: HashTable<u32>,
     writes: Writes,
     mixed: OrderedMap<u32, Arc<[Stamp]>>,
-    cells: Arc<Vec<Cell>>,
+    /// `None` if they are computed when a session needs them.
+    cells: Option<Arc<Vec<Cell>>>,
     versions: VersionVector,
     floor: VersionVector,
     revision: u64,
@@ -143,6 +144,12 @@ impl EntrySet {
     /// An empty set with this order.
     #[must_use]
     pub fn new(order: Order) -> Self {
+        Self { cells: Some(Arc::new(vec![Cell::default(); CELLS_KEPT])), ..Self::without_cells(order) }
+    }
+
+    /// The same for a set that is made for one session. It is faster to fill, but `riblt` and `auto` must examine all its entries.
+    #[must_use]
+    pub fn without_cells(order: Order) -> Self {
         Self {
             order,
             slab: Slab::default(),
@@ -152,7 +159,7 @@ impl EntrySet {
             by_short: HashTable::new(),
             writes: Writes::default(),
             mixed: OrderedMap::new(),
-            cells: Arc::new(vec![Cell::default(); CELLS_KEPT]),
+            cells: None,
             versions: VersionVector::default(),
             floor: VersionVector::default(),
             revision: 0,
@@ -250,9 +257,9 @@ impl EntrySet {
         Some(entry)
     }
 
-    fn encode(&mut self, short: u64, change: fn(&mut Cell, u64)) {
+    fn encode(&mut self, short: u64, change: impl Fn(&mut Cell, u64)) {
         // Open sessions keep the old cells.
-        let cells = Arc::make_mut(&mut self.cells);
+        let Some(cells) = self.cells.as_mut().map(Arc::make_mut) else { return };
         for place in Places::of(short) {
             let Some(cell) = usize::try_from(place).ok().and_then(|place| cells.get_mut(place)) else {
                 break;
@@ -339,7 +346,7 @@ impl EntrySet {
 
     /// The first cells of the set, in their current state.
     pub(super) fn cells(&self) -> Arc<Vec<Cell>> {
-        Arc::clone(&self.cells)
+        self.cells.clone().unwrap_or_else(|| Arc::new(self.further_cells(0, CELLS_KEPT as u64)))
     }
 
     /// Cells beyond those that the set keeps. Examines all entries.

@@ -44,6 +44,7 @@ impl Replica {
         let nobody = Writer::first(NodeId(self.config.nodes));
         let mine = Writer::first(self.me);
         let mut forged = Vec::new();
+        let dots = self.body_of(".");
         for place in 0..all {
             // The replica's own documents come last, or are spread evenly.
             let before = |place: u64| place * own / all.max(1);
@@ -60,7 +61,7 @@ impl Replica {
                 Stamp { time: (place + 1) << COUNTER_BITS, writer: if is_own { writer } else { nobody } };
             if is_own && parameters.forged {
                 forged.push((place, stamp));
-            } else if let Some(state) = self.document(place, stamp, ".", schema) {
+            } else if let Some(state) = self.document(place, stamp, &dots, schema) {
                 self.put_in_place(name, place, state, cx);
             }
         }
@@ -71,12 +72,15 @@ impl Replica {
         self.keep_knowledge(name, cx);
     }
 
-    /// A document whose text repeats one letter.
-    fn document(&self, place: u64, stamp: Stamp, letter: &str, schema: &Schema) -> Option<DocumentState> {
-        let (id, limits) = (DocumentId::numbered(place), *self.store.limits());
+    /// A body whose text repeats one letter.
+    fn body_of(&self, letter: &str) -> Json {
         let text = letter.repeat(self.config.parameters.preload_bytes as usize);
-        let body = Json::parse(&format!("{{\"text\":\"{text}\"}}")).ok()?;
-        DocumentState::put(None, &body, &WriteContext { id, schema, limits: &limits, stamp, has_past: false })
+        Json::parse(&format!("{{\"text\":\"{text}\"}}")).expect("the letter needs no escape")
+    }
+
+    fn document(&self, place: u64, stamp: Stamp, body: &Json, schema: &Schema) -> Option<DocumentState> {
+        let (id, limits) = (DocumentId::numbered(place), *self.store.limits());
+        DocumentState::put(None, body, &WriteContext { id, schema, limits: &limits, stamp, has_past: false })
             .ok()
     }
 
@@ -89,7 +93,7 @@ impl Replica {
     /// dashes, as required.
     fn forge(&mut self, name: &Name, places: &[(u64, Stamp)], schema: &Schema, cx: &mut Context<'_, Self>) {
         let Some(key) = self.indexes.get(name).map(|index| index.key) else { return };
-        let form = |place, stamp, letter| self.document(place, stamp, letter, schema);
+        let form = |place, stamp, letter| self.document(place, stamp, &self.body_of(letter), schema);
         let forms: Vec<[DocumentState; 2]> = places
             .iter()
             .filter_map(|&(place, stamp)| Some([form(place, stamp, ".")?, form(place, stamp, "-")?]))

@@ -23,6 +23,15 @@ fn order() -> impl Strategy<Value = Order> {
     prop_oneof![Just(Order::Id), Just(Order::Time), Just(Order::Hash)]
 }
 
+#[test]
+fn cells_are_the_same_whether_they_are_kept_or_computed() {
+    let [kept, computed] = [EntrySet::new(Order::Id), EntrySet::without_cells(Order::Id)].map(|mut set| {
+        (0..100).for_each(|time| _ = set.insert(&entry(time % 70, time, 0), &[]));
+        set.cells()
+    });
+    assert_eq!(kept, computed);
+}
+
 proptest! {
     #![proptest_config(cases(200))]
 

@@ -103,16 +103,24 @@ impl Chunks {
     }
 
     pub(super) fn insert(&mut self, id: BlobId, chunk: Chunk) {
-        self.count(&chunk.holders, |holdings| holdings.add(id, chunk.length));
-        self.members.insert((chunk.holders.clone(), id));
+        self.join_group(chunk.location(id));
         self.all.insert(id, chunk);
     }
 
     pub(super) fn remove(&mut self, id: BlobId) -> Option<Chunk> {
         let chunk = self.all.remove(&id)?;
-        self.count(&chunk.holders, |holdings| holdings.remove(id, chunk.length));
-        self.members.remove(&(chunk.holders.clone(), id));
+        self.leave_group(chunk.location(id));
         Some(chunk)
+    }
+
+    fn join_group(&mut self, Location { id, length, holders }: Location) {
+        self.count(&holders, |holdings| holdings.add(id, length));
+        self.members.insert((holders, id));
+    }
+
+    fn leave_group(&mut self, Location { id, length, holders }: Location) {
+        self.count(&holders, |holdings| holdings.remove(id, length));
+        self.members.remove(&(holders, id));
     }
 
     /// Checks that the summaries and the index follow from the chunks.
@@ -194,13 +202,16 @@ impl Chunks {
     fn set_holder(&mut self, id: BlobId, node: NodeId, is_held: bool) {
         if let Some(place) = self.all.get(&id).map(|chunk| chunk.holders.binary_search(&node))
             && place.is_ok() != is_held
-            && let Some(mut chunk) = self.remove(id)
+            && let Some(chunk) = self.all.get_mut(&id)
         {
+            let before = chunk.location(id);
             match place {
                 Ok(at) => _ = chunk.holders.remove(at),
                 Err(at) => chunk.holders.insert(at, node),
             }
-            self.insert(id, chunk);
+            let after = chunk.location(id);
+            self.leave_group(before);
+            self.join_group(after);
         }
     }
 }

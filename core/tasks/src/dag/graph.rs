@@ -149,6 +149,10 @@ impl TaskGraph {
         for edge in edges {
             graph.add_edge(edge.from.into(), edge.to.into(), edge.data);
         }
+        // A hub makes a graph of each submission, and most have a single task.
+        if graph.node_count() == 1 && graph.edge_count() == 0 {
+            return Ok(Self { graph, order: vec![0] });
+        }
         let order = toposort(&graph, None).map_err(|cycle| {
             let task = cycle.node_id();
             GraphError::Cycle { task: task.index(), name: graph[task].name.clone() }

@@ -78,7 +78,7 @@ impl Directory {
     /// Counts a request, if the cache holds this key.
     pub fn hit(&mut self, key: u64) {
         if let Some(item) = self.items.get(&key) {
-            let call = Call::new("hit", self.now, item);
+            let call = Call::of_hook("hit", self.now, item);
             self.policy.call(call, &mut self.draws.next_dice(), |policy, cx| policy.hit(item, cx));
         }
     }
@@ -96,7 +96,7 @@ impl Directory {
         while item.size > self.usage.capacity - self.usage.used {
             evicted.push(self.evict_for(&item));
         }
-        let call = Call::new("insert", self.now, &item);
+        let call = Call::of_hook("insert", self.now, &item);
         self.policy.call(call, &mut self.draws.next_dice(), |policy, cx| policy.insert(&item, cx));
         self.usage.used += item.size;
         self.usage.items += 1;
@@ -108,7 +108,7 @@ impl Directory {
     /// Removes an object that the policy has not chosen, and tells the policy.
     pub fn remove(&mut self, key: u64) -> Option<Item> {
         let item = self.take(key)?;
-        let call = Call::new("remove", self.now, &item);
+        let call = Call::of_hook("remove", self.now, &item);
         self.policy.call(call, &mut self.draws.next_dice(), |policy, cx| policy.remove(&item, cx));
         Some(item)
     }

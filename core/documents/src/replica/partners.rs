@@ -36,7 +36,7 @@ impl Chooser {
         let Exchange { peer, documents, bytes, .. } = *exchange;
         let opened = self.opened.remove(&(peer, exchange.collection.clone())).unwrap_or(cx.now);
         let session = Session { peer, is_complete, took: cx.now.since(opened), documents, bytes };
-        let call = Call::new("synced", cx.now, &session);
+        let call = Call::of_hook("synced", cx.now, &session);
         self.policy.call(call, &mut cx.dice, |policy, cx| policy.synced(&session, cx));
     }
 

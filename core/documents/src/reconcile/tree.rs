@@ -48,10 +48,11 @@ fn key(slots: &impl Slots, (prefix, slot): (u64, u32)) -> Key {
 
 /// The number of `prefixes` that are below `at`.
 fn below(slots: &impl Slots, prefixes: &[u64], of: &[u32], at: Key) -> usize {
-    let first = prefixes.partition_point(|&prefix| prefix < at.prefix);
-    // Ids that count up have equal prefixes, which may fill a whole leaf.
-    let equal = prefixes[first..].partition_point(|&prefix| prefix == at.prefix);
-    first + of[first..first + equal].partition_point(|&slot| slots.id(slot) < at.id)
+    let mut place = prefixes.partition_point(|&prefix| prefix < at.prefix);
+    while place < prefixes.len() && prefixes[place] == at.prefix && slots.id(of[place]) < at.id {
+        place += 1;
+    }
+    place
 }
 
 /// The child whose range contains `at`.

@@ -35,7 +35,7 @@ class Kind(NamedTuple):
 KINDS = {
     "node": Kind(NodePolicy, "choose", {"search": get_args(Search)}),
     "queue": Kind(QueuePolicy, "key", {"is_dynamic": (False, True), "overtaking": get_args(Overtaking)}),
-    "workflow": Kind(WorkflowPolicy, "plan"),
+    "workflow": Kind(WorkflowPolicy, "plan", {"plans_bags": (False, True)}),
     "trust": Kind(TrustPolicy, "verdict", {"checks_voters": (False, True), "accepts_majority": (False, True)}),
     "eviction": Kind(EvictionPolicy, "evict"),
     "placement": Kind(PlacementPolicy, "place"),

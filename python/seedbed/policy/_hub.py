@@ -104,6 +104,9 @@ class QueuePolicy(HubPolicy):
 class WorkflowPolicy(HubPolicy):
     """Decides where the tasks of a workflow run, and in which order: `policy.workflow`."""
 
+    plans_bags: bool = False
+    """Whether it also plans submissions of several independent tasks."""
+
     def plan(self, cx: Context, workflow: Workflow, /) -> Plan:
         """Plans a workflow that the hub has accepted. Begin with `Plan(workflow)`, and place every task."""
         raise NotImplementedError

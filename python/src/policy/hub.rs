@@ -87,6 +87,10 @@ impl WorkflowPolicy for PythonPolicy {
         self.call(method!("plan"), cx, &[workflow])
     }
 
+    fn plans_bags(&self) -> bool {
+        self.setup.options["plans_bags"].as_bool() == Some(true)
+    }
+
     outcome_hooks!();
 }
 

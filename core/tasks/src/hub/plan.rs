@@ -170,8 +170,9 @@ impl Transition<'_> {
         graph: TaskGraph,
     ) -> Option<Box<Planning>> {
         let policy = self.rules.hub.dag;
-        let is_workflow =
-            graph.edges().next().is_some() || profiles.iter().any(|profile| profile.in_workflow);
+        let is_workflow = graph.edges().next().is_some()
+            || profiles.iter().any(|profile| profile.in_workflow)
+            || tasks.len() > 1 && self.plans_bags();
         let is_custom = self.has_custom_workflow();
         if policy == DagPolicy::None && !is_custom || !is_workflow {
             return None;

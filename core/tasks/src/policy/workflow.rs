@@ -19,6 +19,11 @@ pub trait WorkflowPolicy {
     /// Plans a workflow that the hub has accepted. Begin with [`Plan::new`], and place every task.
     fn plan(&mut self, workflow: &Workflow, cx: &mut Context<'_>) -> Plan;
 
+    /// Whether it also plans submissions of several independent tasks. The hub asks once, before the first decision.
+    fn plans_bags(&self) -> bool {
+        false
+    }
+
     outcome_hooks!();
 }
 

@@ -37,6 +37,7 @@ pub(super) struct Custom {
     /// The built-in policy whose rule for overtaking the queue policy shares.
     pub(super) queues_like: Option<QueuePolicy>,
     has_dynamic_keys: bool,
+    plans_bags: bool,
     checks_voters: bool,
     accepts_majority: bool,
     tuples: Tuples,
@@ -66,6 +67,7 @@ impl Custom {
         let factories = rules.factories.as_ref()?;
         let node = factories.node.as_ref().map(Factory::instance);
         let queue = factories.queue.as_ref().map(Factory::instance);
+        let workflow = factories.workflow.as_ref().map(Factory::instance);
         let trust = factories.trust.as_ref().map(Factory::instance);
         let searches_like = declared(&node, rules, "search", |it| match it.search() {
             Search::Emptiest => NodePolicy::LeastLoaded,
@@ -83,6 +85,7 @@ impl Custom {
             searches_like,
             queues_like,
             has_dynamic_keys: declared(&queue, rules, "is_dynamic", |it| it.is_dynamic()).unwrap_or(false),
+            plans_bags: declared(&workflow, rules, "plans_bags", |it| it.plans_bags()).unwrap_or(false),
             checks_voters: declared(&trust, rules, "checks_voters", |it| it.checks_voters()).unwrap_or(false),
             accepts_majority: declared(&trust, rules, "accepts_majority", |it| it.accepts_majority())
                 .unwrap_or(false),
@@ -90,7 +93,7 @@ impl Custom {
             was_key_coarse: false,
             node,
             queue,
-            workflow: factories.workflow.as_ref().map(Factory::instance),
+            workflow,
             trust,
             assigned_at: OrderedMap::new(),
             reconsider_at: OrderedMap::new(),

@@ -34,6 +34,10 @@ impl Transition<'_> {
         self.custom.as_ref().is_some_and(|custom| custom.workflow.is_some())
     }
 
+    pub(in crate::hub) fn plans_bags(&self) -> bool {
+        self.custom.as_ref().is_some_and(|custom| custom.plans_bags)
+    }
+
     /// The plan for the tasks from `first` on. `owners` has the worker of each core.
     pub(in crate::hub) fn custom_plan(
         &mut self,

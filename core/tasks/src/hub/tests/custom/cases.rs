@@ -102,6 +102,34 @@ fn tuples_keep_their_exact_order_through_renumberings_and_snapshots() {
     assert!(bench.hub.save_policies().is_empty(), "finished tasks leave no tuples");
 }
 
+/// Plans all tasks for the last core, the latest first.
+#[derive(Clone, Default, Deserialize, Serialize)]
+struct Backwards;
+plain_policy!(Backwards);
+
+impl policy::WorkflowPolicy for Backwards {
+    fn plan(&mut self, workflow: &Workflow, _: &mut Context<'_>) -> Plan {
+        let mut plan = Plan::new(workflow);
+        while let Some(task) = plan.ready().pop() {
+            plan.place(task, workflow.cores().len() - 1);
+        }
+        plan
+    }
+
+    fn plans_bags(&self) -> bool {
+        true
+    }
+}
+
+#[test]
+fn a_policy_can_plan_independent_tasks() {
+    let mut bench = bench(Definition::of::<dyn policy::WorkflowPolicy, Backwards>());
+    bench.join(1, 1);
+    bench.join(2, 1);
+    bench.submit((0..3).map(spec).collect(), Vec::new());
+    assert_eq!(bench.running(), [(2, 2)]);
+}
+
 /// Takes the majority of three, and blacklists the minority.
 #[derive(Clone, Default, Deserialize, Serialize)]
 struct Harsh;

@@ -37,14 +37,14 @@ class Context(_native.Context):
 
     def sleep(self, duration: Delay) -> Future[None]:
         """Awaiting this takes so long by the node's clock."""
-        return Sleep(self._tasks, duration)
+        return Sleep(duration)
 
     def call(self, to: int, message: object, timeout: Delay | None, *, size: int | None = None) -> Future[Any]:
         """Sends a message at once. Awaiting this gives the result of the receiver's `on_message`, or raises `TimeoutError`.
 
         Simulated bandwidths use `size` if it is given. The receiver gives its answer a size with `seedbed.Answer`.
         """
-        return Call(self._tasks, to, message, timeout, size)
+        return Call(to, message, timeout, size)
 
     def quorum(
         self,
@@ -60,9 +60,8 @@ class Context(_native.Context):
 
         It raises `TooFewAnswers`, which is a `TimeoutError`, after `timeout`, or as soon as too many answers are not accepted.
         """
-        tasks = self._tasks
-        calls: dict[int, Future[Any]] = {node: Call(tasks, node, message, None, size) for node in dict.fromkeys(nodes)}
-        return Collection(tasks, calls, need, timeout, accept, owned=calls.values())
+        calls: dict[int, Future[Any]] = {node: Call(node, message, None, size) for node in dict.fromkeys(nodes)}
+        return Collection(calls, need, timeout, accept, owned=calls.values())
 
     def wait(
         self, futures: Iterable[Future[T] | Coroutine[Any, Any, T]], need: int | None = None, timeout: Delay | None = None
@@ -79,7 +78,7 @@ class Context(_native.Context):
             if isinstance(given, Operation):
                 owned.append(awaited[position])
         kind = Selection if owned else Collection
-        return kind(self._tasks, awaited, len(awaited) if need is None else need, timeout, None, owned)
+        return kind(awaited, len(awaited) if need is None else need, timeout, None, owned)
 
     def __deepcopy__(self, memo: dict[int, object]) -> Self:
         return self

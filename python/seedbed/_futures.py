@@ -1,29 +1,24 @@
 """What tasks await: futures, and those of them that a timer can end.
 
 A call with its answer makes several futures, so their cost decides the speed of `async def`. That is why they hold no closures,
-and why the most frequent ones set all their slots in one constructor.
+and why the most frequent ones set all their slots in one constructor. `tasks.rs` keeps the futures of timers and calls, and calls
+their methods `_expire` and `_arrive`.
 """
 
 from collections.abc import Callable, Generator, Iterable
-from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+from typing import Any, Generic, Protocol, Self, TypeVar
 
 from . import _native
 from ._params import Delay
 
-if TYPE_CHECKING:
-    from ._tasks import Tasks
-
 T = TypeVar("T")
 
-# The timers of a node's tasks are numbered from 1.
-NO_TIMER = 0
 # The engines keep the size of a message in 32 bits.
 _SIZE_MAX = 2**32 - 1
 
 _cx = _native.Context()
 _set_sleep = _cx._set_sleep
-_set_timeout = _cx._set_timeout
+_send_call = _cx._send_call
 
 
 class Cancelled(BaseException):
@@ -39,17 +34,27 @@ class TooFewAnswers(TimeoutError):
         """All answers so far, including those that were not accepted."""
 
 
+class Waiter(Protocol):
+    """A task or a collection that waits for a future."""
+
+    def _wake(self) -> None:
+        """The future is done. A task goes on later in this step, because a handler or another task may be running."""
+
+    def _resume(self) -> None:
+        """Goes on at once. If a step begins with the end of a future, its only waiter would be the next to run anyway."""
+
+
 class Future(Generic[T]):
     """A result that a later step of the same node brings. A task awaits it, and any handler can call `set_result`."""
 
-    __slots__ = ("_callbacks", "_error", "_is_done", "_result")
+    __slots__ = ("_waiters", "_error", "_is_done", "_result")
 
     _result: T
 
     def __init__(self) -> None:
         self._is_done = False
         self._error: BaseException | None = None
-        self._callbacks: list[Callable[[], object]] = []
+        self._waiters: list[Waiter] = []
 
     def done(self) -> bool:
         """Whether it has a result or an exception."""
@@ -82,9 +87,12 @@ class Future(Generic[T]):
     def _finish(self) -> None:
         self._is_done = True
         self._clean_up()
-        callbacks = self._callbacks
-        while callbacks:
-            callbacks.pop(0)()
+        self._wake_all()
+
+    def _wake_all(self) -> None:
+        waiters = self._waiters
+        while waiters:
+            waiters.pop(0)._wake()
 
     def _clean_up(self) -> None:
         """Cancels whatever else would have ended it."""
@@ -101,20 +109,18 @@ class Future(Generic[T]):
 class Timed(Future[T]):
     """A future that may have a timer. It is cancelled with the last task that awaits it, so that no timer stays behind."""
 
-    __slots__ = ("_tasks", "_timer")
+    __slots__ = ("_timer",)
 
-    def __init__(self, tasks: "Tasks", timeout: Delay | None) -> None:
+    def __init__(self, timeout: Delay | None) -> None:
         super().__init__()
-        self._tasks = tasks
-        self._timer = tasks.set_timer(self, _set_timeout, timeout)
+        self._timer = _cx._set_timeout(self, timeout)
 
     def _expire(self) -> None:
         """Its timer has fired."""
         raise NotImplementedError
 
     def _clean_up(self) -> None:
-        if self._tasks.timers.pop(self._timer, None) is not None:
-            _cx._cancel_timeout(self._timer)
+        _cx._cancel_timer(self, self._timer)
 
 
 class Sleep(Timed[None]):
@@ -122,12 +128,11 @@ class Sleep(Timed[None]):
 
     __slots__ = ("_is_used",)
 
-    def __init__(self, tasks: "Tasks", duration: Delay) -> None:
+    def __init__(self, duration: Delay) -> None:
         self._is_done = self._is_used = False
         self._error = self._result = None
-        self._callbacks = []
-        self._tasks = tasks
-        self._timer = tasks.set_timer(self, _set_sleep, duration)
+        self._waiters = []
+        self._timer = _set_sleep(self, duration)
 
     def done(self) -> bool:
         self._is_used = True
@@ -141,13 +146,10 @@ class Sleep(Timed[None]):
         self._is_done = True
         if not self._is_used:
             self.__class__ = _UnusedSleep
-        callbacks = self._callbacks
-        while callbacks:
-            callbacks.pop(0)()
-
-    def _clean_up(self) -> None:
-        if self._tasks.timers.pop(self._timer, None) is not None:
-            _cx._cancel_sleep(self._timer)
+        if len(self._waiters) == 1:
+            self._waiters.pop()._resume()
+        else:
+            self._wake_all()
 
     def __await__(self) -> Generator[Self, None, None]:
         self._is_used = True
@@ -173,23 +175,27 @@ class Call(Timed[Any]):
 
     __slots__ = ("_number", "_receiver")
 
-    def __init__(self, tasks: "Tasks", to: int, message: object, timeout: Delay | None, size: int | None) -> None:
+    def __init__(self, to: int, message: object, timeout: Delay | None, size: int | None) -> None:
         self._is_done = False
         self._error = None
-        self._callbacks = []
-        self._tasks = tasks
+        self._waiters = []
         self._receiver = to
-        tasks.last_number += 1
-        self._number = _cx._send_call(to, message, tasks.last_number, None if size is None else checked_size(size))
-        self._timer = tasks.set_timer(self, _set_timeout, timeout)
-        tasks.calls[self._number] = self
+        self._number = _send_call(self, to, message, timeout, None if size is None else checked_size(size))
+
+    def _arrive(self, answer: object) -> None:
+        """Its answer has come, and its timer is cancelled."""
+        self._is_done = True
+        self._result = answer
+        if len(self._waiters) == 1:
+            self._waiters.pop()._resume()
+        else:
+            self._wake_all()
 
     def _expire(self) -> None:
         self.set_exception(TimeoutError(f"n{self._receiver} has not answered"))
 
     def _clean_up(self) -> None:
-        del self._tasks.calls[self._number]
-        Timed._clean_up(self)
+        _cx._cancel_call(self, self._number)
 
 
 class Collection(Timed[dict[int, T]]):
@@ -199,7 +205,6 @@ class Collection(Timed[dict[int, T]]):
 
     def __init__(
         self,
-        tasks: "Tasks",
         futures: dict[int, Future[T]],
         need: int,
         timeout: Delay | None,
@@ -208,7 +213,7 @@ class Collection(Timed[dict[int, T]]):
     ) -> None:
         if not 0 <= need <= len(futures):
             raise ValueError(f"cannot wait for {need} of {len(futures)} answers")
-        super().__init__(tasks, timeout)
+        super().__init__(timeout)
         self._futures = futures
         self._need = need
         self._accept = accept
@@ -216,15 +221,15 @@ class Collection(Timed[dict[int, T]]):
         self._answers: dict[int, T] = {}
         self._accepted: dict[int, T] = {}
         self._open = len(futures)
-        # Its callbacks at the futures that are not done, by their keys.
-        self._watchers: dict[int, Callable[[], object]] = {}
+        # Its waiters at the futures that are not done, by their keys.
+        self._watchers: dict[int, _Watcher] = {}
         self._decide()
         for key, future in futures.items():
             if future.done():
                 self._take(key)
             elif not self._is_done:
-                self._watchers[key] = partial(self._take, key)
-                future._callbacks.append(self._watchers[key])
+                self._watchers[key] = _Watcher(self, key)
+                future._waiters.append(self._watchers[key])
 
     def _take(self, key: int) -> None:
         self._watchers.pop(key, None)
@@ -238,7 +243,7 @@ class Collection(Timed[dict[int, T]]):
         except (TimeoutError, Cancelled):
             pass
         except Exception as error:
-            if not self._callbacks:
+            if not self._waiters:
                 raise
             self.set_exception(error)
         self._decide()
@@ -256,11 +261,26 @@ class Collection(Timed[dict[int, T]]):
         super()._clean_up()
         # From now on, nobody awaits the other tasks, so their exceptions fail the run.
         for key, watcher in self._watchers.items():
-            self._futures[key]._callbacks.remove(watcher)
+            self._futures[key]._waiters.remove(watcher)
         self._watchers.clear()
         for future in self._owned:
             if not future._is_done:
                 future.cancel()
+
+
+class _Watcher:
+    """Waits for one of the futures of a collection."""
+
+    __slots__ = ("_collection", "_key")
+
+    def __init__(self, collection: Collection[Any], key: int) -> None:
+        self._collection = collection
+        self._key = key
+
+    def _wake(self) -> None:
+        self._collection._take(self._key)
+
+    _resume = _wake
 
 
 def checked_size(size: int) -> int:

@@ -57,7 +57,7 @@ class Selection(Collection[T]):
     __slots__ = ()
 
     def _finish(self) -> None:
-        ready = self._tasks.ready
+        ready = _cx._tasks.ready
         ready_before = len(ready)
         super()._finish()
         # An operation may have taken a lock or an item, so those who await it must resume before any other task can cancel them.
@@ -115,7 +115,7 @@ class Event:
 
     def __init__(self) -> None:
         self._is_set = False
-        self._waiting: deque[_Waiter] = deque()
+        self._waiting: deque[_Place] = deque()
 
     def is_set(self) -> bool:
         """Whether the flag is set."""
@@ -135,7 +135,7 @@ class Event:
     async def wait(self, timeout: Delay | None = None) -> Literal[True]:
         """Waits until the flag is set, or raises `TimeoutError`."""
         if not self._is_set:
-            await _Waiter(self._waiting, timeout, "the event is still not set")
+            await _Place(self._waiting, timeout, "the event is still not set")
         return True
 
 
@@ -161,7 +161,7 @@ class Queue(Generic[T]):
         self._unclaimed = _Permits(0)
         self._room = _Permits(maxsize) if maxsize else None
         self._unfinished = 0
-        self._all_done: deque[_Waiter] = deque()
+        self._all_done: deque[_Place] = deque()
 
     @property
     def maxsize(self) -> int:
@@ -217,7 +217,7 @@ class Queue(Generic[T]):
     async def join(self, timeout: Delay | None = None) -> None:
         """Waits until `task_done` has been called for each item, or raises `TimeoutError`."""
         if self._unfinished > 0:
-            await _Waiter(self._all_done, timeout, "the queue still has unfinished items")
+            await _Place(self._all_done, timeout, "the queue still has unfinished items")
 
     def _append(self, item: T) -> None:
         self._items.append(item)
@@ -230,13 +230,14 @@ class Queue(Generic[T]):
         return self._items.popleft()
 
 
-class _Waiter(Timed[None]):
+class _Place(Timed[None]):
     """A place in a line of waiting tasks. It leaves the line when it is admitted, expires or is cancelled."""
 
-    __slots__ = ("_complaint", "_line")
+    __slots__ = ("_complaint", "_line", "_tasks")
 
-    def __init__(self, line: "deque[_Waiter]", timeout: Delay | None, complaint: str) -> None:
-        super().__init__(_cx._tasks, timeout)
+    def __init__(self, line: "deque[_Place]", timeout: Delay | None, complaint: str) -> None:
+        super().__init__(timeout)
+        self._tasks = _cx._tasks
         self._line = line
         self._complaint = complaint
         line.append(self)
@@ -264,7 +265,7 @@ class _Permits:
 
     def __init__(self, free: int) -> None:
         self.free = free
-        self.waiting: deque[_Waiter] = deque()
+        self.waiting: deque[_Place] = deque()
 
     def try_take(self) -> bool:
         if self.free == 0:
@@ -276,12 +277,12 @@ class _Permits:
     async def take(self, timeout: Delay | None, complaint: str) -> None:
         if self.try_take():
             return
-        waiter = _Waiter(self.waiting, timeout, complaint)
+        place = _Place(self.waiting, timeout, complaint)
         try:
-            await waiter
+            await place
         except Cancelled:
             # A task can be cancelled after it has got the permit, and before it resumes.
-            if waiter.is_admitted():
+            if place.is_admitted():
                 self.give()
             raise
 

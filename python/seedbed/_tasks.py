@@ -1,16 +1,15 @@
 """`async def` for nodes. A task is a coroutine that the steps of its node resume: there is no event loop and no thread.
 
-`node.rs` calls `adopt`, `serve`, and the methods of `Tasks` from `wake` on.
+`node.rs` calls `adopt` and `serve`, and `tasks.rs` the methods of `Tasks`.
 """
 
 from collections import deque
-from collections.abc import Callable, Coroutine, Generator
+from collections.abc import Coroutine, Generator
 from types import CoroutineType
 from typing import Any, TypeVar, final
 
 from . import _native
-from ._futures import NO_TIMER, Call, Cancelled, Future, Timed, checked_size
-from ._params import Delay
+from ._futures import Cancelled, Future, Timed, checked_size
 
 T = TypeVar("T")
 
@@ -56,7 +55,7 @@ class Task(Future[T]):
     def __init__(self, tasks: "Tasks", coroutine: Coroutine[Any, Any, T]) -> None:
         self._is_done = False
         self._error = None
-        self._callbacks = []
+        self._waiters = []
         self._tasks = tasks
         self._coroutine = coroutine
         self._awaited: Future[Any] | None = None
@@ -73,8 +72,8 @@ class Task(Future[T]):
         self._to_throw = Cancelled()
         awaited = self._awaited
         if awaited is not None:
-            awaited._callbacks.remove(self._wake)
-            if isinstance(awaited, Timed) and not awaited._callbacks:
+            awaited._waiters.remove(self)
+            if isinstance(awaited, Timed) and not awaited._waiters:
                 awaited.cancel()
             self._wake()
 
@@ -85,7 +84,7 @@ class Task(Future[T]):
     def _resume(self) -> None:
         """Runs the coroutine until it waits or ends."""
         error = self._to_throw
-        self._to_throw = None
+        self._to_throw = self._awaited = None
         try:
             awaited = self._coroutine.send(None) if error is None else self._coroutine.throw(error)
         except StopIteration as stop:
@@ -96,13 +95,13 @@ class Task(Future[T]):
         except Cancelled as cancelled:
             self.set_exception(cancelled)
         except Exception as raised:
-            if not self._callbacks:
+            if not self._waiters:
                 raise
             self.set_exception(raised)
         else:
             if isinstance(awaited, Future):
                 self._awaited = awaited
-                awaited._callbacks.append(self._wake)
+                awaited._waiters.append(self)
                 if self._to_throw is not None:
                     # The task has cancelled itself.
                     self.cancel()
@@ -126,37 +125,12 @@ class _Command(Task[object]):
 class Tasks:
     """The tasks of one life of one node."""
 
-    __slots__ = ("calls", "last_number", "living", "ready", "timers")
+    __slots__ = ("living", "ready")
 
     def __init__(self) -> None:
         self.ready: deque[Task[Any]] = deque()
         # In the order of their starts.
         self.living: dict[Task[Any], None] = {}
-        # Both by their numbers, which come from one counter.
-        self.timers: dict[int, Timed[Any]] = {}
-        self.calls: dict[int, Call] = {}
-        self.last_number = NO_TIMER
-
-    def set_timer(self, future: Timed[Any], set_in_engine: Callable[[int, Delay], None], after: Delay | None) -> int:
-        """Returns the number of a new timer at which the future expires."""
-        if after is None:
-            return NO_TIMER
-        number = self.last_number = self.last_number + 1
-        set_in_engine(number, after)
-        self.timers[number] = future
-        return number
-
-    def wake(self, number: int) -> None:
-        """The timer with this number has fired."""
-        self.timers.pop(number)._expire()
-        self.run_ready()
-
-    def take_answer(self, sender: int, number: int, answer: object) -> None:
-        """Drops an answer that is late, comes twice, or comes from another node than was called."""
-        call = self.calls.get(number)
-        if call is not None and call._receiver == sender:
-            call.set_result(answer)
-            self.run_ready()
 
     def run_ready(self) -> None:
         """Ends each step. Those who know that a task is ready call it themselves, which is faster than a call from Rust."""

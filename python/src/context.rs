@@ -14,7 +14,7 @@ use crate::dice::{duration, seconds, within};
 use crate::names::interned;
 use crate::scope::{SOURCE, STEP, Step, VIEW, ask, with_step};
 use crate::steady::Wait;
-use crate::tasks::{SLEEP_TIMER, TIMEOUT_TIMER, call_number, scheduler};
+use crate::tasks::{self, SLEEP_TIMER, TIMEOUT_TIMER};
 use crate::timers::TimerName;
 use crate::values::{Envelope, encode, encode_data};
 
@@ -22,7 +22,7 @@ use crate::values::{Envelope, encode, encode_data};
 #[pyclass(frozen, subclass, module = "seedbed._native")]
 pub(crate) struct Context;
 
-fn request(request: Request) -> PyResult<()> {
+pub(crate) fn request(request: Request) -> PyResult<()> {
     with_step(|step| step.io.request(request))
 }
 
@@ -68,7 +68,7 @@ fn new_timer(name: &Bound<'_, PyAny>) -> PyResult<Timer> {
     Ok(timer)
 }
 
-fn set(timer: Timer, after: &Bound<'_, PyAny>) -> PyResult<()> {
+pub(crate) fn set(timer: Timer, after: &Bound<'_, PyAny>) -> PyResult<()> {
     let duration = duration(after)?;
     let written = after.cast::<PyFloat>().map_or(seconds(duration.as_nanos()), |float| float.value());
     with_step(|step| {
@@ -224,13 +224,15 @@ impl Context {
     /// Returns the number of the call, which its answer will have.
     fn _send_call(
         &self,
+        future: &Bound<'_, PyAny>,
         to: i64,
         message: &Bound<'_, PyAny>,
-        serial: u64,
+        timeout: &Bound<'_, PyAny>,
         size: Option<u32>,
     ) -> PyResult<u64> {
-        let call = call_number(serial)?;
+        let call = tasks::next_call_number(future.py())?;
         send(to, Envelope::Call(call).seal(message)?, true, Extras { size, blob: None })?;
+        tasks::expect_answer(future, call, to, timeout)?;
         Ok(call)
     }
 
@@ -238,26 +240,26 @@ impl Context {
         send(to, Envelope::Answer(call).seal(answer)?, true, Extras { size, blob: None })
     }
 
-    fn _set_sleep(&self, number: u64, after: &Bound<'_, PyAny>) -> PyResult<()> {
-        set((SLEEP_TIMER, number).into(), after)
+    fn _cancel_call(&self, future: &Bound<'_, PyAny>, call: u64) -> PyResult<()> {
+        tasks::cancel_call(future, call)
     }
 
-    fn _set_timeout(&self, number: u64, after: &Bound<'_, PyAny>) -> PyResult<()> {
-        set((TIMEOUT_TIMER, number).into(), after)
+    fn _set_sleep(&self, future: &Bound<'_, PyAny>, after: &Bound<'_, PyAny>) -> PyResult<Option<u64>> {
+        tasks::set_timer(SLEEP_TIMER, future, after)
     }
 
-    fn _cancel_sleep(&self, number: u64) -> PyResult<()> {
-        request(Request::Cancel((SLEEP_TIMER, number).into()))
+    fn _set_timeout(&self, future: &Bound<'_, PyAny>, after: &Bound<'_, PyAny>) -> PyResult<Option<u64>> {
+        tasks::set_timer(TIMEOUT_TIMER, future, after)
     }
 
-    fn _cancel_timeout(&self, number: u64) -> PyResult<()> {
-        request(Request::Cancel((TIMEOUT_TIMER, number).into()))
+    fn _cancel_timer(&self, future: &Bound<'_, PyAny>, timer: Option<u64>) -> PyResult<()> {
+        tasks::cancel_timer(future, timer)
     }
 
     /// The scheduler of the node's tasks.
     #[getter(_tasks)]
     fn tasks<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
-        scheduler(py)
+        tasks::scheduler(py)
     }
 
     /// Replies to a command once all records so far are on the disk.

@@ -18,7 +18,7 @@ use crate::command::{is_deployed, note_members};
 use crate::interpreter::{call, inspect};
 use crate::names::interned;
 use crate::scope::{LentOracle, ORACLE, Rare, STEP, Step, with_step};
-use crate::tasks::{SLEEP_TIMER, TIMEOUT_TIMER, run_ready, scheduler};
+use crate::tasks::{SLEEP_TIMER, TIMEOUT_TIMER, expire, run_ready, take_answer};
 use crate::timers::name_in_python;
 use crate::values::{Envelope, decode, decode_data, describe, encode_data, encode_state, tree};
 
@@ -59,7 +59,7 @@ impl Handlers<'_, '_> {
             Call::Step(Event::Message { from, bytes }) => self.message(*from, bytes),
             Call::Step(Event::Timer { name: LEAVE_TIMER, .. }) => handle!(self, "on_leave"),
             Call::Step(Event::Timer { name: SLEEP_TIMER | TIMEOUT_TIMER, number }) if *number > 0 => {
-                scheduler(py)?.call_method1(intern!(py, "wake"), (number,)).map(drop)
+                expire(py, *number)
             }
             Call::Step(Event::Timer { name, number }) => {
                 handle!(self, "on_timer", name_in_python(py, name, *number)?)
@@ -95,9 +95,7 @@ impl Handlers<'_, '_> {
                 .tasks
                 .call_method1(intern!(py, "serve"), (self.node, self.cx, sender.0, call, message))
                 .map(drop),
-            Envelope::Answer(call) => {
-                scheduler(py)?.call_method1(intern!(py, "take_answer"), (sender.0, call, message)).map(drop)
-            }
+            Envelope::Answer(call) => take_answer(sender, call, &message),
         }
     }
 
@@ -298,7 +296,7 @@ impl Instance for PythonNode {
 impl Drop for PythonNode {
     fn drop(&mut self) {
         if let Some(tasks) = self.rare.take().and_then(|rare| rare.tasks) {
-            inspect(&self.setup.class.source, move |py| tasks.call_method0(py, "close").map(drop));
+            inspect(&self.setup.class.source, move |py| tasks.close(py));
         }
     }
 }

@@ -14,6 +14,7 @@ use seedbed_library::opaque::{Opaque, Oracle, Question};
 use crate::dice::seconds;
 use crate::probe::Note;
 use crate::steady::{SteadyClock, Wait};
+use crate::tasks::Tasks;
 use crate::timers::TimerKeys;
 
 /// What the methods of `cx` change during a step.
@@ -53,8 +54,7 @@ pub(crate) struct Rare {
     clock: SteadyClock,
     /// The last result of `next_serial`.
     pub(crate) serial: u64,
-    /// The scheduler of the node's tasks, a `seedbed._tasks.Tasks`.
-    pub(crate) tasks: Option<Py<PyAny>>,
+    pub(crate) tasks: Option<Box<Tasks>>,
     /// The blob attached to the message of this step.
     pub(crate) blob: Option<Blob>,
 }

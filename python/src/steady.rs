@@ -28,7 +28,10 @@ pub(crate) struct SteadyClock {
 
 impl SteadyClock {
     pub(crate) fn read(&mut self, now: Time) -> f64 {
-        while let Some(first) = self.due.first_entry().filter(|first| *first.key() <= now) {
+        // The map is nearly always empty, and to look for its first entry would still load a node from memory.
+        while !self.due.is_empty()
+            && let Some(first) = self.due.first_entry().filter(|first| *first.key() <= now)
+        {
             self.lead = self.lead.max(first.remove());
         }
         seconds(now.0) + self.lead

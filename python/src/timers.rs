@@ -10,7 +10,7 @@ use seedbed_library::library::Timer;
 
 use crate::names::interned;
 use crate::scope::with_step;
-use crate::values::{decode, encode};
+use crate::values::{decode, encode, recent_text};
 
 /// Each text that stands for itself stays in memory for ever. A long one, or one with many digits, probably holds an id.
 const TEXT_BYTES_MAX: usize = 48;
@@ -44,10 +44,13 @@ impl TimerName {
         if let Some(text) = short_text(name) {
             return plain(text, 0);
         }
-        let parts: Vec<_> =
-            name.cast_exact::<PyTuple>().map(|tuple| tuple.iter().collect()).unwrap_or_default();
-        let text = parts.first().and_then(short_text);
-        if let (Some(text), [_, number]) = (text, &parts[..]) {
+        let tuple = name.cast_exact::<PyTuple>().ok();
+        let first = tuple.and_then(|tuple| tuple.iter().next());
+        let text = first.as_ref().and_then(short_text);
+        if let (Some(text), Some(tuple)) = (text, tuple)
+            && tuple.len() == 2
+        {
+            let number = tuple.get_item(1)?;
             match number.cast_exact::<PyInt>().ok().and_then(|number| number.extract::<u64>().ok()) {
                 Some(0) => return plain(&format!("{text}{ZERO}"), 0),
                 Some(number @ ..HASHED) => return plain(text, number),
@@ -63,12 +66,12 @@ impl TimerName {
 /// The name under which Python has set a timer that fires now.
 pub(crate) fn name_in_python<'py>(py: Python<'py>, text: &str, number: u64) -> PyResult<Bound<'py, PyAny>> {
     match (number, text.strip_suffix(ZERO)) {
-        (0, None) => text.into_bound_py_any(py),
+        (0, None) => Ok(recent_text(py, text.as_bytes())?.into_any()),
         (0, Some(text)) => (text, 0).into_bound_py_any(py),
         (HASHED.., _) => {
             let encoded = with_step(|step| step.rare.as_mut()?.timer_keys.remove(&number))?;
             decode(py, &encoded.unwrap_or_default())
         }
-        _ => (text, number).into_bound_py_any(py),
+        _ => (recent_text(py, text.as_bytes())?, number).into_bound_py_any(py),
     }
 }

@@ -6,7 +6,7 @@ use pyo3::types::{PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, 
 use pyo3::{IntoPyObjectExt, intern};
 
 use super::layouts::{Layouts, MemberName, ReadField};
-use super::texts::text;
+use super::texts::recent_text;
 use super::{DEPTH_MAX, Reader, Tag, classes};
 
 #[inline]
@@ -32,7 +32,7 @@ fn value<'py>(py: Python<'py>, reader: &mut Reader<'_>, depth: usize) -> PyResul
         Tag::Integer => valid(reader.integer())?.into_bound_py_any(py)?,
         Tag::LargeInteger => py.get_type::<PyInt>().call1((valid(reader.text())?, 16))?,
         Tag::Float => PyFloat::new(py, valid(reader.float())?).into_any(),
-        Tag::Text => text(py, valid(reader.slice())?)?.into_any(),
+        Tag::Text => recent_text(py, valid(reader.slice())?)?.into_any(),
         Tag::Bytes => PyBytes::new(py, valid(reader.slice())?).into_any(),
         Tag::List => PyList::new(py, items(reader)?)?.into_any(),
         Tag::Tuple => PyTuple::new(py, items(reader)?)?.into_any(),

@@ -24,7 +24,7 @@ pub(crate) use plain::{describe, in_words, tree};
 use pyo3::prelude::*;
 use reader::Reader;
 use seedbed_contract::ready::fingerprint;
-pub(crate) use texts::forget_texts;
+pub(crate) use texts::{forget_texts, recent_text};
 
 use crate::scope::SOURCE;
 

@@ -1,4 +1,4 @@
-//! The short texts of recent messages. Most of them are keys and kinds, which come again and again.
+//! The short texts of recent messages and timers. Most of them are keys and kinds, which come again and again.
 //!
 //! A text that is used again needs no allocation, and has its hash already.
 
@@ -25,7 +25,7 @@ thread_local! {
 }
 
 #[inline]
-pub(super) fn text<'py>(py: Python<'py>, bytes: &[u8]) -> PyResult<Bound<'py, PyString>> {
+pub(crate) fn recent_text<'py>(py: Python<'py>, bytes: &[u8]) -> PyResult<Bound<'py, PyString>> {
     if bytes.len() > BYTES_MAX {
         return PyString::from_bytes(py, bytes);
     }

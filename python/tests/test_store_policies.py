@@ -146,3 +146,9 @@ def test_a_replica_that_chooses_itself_is_a_violation(folder):
     message = run_mine(folder, DOCUMENTS, "peer", source).rows("violations")[0]["message"]
     assert "not among the peers" in message
     assert "mine.py:3" in message
+
+
+def test_belady_refuses_requests_that_it_cannot_know_ahead(folder):
+    folder.write("mine.toml", f'policy.eviction = "belady"{EDGES}')
+    with pytest.raises(seedbed.ScenarioError, match="must know all requests ahead"):
+        seedbed.run("mine.toml", set={"workload.command.per_seed": True}, report=False, progress=False)

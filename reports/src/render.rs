@@ -140,7 +140,10 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     write("tables.tex", latex::tables(&experiment, &grids, &paired::labels(&differences)))?;
     write("figures.tex", latex::figures(&experiment, &rows, &figures))?;
     write("tables.md", grids.iter().map(Grid::markdown).collect::<Vec<_>>().join("\n"))?;
-    let opening = Opening::new(&data, &verdicts, &figures)?;
+    let mut opening = Opening::new(&data, &verdicts, &figures)?;
+    if !differences.is_empty() {
+        opening.caveats.push(paired::CAVEAT.into());
+    }
     let overlay = overlay::table(&data).map(|grid| grid.limited(RESULT_ROWS_MAX, "summary.csv"));
     let report = Report {
         data: &data,

@@ -22,6 +22,10 @@ use crate::{Error, Result, RunResult, Verdicts};
 
 pub(crate) use output::{labels, write};
 
+/// For the opening of a report, which judges by the intervals of single points.
+pub(crate) const CAVEAT: &str =
+    "The tables of differences pair the runs by seed, so they can show a difference where intervals overlap.";
+
 /// The checks whose violation ends a run early. Its counts and samples cover less time than those of its partner.
 const ABORTS: [&str; 4] = ["no-panic", "no-hang", "bounded-run", "machine"];
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{World, intact};
-use crate::{Catalogue, File, Files, Location};
+use crate::{Catalogue, Files, Location};
 
 /// The files that the search for a suspect looks at in one heartbeat of the leader.
 const FILES_PER_HEARTBEAT: usize = 4;
@@ -15,6 +15,8 @@ const CHUNKS_PER_FILE: usize = 8;
 pub(super) struct Repaired {
     /// The name of a file that may need repair.
     suspect: Arc<str>,
+    /// The place among its chunks of the first one that does.
+    place: usize,
 }
 
 impl Repaired {
@@ -22,8 +24,10 @@ impl Repaired {
     pub(super) fn find_suspect(&mut self, catalogue: &Catalogue, view: World<'_>) {
         let files = catalogue.files.range(&self.suspect).chain(catalogue.files.iter());
         for (seen, (name, file)) in files.enumerate() {
-            if seen == FILES_PER_HEARTBEAT || needs_repair(file, catalogue, view) {
-                self.suspect = Arc::clone(name);
+            let mut chunks = catalogue.chunks_of(file.object).take(CHUNKS_PER_FILE);
+            let place = chunks.position(|(_, chunk)| has_wrong_copies(&chunk, catalogue, view));
+            if place.is_some() || seen + 1 == FILES_PER_HEARTBEAT {
+                *self = Self { suspect: Arc::clone(name), place: place.unwrap_or(0) };
                 return;
             }
         }
@@ -32,7 +36,11 @@ impl Repaired {
     /// Whether each chunk that is not lost is intact on just the nodes that should have it.
     pub(super) fn holds(&self, leader: &Files, view: World<'_>) -> bool {
         let catalogue = leader.log.machine();
-        if catalogue.files.get(&self.suspect).is_some_and(|file| needs_repair(file, catalogue, view)) {
+        let suspect = catalogue
+            .files
+            .get(&self.suspect)
+            .and_then(|file| catalogue.chunks_of(file.object).nth(self.place));
+        if suspect.is_some_and(|(_, chunk)| has_wrong_copies(&chunk, catalogue, view)) {
             return false;
         }
         let chunks = || catalogue.files.iter().flat_map(|(_, file)| catalogue.chunks_of(file.object));
@@ -52,13 +60,6 @@ impl Repaired {
                     && intact(view, chunk.id).filter(|node| view.is_up(*node)).eq(targets)
         })
     }
-}
-
-fn needs_repair(file: &File, catalogue: &Catalogue, view: World<'_>) -> bool {
-    catalogue
-        .chunks_of(file.object)
-        .take(CHUNKS_PER_FILE)
-        .any(|(_, chunk)| has_wrong_copies(&chunk, catalogue, view))
 }
 
 /// Whether a chunk is neither lost nor repaired, wherever it belongs.

@@ -2,7 +2,7 @@
 
     python benches/experiments/python_policy.py [--seeds N] [--rounds N]
 
-The time is that of the whole command and its processes, including their start. All metrics must be equal.
+The time is that of the whole command and its processes, including their start, without a report. All metrics must be equal.
 """
 
 import argparse
@@ -16,7 +16,24 @@ from typing import NamedTuple
 
 import seedbed
 
-COPY = f"{Path(__file__).resolve().parents[2]}/examples/policies/least_loaded.py:LeastLoaded"
+COPIES = {
+    "example": f"{Path(__file__).resolve().parents[2]}/examples/policies/least_loaded.py:LeastLoaded",
+    "plain loop": "plain.py:Plain",
+}
+# It reads more fields than the example, and has two lines that return, which Seedbed must tell apart.
+PLAIN = """
+from seedbed.policy import NodePolicy
+
+class Plain(NodePolicy):
+    def choose(self, cx, task, workers):
+        if len(workers) == 1:
+            return workers[0].id
+        best = workers[0]
+        for worker in workers:
+            if worker.taken_cores / worker.cores < best.taken_cores / best.cores:
+                best = worker
+        return best.id
+"""
 WORKERS = 20
 # The hard case: each decision sees all workers, and little else happens between two decisions.
 SCENARIO = """
@@ -49,8 +66,9 @@ def measure(policy: str, hubs: int, seeds: int) -> Measured:
     command = [sys.executable, "-m", "seedbed", "run", "tasks.toml", "--jobs=1", f"--seeds={seeds}", "--out=out", *sets]
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "tasks.toml").write_text(SCENARIO)
+        Path(folder, "plain.py").write_text(PLAIN)
         began = cpu_seconds()
-        done = subprocess.run(command, cwd=folder, capture_output=True, text=True)
+        done = subprocess.run([*command, "--no-report"], cwd=folder, capture_output=True, text=True)
         took = cpu_seconds() - began
         if done.returncode != 0:
             sys.exit(done.stdout + done.stderr)
@@ -63,15 +81,17 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     for hubs in (1, 3):
-        ratios = []
+        ratios: dict[str, list[float]] = {style: [] for style in COPIES}
         for _ in range(options.rounds):
             built_in = measure("least-loaded", hubs, options.seeds)
-            copy = measure(COPY, hubs, options.seeds)
-            if copy.metrics != built_in.metrics:
-                sys.exit("the copy has other metrics than the built-in policy")
-            print(f"hubs = {hubs}: built-in {built_in.cpu_seconds:.2f} s, Python {copy.cpu_seconds:.2f} s")
-            ratios.append(built_in.cpu_seconds / copy.cpu_seconds)
-        print(f"hubs = {hubs}: median ratio {statistics.median(ratios):.2f}")
+            for style, name in COPIES.items():
+                copy = measure(name, hubs, options.seeds)
+                if copy.metrics != built_in.metrics:
+                    sys.exit(f"the {style} has other metrics than the built-in policy")
+                print(f"hubs = {hubs}: built-in {built_in.cpu_seconds:.2f} s, {style} {copy.cpu_seconds:.2f} s")
+                ratios[style].append(built_in.cpu_seconds / copy.cpu_seconds)
+        for style, values in ratios.items():
+            print(f"hubs = {hubs}, {style}: median ratio {statistics.median(values):.2f}")
 
 
 if __name__ == "__main__":

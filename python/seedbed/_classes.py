@@ -13,7 +13,7 @@ import sys
 import textwrap
 import threading
 from collections.abc import Callable
-from functools import partial
+from functools import cached_property, lru_cache, partial
 from pathlib import Path
 from types import BuiltinMethodType, CodeType, MethodType
 from typing import Any, NewType
@@ -115,6 +115,18 @@ def _reduced_type(value: Any) -> tuple[Any, ...] | None:
     return None
 
 
+def _reduced_cache(value: Any) -> tuple[Any, ...] | None:
+    """Saves a cache empty. Pickle would look for a cached function by its name, and fail on the lock of a cached property."""
+    if type(value) is cached_property:
+        return cached_property, (value.func,), {"attrname": value.attrname}
+    if type(value).__name__ == "_lru_cache_wrapper" and (
+        value.__module__ == "__main__" or "<" in getattr(value, "__qualname__", "")
+    ):
+        options = value.cache_parameters()
+        return operator.call, (_Reduced((lru_cache, (options["maxsize"], options["typed"]))), value.__wrapped__)
+    return None
+
+
 def _evaluate_annotations(cls: type) -> None:
     """From Python 3.14 on, a class has its annotations only once they have been read, and cloudpickle does not read them."""
     tables = (vars(base).get(name) for base in cls.__mro__ for name in ("Params", "Load"))
@@ -143,7 +155,7 @@ def _pickled(root: object, lines: dict[str, list[str]], name_of_type: Callable[[
                 file = _file_in_tracebacks(value.co_filename)
                 lines[file] = linecache.getlines(value.co_filename)
                 return operator.methodcaller("replace", co_filename=file), (_Reduced(self.dispatch_table[CodeType](value)),)
-            return _by_reference(value) or _reduced_type(value) or super().reducer_override(value)
+            return _by_reference(value) or _reduced_type(value) or _reduced_cache(value) or super().reducer_override(value)
 
     pickled = io.BytesIO()
     Pickler(pickled).dump(root)

@@ -11,12 +11,15 @@ from . import _native
 from ._dice import RANDOM, WITHOUT_DICE, DiceRandom
 from ._patching import set_on_native_class
 from ._paths import calling_line, is_importing_library
+from .policy._bindings import numpy_seed
 
 _SEED_BITS = 128
 _ADVICE = "make it without a seed, or use `cx.random`"
 
 # The seed of the run that is under way. None during an import.
 _run_seed: int | None = None
+# Whether that run warns of generators with a constant seed.
+_watches_seeds = True
 # The generators without a seed of the user's, with the one that they have got. Those of NumPy are known by that alone.
 _unseeded: WeakKeyDictionary[random.Random, int] = WeakKeyDictionary()
 _entropies: set[int] = set()
@@ -45,10 +48,17 @@ def end_import(file: str) -> dict[object, str]:
 
 
 def begin_run(seed: int) -> None:
-    global _run_seed
+    global _run_seed, _watches_seeds
     _run_seed = seed
+    _watches_seeds = True
     WITHOUT_DICE.seed(seed)
     _seed_numpy()
+
+
+def allow_fixed_seeds() -> None:
+    """For the rest of the present run."""
+    global _watches_seeds
+    _watches_seeds = False
 
 
 def _numpy_global() -> Any:
@@ -137,7 +147,7 @@ def warn_of_fixed_seed(place: str) -> None:
 
 def _note_seed(seed: object) -> None:
     """The seed may itself be a draw. Only a second run can tell, so the runner decides on the warning."""
-    line = None if _run_seed is None else calling_line()
+    line = calling_line() if _run_seed is not None and _watches_seeds else None
     if line is not None:
         warning = f"the generator that {line} seeds ignores the run's seed, so all runs make the same draws: {_ADVICE}"
         _native.note_seed(warning, hash(seed if isinstance(seed, int | float | str | bytes) else repr(seed)))
@@ -245,6 +255,9 @@ class _NumpyHooks:
         if getattr(bit_generator._seed_seq, "entropy", None) is self._last_entropy:
             _made_at_import.pop(self._last_entropy, None)
         self._seed_legacy(bit_generator, seed)
+        if bit_generator is _bit_generator(_numpy_global()) and calling_line() is not None:
+            # In a policy, this takes the turn of the call's first draw, which would replace the user's seed.
+            numpy_seed()
         if seed is not None:
             _note_seed(seed)
         if _run_seed is None and bit_generator is _bit_generator(_numpy_global()):

@@ -15,6 +15,7 @@ from . import _native
 from ._classes import generated_file, name_of
 from ._node import Node
 from ._subprocess import SeedbedError
+from .policy import Policy
 
 Scenario: TypeAlias = str | os.PathLike[str] | Mapping[str, Any]
 Protocol: TypeAlias = str | type[Node]
@@ -198,6 +199,10 @@ def _toml(value: object) -> str:
             return _toml(os.path.abspath(value))
         case type():
             return _toml(name_of(value))
+        case Policy():
+            raise TypeError(
+                f"pass the class `{type(value).__name__}` without `()`, and its parameters as `policy.params.KIND.NAME`"
+            )
         case Mapping():
             return f"{{ {', '.join(_lines(value))} }}"
         case Iterable() if not isinstance(value, bytes):

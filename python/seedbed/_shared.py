@@ -23,6 +23,8 @@ class Namespaces:
         self.classes: list[type] = []
         self.own_classes: list[type] = []
         self.functions: list[FunctionType] = []
+        # The functions with `functools.cache` or `lru_cache`.
+        self.caches: list[Any] = []
         self._seen: set[int] = set()
         for module in modules.values():
             self._visit_globals(vars(module))
@@ -47,6 +49,8 @@ class Namespaces:
             self._visit_globals(value.__globals__)
             for _, enclosed in _closure(value):
                 self._visit(enclosed)
+        elif type(value).__name__ == "_lru_cache_wrapper" and self._is_new(value):
+            self.caches.append(value)
         elif isinstance(value, type) and self._is_new(value):
             self.classes.append(value)
             module = sys.modules.get(value.__module__)

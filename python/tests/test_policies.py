@@ -11,6 +11,13 @@ run = { duration = "8s", seeds = 1 }
 params = { replicas = 3, validation = "none", log.checkpoint = "4KiB", heartbeat = "1s", silence = "3s" }
 workload = { kind = "poisson", every = "100ms", start = "2s", to = "hub", command.work = "100ms" }
 """
+FEW_TASKS = """
+protocol = "tasks"
+cluster.nodes = 3
+run = { duration = "3s", seeds = 1 }
+params = { validation = "none", heartbeat = "1s", silence = "3s" }
+workload = { kind = "constant", every = "200ms", start = "2s", to = "hub", command.work = "100ms" }
+"""
 CRASHES = 'fault = [{ kind = "crash", target = "hub", every = "4s", lasts = "1s" }]\n'
 FILES = """
 protocol = "files"
@@ -28,21 +35,39 @@ def write(folder, body, scenario=TASKS, kind="node"):
     folder.write("mine.toml", f'policy.{kind} = "mine.py:Mine"\n{scenario}')
 
 
-@pytest.mark.parametrize(
-    ("line", "words"),
-    [
-        ("return 1 / 0", ["ZeroDivisionError", "mine.py:5"]),
-        ("return True", ["expected one of the workers", "not True", "mine.py:5"]),
-        ("return 99", ["illegal answer", "99", "mine.py:5"]),
-        ("time.sleep(1)", ["time.sleep", "mine.py:5"]),
-        ("self.rest = (it for it in workers); return workers[0]", ["`self.rest` of `Mine` cannot be copied"]),
-    ],
-)
-def test_a_failure_names_the_line_and_the_input(folder, line, words):
-    write(folder, CHOOSE + line)
-    (violation,) = folder.run(code=1).rows("violations")
-    assert violation["check"] == "no-panic"
-    assert all(word in violation["message"] for word in [*words, "Task {", "Worker {"]), violation["message"]
+INPUT = ["Task {", "Worker {"]
+FAILURES = {
+    "return 1 / 0": ["ZeroDivisionError", ".py:6", *INPUT],
+    "return True": ["expected one of the workers", "not True", ".py:6", *INPUT],
+    "return 99": ["illegal answer", "99", ".py:6", *INPUT],
+    "time.sleep(1)": ["time.sleep", ".py:6", *INPUT],
+    # Only the digest at the end of the run looks at these two states.
+    "self.rest = (it for it in workers)": ["`self.rest` of `Mine` cannot be copied"],
+    "self.search = 'next'": ["`search` has changed"],
+}
+
+
+def test_a_failure_names_the_line_and_the_input(folder):
+    names = []
+    for number, line in enumerate(FAILURES):
+        write(folder, f"{CHOOSE}if task.id == 0: return workers[0]\n    if task.id == 2: {line}\n    return workers[-1]")
+        (folder.path / "mine.py").rename(f"mine{number}.py")
+        names.append(f"mine{number}.py:Mine")
+    folder.write("mine.toml", f"{FEW_TASKS}sweep = [{{ key = 'policy.node', values = {names} }}]")
+    results = folder.run("--no-report", code=1)
+    for violation, words in zip(results.rows("violations"), FAILURES.values(), strict=True):
+        assert violation["check"] == "no-panic"
+        assert all(word in violation["message"] for word in words), violation["message"]
+
+
+def test_a_hunt_warns_only_of_a_policy_that_no_run_has_asked(folder):
+    def warns(scenario):
+        write(folder, f"{CHOOSE}return workers[0]", f"{scenario}hunt.params = false")
+        return "never asked" in folder.seedbed("hunt", "mine.toml", "--runs", 10, "--jobs", 1)
+
+    # About half of these runs have a task.
+    assert not warns(FEW_TASKS.replace('"constant", every = "200ms"', '"poisson", every = "2s"'))
+    assert warns(FEW_TASKS.partition("workload")[0])
 
 
 @pytest.mark.parametrize(
@@ -86,15 +111,39 @@ def test_hubs_agree_on_clocks_and_generators_through_crashes(folder):
             return random.choice(workers)
     """
     write(folder, body, TASKS + CRASHES)
-    results = folder.run("--seeds", 2)
+    results = folder.run("--seeds", 2, "--no-report")
     assert results.rows("violations") == []
     assert not any("generator" in warning for warning in results.warnings)
     assert len({run["drawn"] for run in results.rows("runs")}) == 2
 
 
+def test_a_cached_draw_stays_in_its_run_and_an_own_seed_holds_in_its_call(folder):
+    folder.write("tasks.toml", FEW_TASKS)
+    folder.script("""
+        import functools, random, numpy
+        @functools.cache
+        def noise():
+            return random.random()
+        class Mine(seedbed.policy.NodePolicy):
+            cached = seedbed.Number()
+            seeded = seedbed.Number()
+            @functools.cached_property
+            def constant(self):
+                numpy.random.seed(7)
+                return numpy.random.random()
+            def choose(self, cx, task, workers):
+                self.cached.set(noise())
+                self.seeded.set(self.constant)
+                return workers[0]
+        runs = seedbed.run("tasks.toml", set={"policy.node": Mine}, seeds=3, jobs=1, report=False).rows("runs")
+        assert len({run["cached"] for run in runs}) == 3
+        assert len({run["seeded"] for run in runs}) == 1
+    """)
+
+
 def test_shared_state_and_misspelt_hooks_give_warnings(folder):
-    write(folder, f"seen = []\ndef on_results(self): pass\n{CHOOSE}self.seen.append(task.id); return workers[0]")
-    warnings = "\n".join(folder.run().warnings)
+    write(folder, f"seen = []\ndef on_results(self): pass\n{CHOOSE}self.seen.append(task.id); return workers[0]", FEW_TASKS)
+    warnings = "\n".join(folder.run("--no-report").warnings)
     assert "the class attribute `Mine.seen`" in warnings
     assert "did you mean `on_result`" in warnings
 
@@ -102,13 +151,15 @@ def test_shared_state_and_misspelt_hooks_give_warnings(folder):
 def test_placement_may_not_change_its_state(folder):
     body = """
         def __init__(self):
-            self.placed = []
+            self.placed = [random.Random(7).random()]
         def place(self, cx, chunk, candidates, nodes):
             self.placed.append(chunk.id)
             return candidates[: chunk.copies]
     """
     write(folder, body, FILES, "placement")
-    assert "placement is stateless" in folder.run(code=1).rows("violations")[0]["message"]
+    results = folder.run("--no-report", code=1)
+    assert "placement is stateless" in results.rows("violations")[0]["message"]
+    assert not any("generator" in warning for warning in results.warnings)
 
 
 def test_a_hunt_finds_a_bug_that_needs_a_fault_and_its_file_repeats_it(folder):
@@ -144,7 +195,7 @@ def test_a_class_from_a_notebook_is_swept_beside_a_built_in_policy(folder):
                 return worker
         scenario = tomllib.load(open("tasks.toml", "rb"))
         scenario["sweep"] = [{"name": "policy", "key": "policy.node", "values": ["random", Mine]}]
-        results = seedbed.run(scenario, set={"policy.params.node.step": 3}, jobs=1)
+        results = seedbed.run(scenario, set={"policy.params.node.step": 3}, jobs=1, report=False)
         assert results.rows("violations") == []
         assert [(run["policy"], run["step"]) for run in results.rows("runs")] == [("random", ""), ("Mine", "3")]
     """)

@@ -48,7 +48,7 @@ def watch(code: CodeType) -> None:
 
 
 def call_traced(code: CodeType, method: Callable[..., object], arguments: tuple[object, ...]) -> object:
-    """A frame that somebody holds keeps its last instruction. So the profiler only takes the frame, and the body runs without it."""
+    """A held frame keeps its last instruction. So the profiler only takes the frame, and the body runs without it."""
     held: FrameType | None = None
 
     def hold(frame: FrameType, event: str, argument: object) -> None:

@@ -6,11 +6,12 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from .. import _failures, _native
+from .. import _failures, _generators, _native
 from .._code import Code
 from .._dice import DICE, RANDOM
 from .._errors import LoadError
 from .._fields import Values
+from .._paths import shown_path
 from .._source import ImportedCode, annotations_of, find_class
 from .._values import attributes
 from . import _bindings, _numpy, _returns, _state
@@ -31,6 +32,8 @@ class Run:
 
     def join(self, source: "PolicySource") -> None:
         if source not in self._sources:
+            for other in self._sources:
+                source.warn_of_clashes(other)
             self._sources.append(source)
             source.begin_run(self._seed)
 
@@ -76,6 +79,25 @@ class PolicySource(ImportedCode):
         metrics = [(metric.name, metric) for metric in self.description.metrics]
         classes = [(it.__name__, it) for it in self._namespaces.classes if _state.is_local_class(it)]
         self.names.renew([("cx", CX), ("dice", DICE), ("random", RANDOM), *metrics, *classes, *self._namespaces.values()])
+
+    def begin_run(self, seed: int) -> None:
+        # A cached table may hold random draws, which would reach all later seeds of this process.
+        for function in self._namespaces.caches:
+            function.cache_clear()
+        super().begin_run(seed)
+        if self._kind.base is PlacementPolicy:
+            # Its dice differ from chunk to chunk, so a permutation for all chunks needs a constant seed.
+            _generators.allow_fixed_seeds()
+
+    def warn_of_clashes(self, other: "PolicySource") -> None:
+        """In a run with both, an `import` in a function finds only one module of each name."""
+        for name, file in self._code.files.items():
+            path = other._code.files.get(name, file).path
+            if name != self._code.main and path != file.path:
+                _native.warn(
+                    f"{shown_path(file.path)} and {shown_path(path)} are both the module `{name}`, "
+                    "so an `import` in a function may get the wrong one: rename one of them"
+                )
 
     def setup(self, read: Mapping[str, object]) -> "PolicySetup":
         """Raises an exception with the words for the user."""
@@ -130,15 +152,22 @@ class PolicySetup:
             _bindings.with_dice(0, 0, policy.__init__)
             return _Stateless(policy, self)
         policy.__init__()
-        for name, value in description.options_of(policy).items():
-            if value != self._options[name]:
-                raise ValueError(f"the hub has read `{name}` before `__init__` has set it: use a class attribute or a property")
+        self._check_options(policy)
         return policy
+
+    def _check_options(self, policy: object) -> None:
+        for name, value in self.source.description.options_of(policy).items():
+            if value != self._options[name]:
+                raise ValueError(
+                    f"`{name}` has changed, but the hub reads it once, before `__init__`: use a class attribute, "
+                    "or a property that reads only `self.params`"
+                )
 
     def save(self, policy: "Policy | _Stateless") -> bytes:
         """A policy without state takes no room in snapshots, like a built-in one."""
         if isinstance(policy, _Stateless) or attributes(policy).keys() == {"params"}:
             return b""
+        self._check_options(policy)
         return _state.save(policy, self.source.names, self._shared(policy.params))
 
     def restore(self, state: bytes) -> object:
@@ -171,8 +200,9 @@ class _Stateless:
         # A look at a large table costs much more than a call, so only calls 1, 2, 4, 8 and so on take one.
         is_due = self._calls.bit_count() == 1 or (not self._state and vars(self._policy))
         if is_due and self._setup.save(self._policy) != self._state:
+            place = self._setup.source.description.place("place")
             raise RuntimeError(
-                f"{self._setup.source.description.place('place')} has changed an attribute of `self`, but placement is stateless: "
+                f"{place} has changed an attribute of `self`, but placement is stateless: "
                 "build tables in `__init__`, or in a function with `functools.cache`"
             )
         return answer

@@ -97,6 +97,11 @@ impl Voters {
         holds(&self.incoming) && (self.outgoing.is_empty() || holds(&self.outgoing))
     }
 
+    /// Whether these nodes are a [quorum](Self::is_quorum). A candidate asks after each vote, so too few are refused without a search.
+    pub(crate) fn is_quorum_of(&self, nodes: &OrderedSet<NodeId>) -> bool {
+        nodes.len() > self.incoming.len() / 2 && self.is_quorum(|voter| nodes.contains(&voter))
+    }
+
     /// The largest value that a quorum has reached, such as the index up to which a majority stores a log. `value` gives
     /// the value of each voter, if it has one.
     pub fn reached<T: Copy + Ord>(&self, value: impl Fn(NodeId) -> Option<T>) -> Option<T> {

@@ -231,10 +231,9 @@ impl Raft {
     }
 
     fn count_votes(&mut self, cx: &mut Context<'_, Self>) {
-        let is_quorum = |votes: &OrderedSet<NodeId>| self.voters.is_quorum(|voter| votes.contains(&voter));
         match &self.role {
-            Role::PreCandidate(votes) if is_quorum(votes) => self.become_candidate(cx),
-            Role::Candidate(votes) if is_quorum(votes) => self.become_leader(cx),
+            Role::PreCandidate(votes) if self.voters.is_quorum_of(votes) => self.become_candidate(cx),
+            Role::Candidate(votes) if self.voters.is_quorum_of(votes) => self.become_leader(cx),
             _ => {}
         }
     }

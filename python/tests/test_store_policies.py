@@ -150,5 +150,5 @@ def test_a_replica_that_chooses_itself_is_a_violation(folder):
 
 def test_belady_refuses_requests_that_it_cannot_know_ahead(folder):
     folder.write("mine.toml", f'policy.eviction = "belady"{EDGES}')
-    with pytest.raises(seedbed.ScenarioError, match="must know all requests ahead"):
+    with pytest.raises(seedbed.SeedbedError, match="must know all requests ahead"):
         seedbed.run("mine.toml", set={"workload.command.per_seed": True}, report=False, progress=False)

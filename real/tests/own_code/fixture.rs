@@ -40,13 +40,18 @@ impl Setting {
     }
 
     pub(crate) fn run(&self, engine: Engine) -> RunOutcome {
-        let ready = &self.experiment.points[0].ready;
-        let outcome = match engine {
-            Engine::Sim => ready.run(0, Options::default()),
-            Engine::Real => ready.run_real(0, &Scratch::new().unwrap()),
-        };
+        let outcome = self.run_unchecked(engine);
         assert_eq!(outcome.failure, None);
         outcome
+    }
+
+    /// A run that may fail.
+    pub(crate) fn run_unchecked(&self, engine: Engine) -> RunOutcome {
+        let ready = &self.experiment.points[0].ready;
+        match engine {
+            Engine::Sim => ready.run(0, Options::default()),
+            Engine::Real => ready.run_real(0, &Scratch::new().unwrap()),
+        }
     }
 
     /// Hunts until the first finding.

@@ -272,10 +272,9 @@ fn the_real_engine_runs_a_policy_in_rust_and_refuses_one_in_python() {
 #[test]
 fn a_panic_on_the_real_engine_names_place_and_input() {
     let text = format!("{SMALL}policy = {{ pick = 'striding', params.pick.stride = 0 }}");
-    let message = run_until(Engine::Real, registry, &text, |outcome| outcome.failure.is_some())
-        .failure
-        .unwrap()
-        .message;
+    let run = |text: &str| Setting::new(registry(), text).run_unchecked(Engine::Real);
+    let outcome = crate::slow_motion::run_until(&text, run, |outcome| outcome.failure.is_some());
+    let message = outcome.failure.unwrap().message;
     assert!(message.contains(&format!("no stride, at {}:", file!())), "{message}");
     assert!(message.ends_with("`striding`, with the input 0"), "{message}");
 }

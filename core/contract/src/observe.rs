@@ -171,6 +171,14 @@ pub trait Probe<P: Protocol>: Clone + Send {
     /// messages and replies, after the step that caused them.
     fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings);
 
+    /// A node has taken a step, whose events follow. A probe of a large cluster can then skip the nodes that have not changed.
+    ///
+    /// An engine reports either all steps or none, so no result may depend on these calls.
+    #[inline]
+    fn note_step(&mut self, node: NodeId) {
+        let _ = node;
+    }
+
     /// Returns true if a condition holds at this moment. It must handle each name that
     /// [`Subject::conditions`](super::Subject::conditions) declares, and pass any other name to
     /// [`unknown_condition`], which ends the run.

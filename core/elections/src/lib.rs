@@ -12,6 +12,7 @@
 //! ([`Voters`]), and one [`ElectionProbe`], which measures and checks them through [`Elector`].
 
 pub mod bully;
+mod census;
 mod detection;
 mod probe;
 pub mod raft;

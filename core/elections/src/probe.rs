@@ -16,6 +16,7 @@ use seedbed_contract::{
     View, all_follow_one_liar, unknown_condition,
 };
 
+use super::census::{self, Census, Claimant};
 use super::trial::{Leader, Trial};
 use super::{Class, Command, Elector, Notice};
 
@@ -139,6 +140,8 @@ pub struct ElectionProbe<P> {
     split_brain: Stretches,
     leaders: u32,
     trial: Option<Trial>,
+    /// Only in a large cluster whose engine reports each step. A change of links discards it.
+    census: Option<Box<Census>>,
     protocol: PhantomData<fn() -> P>,
 }
 
@@ -191,11 +194,23 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             split_brain: Stretches::new("split_brain_ms"),
             leaders: 0,
             trial: None,
+            census: None,
             protocol: PhantomData,
         }
     }
 
+    #[inline]
+    fn note_step(&mut self, node: NodeId) {
+        let nodes = self.nodes.len();
+        if nodes >= census::NODES_MIN {
+            self.census.get_or_insert_with(|| Box::new(Census::new(nodes))).outdate(node);
+        }
+    }
+
     fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        if matches!(what, Observation::Links | Observation::Healed) {
+            self.census = None;
+        }
         if self.first_leader.is_none() {
             self.unavailable.mark(true, Time::ZERO, findings);
         }
@@ -386,6 +401,9 @@ impl<P: Elector> ElectionProbe<P> {
 
     /// Updates the timeline and the effective leader after an event at a node.
     fn look(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
+        if let Some(census) = &mut self.census {
+            census.outdate(node);
+        }
         let state = view.state(node).map_or(DOWN, P::role);
         if let Some(watched) = self.nodes.get_mut(node.0 as usize)
             && watched.state != state
@@ -398,16 +416,10 @@ impl<P: Elector> ElectionProbe<P> {
 
     fn find_leader(&mut self, view: &dyn View<P>, findings: &mut Findings) {
         let now = view.now();
-        let mut leaders = 0;
-        let mut effective = None;
-        for (node, leader) in live(view).filter(|(_, state)| state.leads()) {
-            leaders += 1;
-            let followers =
-                live(view).filter(|&(other, state)| is_led_well(view, (node, leader), (other, state)));
-            if followers.count() > view.nodes() as usize / 2 {
-                effective = effective.max(Some((leader.term(), node)));
-            }
-        }
+        let claimants = self.census.as_mut().map_or_else(|| claimants(view), |census| census.claimants(view));
+        let leaders = claimants.len() as u32;
+        let with_majority = claimants.iter().filter(|claimant| claimant.reached > view.nodes() as usize / 2);
+        let effective = with_majority.map(|claimant| (claimant.term, claimant.node)).max();
         if leaders != self.leaders {
             self.leaders = leaders;
             findings.series("leaders", now, f64::from(leaders));
@@ -502,6 +514,17 @@ fn live<P: Elector>(view: &dyn View<P>) -> impl Iterator<Item = (NodeId, &P)> {
     (0..view.nodes()).map(NodeId).filter_map(|node| view.state(node).map(|state| (node, state)))
 }
 
+/// Looks at all nodes.
+fn claimants<P: Elector>(view: &dyn View<P>) -> Vec<Claimant> {
+    let leaders = live(view).filter(|(_, state)| state.leads());
+    leaders
+        .map(|(node, leader)| {
+            let reached = live(view).filter(|&other| is_led_well(view, (node, leader), other)).count();
+            Claimant { node, term: leader.term(), reached }
+        })
+        .collect()
+}
+
 fn is_led_well<P: Elector>(view: &dyn View<P>, leader: (NodeId, &P), other: (NodeId, &P)) -> bool {
     follows(leader, other) && is_linked(view, leader.0, other.0)
 }
@@ -510,7 +533,7 @@ fn follows<P: Elector>((leader, leading): (NodeId, &P), (_, following): (NodeId,
     following.leader() == Some(leader) && following.term() == leading.term()
 }
 
-fn is_linked<P: Elector>(view: &dyn View<P>, one: NodeId, other: NodeId) -> bool {
+pub(super) fn is_linked<P: Elector>(view: &dyn View<P>, one: NodeId, other: NodeId) -> bool {
     one == other || view.linked(one, other) && view.linked(other, one)
 }
 

@@ -1,8 +1,11 @@
 //! A world with an election in it, and its probe.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
-use seedbed_contract::{CommandId, Duration, Findings, Life, NodeId, Observation, Probe, Subject, View};
+use seedbed_contract::{
+    CommandId, Duration, EffectOf, Findings, Life, NodeId, Observation, Probe, Subject, View,
+};
 use seedbed_core_elections::{Command, ElectionProbe, Elector};
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::Disturbance;
@@ -25,6 +28,7 @@ pub(crate) struct Bench<P: Subjected> {
 pub(crate) struct Eyes<P: Subjected> {
     pub(crate) probe: ElectionProbe<P>,
     pub(crate) findings: Findings,
+    pub(crate) reports_steps: bool,
 }
 
 impl<P: Subjected> Bench<P> {
@@ -33,7 +37,7 @@ impl<P: Subjected> Bench<P> {
         let config = Arc::new(P::config(settings, setup.nodes).unwrap());
         let probe = P::Probe::new(&*config, setup.nodes);
         let mut world = World::new(config, setup, JobRunner::registered());
-        let mut eyes = Eyes { probe, findings: Findings::default() };
+        let mut eyes = Eyes { probe, findings: Findings::default(), reports_steps: false };
         world.start(&mut eyes);
         Self { world, eyes }
     }
@@ -97,6 +101,11 @@ impl<P: Subjected> Eyes<P> {
 }
 
 impl<P: Subjected> Watch<P> for Eyes<P> {
+    fn stepped(&mut self, _: &World<P>, node: NodeId, _: &VecDeque<EffectOf<P>>) {
+        if self.reports_steps {
+            self.probe.note_step(node);
+        }
+    }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
         self.show(world, Observation::Sent { from, to, message });
     }

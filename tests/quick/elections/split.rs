@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_contract::Duration;
 use seedbed_core_elections::bully::{self, Bully};
 use seedbed_core_elections::raft::{self, Raft};
 use seedbed_core_elections::ring::{self, Ring};
@@ -49,4 +50,29 @@ fn raft_leads_where_the_majority_is() {
         assert_eq!([before.len(), apart.len(), after.len()], [1, 1, 1]);
         assert!(apart[0] <= 2, "node {} leads a minority", apart[0]);
     }
+}
+
+#[test]
+fn the_probe_of_a_large_cluster_finds_the_same_whether_it_hears_of_steps_or_not() {
+    const NODES: u32 = 70;
+    let [told, untold] = [true, false].map(|reports_steps| {
+        let mut bench: Bench<Raft> = Bench::new(&raft::Parameters::default(), setup(NODES, 1));
+        bench.eyes.reports_steps = reports_steps;
+        let mut leaders = Vec::new();
+        // After the short cut, all nodes still follow the old leader.
+        for cut_lasts in [Duration::from_millis(60), secs(2)] {
+            bench.run_for(secs(3));
+            let leader = bench.leader().expect("a whole network has a leader");
+            let others: Vec<u32> = (0..NODES).filter(|node| *node != leader).collect();
+            bench.cut(&[leader], &others);
+            bench.run_for(cut_lasts);
+            bench.crash(others[0]);
+            leaders.push(bench.leader());
+            // As in a run, the node restarts before the probe hears of the healing.
+            bench.world.heal(&mut bench.eyes);
+            leaders.push(bench.leader());
+        }
+        (leaders, bench.finish())
+    });
+    assert_eq!(told, untold);
 }

@@ -289,6 +289,7 @@ impl<P: Subject> Watch<P> for Observer<P> {
     }
     #[inline]
     fn stepped(&mut self, world: &World<P>, node: NodeId, _: &VecDeque<EffectOf<P>>) {
+        self.probe.note_step(node, world);
         self.read_meters(node, world);
     }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {

@@ -39,6 +39,14 @@ impl<P: Subject> Probes<P> {
         self.own.observe(what, view, findings);
     }
 
+    /// See [`Probe::note_step`]. Probes know only identities, so the steps of a second twin are not for them.
+    #[inline]
+    pub(crate) fn note_step(&mut self, node: NodeId, view: &dyn View<P>) {
+        if !self.has_liars || node.0 < view.nodes() {
+            self.own.note_step(node);
+        }
+    }
+
     /// A node has become Byzantine.
     pub(crate) fn mark(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
         self.has_liars = true;

@@ -3,7 +3,8 @@
 import importlib
 import os
 import sys
-from importlib.machinery import EXTENSION_SUFFIXES
+from contextlib import suppress
+from importlib.machinery import EXTENSION_SUFFIXES, SourceFileLoader
 
 from ._paths import forget_protocols, is_users, protocol_files
 
@@ -32,6 +33,9 @@ class Baseline:
         from . import _data
         from ._code import Code
 
+        # Its workers have inherited such a change, so it would not help to take that back here.
+        if _data.are_surroundings_changed:
+            return False
         places = {name: _place_of(sys.modules[name]) for name in sys.modules.keys() - self._kept_modules}
         for name, place in places.items():
             if place is None or not (place in protocol_files or is_users(place)):
@@ -40,7 +44,7 @@ class Baseline:
                 # Nobody can import machine code a second time.
                 return False
             else:
-                del sys.modules[name]
+                _forget_ambiguous_bytecode(sys.modules.pop(name))
         sys.path[:] = self._path
         sys.meta_path[:] = [finder for finder in sys.meta_path if not isinstance(finder, Code)]
         importlib.invalidate_caches()
@@ -50,6 +54,15 @@ class Baseline:
         _data.reported.clear()
         forget_protocols()
         return True
+
+
+def _forget_ambiguous_bytecode(module: object) -> None:
+    """Python knows a source by its size and the second of its last change. A search may write it again in that second."""
+    spec = getattr(module, "__spec__", None)
+    if spec is not None and isinstance(spec.loader, SourceFileLoader) and spec.cached:
+        with suppress(OSError):
+            if int(os.path.getmtime(spec.cached)) <= int(os.path.getmtime(spec.origin)):
+                os.remove(spec.cached)
 
 
 def _place_of(module: object) -> str | None:

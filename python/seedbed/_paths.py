@@ -73,6 +73,17 @@ def calling_line() -> str | None:
     return None
 
 
+def is_called_by_user(intermediaries: frozenset[str]) -> bool:
+    """Whether the user's code makes the present call itself, or only through these modules and packages."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None:
+        module = frame.f_globals.get("__name__") or ""
+        if module not in intermediaries and module.partition(".")[0] not in intermediaries:
+            return frame.f_code.co_filename in protocol_files or is_users(frame.f_code.co_filename)
+        frame = frame.f_back
+    return False
+
+
 def is_importing_library() -> bool:
     """Whether the present call comes from the top level of an installed module."""
     frame: FrameType | None = sys._getframe(1)

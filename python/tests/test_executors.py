@@ -4,14 +4,20 @@ import os
 import pickle
 import subprocess
 import sys
+import textwrap
+import time
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
 from contextlib import ExitStack
+from functools import partial
 from multiprocessing import get_context
+from unittest.mock import patch
+from uuid import uuid4
 
 import pytest
 import seedbed
 from conftest import REPOSITORY
-from seedbed._executors import task
+from seedbed._executors import dispatch, packages, task
+from seedbed._executors.messages import Question
 
 TINY = {"protocol": "bully", "cluster.nodes": 3, "run.duration": "1s"}
 LARGE = 200_000
@@ -31,16 +37,16 @@ READER = """
             if cx.dice.below(8) == 0:
                 helper.fail()
 """
-# The first run that fails on a Dask worker also kills that worker.
+# The first run that fails on a Dask worker also kills that worker. `os.environb` has the worker's own variables.
 HELPER = """
     import contextlib, os, signal
 
     FACTOR = 2
 
     def fail():
-        if "KILL_ONCE" in os.environ:
+        if b"KILL_ONCE" in os.environb:
             with contextlib.suppress(FileExistsError):
-                os.mkdir(os.environ["KILL_ONCE"])
+                os.symlink("nothing", os.environb[b"KILL_ONCE"])
                 os.kill(os.getppid(), signal.SIGKILL)
         raise ValueError("unlucky")
 """
@@ -80,6 +86,38 @@ class Inline(Executor):
 
     def answers(self):
         return sum(len(pickle.loads(result).answers) for result in self.results)
+
+    def questions(self):
+        obstacles = [pickle.loads(result).obstacle for result in self.results]
+        return [obstacle for obstacle in obstacles if isinstance(obstacle, Question)]
+
+
+class Apart(Inline):
+    """Its worker has the environment and the import path of the moment when it was made, and is new after `life` tasks."""
+
+    def __init__(self, life=1000):
+        super().__init__(tasks_max=100)
+        self.life = life
+        self.name = uuid4().hex
+        self.variables = dict(os.environ)
+        self.path = list(sys.path)
+
+    def submit(self, function, build, pickled):
+        packages.installed.cache_clear()
+        with patch.dict(os.environ, self.variables, clear=True), patch.object(sys, "path", self.path):
+            return super().submit(partial(function, name=f"{self.name}-{len(self.tasks) // self.life}"), build, pickled)
+
+
+def write_step(folder, step, top=""):
+    """Writes a protocol of one node, whose start does `step`. That may measure `self.value`."""
+    head = 'class Mine(seedbed.Node):\n    value = seedbed.Number("a result")\n    def on_start(self, cx, log):\n'
+    folder.protocol(f"import os\n{top}\n{head}{textwrap.indent(textwrap.dedent(step), ' ' * 8)}", nodes=1)
+
+
+def value_of_one_run(executor=None):
+    results = seedbed.run("mine.toml", seeds=1, report=False, executor=executor)
+    assert results.rows("violations") == []
+    return float(results.rows("runs")[0]["value"])
 
 
 def test_dask_gives_the_local_tables_although_a_worker_is_killed(folder):
@@ -121,6 +159,107 @@ def test_tasks_need_no_shared_folder_and_carry_large_data_once(folder, monkeypat
     folder.path.rename(folder.path.with_suffix(".moved"))
     again = [task.carry_out(task.build(), pickled, "elsewhere") for pickled in executor.tasks]
     assert pickle.loads(again[-1]).answers[0] == pickle.loads(executor.results[-1]).answers[0]
+
+
+def test_large_data_reaches_workers_that_end_after_its_delivery(folder):
+    folder.write("large.txt", "x" * LARGE)
+    write_step(folder, "self.value.set(SIZE)", top="SIZE = len(open('large.txt').read())")
+    assert value_of_one_run(Apart(life=2)) == LARGE
+
+
+def test_code_reads_the_variables_of_the_caller_and_only_those_travel(folder, monkeypatch):
+    step = """
+        assert os.environ["PYTHONHASHSEED"] == "0" and "ONLY_WORKER" not in os.environ
+        self.value.set(int(os.getenv("RATE")))
+    """
+    write_step(folder, step)
+    monkeypatch.setenv("RATE", "1")
+    monkeypatch.setenv("ONLY_WORKER", "1")
+    executor = Apart()
+    monkeypatch.delenv("ONLY_WORKER")
+    monkeypatch.setenv("UNREAD", "a private value")
+    for rate in (2, 3):
+        monkeypatch.setenv("RATE", str(rate))
+        assert value_of_one_run(executor) == rate
+    assert not any(b"a private value" in pickled for pickled in executor.tasks)
+    write_step(folder, "dict(os.environ)")
+    with pytest.raises(seedbed.SeedbedError, match=r"mine.py:\d+ lists all environment variables"):
+        value_of_one_run(executor)
+
+
+def test_a_package_that_the_worker_lacks_is_an_error_and_another_version_a_warning(folder, monkeypatch):
+    def install(version):
+        folder.write(f"{version}/site-packages/extra.py", f"VERSION = {version}")
+        folder.write(f"{version}/site-packages/extra-{version}.dist-info/METADATA", "")
+        monkeypatch.syspath_prepend(folder.path / f"{version}/site-packages")
+
+    without = Apart()
+    install(1)
+    older = Apart()
+    install(2)
+    top = "try: import extra\nexcept ImportError: extra = None\ntry: import nobody_has_this\nexcept ImportError: pass"
+    write_step(folder, "self.value.set(extra.VERSION if extra else 0)", top)
+    with pytest.raises(seedbed.SeedbedError, match="imports `extra`, which only the caller has"):
+        value_of_one_run(without)
+    with pytest.warns(UserWarning, match="has extra 1, but the caller has 2"):
+        assert value_of_one_run(older) == 1
+
+
+@pytest.mark.filterwarnings("ignore:.*lists a folder")
+def test_code_sees_the_folders_that_it_makes_and_enters(folder):
+    step = """
+        os.makedirs("data", exist_ok=True)
+        if not os.path.exists("made"):
+            os.mkdir("made")
+        home = os.getcwd()
+        try:
+            os.chdir("data")
+            number = open("number.txt").read()
+            os.chdir(home)
+            os.chdir("made")
+            pathlib.Path("copy.txt").write_text(number)
+            os.chdir(home)
+            assert os.listdir("made") == ["copy.txt"] and os.listdir("data") == ["number.txt"]
+            with tempfile.TemporaryDirectory() as temporary:
+                shutil.copyfile("made/copy.txt", f"{temporary}/last.txt")
+                self.value.set(int(next(pathlib.Path(temporary).iterdir()).read_text()))
+        finally:
+            shutil.rmtree("made")
+        assert not os.access("made", os.F_OK)
+    """
+    write_step(folder, step, top="import pathlib, shutil, tempfile")
+    folder.write("data/number.txt", "7")
+    executor = Inline()
+    assert value_of_one_run(executor) == 7
+    folder.path.rename(folder.path.with_suffix(".moved"))
+    again = task.carry_out(task.build(), executor.tasks[-1], "without the folder")
+    assert pickle.loads(again).answers == pickle.loads(executor.results[-1]).answers
+
+
+def test_many_small_files_of_one_folder_travel_together(folder, monkeypatch):
+    for number in range(30):
+        folder.write(f"traces/{number}.txt", str(number))
+    folder.write("traces/notes.md", "a private note")
+    write_step(folder, "self.value.set(sum(int(open(f'traces/{number}.txt').read()) for number in range(30)))")
+    executor = Inline()
+    assert value_of_one_run(executor) == sum(range(30))
+    assert len(executor.questions()) <= 4 and not any(b"a private note" in pickled for pickled in executor.tasks)
+    write_step(folder, "for number in range(30): os.path.exists(f'{number}/absent.txt')")
+    monkeypatch.setattr(dispatch, "_QUESTIONS_PER_ORDER_MAX", 1)
+    with pytest.raises(seedbed.SeedbedError, match="to fetch what it reads, now .*/1/absent.txt"):
+        value_of_one_run(executor)
+
+
+def test_the_relay_ends_with_its_command_although_dask_hangs():
+    source = """
+        import threading
+        from seedbed._executors import relay
+
+        relay._SECONDS_TO_STOP = 0
+        relay._connect = lambda address: threading.Event().wait()
+        relay.main("")
+    """
+    subprocess.run([sys.executable, "-c", textwrap.dedent(source)], stdin=subprocess.DEVNULL, check=True, timeout=60)
 
 
 def test_a_pool_of_processes_adds_seeds_like_a_local_call(folder):
@@ -209,6 +348,27 @@ def test_warm_calls_keep_their_processes_and_see_edited_files(folder, monkeypatc
         assert {float(run["value"]) for run in warm.rows("runs")} == {3 * value} and len(warm.inputs) == 1
         processes.add(warm.rows("runs")[0]["command_process"])
     assert len(processes) == 1
+
+
+def test_a_warm_call_sees_an_edit_that_keeps_the_size_and_the_second(folder, monkeypatch):
+    monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
+    monkeypatch.syspath_prepend(folder.path / "library")
+    write_step(folder, "self.value.set(far.VALUE)", top="import far")
+    # Nobody can rely on two calls within one second, so both versions get a time that no bytecode is later than.
+    moment = time.time() + 60
+    for value in (1, 2):
+        folder.write("library/far.py", f"VALUE = {value}")
+        os.utime("library/far.py", (moment, moment))
+        assert value_of_one_run() == value
+
+
+def test_a_warm_call_does_not_inherit_a_changed_environment(folder):
+    write_step(folder, "self.value.set(FOUND)", top="FOUND = int('MARK' in os.environ)")
+    source = (folder.path / "mine.py").read_text()
+    folder.write("mine.py", f"{source}\nos.environ['MARK'] = '1'")
+    value_of_one_run()
+    folder.write("mine.py", source)
+    assert value_of_one_run() == 0
 
 
 def test_a_call_without_a_report_has_all_tables(folder):

@@ -2,8 +2,8 @@
 
     the command           `link`                         keeps the journal, and decides which runs are needed
     the executor's owner  `dispatch`, `supply`, `pools`  makes tasks of orders; the caller of `seedbed.run`, or `relay`
-    the executor's worker `task`, `store`                keeps files and warm processes
-    its child             `child`, `files`, `imports`    does the runs, and sees the files of the command's machine
+    the executor's worker `task`, `store`                keeps files and warm processes, and compares `packages`
+    its child             `child`                        does the runs, with the caller's `files`, `imports` and `variables`
 
 Runs need a child, because only a new interpreter fixes the order of sets, and because they replace its clocks and its `random`.
 """

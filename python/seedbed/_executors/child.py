@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from .. import _native, _worker
-from . import imports
+from . import imports, variables
 from .files import CallersFiles
 from .messages import Failed, Job, Question, build, other_build
 
@@ -24,6 +24,7 @@ def main(job_file: Path, obstacle_file: Path) -> None:
 
     files = CallersFiles(str(store), stop)
     installed = imports.install(files)
+    variables.install(files)
 
     def prepare() -> dict[str, str]:
         job: Job = pickle.loads((store / job_file.read_text()).read_bytes())

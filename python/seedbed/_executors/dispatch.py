@@ -20,19 +20,23 @@ _TASK_SECONDS = 1.0
 _TASK_SECONDS_MIN = 0.1
 _ORDERS_PER_TASK_MAX = 1000
 _TRIES_MAX = 3
+_QUESTIONS_PER_ORDER_MAX = 200
 # Without an event, the number of workers is looked at so often.
 _LOOK_SECONDS = 1
-_SECONDS_BEFORE_NOTE = 5
+_SECONDS_BEFORE_WARNING = 5
 
 
 @dataclass(slots=True)
 class _Order:
     place: int
     encoded: bytes
-    # How often its process has ended, its task has failed, and its worker has lacked a blob.
+    # How often its process has ended, its task has failed, and its run has asked a question.
     deaths: int = 0
     failures: int = 0
+    questions: int = 0
+    # How often a worker has lacked a blob for it, and how often the delivery has then missed that worker.
     returns: int = 0
+    misses: int = 0
 
 
 class _Batch(NamedTuple):
@@ -70,7 +74,8 @@ class Dispatcher:
         # That number after the last delivery to each worker.
         self._last_delivery: dict[str, int] = {}
         self._seconds_per_order: float | None = None
-        self._note_at = time.monotonic() + _SECONDS_BEFORE_NOTE
+        self._other_packages: set[str] = set()
+        self._warn_at = time.monotonic() + _SECONDS_BEFORE_WARNING
 
     def next_other_event(self) -> object:
         """Works until the channel has an event that is not for the executor."""
@@ -118,17 +123,17 @@ class Dispatcher:
                 if isinstance(work, _Batch):
                     self._end_batch(self._supply, work, future)
                 else:
-                    self._end_delivery(work)
+                    self._end_delivery(work, future)
         if self._queue or self._under_way:
             self._submit_more(self._supply)
 
     def _submit_more(self, supply: Supply) -> None:
         slots = self._pool.slots()
         if slots > 0:
-            self._note_at = time.monotonic() + _SECONDS_BEFORE_NOTE
-        elif time.monotonic() >= self._note_at:
-            self._note_at = math.inf
-            self._say("note: the executor has no workers, so the experiment waits")
+            self._warn_at = time.monotonic() + _SECONDS_BEFORE_WARNING
+        elif time.monotonic() >= self._warn_at:
+            self._warn_at = math.inf
+            self._say("warning: the executor has no workers, so the experiment waits")
         slots = self._tasks_max or max(slots, 1)
         # A backlog is of use only once the right size of a task is known.
         backlog = 1 if self._tasks_max or self._seconds_per_order is None else self._pool.backlog
@@ -136,8 +141,9 @@ class Dispatcher:
         batches = len(self._under_way) - len(self._deliveries) + waiting
         while self._queue and batches < slots * backlog:
             orders = [self._queue.popleft() for _ in range(self._batch_size(slots))]
-            # Deliveries do not help if they miss their worker, or if each task gets a new one.
-            blobs = supply.all_blobs() if orders[0].returns >= _TRIES_MAX else []
+            # Deliveries do not help if they miss their worker, or if the executor replaces its workers after a few tasks.
+            carries_all = orders[0].misses >= _TRIES_MAX or orders[0].returns >= slots + _TRIES_MAX
+            blobs = supply.all_blobs() if carries_all else []
             task = supply.task([order.encoded for order in orders], blobs)
             self._watch(self._pool.submit(supply.build, task), _Batch(orders, self._deliveries_ended))
             batches += 1
@@ -158,12 +164,17 @@ class Dispatcher:
     def _put_back(self, orders: list[_Order]) -> None:
         self._queue.extendleft(reversed(orders))
 
-    def _end_delivery(self, delivery: _Delivery) -> None:
-        """Its result does not matter. If it has failed, the worker is gone or asks again."""
+    def _end_delivery(self, delivery: _Delivery, future: Future) -> None:
+        has_arrived = False
+        # If it has failed, the worker is gone or asks again.
+        with suppress(Exception):
+            result = future.result()
+            has_arrived = isinstance(result, bytes) and pickle.loads(result).worker == delivery.worker
         del self._deliveries[delivery.worker]
         self._deliveries_ended += 1
         self._last_delivery[delivery.worker] = self._deliveries_ended
         for batch in delivery.waiting:
+            batch.orders[0].misses += not has_arrived
             self._put_back(batch.orders)
 
     def _end_batch(self, supply: Supply, batch: _Batch, future: Future) -> None:
@@ -178,6 +189,9 @@ class Dispatcher:
         if isinstance(result, str):
             raise Refusal(result)
         done: Done = pickle.loads(result)
+        for difference in sorted(set(done.other_packages) - self._other_packages):
+            self._other_packages.add(difference)
+            self._say(f"warning: the worker {done.worker} has {difference}, so the results may differ from local ones")
         if done.answers:
             self._channel.send([Reply(order.place, answer) for order, answer in zip(batch.orders, done.answers, strict=False)])
             latest = done.seconds / len(done.answers)
@@ -190,9 +204,15 @@ class Dispatcher:
             case Failed(reason):
                 raise Refusal(f"the worker {done.worker} cannot do the runs: {reason}")
             case Question() as question:
+                rest[0].questions += 1
+                if rest[0].questions > _QUESTIONS_PER_ORDER_MAX:
+                    raise Refusal(
+                        f"a run has started {_QUESTIONS_PER_ORDER_MAX} times to fetch what it reads, now {question.name}: "
+                        "read the files when the module is imported, or join them"
+                    )
                 supply.answer(question)
-                # The job has new blobs, so a worker that lacks them says nothing against deliveries.
-                rest[0].returns = 0
+                # The job has new blobs, for which deliveries get new tries.
+                rest[0].returns = rest[0].misses = 0
             case Died(ending):
                 # A batch system may have killed the process. Only a run that ends it each time is at fault.
                 rest[0].deaths += 1

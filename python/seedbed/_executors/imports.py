@@ -10,9 +10,11 @@ from pathlib import Path
 from types import ModuleType
 
 from .. import _data
-from .._paths import is_users
+from .._paths import is_called_by_user, is_users
 from .files import CallersFiles
 from .messages import Failed, Question
+
+_INTERMEDIARIES = frozenset([__name__, "importlib"])
 
 
 def install(files: CallersFiles) -> list[str]:
@@ -29,6 +31,7 @@ def install(files: CallersFiles) -> list[str]:
         return _Finder(files, folder)
 
     sys.path_hooks.insert(0, finder_of)
+    sys.meta_path.append(_LastFinder(files))
     return list(sys.path)
 
 
@@ -43,6 +46,18 @@ def begin(callers_path: list[str], installed: list[str]) -> None:
 def _holds_packages(names: Iterable[str]) -> bool:
     """Whether pip has installed something into the folder with these entries."""
     return any(name.endswith(".dist-info") for name in names)
+
+
+class _LastFinder:
+    """Gets the modules that nobody has found. If only the worker lacks one, its `ImportError` must not become a run's result."""
+
+    def __init__(self, files: CallersFiles) -> None:
+        self._files = files
+
+    def find_spec(self, name: str, path: object, target: ModuleType | None = None) -> None:
+        # Libraries try many optional packages, and each question costs a process.
+        if path is None and is_called_by_user(_INTERMEDIARIES) and self._files.fact(Question("package", name)).errno is None:
+            self._files.stop(Failed(f"the code imports `{name}`, which only the caller has: install it on all machines"))
 
 
 class _Finder:

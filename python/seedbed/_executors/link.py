@@ -7,6 +7,7 @@ from pathlib import Path
 
 from .. import _data, _native
 from .._channel import Channel
+from . import packages
 from .messages import Begin, Failed, Orders, Origin, Reply, build
 
 
@@ -24,7 +25,7 @@ class Link:
             origin = Origin(
                 os.getcwd(), str(guest_folder), import_path, sorted(_data.reported), _native.kept_data_files(guest_folder)
             )
-        self._channel.send(Begin(build(), greeting, files, origin, self._tasks_max))
+        self._channel.send(Begin(build(), greeting, files, origin, self._tasks_max, packages.imported() if origin else {}))
 
     def submit(self, orders: list[bytes]) -> None:
         self._channel.send(Orders(orders))

@@ -4,6 +4,7 @@ import hashlib
 import os
 import platform
 import sys
+from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
@@ -52,6 +53,8 @@ class Begin(NamedTuple):
     # None if the experiment has no code in Python.
     origin: Origin | None
     tasks_max: int | None
+    # The versions of the installed packages that the code has imported.
+    packages: dict[str, str]
 
 
 class Orders(NamedTuple):
@@ -76,10 +79,11 @@ class Failed(NamedTuple):
 
 
 class Question(NamedTuple):
-    """What a run needs to know about an absolute path on the command's machine."""
+    """What a run needs to know about the command's machine."""
 
-    kind: Literal["read", "stat", "list"]
-    path: str
+    kind: Literal["read", "stat", "list", "variable", "package"]
+    # An absolute path, or the name of the environment variable or of the installed package.
+    name: str
 
 
 class Fact(NamedTuple):
@@ -90,6 +94,8 @@ class Fact(NamedTuple):
     status: os.stat_result | None = None
     # For each name, whether it is a folder.
     entries: dict[str, bool] | None = None
+    # None if the variable is not set.
+    value: str | None = None
 
 
 class Job(NamedTuple):
@@ -115,6 +121,7 @@ class Task(NamedTuple):
     needed: list[Digest]
     carried: dict[Digest, bytes]
     orders: list[bytes]
+    packages: dict[str, str]
 
 
 class Lacks(NamedTuple):
@@ -141,3 +148,5 @@ class Done(NamedTuple):
     seconds: float
     # What has kept it from the next order.
     obstacle: Obstacle | None
+    # What `packages.differences` returns there.
+    other_packages: Sequence[str] = ()

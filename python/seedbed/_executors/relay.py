@@ -2,6 +2,7 @@
 
 import os
 import sys
+import time
 from importlib import import_module
 from typing import Any
 
@@ -10,9 +11,12 @@ from .dispatch import Dispatcher
 from .messages import Failed
 from .pools import DaskPool
 
+# After the end of the command, the client has so long to cancel its tasks.
+_SECONDS_TO_STOP = 5
+
 
 def main(address: str) -> None:
-    channel = Channel.to_parent()
+    channel = Channel.to_parent(on_close=_end_soon)
     try:
         client = _connect(address)
     except ImportError as error:
@@ -28,6 +32,12 @@ def main(address: str) -> None:
         # The only other event is the end of the command.
         dispatcher.next_other_event()
         dispatcher.cancel()
+
+
+def _end_soon() -> None:
+    """Dask may wait without end for a lost result. Whoever reads the command's standard error would wait as long."""
+    time.sleep(_SECONDS_TO_STOP)
+    os._exit(0)
 
 
 def _connect(address: str) -> Any:

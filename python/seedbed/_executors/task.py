@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 
 from .. import _native
+from . import packages
 from .messages import Died, Digest, Done, Failed, Job, Lacks, Obstacle, Question, Task, build, other_build
 from .store import Store
 
@@ -100,7 +101,7 @@ class _Worker:
                 break
         if child.process.is_usable():
             self._idle.append(child)
-        return Done(self._name, answers, time.monotonic() - began, obstacle)
+        return Done(self._name, answers, time.monotonic() - began, obstacle, packages.differences(task.packages))
 
     def _child_for(self, job: Digest) -> _Child | Question | Failed:
         with self._lock:

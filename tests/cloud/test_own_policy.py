@@ -60,7 +60,7 @@ def test_a_policy_survives_failover_and_restore_and_guards_its_data(tmp_path):
         (tmp_path / "file").write_bytes(bytes(CHUNKS << 20))
         old.seedbed("files", "put", tmp_path / "file", "file")
         wait_for("one spare node", lambda: chunks_by_node(old) == [0, CHUNKS, CHUNKS])
-        assert "the state of `tasks` is not checked" in old.seedbed("cloud", "backup", tmp_path / "backup.tar").out
+        assert "the state of `scheduler` is not checked" in old.seedbed("cloud", "backup", tmp_path / "backup.tar").out
         alpha = old["alpha"]
         alpha.kill()
         assert_only_urgent_tasks_run(old)

@@ -73,8 +73,9 @@ fn each_built_in_protocol_is_hunted() {
     let list = Fixture::new("claims-list").seedbed(["list"]).out;
     let headings = list.lines().filter(|line| line.starts_with(char::is_lowercase));
     let mut protocols: BTreeSet<&str> = headings.filter_map(|line| Some(line.split_once(": ")?.0)).collect();
-    // It runs the user's executable, and promises nothing itself.
+    // These run the user's executables, and promise nothing themselves.
     protocols.remove("program");
+    protocols.remove("servers");
     assert_eq!(protocols, HUNTED.iter().copied().collect());
 }
 

@@ -46,6 +46,7 @@ pub mod reserved;
 mod speed;
 mod stopwatch;
 mod subject;
+mod system_input;
 pub mod testing;
 pub mod users;
 
@@ -73,6 +74,7 @@ pub use seedbed_settings::splitmix;
 pub use speed::Speed;
 pub use stopwatch::Stopwatch;
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};
+pub use system_input::SystemInput;
 
 #[doc(inline)]
 pub use seedbed_history as history;

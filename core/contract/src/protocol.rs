@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::policy::Policies;
-use super::{Context, Dice, Duration, InputOf, NodeId, Occasion};
+use super::{Context, Dice, Duration, InputOf, NodeId, Occasion, SystemInput, Time};
 
 /// The time after which a driver writes a [lazy](Protocol::is_lazy) record, if no other record has taken it along.
 pub const LAZY_DELAY: Duration = Duration::from_millis(10);
@@ -185,6 +185,22 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
     fn start_record(occasion: Occasion) -> Option<Self::Record> {
         let _ = occasion;
         None
+    }
+
+    /// Whether the node includes an operating system, which outlives the crash of its process. Only unmodified servers do.
+    fn has_operating_system(&self) -> bool {
+        false
+    }
+
+    /// Lets that operating system handle an input while the node is down. Returns the messages that it sends, such as those that
+    /// close and refuse connections. `now` is the steady clock of the node's last life.
+    fn step_operating_system(
+        &self,
+        input: SystemInput<&Self::Message>,
+        now: Time,
+    ) -> Vec<(NodeId, Self::Message)> {
+        let _ = (input, now);
+        Vec::new()
     }
 
     /// The timer that fires when the node must leave gracefully. In that step, the node can say goodbye and hand over its

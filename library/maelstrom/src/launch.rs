@@ -9,13 +9,13 @@ use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Files;
-use seedbed_contract::settings::Problem;
+use seedbed_contract::settings::{Problem, Span, Spanned};
 use seedbed_runner::run::programs::locate;
 
 use crate::definition::{Pace, Params};
 
 /// The variables by which programs find their runtimes and libraries. No other variable of the user reaches a program.
-const INHERITED: [&str; 20] = [
+pub(crate) const INHERITED: [&str; 20] = [
     "BUNDLE_GEMFILE",
     "CLASSPATH",
     "CONDA_PREFIX",
@@ -38,7 +38,8 @@ const INHERITED: [&str; 20] = [
     "VIRTUAL_ENV",
 ];
 /// If Python wrote its cache in one run and read it in the next, its objects would have other addresses.
-const FIXED: [(&str, &str); 3] = [("LANG", "C.UTF-8"), ("TZ", "UTC"), ("PYTHONDONTWRITEBYTECODE", "1")];
+pub(crate) const FIXED: [(&str, &str); 3] =
+    [("LANG", "C.UTF-8"), ("TZ", "UTC"), ("PYTHONDONTWRITEBYTECODE", "1")];
 
 #[derive(Debug)]
 pub(crate) struct Launch {
@@ -60,11 +61,7 @@ impl Launch {
         };
         let bin =
             locate(&params.bin, files).or_else(|why| in_path(&params.bin).ok_or(why)).map_err(missing)?;
-        if !is_executable(&bin) {
-            let help =
-                "run `chmod +x` on it. A script also needs a first line such as `#!/usr/bin/env python3`";
-            return Err(wrong(format!("{} is not executable", bin.display())).help(help));
-        }
+        check_executable(&bin, params.bin.span)?;
         // The program runs in an empty folder, where a relative path would lead nowhere.
         let args = params
             .args
@@ -73,10 +70,7 @@ impl Launch {
             .collect();
         let mut env = Vec::new();
         for variable in &params.env {
-            let pair = variable.split_once('=').filter(|(name, _)| !name.is_empty());
-            let (name, value) = pair.ok_or_else(|| {
-                Problem::new(variable.span, "this is not a variable").expected("NAME=VALUE")
-            })?;
+            let (name, value) = split_variable(variable)?;
             env.push((name.into(), value.into()));
         }
         Ok(Self { bin, args, env, pace: params.pace, start_gap: params.start_gap.unwrap_or(Duration::ZERO) })
@@ -84,28 +78,40 @@ impl Launch {
 
     /// The command for a node with this folder. The first one for a program says what will run.
     pub(crate) fn command(&self, folder: &Path) -> Command {
-        self.announce();
+        announce(&self.bin, &self.args);
         let inherited = INHERITED.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
         let mut command = Command::new(&self.bin);
         command.args(&self.args).current_dir(folder).env_clear();
         command.envs(inherited).envs(FIXED).env("TMPDIR", folder).envs(self.env.iter().cloned());
         command
     }
+}
 
-    fn announce(&self) {
-        static ANNOUNCED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-        let words = std::iter::once(self.bin.as_os_str()).chain(self.args.iter().map(OsString::as_os_str));
-        let line = words
-            .map(|word| shown(Path::new(word)))
-            .collect::<Vec<_>>()
-            .join(" ")
-            .replace(char::is_control, " ");
-        let mut announced = ANNOUNCED.lock().unwrap_or_else(PoisonError::into_inner);
-        if !announced.contains(&line) {
-            // Nobody may be listening.
-            let _ = writeln!(std::io::stderr(), "running {line}");
-            announced.insert(line);
-        }
+pub(crate) fn check_executable(program: &Path, span: Span) -> Result<(), Problem> {
+    if is_executable(program) {
+        return Ok(());
+    }
+    let help = "run `chmod +x` on it. A script also needs a first line such as `#!/usr/bin/env python3`";
+    Err(Problem::new(span, format!("{} is not executable", program.display())).help(help))
+}
+
+/// The name and the value.
+pub(crate) fn split_variable(variable: &Spanned<String>) -> Result<(&str, &str), Problem> {
+    let pair = variable.split_once('=').filter(|(name, _)| !name.is_empty());
+    pair.ok_or_else(|| Problem::new(variable.span, "this is not a variable").expected("NAME=VALUE"))
+}
+
+/// Says what will run, once for each command.
+pub(crate) fn announce(program: &Path, args: &[OsString]) {
+    static ANNOUNCED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let words = std::iter::once(program.as_os_str()).chain(args.iter().map(OsString::as_os_str));
+    let line =
+        words.map(|word| shown(Path::new(word))).collect::<Vec<_>>().join(" ").replace(char::is_control, " ");
+    let mut announced = ANNOUNCED.lock().unwrap_or_else(PoisonError::into_inner);
+    if !announced.contains(&line) {
+        // Nobody may be listening.
+        let _ = writeln!(std::io::stderr(), "running {line}");
+        announced.insert(line);
     }
 }
 
@@ -118,7 +124,7 @@ fn shown(path: &Path) -> String {
 }
 
 /// The file that a shell would run for a name without a slash.
-fn in_path(name: &str) -> Option<PathBuf> {
+pub(crate) fn in_path(name: &str) -> Option<PathBuf> {
     let folders = std::env::var_os("PATH").filter(|_| !name.contains(std::path::is_separator))?;
     let file = format!("{name}{}", std::env::consts::EXE_SUFFIX);
     let mut files = std::env::split_paths(&folders)

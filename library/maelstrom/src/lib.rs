@@ -1,4 +1,4 @@
-//! Programs in any language as nodes: the protocol `program`, and the command `seedbed maelstrom`.
+//! Programs in any language as nodes: the protocols `program` and `servers`, and the command `seedbed maelstrom`.
 //!
 //! A program exchanges lines of JSON over its standard streams, as with Jepsen's Maelstrom. Each step of its node writes one line,
 //! and lets the program run until all its threads wait. The lines that it has printed become effects, and its earliest deadline
@@ -11,6 +11,7 @@ mod launch;
 mod logs;
 mod node;
 mod process;
+mod servers;
 mod wire;
 
 use std::sync::Arc;
@@ -21,14 +22,18 @@ use seedbed_runner::run::Registry;
 
 use self::definition::Programs;
 use self::logs::Logs;
+use self::servers::Servers;
 
 /// The name of the protocol. A scenario names the program itself in `[params]`.
 pub const PROTOCOL: &str = "program";
 
-/// Adds the protocol `program`. It runs only in the simulator, so no peer and no join token can start a program.
+/// The name of the protocol whose programs have sockets and files.
+pub const SERVERS: &str = "servers";
+
+/// Adds the protocols `program` and `servers`. They run only in the simulator, so no peer and no join token can start a program.
 #[must_use]
 pub fn register(registry: Registry) -> Registry {
-    register_with(registry, None)
+    Program::new(Arc::new(Servers::default())).add_to(register_with(registry, None), SERVERS, None)
 }
 
 fn register_with(registry: Registry, logs: Option<Arc<Logs>>) -> Registry {

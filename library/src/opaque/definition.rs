@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{Node, Problems, Shape, Value};
-use seedbed_contract::{Check, Dice, Metric, Turn};
+use seedbed_contract::{Check, Dice, Metric, NodeId, SystemInput, Time, Turn};
 use seedbed_runner::run::Nature;
-use seedbed_runner::scenario::ClassSpec;
+use seedbed_runner::scenario::{ClassSpec, Scenario};
 
 use super::{Instance, Onlooker};
 use crate::library::{Command, Description};
@@ -76,6 +76,25 @@ pub trait Definition: Send + Sync + 'static {
         None
     }
 
+    /// See [`of_scenario`](seedbed_runner::run::Description::of_scenario).
+    ///
+    /// # Errors
+    /// All that it has against the scenario.
+    fn of_scenario(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<Option<Arc<dyn Definition>>, Problems> {
+        let _ = (scenario, params, files);
+        Ok(None)
+    }
+
+    /// See [`client_nodes`](seedbed_runner::run::Description::client_nodes).
+    fn client_nodes(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
+
     /// See [`around_run`](seedbed_runner::run::Description::around_run).
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         let _ = seed;
@@ -106,6 +125,17 @@ pub trait Configured: Send + Sync {
     fn crash_stop(&self, nodes: u32) -> Option<u32> {
         let _ = nodes;
         None
+    }
+
+    /// See [`Protocol::step_operating_system`](seedbed_contract::Protocol::step_operating_system). Only [`Nature::Servers`] has one.
+    fn step_operating_system(
+        &self,
+        node: NodeId,
+        input: SystemInput<&[u8]>,
+        now: Time,
+    ) -> Vec<(NodeId, Vec<u8>)> {
+        let _ = (node, input, now);
+        Vec::new()
     }
 
     /// Makes the probe of a run.

@@ -7,8 +7,10 @@ use std::sync::Arc;
 use seedbed_contract::history::Operation;
 use seedbed_contract::ready::{Claim, fingerprint};
 use seedbed_contract::{
-    Answer, Context, Dice, Duration, Input, InputOf, NodeId, Protocol, Store, Subject, Time, Turn,
+    Answer, Context, Dice, Duration, Input, InputOf, NodeId, Protocol, Store, Subject, SystemInput, Time,
+    Turn,
 };
+use seedbed_runner::run::Nature;
 use serde::{Serialize, Serializer};
 
 use super::onlooker::OpaqueProbe;
@@ -257,6 +259,16 @@ impl Protocol for Opaque {
             }
         };
         self.call(call, cx);
+    }
+
+    fn has_operating_system(&self) -> bool {
+        self.config.program.configured.nature() == Nature::Servers
+    }
+
+    fn step_operating_system(&self, input: SystemInput<&Bytes>, now: Time) -> Vec<(NodeId, Bytes)> {
+        let ConfiguredProgram { configured, printers, .. } = &self.config.program;
+        let messages = configured.step_operating_system(self.me, input.map(Bytes::as_ref), now);
+        messages.into_iter().map(|(to, bytes)| (to, Bytes::new(printers.messages, bytes))).collect()
     }
 
     fn leave_timer() -> Option<Timer> {

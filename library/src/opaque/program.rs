@@ -5,10 +5,10 @@ use std::sync::Arc;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::ready::{ANSWERED, CONVERGED, PROGRESS, fingerprint};
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value};
-use seedbed_contract::{Check, FaultKind, Metric};
+use seedbed_contract::{Check, FaultKind, Metric, NodeId};
 use seedbed_runner::run::driver::Driver;
 use seedbed_runner::run::{self, Registry};
-use seedbed_runner::scenario::ClassSpec;
+use seedbed_runner::scenario::{ClassSpec, Scenario};
 
 use super::node::Config;
 use super::values::add_printer;
@@ -174,6 +174,18 @@ impl run::Description<Opaque> for Registered {
     }
     fn nature(&self, config: &Config) -> run::Nature {
         config.program.configured.nature()
+    }
+    fn of_scenario(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<Option<Arc<dyn run::Description<Opaque>>>, Problems> {
+        let special = self.definition.of_scenario(scenario, params, files)?;
+        Ok(special.map(|definition| Arc::new(Self { definition, printers: self.printers }) as _))
+    }
+    fn client_nodes(&self) -> Vec<NodeId> {
+        self.definition.client_nodes()
     }
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         self.definition.around_run(seed, run);

@@ -26,6 +26,8 @@ pub enum Failure {
     Blocked(Duration),
     /// In so much real time, the machine has given it too little CPU time to tell whether it hangs.
     Starved(Duration),
+    /// It has gone beyond a limit of its simulated machine, such as "1000 open sockets".
+    Limit(String),
 }
 
 impl Failure {
@@ -65,6 +67,7 @@ impl fmt::Display for Failure {
                 write!(f, "has written more than {bytes} bytes without waiting for anything")
             }
             Self::TooManyThreads(threads) => write!(f, "has more than {threads} threads"),
+            Self::Limit(limit) => write!(f, "has more than {limit}, which is a limit of Seedbed"),
             Self::System(error) => write!(f, "cannot be traced: {error}"),
         }
     }

@@ -15,15 +15,22 @@
 //!
 //! A seccomp filter stops the program at each system call that waits, or that depends on time or chance, and ptrace lets the
 //! tracer answer it. One thread runs at a time, until it waits. Computing takes no time, and nothing preempts a thread, so data
-//! races stay hidden. **The tracer is not a sandbox**: the program can use all files of its user. Its packets reach only its own
-//! sockets, and the Unix sockets in the working folder of its command.
+//! races stay hidden. No program gets a real network socket: the tracer has its own TCP and UDP.
+//!
+//! A [`Traced`] program is alone, and has the real files. A [`Machine`] has a place in a simulated [`Network`], and a disk that
+//! can lose its power. **Neither is a sandbox**: a program can read all files of its user.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod bells;
 mod calls;
 mod clock;
+mod disk;
 mod failure;
 mod filter;
 mod image;
+mod machine;
+mod net;
+mod refusal;
 mod scheduler;
 #[expect(unsafe_code, reason = "ptrace, and the code between fork and exec, have no safe interface")]
 mod system;
@@ -36,8 +43,13 @@ use std::net::SocketAddr;
 use std::process::Command;
 use std::time::Duration;
 
+pub use disk::{HOME, Layout, OWN_FOLDERS};
 pub use failure::Failure;
+pub use machine::{Event, Machine, Variation};
+pub use net::{Host, Network, Outgoing, Packet};
+pub use refusal::Refusal;
 use scheduler::Tracer;
+pub use system::cores::Pinned;
 
 /// The clocks of a program, in nanoseconds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -91,7 +103,7 @@ impl Traced {
     /// # Errors
     /// If the program cannot be started, or the system forbids tracing.
     pub fn start(command: Command, seed: u64, limits: Limits) -> Result<Self, Failure> {
-        Tracer::start(command, seed, limits).map(Self)
+        Tracer::start(command, seed, limits, false).map(Self)
     }
 
     /// Adds bytes to its standard input.
@@ -104,7 +116,10 @@ impl Traced {
     /// # Errors
     /// Why it cannot continue. Its output so far is still there.
     pub fn run(&mut self, clocks: Clocks) -> Result<(), Failure> {
-        self.0.run(clocks)
+        let done = self.0.run(clocks);
+        // Nobody asks for them.
+        self.0.kernel.events.clear();
+        done
     }
 
     /// Returns what it has written since the last call.
@@ -121,7 +136,7 @@ impl Traced {
     /// The time of its steady clock at which it must run again, even without input.
     #[must_use]
     pub fn deadline(&self) -> Option<u64> {
-        self.0.deadline()
+        self.0.deadline().into_iter().chain(self.0.kernel.net.deadline()).min()
     }
 }
 

@@ -11,17 +11,31 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use syscalls::Sysno;
 
-use crate::calls::{Answer, FileId, Semaphore};
+use crate::bells::Bells;
+use crate::calls::{Answer, FileId, Semaphore, SocketNames};
 use crate::clock::Clock;
-use crate::filter::FILTER;
-use crate::system::{self, Change, Id, Memory};
-use crate::threads::{Call, Process, Resume, State, Thread, Wait};
+use crate::machine::{Event, Kernel, Variation};
+use crate::system::{self, Change, Id, Lookup, Memory, Registers};
+use crate::threads::{Call, Ended, Identity, Process, Resume, State, Thread, Wait};
 use crate::watchdog::Watch;
-use crate::{Clocks, Failure, Limits, Output, image};
+use crate::{Clocks, Failure, Limits, Output, filter, image};
 
 /// Linux gives no process a number from here on.
-const VIRTUAL_IDS_FROM: Id = 1 << 22;
+pub(crate) const VIRTUAL_IDS_FROM: Id = 1 << 22;
 const VIRTUAL_IDS: u32 = 1 << 24;
+/// The numbers of further threads begin so far above that of the first process.
+const THREADS_ABOVE: Id = 1 << 25;
+/// If the order of threads is shuffled, a thread loses its turn at one in so many calls.
+const CALLS_PER_SWITCH: u32 = 10;
+/// A thread that makes so many calls without a rest is in an endless loop, and would stop the time. From then on, it is held back
+/// for some nanoseconds after each few calls.
+const RESTLESS_CALLS_MAX: u32 = 30_000;
+const CALLS_PER_HOLD: u32 = 50;
+const HOLD_NANOS: u64 = 10_000_000;
+/// The result of a call that a signal has interrupted, within the kernel.
+const ERESTARTSYS: i64 = 512;
+/// The length of the instruction `syscall`.
+const CALL_BYTES: u64 = 2;
 
 /// The pipes of the standard streams.
 pub(crate) struct Streams {
@@ -52,15 +66,33 @@ pub(crate) struct Tracer {
     pub(crate) folder: Option<PathBuf>,
     pub(crate) first_lost_datagram: Option<SocketAddr>,
     pub(crate) semaphores: Vec<Semaphore>,
+    pub(crate) socket_names: SocketNames,
+    /// What outlives the program, if that is on a simulated machine.
+    pub(crate) kernel: Kernel,
+    pub(crate) bells: Bells,
+    pub(crate) variation: Variation,
+    /// It decides the variations, so that the program gets the same random bytes with and without them.
+    pub(crate) chance: ChaCha8Rng,
+    /// The virtual numbers of processes that have ended, by their real ones. The signal of an end may come after the wait for it.
+    pub(crate) former_ids: BTreeMap<Id, Id>,
+    /// Whether the program itself has sent `SIGKILL`.
+    pub(crate) has_killed: bool,
     /// New threads that have stopped before their parents have reported them.
     newborn: Vec<Id>,
     last_virtual_id: Id,
+    last_virtual_thread: Id,
     has_failed: bool,
     watch: Watch,
 }
 
 impl Tracer {
-    pub(crate) fn start(mut command: Command, seed: u64, limits: Limits) -> Result<Self, Failure> {
+    /// With `has_disk`, the caller must give it a [`Kernel`] with a disk before it runs.
+    pub(crate) fn start(
+        mut command: Command,
+        seed: u64,
+        limits: Limits,
+        has_disk: bool,
+    ) -> Result<Self, Failure> {
         let ((input_reader, input), (standard, standard_writer)) = (io::pipe()?, io::pipe()?);
         let (errors, errors_writer) = io::pipe()?;
         system::set_nonblocking(&input)?;
@@ -73,7 +105,11 @@ impl Tracer {
         // In a group of its own, it gets no Ctrl-C from the terminal.
         command.stdin(input_reader).stdout(standard_writer).stderr(errors_writer).process_group(0);
         let folder = command.get_current_dir().and_then(|folder| folder.canonicalize().ok());
-        let root = system::start_traced(command, &FILTER).map_err(|error| {
+        let started = match has_disk {
+            true => system::start_traced(command, &filter::WITH_DISK, Lookup::Exact),
+            false => system::start_traced(command, &filter::WITHOUT_DISK, Lookup::InPath),
+        };
+        let (root, first_change) = started.map_err(|error| {
             // The child can report only the number of its error.
             let call =
                 if system::allows_fixed_addresses() { "`ptrace` or `seccomp`" } else { "`personality`" };
@@ -84,7 +120,7 @@ impl Tracer {
         let mut tracer = Self {
             root,
             limits,
-            threads: vec![Thread::new(root, root)],
+            threads: vec![Thread::new(root, virtual_id, root)],
             processes: BTreeMap::new(),
             clock: Clock::default(),
             random,
@@ -95,17 +131,25 @@ impl Tracer {
             folder,
             first_lost_datagram: None,
             semaphores: Vec::new(),
+            socket_names: SocketNames::default(),
+            kernel: Kernel::default(),
+            bells: Bells::default(),
+            variation: Variation::default(),
+            chance: ChaCha8Rng::seed_from_u64(!seed),
+            former_ids: BTreeMap::new(),
+            has_killed: false,
             newborn: Vec::new(),
             last_virtual_id: virtual_id,
+            last_virtual_thread: virtual_id + THREADS_ABOVE,
             has_failed: false,
             watch: Watch::new(root, limits.run_time_max),
         };
-        // It stops by itself when it has loaded its program.
-        if let Some((_, Change::Ended(status))) = system::next_change(root)? {
+        if let Some(Change::Ended(status)) = first_change {
             return Err(Failure::Exited(status));
         }
         system::follow(root)?;
-        let process = Process::new(root, virtual_id, None, 0)
+        let identity = Identity { process: virtual_id, group: virtual_id, session: virtual_id };
+        let process = Process::new(root, identity, None, 0)
             .map_err(|error| Failure::at_start("`pidfd_open`", error))?;
         process
             .descriptors
@@ -121,6 +165,7 @@ impl Tracer {
             return Err(io::Error::other("it has failed before").into());
         }
         self.clock.set(clocks);
+        self.kernel.net.advance(clocks.steady);
         self.watch.beat();
         let done = self.run_all();
         self.watch.beat();
@@ -132,24 +177,31 @@ impl Tracer {
     pub(crate) fn deadline(&self) -> Option<u64> {
         let of_threads = self.threads.iter().filter_map(|thread| match &thread.state {
             State::Waiting(wait) => wait.deadline,
+            State::Held(until) => *until,
             _ => None,
         });
-        of_threads
-            .chain(self.processes.values().flat_map(|process| &process.timers).map(|timer| timer.deadline))
-            .min()
+        of_threads.chain(self.deadline_of_timers()).min()
     }
 
     /// Gives the threads their turns, until none of them can run.
     fn run_all(&mut self) -> Result<(), Failure> {
+        system::await_starts();
         let (mut next, mut passed_over) = (0, 0);
         while passed_over < self.threads.len() {
             if passed_over == 0 {
                 self.feed()?;
                 self.fire_timers()?;
+                self.update_bells()?;
+                if self.variation.shuffles_threads {
+                    next = self.chance.next_u32() as usize;
+                }
             }
             let index = next % self.threads.len();
             passed_over = if self.take_turn(index)? { 0 } else { passed_over + 1 };
             next = index + 1;
+        }
+        for thread in self.threads.iter_mut().filter(|thread| !matches!(thread.state, State::Held(_))) {
+            thread.restless_calls = 0;
         }
         Ok(())
     }
@@ -175,6 +227,15 @@ impl Tracer {
                 self.threads[index].state = lending;
                 return Ok(false);
             }
+            held @ State::Held(Some(until)) if until > self.clock.steady => {
+                self.threads[index].state = held;
+                return Ok(false);
+            }
+            State::Held(_) => {
+                if !self.take_call(id, process)? {
+                    return Ok(true);
+                }
+            }
             State::Waiting(mut wait) => {
                 let progress = wait.awaited.progress();
                 let Some(resume) = self.end_of(&mut wait, index)? else {
@@ -182,7 +243,7 @@ impl Tracer {
                     self.threads[index].state = State::Waiting(wait);
                     return Ok(has_progress);
                 };
-                answer(wait.call, resume)?;
+                self.answer(&wait.call, resume)?;
             }
         }
         self.clock.refill();
@@ -193,6 +254,7 @@ impl Tracer {
     fn run_thread(&mut self, mut thread: Id, process: Id) -> Result<(), Failure> {
         let mut signal = 0;
         loop {
+            self.prepare_resume(thread)?;
             let clock = self.processes[&process].clock;
             self.clock.copy_to(Memory(thread), clock)?;
             system::resume(thread, std::mem::take(&mut signal))?;
@@ -205,7 +267,9 @@ impl Tracer {
                 Change::Event(event) => {
                     self.clock.copy_from(Memory(thread), clock)?;
                     let goes_on = match event {
-                        libc::PTRACE_EVENT_SECCOMP => self.take_call(thread, process)?,
+                        libc::PTRACE_EVENT_SECCOMP => {
+                            !self.hold_back(thread) && self.take_call(thread, process)?
+                        }
                         _ => self.adopt(thread, process, event)?,
                     };
                     if !goes_on {
@@ -214,10 +278,43 @@ impl Tracer {
                 }
                 Change::Signal(number) => {
                     self.clock.copy_from(Memory(thread), clock)?;
-                    signal = self.signal_to_deliver(thread, number)?;
+                    signal = self.signal_to_deliver(thread, process, number)?;
                 }
             }
         }
+    }
+
+    fn prepare_resume(&mut self, id: Id) -> io::Result<()> {
+        let thread = self.thread_mut(id);
+        thread.is_past_call = false;
+        // The kernel would return the real number of the new process.
+        if let Some(child) = thread.forked.take() {
+            system::finish_call(id)?;
+            system::set_registers(id, &Registers { rax: child as u64, ..system::registers(id)? })?;
+        }
+        Ok(())
+    }
+
+    /// Decides whether a thread loses its turn at a call. Only a program on a simulated machine ever does.
+    fn hold_back(&mut self, id: Id) -> bool {
+        if !self.kernel.has_disk() {
+            return false;
+        }
+        let switches =
+            self.variation.shuffles_threads && self.chance.next_u32().is_multiple_of(CALLS_PER_SWITCH);
+        let later = self.clock.deadline_after(HOLD_NANOS);
+        let thread = self.thread_mut(id);
+        thread.restless_calls += 1;
+        if thread.restless_calls >= RESTLESS_CALLS_MAX {
+            thread.restless_calls -= CALLS_PER_HOLD;
+            thread.state = State::Held(Some(later));
+            self.kernel.report(Event::Restless);
+            return true;
+        }
+        if switches {
+            thread.state = State::Held(None);
+        }
+        switches
     }
 
     /// Waits until the thread that runs has stopped or ended. If its whole process has ended, it waits for all of that.
@@ -256,6 +353,7 @@ impl Tracer {
     fn next_change(&mut self) -> Result<(Id, Change), Failure> {
         let (id, change) =
             system::next_change(self.root)?.ok_or_else(|| io::Error::other("its processes are gone"))?;
+        system::await_starts();
         match change {
             Change::Ended(status) => self.ended(id, status)?,
             _ if self.thread(id).is_none() => self.newborn.push(id),
@@ -270,13 +368,26 @@ impl Tracer {
         // The kernel reports the first thread of a process after all others.
         let Some(process) = self.processes.remove(&id) else { return Ok(()) };
         self.watch.remove(id);
-        if id == self.root {
+        // On a simulated machine, a script may start a server in the background, and end.
+        let is_end = match self.kernel.has_disk() {
+            true => self.processes.is_empty() || id == self.root && !status.success(),
+            false => id == self.root,
+        };
+        if is_end {
             return Err(Failure::Exited(status));
         }
         self.end_loan(id);
+        self.former_ids.insert(id, process.identity.process);
         if let Some(parent) = process.parent {
-            self.processes.get_mut(&parent).into_iter().for_each(|parent| parent.ended_children.push(id));
+            let ended = Ended { id, identity: process.identity };
+            self.processes.get_mut(&parent).into_iter().for_each(|parent| parent.ended_children.push(ended));
             self.note_signal(parent);
+        }
+        // Its children may have asked for a signal at the end of their parent.
+        let children = self.processes.iter().filter(|(_, child)| child.parent == Some(id));
+        for orphan in children.map(|(orphan, _)| *orphan).collect::<Vec<_>>() {
+            self.process_mut(orphan).parent = None;
+            self.note_signal(orphan);
         }
         Ok(())
     }
@@ -284,11 +395,13 @@ impl Tracer {
     /// A process has loaded a program, and lost all its other threads.
     fn loaded(&mut self, id: Id) -> io::Result<()> {
         self.threads.retain(|thread| thread.process != id);
-        self.threads.push(Thread::new(id, id));
+        self.threads.push(Thread::new(id, self.processes[&id].identity.process, id));
         self.end_loan(id);
         let mut random = [0; 16];
         self.random.fill_bytes(&mut random);
-        self.process_mut(id).clock = image::prepare(id, random)?;
+        let process = self.process_mut(id);
+        process.clock = image::prepare(id, random)?;
+        process.timers.survive_exec();
         Ok(())
     }
 
@@ -308,13 +421,18 @@ impl Tracer {
         }
         self.newborn.retain(|id| *id != child);
         let is_thread = system::signal_thread(process, child, 0).is_ok();
-        if !is_thread {
+        if is_thread {
+            self.last_virtual_thread += 1;
+            self.threads.push(Thread::new(child, self.last_virtual_thread, process));
+        } else {
             self.watch.add(child);
             self.last_virtual_id += 1;
-            let clock = self.processes[&process].clock;
-            self.processes.insert(child, Process::new(child, self.last_virtual_id, Some(process), clock)?);
+            let Process { clock, identity, .. } = self.processes[&process];
+            let identity = Identity { process: self.last_virtual_id, ..identity };
+            self.processes.insert(child, Process::new(child, identity, Some(process), clock)?);
+            self.threads.push(Thread::new(child, identity.process, child));
+            self.thread_mut(parent).forked = Some(identity.process);
         }
-        self.threads.push(Thread::new(child, if is_thread { process } else { child }));
         if self.threads.len() > self.limits.threads_max {
             return Err(Failure::TooManyThreads(self.limits.threads_max));
         }
@@ -328,16 +446,49 @@ impl Tracer {
     fn take_call(&mut self, thread: Id, process: Id) -> Result<bool, Failure> {
         let registers = system::registers(thread)?;
         // Runtimes try calls that are newer than this list, and do without them on an older kernel.
-        let name = Sysno::new(registers.orig_rax as usize).unwrap_or(Sysno::io_uring_setup);
+        let name = Sysno::new(registers.orig_rax as usize).unwrap_or(Sysno::rseq);
         let call = Call { thread, process, name, registers };
         match self.answer_to(&call)? {
-            Answer::Now(resume) => answer(call, resume).map(|()| true).map_err(Failure::from),
+            Answer::Now(resume) => self.answer(&call, resume).map(|()| true).map_err(Failure::from),
             Answer::Later { awaited, deadline } => {
                 self.thread_mut(thread).state = State::Waiting(Box::new(Wait { call, awaited, deadline }));
                 Ok(false)
             }
             Answer::Never => Ok(false),
         }
+    }
+
+    /// Lets the kernel carry out another call in the place of the present one, and returns its result. It must not wait. The thread
+    /// stays stopped, and can no longer [proceed](Resume::Proceed).
+    pub(crate) fn carry_out(&mut self, call: &Call, name: Sysno, arguments: [u64; 6]) -> io::Result<i64> {
+        assert!(!std::mem::replace(&mut self.thread_mut(call.thread).is_past_call, true));
+        system::set_registers(call.thread, &call.registers_for(name, arguments))?;
+        system::finish_call(call.thread)
+    }
+
+    fn answer(&mut self, call: &Call, resume: Resume) -> io::Result<()> {
+        /// The kernel skips a call without a valid number.
+        const NO_CALL: u64 = u64::MAX;
+        let is_past_call = self.thread_mut(call.thread).is_past_call;
+        let own = call.registers;
+        let registers = match resume {
+            Resume::Proceed => {
+                assert!(!is_past_call);
+                return Ok(());
+            }
+            Resume::Return(result) => Registers { orig_rax: NO_CALL, rax: result as u64, ..own },
+            Resume::Restart => {
+                Registers { orig_rax: NO_CALL, rax: own.orig_rax, rip: own.rip - CALL_BYTES, ..own }
+            }
+            Resume::Interrupted => {
+                // The kernel looks at this result only at the end of a call that it has carried out.
+                if !is_past_call {
+                    self.carry_out(call, Sysno::getpid, call.arguments())?;
+                }
+                Registers { rax: -ERESTARTSYS as u64, ..own }
+            }
+        };
+        system::set_registers(call.thread, &registers)
     }
 
     pub(crate) fn thread(&self, id: Id) -> Option<&Thread> {
@@ -351,13 +502,6 @@ impl Tracer {
     pub(crate) fn process_mut(&mut self, id: Id) -> &mut Process {
         self.processes.get_mut(&id).expect("the process of a thread is known")
     }
-}
-
-fn answer(Call { thread, mut registers, .. }: Call, resume: Resume) -> io::Result<()> {
-    let Resume::Return(result) = resume else { return Ok(()) };
-    // The kernel skips a call without a valid number.
-    (registers.orig_rax, registers.rax) = (u64::MAX, result as u64);
-    system::set_registers(thread, &registers)
 }
 
 impl Drop for Tracer {

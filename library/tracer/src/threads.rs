@@ -5,7 +5,8 @@ use std::io;
 
 use syscalls::Sysno;
 
-use crate::calls::{Awaited, Timer};
+use crate::calls::{Awaited, Timers};
+use crate::clock::Clock;
 use crate::system::{Descriptors, Id, Memory, Registers};
 
 /// A system call at which a thread has stopped.
@@ -23,6 +24,15 @@ impl Call {
         [rdi, rsi, rdx, r10, r8, r9]
     }
 
+    /// Its registers for another call.
+    pub(crate) const fn registers_for(
+        &self,
+        name: Sysno,
+        [rdi, rsi, rdx, r10, r8, r9]: [u64; 6],
+    ) -> Registers {
+        Registers { orig_rax: name.id() as u64, rdi, rsi, rdx, r10, r8, r9, ..self.registers }
+    }
+
     pub(crate) const fn memory(&self) -> Memory {
         Memory(self.thread)
     }
@@ -35,6 +45,10 @@ pub(crate) enum Resume {
     Proceed,
     /// The kernel skips its call, which has this result. An error is its negative number.
     Return(i64),
+    /// It makes the same call again.
+    Restart,
+    /// It handles a signal. Then its call begins again or fails with `EINTR`, as `SA_RESTART` says.
+    Interrupted,
 }
 
 impl Resume {
@@ -58,52 +72,93 @@ pub(crate) enum State {
     Ready,
     /// It has made this process with `vfork`, and must not run until that loads a program or ends.
     Lending(Id),
+    /// It has lost its turn before the tracer has looked at its call. With a time, it continues only then.
+    Held(Option<u64>),
     Waiting(Box<Wait>),
 }
 
 pub(crate) struct Thread {
     pub(crate) id: Id,
+    /// What `gettid` tells it.
+    pub(crate) virtual_id: Id,
     pub(crate) process: Id,
     pub(crate) state: State,
     /// How often it has asked for something unsuccessfully, without waiting and without writing in between.
     pub(crate) vain_calls: u32,
+    /// Its calls since it has last waited until the whole program had come to rest.
+    pub(crate) restless_calls: u32,
     /// Whether a signal may be pending that it has not got yet.
     pub(crate) may_have_signal: bool,
+    /// Whether the tracer has let the kernel finish its present call.
+    pub(crate) is_past_call: bool,
+    /// The virtual number of the process that its present call has made.
+    pub(crate) forked: Option<Id>,
 }
 
 impl Thread {
-    pub(crate) const fn new(id: Id, process: Id) -> Self {
-        Self { id, process, state: State::Ready, vain_calls: 0, may_have_signal: false }
+    pub(crate) const fn new(id: Id, virtual_id: Id, process: Id) -> Self {
+        Self {
+            id,
+            virtual_id,
+            process,
+            state: State::Ready,
+            vain_calls: 0,
+            restless_calls: 0,
+            may_have_signal: false,
+            is_past_call: false,
+            forked: None,
+        }
     }
 }
 
+/// The numbers by which a program knows a process. No real process has them.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Identity {
+    pub(crate) process: Id,
+    pub(crate) group: Id,
+    pub(crate) session: Id,
+}
+
+/// A process that has ended, and that its parent may not have waited for yet.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ended {
+    pub(crate) id: Id,
+    pub(crate) identity: Identity,
+}
+
 pub(crate) struct Process {
-    /// What `getpid` tells it. No real process has this number.
-    pub(crate) virtual_id: Id,
+    pub(crate) identity: Identity,
     /// `None` for the first one.
     pub(crate) parent: Option<Id>,
-    /// The address of its [`Clock`](crate::clock::Clock).
+    /// The address of its [`Clock`].
     pub(crate) clock: u64,
     pub(crate) descriptors: Descriptors,
-    pub(crate) timers: Vec<Timer>,
-    /// Its children that have ended, and that it may not have waited for yet.
-    pub(crate) ended_children: Vec<Id>,
+    pub(crate) timers: Timers,
+    pub(crate) ended_children: Vec<Ended>,
+    /// The virtual number of the last process that has sent it a signal.
+    pub(crate) last_sender: Id,
 }
 
 impl Process {
-    pub(crate) fn new(id: Id, virtual_id: Id, parent: Option<Id>, clock: u64) -> io::Result<Self> {
+    pub(crate) fn new(id: Id, identity: Identity, parent: Option<Id>, clock: u64) -> io::Result<Self> {
         Ok(Self {
-            virtual_id,
+            identity,
             parent,
             clock,
             descriptors: Descriptors::of(id)?,
-            timers: Vec::new(),
+            timers: Timers::default(),
             ended_children: Vec::new(),
+            last_sender: 0,
         })
     }
 
     /// The error for a descriptor that is not open is `EBADF`.
     pub(crate) fn file(&self, descriptor: u64) -> io::Result<File> {
         self.descriptors.copy(descriptor as i32)
+    }
+
+    /// The address of its [room](crate::image::SCRATCH_BYTES) for the tracer.
+    pub(crate) const fn scratch(&self) -> u64 {
+        self.clock + Clock::BYTES
     }
 }

@@ -1,5 +1,5 @@
-//! A small shared library that takes the place of the kernel's vDSO. It has `clock_gettime` alone, so runtimes make system calls
-//! for all other functions of a vDSO.
+//! A small shared library that takes the place of the kernel's vDSO. It has `clock_gettime` and `gettimeofday`. Runtimes make system
+//! calls for all other functions of a vDSO.
 
 use syscalls::Sysno;
 
@@ -10,16 +10,18 @@ const SEGMENTS_AT: usize = 0x40;
 const DYNAMIC_AT: usize = 0xB0;
 const HASH_AT: usize = 0x150;
 const SYMBOLS_AT: usize = 0x168;
-const VERSIONS_AT: usize = 0x198;
-const DEFINITION_AT: usize = 0x1A0;
-const STRINGS_AT: usize = 0x1C0;
-const CODE_AT: usize = 0x1F0;
-const SIZE: usize = 0x248;
+const VERSIONS_AT: usize = 0x1B0;
+const DEFINITION_AT: usize = 0x1B8;
+const STRINGS_AT: usize = 0x1D8;
+const CODE_AT: usize = 0x220;
+const TIME_OF_DAY_AT: usize = 0x280;
+const SIZE: usize = 0x2B0;
 
-const STRINGS: &[u8] = b"\0__vdso_clock_gettime\0linux-vdso.so.1\0LINUX_2.6\0";
+const STRINGS: &[u8] = b"\0__vdso_clock_gettime\0linux-vdso.so.1\0LINUX_2.6\0__vdso_gettimeofday\0";
 const FUNCTION_NAME_AT: u32 = 1;
 const LIBRARY_NAME_AT: usize = 22;
 const VERSION_NAME_AT: u32 = 38;
+const TIME_OF_DAY_NAME_AT: u32 = 48;
 /// The number of the function's version within the library, and the ELF hash of that version's name.
 const VERSION: u16 = 2;
 const VERSION_HASH: u32 = 0x03AE_75F6;
@@ -27,7 +29,12 @@ const VERSION_HASH: u32 = 0x03AE_75F6;
 /// The bytes of a library whose function uses the [`Clock`](crate::clock::Clock) at this address.
 pub(crate) fn library(clock: u64) -> Vec<u8> {
     let code = code(clock);
-    let parts: [(usize, &[u8]); 9] = [
+    let time_of_day = time_of_day();
+    let symbols = [
+        symbol(FUNCTION_NAME_AT, CODE_AT, code.len()),
+        symbol(TIME_OF_DAY_NAME_AT, TIME_OF_DAY_AT, time_of_day.len()),
+    ];
+    let parts: [(usize, &[u8]); 10] = [
         (0, &header()),
         (
             SEGMENTS_AT,
@@ -35,14 +42,15 @@ pub(crate) fn library(clock: u64) -> Vec<u8> {
                 .concat(),
         ),
         (DYNAMIC_AT, &dynamic()),
-        // One bucket, and two symbols. The bucket has symbol 1, and both chains are empty.
-        (HASH_AT, &[1_u32, 2, 1, 0, 0].map(u32::to_le_bytes).concat()),
+        // One bucket, and three symbols. The bucket has symbol 1, whose chain leads to symbol 2.
+        (HASH_AT, &[1_u32, 3, 1, 0, 2, 0].map(u32::to_le_bytes).concat()),
         // Symbol 0 is always empty.
-        (SYMBOLS_AT + size_of::<libc::Elf64_Sym>(), &symbol(code.len())),
-        (VERSIONS_AT, &[0, VERSION].map(u16::to_le_bytes).concat()),
+        (SYMBOLS_AT + size_of::<libc::Elf64_Sym>(), &symbols.concat()),
+        (VERSIONS_AT, &[0, VERSION, VERSION].map(u16::to_le_bytes).concat()),
         (DEFINITION_AT, &version_definition()),
         (STRINGS_AT, STRINGS),
         (CODE_AT, &code),
+        (TIME_OF_DAY_AT, &time_of_day),
     ];
     let mut library = vec![0; SIZE];
     for (at, part) in parts {
@@ -115,10 +123,10 @@ fn version_definition() -> Vec<u8> {
     .concat()
 }
 
-fn symbol(size: usize) -> Vec<u8> {
+fn symbol(name_at: u32, code_at: usize, size: usize) -> Vec<u8> {
     /// A global function, which is visible and is defined in some section.
     const KIND: [u8; 4] = [0x12, 0, 1, 0];
-    [&FUNCTION_NAME_AT.to_le_bytes()[..], &KIND, &CODE_AT.to_le_bytes(), &size.to_le_bytes()].concat()
+    [&name_at.to_le_bytes()[..], &KIND, &code_at.to_le_bytes(), &size.to_le_bytes()].concat()
 }
 
 /// `clock_gettime(edi, rsi)`. It does what [`Clock::read`](crate::clock::Clock::read) does.
@@ -152,6 +160,30 @@ fn code(clock: u64) -> Vec<u8> {
         &known_clock,
         &[0xB8], &(Sysno::clock_gettime.id() as u32).to_le_bytes(),    // slow: mov eax, clock_gettime
         &[0x0F, 0x05],                                                 // syscall
+        &[0xC3],                                                       // ret
+    ].concat()
+}
+
+/// `gettimeofday(rdi, _)`. It calls the function above, and divides the nanoseconds.
+#[rustfmt::skip]
+fn time_of_day() -> Vec<u8> {
+    /// The target of a call counts from the end of that instruction.
+    const CALL_ENDS_AT: i32 = TIME_OF_DAY_AT as i32 + 15;
+    let reading: Vec<u8> = [
+        &[0x48, 0x89, 0xFE][..],                                       // mov  rsi, rdi
+        &[0x31, 0xFF],                                                 // xor  edi, edi           CLOCK_REALTIME
+        &[0xE8], &(CODE_AT as i32 - CALL_ENDS_AT).to_le_bytes(),       // call clock_gettime
+        &[0x8B, 0x46, 0x08],                                           // mov  eax, [rsi + 8]
+        &[0x31, 0xD2],                                                 // xor  edx, edx
+        &[0xB9], &1000_u32.to_le_bytes(),                              // mov  ecx, 1000
+        &[0xF7, 0xF1],                                                 // div  ecx
+        &[0x89, 0x46, 0x08],                                           // mov  [rsi + 8], eax
+    ].concat();
+    [
+        &[0x48, 0x85, 0xFF][..],                                       // test rdi, rdi
+        &[0x74, reading.len() as u8],                                  // jz   end
+        &reading,
+        &[0x31, 0xC0],                                                 // end: xor eax, eax
         &[0xC3],                                                       // ret
     ].concat()
 }

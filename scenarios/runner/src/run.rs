@@ -16,7 +16,7 @@ pub use crate::common::engine::Engine;
 pub use crate::common::event_log::EventLog;
 pub use crate::common::monitor::Monitor;
 pub use crate::common::panics;
-pub use crate::common::remarks::{unjudged, warn};
+pub use crate::common::remarks::{unjudged, warn, warn_of_omission};
 pub use crate::common::run_failure::{RunFailure, RunGuarantee};
 pub use crate::common::run_outcome::{RuleViolation, RunOutcome};
 pub use crate::common::scratch::Scratch;
@@ -30,7 +30,7 @@ pub use crate::experiment::{Experiment, Point, RUNS_MAX, Request, Seeds};
 pub use crate::plan::faults::read_faults;
 pub use crate::registry::entry::Entry;
 pub use crate::registry::policies::BoundEntry;
-pub use crate::registry::{Registry, programs};
+pub use crate::registry::{Registry, programs, servers};
 
 pub mod driver {
     //! How the real engine attaches to a registered protocol. The package `seedbed-real` implements [`Driver`].

@@ -227,7 +227,7 @@ impl<P: Protocol> World<P> {
 
     /// A message leaves its node.
     #[inline(always)]
-    fn transmit(
+    pub(super) fn transmit(
         &mut self,
         from: NodeId,
         to: NodeId,

@@ -1,7 +1,9 @@
 //! Hands each event to its node. Messages and commands get lost if the node is down, and wait if it is paused
 //! or busy.
 
-use seedbed_contract::{CommandId, Context, Dice, Input, InputOf, NodeId, Protocol, Purpose, frame};
+use seedbed_contract::{
+    CommandId, Context, Dice, Input, InputOf, NodeId, Protocol, Purpose, SystemInput, frame,
+};
 
 use super::{Body, Event, NOBODY, Other, Route, World};
 use crate::distribution::Distribution;
@@ -61,6 +63,9 @@ impl<P: Protocol> World<P> {
         }
         if !self.slots[to.0 as usize].is_up {
             self.drop_message(from, to, Drop::Down, watch);
+            if self.has_operating_system(to) {
+                self.step_operating_system(to, SystemInput::Message { from, message }, watch);
+            }
             return false;
         }
         self.traffic.delivered += 1;

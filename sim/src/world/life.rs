@@ -64,7 +64,7 @@ impl<P: Protocol> World<P> {
             if matches!(loss, Loss::Unsynced | Loss::Torn) && self.has_unsynced(node) {
                 self.crash_disk(node, loss);
             }
-            return;
+            return self.crash_operating_system(node, loss, watch);
         }
         // Its memory is freed at once, not when it starts again.
         let state = P::boot(self.config_of(node), self.identity(node));
@@ -89,10 +89,16 @@ impl<P: Protocol> World<P> {
         self.tally.halts += u64::from(why != Down::Crash);
         watch.down(self, node, why);
         self.hint(node, false);
+        self.crash_operating_system(node, loss, watch);
+    }
+
+    /// The random bits that decide what a torn write keeps.
+    pub(super) fn draw_of_crash(&self, node: NodeId) -> u64 {
+        self.keys.roll(Purpose::Disk).at(u64::from(node.0), !self.now)
     }
 
     pub(super) fn crash_disk(&mut self, node: NodeId, loss: Loss) {
-        let draw = self.keys.roll(Purpose::Disk).at(u64::from(node.0), !self.now);
+        let draw = self.draw_of_crash(node);
         let (measures, now) = (self.setup.disk.capacity.is_some(), self.now);
         let Some(disk) = &mut self.rare(node).disk else { return };
         let before = disk.written + disk.cached();
@@ -200,7 +206,10 @@ impl<P: Protocol> World<P> {
         match &action {
             Action::Crash { node, loss } => {
                 self.end_life(*node, *loss, Down::Crash, watch);
-                self.abort_transfers(*node, watch);
+                // An operating system goes on sending what a killed process has written.
+                if *loss != Loss::Nothing || !self.has_operating_system(*node) {
+                    self.abort_transfers(*node, watch);
+                }
             }
             Action::Restart { node } => self.begin_life(*node, watch),
             Action::Pause { node } => {

@@ -12,6 +12,7 @@ mod handle;
 mod jobs;
 mod liars;
 mod life;
+mod operating_system;
 mod outgoing;
 mod past;
 mod plain;

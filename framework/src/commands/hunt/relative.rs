@@ -5,12 +5,15 @@ use std::path::Path;
 use seedbed_contract::settings::{Value, read};
 use seedbed_runner::format::Document;
 use seedbed_runner::run::guests::GuestName;
+use seedbed_runner::run::servers::FOLDER_KEY;
 use seedbed_runner::scenario::PolicySpec;
 
 const PROTOCOL: &str = "protocol = ";
 const POLICY: &str = "policy = ";
 /// The line with the parameters of a program, whose command is among them.
 const PARAMS_OF_PROGRAM: &str = "protocol = \"program\"\nparams = ";
+/// The same for servers, whose files are in a folder that the parameters name.
+const PARAMS_OF_SERVERS: &str = "protocol = \"servers\"\nparams = ";
 
 /// The text of a shrunk scenario for a file at this path. If both that file and the file of its guest or its program are below the
 /// working folder, it names that code by a relative path.
@@ -52,7 +55,15 @@ pub(super) fn for_file(text: &str, path: &Path) -> String {
         }
         Some(text.replacen(line, &shorter, 1))
     };
-    with_program().or_else(with_policies).unwrap_or_else(with_guests)
+    let with_servers = || {
+        let params = text.split_once(PARAMS_OF_SERVERS)?.1.lines().next()?;
+        let document = Document::parse("params", &format!("params = {params}")).ok()?;
+        let folder = document.root().table()?.find("params")?.table()?.find(FOLDER_KEY)?.text()?;
+        let way = from_file(folder).map(|way| if way.is_empty() { ".".into() } else { way })?;
+        let entry = |folder: &str| format!("{FOLDER_KEY} = {}", Value::Text(folder.into()));
+        Some(text.replacen(&entry(folder), &entry(&way), 1))
+    };
+    with_program().or_else(with_servers).or_else(with_policies).unwrap_or_else(with_guests)
 }
 
 /// The way from a folder to a file, with `/` on every system. `None` unless both are in the project.

@@ -3,6 +3,7 @@
 mod own_crate;
 mod policy;
 mod python;
+mod servers;
 mod textbook;
 
 use std::fs::{self, File};
@@ -28,12 +29,13 @@ use super::{Done, Verdict, print, program};
   seedbed new --policy node mine
   seedbed new --policy eviction mine --language rust
   seedbed new --python gossip
+  seedbed new --servers store
   seedbed new --protocol paxos
   seedbed new --protocol my-ring --from chord
   seedbed new --library my-raft")]
 pub(super) struct New {
     /// The file to write. The command never overwrites a file.
-    #[arg(required_unless_present_any = ["crate", "python"], conflicts_with = "crate")]
+    #[arg(required_unless_present_any = ["crate", "python", "servers"], conflicts_with = "crate")]
     file: Option<PathBuf>,
     /// The built-in scenario or cluster to copy, with the data files that it needs. `seedbed list` shows all.
     /// Default: `template`. With `--protocol`, the protocol of the textbook to start from: `chord`, `plumtree`, `pbft` or
@@ -43,6 +45,9 @@ pub(super) struct New {
     /// Write a folder with this name instead: a small protocol in Python, a scenario and a test.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["file", "from", "crate"])]
     python: Option<String>,
+    /// Write a folder with this name instead: a small server with sockets, files and a bug, a client and a scenario.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["file", "from", "crate", "python"])]
+    servers: Option<String>,
     /// Write a crate with this name instead, into a folder of the same name: a small protocol, a scenario and
     /// tests.
     #[arg(long, value_name = "NAME", group = "crate")]
@@ -55,7 +60,7 @@ pub(super) struct New {
     #[arg(long, num_args = 2, value_names = ["KIND", "NAME"], action = ArgAction::Set, conflicts_with = "from", group = "crate")]
     policy: Vec<String>,
     /// The language of the policy. Default: `python` if this command comes from the Python wheel, and otherwise `rust`.
-    #[arg(long, requires = "policy", conflicts_with_all = ["file", "python", "protocol", "library"])]
+    #[arg(long, requires = "policy", conflicts_with_all = ["file", "python", "servers", "protocol", "library"])]
     language: Option<Language>,
     /// The source of seedbed for the crate's dependency. Default: the source of this program.
     #[arg(long, value_name = "FOLDER|URL", requires = "crate")]
@@ -66,6 +71,9 @@ impl New {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         if let Some(name) = &self.python {
             return python::write(name, registry);
+        }
+        if let Some(name) = &self.servers {
+            return servers::write(name);
         }
         if let [kind, name] = self.policy.as_slice() {
             return policy::write(kind, name, self.language, self.seedbed.as_deref(), registry);

@@ -63,7 +63,7 @@ impl Witness {
 }
 
 /// The beginning of a line, without anything that would control a terminal.
-pub(super) fn shown(line: &[u8]) -> String {
+pub(crate) fn shown(line: &[u8]) -> String {
     let more = if line.len() > SHOWN_MAX { "..." } else { "" };
     String::from_utf8_lossy(&line[..line.len().min(SHOWN_MAX)]).replace(char::is_control, " ") + more
 }

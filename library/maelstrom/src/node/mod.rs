@@ -18,7 +18,8 @@ use seedbed_runner::run::{warn, watchdog};
 use serde_json::{Value, json};
 
 use self::failure::Witness;
-use self::output::Lines;
+pub(crate) use self::failure::shown;
+pub(crate) use self::output::Lines;
 use self::setup::{Awaited, Input, Setup};
 use crate::folders;
 use crate::launch::Launch;
@@ -33,7 +34,7 @@ const LAUNCH: &str = "launch";
 /// The timer of the wait for `init_ok` and for `topology_ok`.
 const SETUP: &str = "setup";
 /// No other request comes from this client.
-const INIT_CLIENT: u32 = 0;
+pub(crate) const INIT_CLIENT: u32 = 0;
 /// The most lines of a step's standard error that the incident page shows.
 const SHOWN_LINES_MAX: usize = 20;
 
@@ -114,7 +115,7 @@ impl ProgramNode {
         if self.awaits(Awaited::Init) && self.pending.is_none() {
             let advice = match self.lines.unfinished() {
                 [] => "Does it flush its standard output after each line?".into(),
-                begun => format!("Its output lacks the end of this line: {}", failure::shown(begun)),
+                begun => format!("Its output lacks the end of this line: {}", shown(begun)),
             };
             self.witness
                 .fail(&FaultKind::NoInit.with(format!("has not answered `init` with `init_ok`. {advice}")));
@@ -281,7 +282,7 @@ impl ProgramNode {
                 Envelope::read(line, io.nodes).and_then(|envelope| self.carry_out(io, &envelope, &mut freed));
             let number = self.lines.number();
             done.map_err(|why| {
-                FaultKind::WrongLine.with(format!("{why}.\nIts line {number}: {}", failure::shown(line)))
+                FaultKind::WrongLine.with(format!("{why}.\nIts line {number}: {}", shown(line)))
             })?;
         }
         if let Some(mut fault) = fault {
@@ -349,10 +350,18 @@ impl ProgramNode {
 }
 
 /// Any node may answer any client.
-fn reply(io: &mut Io, client: u32, mut body: Value) -> Result<(), String> {
+fn reply(io: &mut Io, client: u32, body: Value) -> Result<(), String> {
+    if let Some((id, reply)) = read_reply(client, body)? {
+        io.reply(id, reply);
+    }
+    Ok(())
+}
+
+/// A reply with the request that it answers. `None` if no client waits for it.
+pub(crate) fn read_reply(client: u32, mut body: Value) -> Result<Option<(CommandId, Reply)>, String> {
     let Some(number) = body["in_reply_to"].as_u64() else {
         warn("a program sends messages without `in_reply_to` to clients, which ignore them");
-        return Ok(());
+        return Ok(None);
     };
     if let Some(fields) = body.as_object_mut() {
         fields.retain(|name, _| name != "in_reply_to" && name != "msg_id");
@@ -367,9 +376,5 @@ fn reply(io: &mut Io, client: u32, mut body: Value) -> Result<(), String> {
         }
         (Some(_), _) => Reply::Data(Data::of(&body)),
     };
-    // No client waits for any other number.
-    if let Some(request) = RequestId::of_client(client, number) {
-        io.reply(request.command(), reply);
-    }
-    Ok(())
+    Ok(RequestId::of_client(client, number).map(|request| (request.command(), reply)))
 }

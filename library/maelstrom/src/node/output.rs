@@ -13,7 +13,7 @@ const BYTES_PER_SECOND_MAX: usize = 256 << 20;
 const SECOND: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
-pub(super) struct Lines {
+pub(crate) struct Lines {
     unfinished: Vec<u8>,
     /// The lines of this life.
     number: u64,
@@ -30,7 +30,7 @@ struct Second {
 
 impl Lines {
     /// Adds output, and returns all lines that are whole now.
-    pub(super) fn take(&mut self, output: &[u8], now: Time) -> Result<Vec<u8>, Fault> {
+    pub(crate) fn take(&mut self, output: &[u8], now: Time) -> Result<Vec<u8>, Fault> {
         if now.since(self.second.began) >= SECOND {
             self.second = Second { began: now, ..Second::default() };
         }
@@ -61,7 +61,7 @@ impl Lines {
     }
 
     /// Counts a line that is not empty.
-    pub(super) fn count(&mut self) -> Result<(), Fault> {
+    pub(crate) fn count(&mut self) -> Result<(), Fault> {
         self.number += 1;
         self.second.lines += 1;
         match self.second.lines {
@@ -71,11 +71,11 @@ impl Lines {
         }
     }
 
-    pub(super) const fn number(&self) -> u64 {
+    pub(crate) const fn number(&self) -> u64 {
         self.number
     }
 
-    pub(super) fn unfinished(&self) -> &[u8] {
+    pub(crate) fn unfinished(&self) -> &[u8] {
         &self.unfinished
     }
 }

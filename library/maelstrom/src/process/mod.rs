@@ -103,7 +103,7 @@ fn lacks_open_files(error: &std::io::Error) -> bool {
 }
 
 /// What may cause the refusal to start a file that exists.
-fn advice(error: &std::io::Error) -> &'static str {
+pub(crate) fn advice(error: &std::io::Error) -> &'static str {
     /// `ENOEXEC` on Linux and macOS.
     const NO_EXECUTABLE_FORMAT: i32 = 8;
     match error.kind() {

@@ -1,30 +1,33 @@
-//! Reading and writing. The tracer looks at a copy of the descriptor to see whether a call would wait.
+//! Reading and writing what Linux keeps. The tracer looks at a copy of the descriptor to see whether a call would wait.
 
 use std::fs::{File, Metadata};
-use std::io::{self, PipeReader, Write};
+use std::io::{self, ErrorKind, PipeReader, Write};
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 
 use syscalls::Sysno;
 
-use super::{Answer, Awaited};
+use super::transfer::{Transfer, flags_of};
+use super::{Answer, Awaited, Opened};
 use crate::Failure;
+use crate::net::timeout_in;
 use crate::scheduler::Tracer;
-use crate::system;
+use crate::system::{self, sockets};
 use crate::threads::{Call, Resume};
 
 /// `/dev/random` and `/dev/urandom`.
 const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
+const WAIT_ALL_BYTES_MAX: usize = 64 << 10;
 
 /// The same for all descriptors of one file, in all processes.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub(crate) struct FileId {
     device: u64,
     inode: u64,
 }
 
 impl FileId {
-    pub(super) fn of(metadata: &Metadata) -> Self {
+    pub(crate) fn of(metadata: &Metadata) -> Self {
         Self { device: metadata.dev(), inode: metadata.ino() }
     }
 
@@ -33,124 +36,135 @@ impl FileId {
     }
 }
 
-/// A part of the memory of a process.
-struct Buffer {
-    address: u64,
-    length: u64,
-}
-
-/// The buffers of a call that has one, or a list of them.
-fn buffers(call: &Call) -> io::Result<Vec<Buffer>> {
-    let [_, mut address, mut length, ..] = call.arguments();
-    if call.name == Sysno::sendmsg {
-        [address, length] =
-            call.memory().words(address.wrapping_add(std::mem::offset_of!(libc::msghdr, msg_iov) as u64))?;
-    }
-    if matches!(call.name, Sysno::read | Sysno::write | Sysno::sendto) {
-        return Ok(vec![Buffer { address, length }]);
-    }
-    if length > libc::UIO_MAXIOV as u64 {
-        return Err(io::Error::from_raw_os_error(libc::EINVAL));
-    }
-    let entries = (0..length)
-        .map(|index| call.memory().words(address.wrapping_add(index * size_of::<libc::iovec>() as u64)));
-    entries.map(|entry| entry.map(|[address, length]| Buffer { address, length })).collect()
-}
-
-/// The number of bytes in the buffers of a call.
-pub(super) fn length(call: &Call) -> io::Result<u64> {
-    Ok(buffers(call)?.iter().map(|buffer| buffer.length).fold(0, u64::saturating_add))
-}
-
 /// Whether a call waits until its file is ready.
-fn would_wait(call: &Call, file: &File) -> bool {
-    let [_, _, third, fourth, _, sixth] = call.arguments();
-    let refusal = match call.name {
-        Sysno::recvfrom => fourth as i32 & libc::MSG_DONTWAIT,
-        Sysno::recvmsg => third as i32 & libc::MSG_DONTWAIT,
-        Sysno::preadv2 | Sysno::pwritev2 => sixth as i32 & libc::RWF_NOWAIT,
-        _ => 0,
-    };
-    refusal == 0 && system::is_blocking(file)
+pub(super) fn would_wait(call: &Call, file: &File) -> bool {
+    flags_of(call) & libc::MSG_DONTWAIT == 0 && system::is_blocking(file)
 }
 
 /// The bytes of a write, or `None` if they are more than so many.
 fn content(call: &Call, bytes_max: usize) -> io::Result<Option<Vec<u8>>> {
-    let mut bytes = Vec::new();
-    for Buffer { address, length } in buffers(call)? {
-        let start = bytes.len();
-        if length > (bytes_max - start) as u64 {
-            return Ok(None);
-        }
-        bytes.resize(start + length as usize, 0);
-        call.memory().read(address, &mut bytes[start..])?;
+    let transfer = Transfer::of(call)?;
+    (transfer.length() <= bytes_max).then(|| transfer.gather(0, transfer.length())).transpose()
+}
+
+/// A read that waits.
+pub(crate) struct Reading {
+    file: File,
+    /// With `MSG_WAITALL`, the kernel would wait for so many bytes.
+    bytes_min: usize,
+    /// How it ends at its deadline.
+    overdue: Resume,
+}
+
+impl Reading {
+    pub(super) fn end(&self, is_due: bool) -> io::Result<Option<Resume>> {
+        let events = system::poll(&self.file, libc::POLLIN | libc::POLLRDHUP, 0);
+        let is_ready = match events {
+            libc::POLLIN if self.bytes_min > 1 => sockets::unread_bytes(&self.file)? >= self.bytes_min,
+            _ => events != 0,
+        };
+        Ok(if is_ready { Some(Resume::Proceed) } else { is_due.then_some(self.overdue) })
     }
-    Ok(Some(bytes))
 }
 
 /// A write to a pipe or a socket of the program's own. The kernel would wait in the middle of it, so the tracer does it in pieces.
 pub(crate) struct Writing {
     file: File,
+    is_socket: bool,
     bytes: Vec<u8>,
     pub(super) written: usize,
 }
 
 impl Writing {
-    pub(super) fn go_on(&mut self) -> Option<Resume> {
+    pub(super) fn go_on(&mut self, is_due: bool) -> Option<Resume> {
         while self.written < self.bytes.len() {
-            let events = system::poll(&self.file, libc::POLLOUT, 0);
-            if events == 0 {
-                return None;
-            }
-            // A file that can be written has room for so many bytes.
-            let piece = &self.bytes[self.written..self.bytes.len().min(self.written + libc::PIPE_BUF)];
-            match (events == libc::POLLOUT).then(|| self.file.write(piece)) {
-                Some(Ok(written)) => self.written += written,
-                // The kernel tells the program that nobody reads any more.
-                _ if self.written == 0 => return Some(Resume::Proceed),
-                _ => break,
+            match self.write_piece() {
+                Ok(written) => self.written += written,
+                Err(error) if error.kind() == ErrorKind::WouldBlock && !is_due => return None,
+                Err(_) if self.written > 0 => break,
+                // The kernel tells the program that nobody reads any more, and raises its signal.
+                Err(error) if error.kind() == ErrorKind::BrokenPipe => return Some(Resume::Proceed),
+                Err(error) => return Some(Resume::error(error.raw_os_error().unwrap_or(libc::EIO))),
             }
         }
         Some(Resume::Return(self.written as i64))
     }
+
+    fn write_piece(&mut self) -> io::Result<usize> {
+        let rest = &self.bytes[self.written..];
+        // A socket takes a packet wholly or not at all.
+        if self.is_socket {
+            return sockets::send(&self.file, rest);
+        }
+        match system::poll(&self.file, libc::POLLOUT, 0) {
+            0 => Err(ErrorKind::WouldBlock.into()),
+            // A pipe that can be written has room for so many bytes.
+            libc::POLLOUT => self.file.write(&rest[..rest.len().min(libc::PIPE_BUF)]),
+            _ => Err(ErrorKind::BrokenPipe.into()),
+        }
+    }
 }
 
 impl Tracer {
-    pub(super) fn read(&mut self, call: &Call) -> io::Result<Answer> {
-        let [descriptor, _, third, ..] = call.arguments();
-        let file = self.processes[&call.process].file(descriptor)?;
+    pub(super) fn read(&mut self, call: &Call, opened: Opened) -> Result<Answer, Failure> {
+        let [_, _, third, ..] = call.arguments();
+        let kind = opened.metadata.file_type();
         if matches!(call.name, Sysno::read | Sysno::readv | Sysno::preadv2) {
-            let metadata = file.metadata()?;
-            if metadata.is_file() || metadata.is_dir() || third == 0 {
+            if kind.is_file() || kind.is_dir() || third == 0 {
                 return Ok(Answer::PROCEED);
             }
-            if metadata.file_type().is_char_device() && RANDOM_DEVICES.contains(&metadata.rdev()) {
-                let first = buffers(call)?.into_iter().find(|buffer| buffer.length > 0);
-                return first.map_or(Ok(Answer::DONE), |it| self.give_random(call, it.address, it.length));
+            if kind.is_char_device() && RANDOM_DEVICES.contains(&opened.metadata.rdev()) {
+                let first = Transfer::of(call)?.buffers.into_iter().find(|buffer| buffer.length > 0);
+                return Ok(
+                    first.map_or(Ok(Answer::DONE), |it| self.give_random(call, it.address, it.length))?
+                );
             }
+        } else if !kind.is_socket() {
+            return Ok(Answer::PROCEED);
         }
-        let is_ready = system::poll(&file, libc::POLLIN, 0) != 0;
-        if is_ready || would_wait(call, &file) {
+        let waits = would_wait(call, &opened.file);
+        if call.name == Sysno::recvmmsg && waits {
+            return Ok(self.try_without_waiting(call, super::unix::without_waiting(call))?);
+        }
+        let waits_for_all = waits
+            && flags_of(call) & libc::MSG_WAITALL != 0
+            && sockets::option(&opened.file, libc::SO_TYPE)? == libc::SOCK_STREAM;
+        let timeout = if waits { self.deadline_of_socket(&opened, libc::SO_RCVTIMEO)? } else { None };
+        let reading = Reading {
+            file: opened.file,
+            bytes_min: if waits_for_all { Transfer::of(call)?.length() } else { 1 },
+            overdue: if waits { Resume::error(libc::EAGAIN) } else { Resume::Proceed },
+        };
+        // A socket has no room for so much, so the tracer would wait for ever.
+        if reading.bytes_min > WAIT_ALL_BYTES_MAX {
+            return Err(super::unmodelled(call, " with `MSG_WAITALL` for more than 64 KiB of a Unix socket"));
+        }
+        if let Some(resume) = reading.end(false)? {
             self.note_useful_call(call);
-            return Ok(if is_ready {
-                Answer::PROCEED
-            } else {
-                Answer::Later { awaited: Awaited::Readable(file), deadline: None }
-            });
+            return Ok(Answer::Now(resume));
         }
-        let deadline = self.note_vain_call(call);
-        Ok(if deadline.is_none() {
-            Answer::PROCEED
-        } else {
-            Answer::Later { awaited: Awaited::Readable(file), deadline }
+        if waits {
+            self.note_useful_call(call);
+            return Ok(Answer::Later { awaited: Awaited::Readable(reading), deadline: timeout });
+        }
+        Ok(match self.note_vain_call(call) {
+            None => Answer::PROCEED,
+            deadline => Answer::Later { awaited: Awaited::Readable(reading), deadline },
         })
     }
 
-    pub(super) fn write(&mut self, call: &Call) -> Result<Answer, Failure> {
-        let [descriptor, ..] = call.arguments();
-        let file = self.processes[&call.process].file(descriptor)?;
-        let (metadata, bytes_max) = (file.metadata()?, self.limits.output_bytes_max);
-        let stream = match FileId::of(&metadata) {
+    /// The deadline of a call that waits, by `SO_RCVTIMEO` or `SO_SNDTIMEO`.
+    fn deadline_of_socket(&self, opened: &Opened, option: i32) -> io::Result<Option<u64>> {
+        if !opened.metadata.file_type().is_socket() {
+            return Ok(None);
+        }
+        let timeval: [u8; size_of::<libc::timeval>()] = sockets::option_bytes(&opened.file, option)?;
+        Ok(timeout_in(&timeval).map(|timeout| self.clock.deadline_after(timeout)))
+    }
+
+    pub(super) fn write(&mut self, call: &Call, opened: Opened) -> Result<Answer, Failure> {
+        let bytes_max = self.limits.output_bytes_max;
+        let stream = match FileId::of(&opened.metadata) {
             id if id == self.streams.standard => Some(&mut self.output.standard),
             id if id == self.streams.errors => Some(&mut self.output.errors),
             _ => None,
@@ -160,14 +174,21 @@ impl Tracer {
             stream.extend(&bytes);
             return Ok(Answer::value(bytes.len() as i64));
         }
-        let kind = metadata.file_type();
-        if !(kind.is_fifo() || kind.is_socket()) || !would_wait(call, &file) {
+        let kind = opened.metadata.file_type();
+        if kind.is_file() {
+            return self.write_file(call, &opened);
+        }
+        if !(kind.is_fifo() || kind.is_socket()) || !would_wait(call, &opened.file) {
             return Ok(Answer::PROCEED);
         }
-        let mut writing =
-            Writing { file, bytes: content(call, bytes_max)?.ok_or(Failure::Floods(bytes_max))?, written: 0 };
+        let bytes = content(call, bytes_max)?.ok_or(Failure::Floods(bytes_max))?;
+        if bytes.is_empty() {
+            return Ok(Answer::PROCEED);
+        }
+        let deadline = self.deadline_of_socket(&opened, libc::SO_SNDTIMEO)?;
+        let mut writing = Writing { file: opened.file, is_socket: kind.is_socket(), bytes, written: 0 };
         Ok(writing
-            .go_on()
-            .map_or(Answer::Later { awaited: Awaited::Written(writing), deadline: None }, Answer::Now))
+            .go_on(false)
+            .map_or(Answer::Later { awaited: Awaited::Written(writing), deadline }, Answer::Now))
     }
 }

@@ -1,32 +1,51 @@
 //! The answers to the system calls at which the filter stops a thread.
 
+mod emulated;
 mod files;
 mod futex;
+mod identity;
+mod inet;
+mod interfaces;
+mod ioctl;
+mod locks;
+mod paths;
 mod polling;
 mod processes;
 mod semaphores;
 mod signals;
-mod sockets;
+mod socket_options;
+mod status;
+mod syncs;
+mod target;
 mod time;
+mod timers;
+mod transfer;
+mod unix;
 
 use std::fs::File;
 use std::io;
 
 pub(crate) use files::FileId;
+pub(crate) use interfaces::Netlink;
 use rand_chacha::rand_core::Rng;
 pub(crate) use semaphores::Semaphore;
+pub(crate) use signals::SignalFile;
 use syscalls::Sysno;
-pub(crate) use time::Timer;
+pub(crate) use timers::{TimerFile, Timers};
+pub(crate) use unix::SocketNames;
 
-use crate::Failure;
+use crate::net::Errno;
 use crate::scheduler::Tracer;
-use crate::system::{self, Id};
 use crate::threads::{Call, Resume, Wait};
+use crate::{Event, Failure, Refusal};
 
-/// After so many calls without progress, a thread is in a busy loop.
+/// After so many calls without progress, a thread is in a busy loop. A server may well look at many sockets in a row.
 const VAIN_CALLS_MAX: u32 = 20;
+const VAIN_CALLS_OF_SERVER_MAX: u32 = 100;
 /// Each further one takes so many nanoseconds, or time would stand still.
 const BUSY_PAUSE: u64 = 1_000_000;
+/// In a server, that pause grows with the loop, up to so many times. Each pause costs a step of the simulator.
+const BUSY_PAUSES_MAX: u32 = 20;
 /// `getrandom` and the random devices may return fewer bytes than a program asks for.
 const RANDOM_BYTES_MAX: u64 = 1 << 20;
 
@@ -65,15 +84,25 @@ pub(crate) enum Awaited {
     Pause(Resume),
     /// Its deadline, or a signal.
     Sleep,
+    /// Its deadline, at which the call is made again. The tracer cannot see when it would succeed.
+    Retry,
     /// The kernel carries the call out once this file can be read.
-    Readable(File),
+    Readable(files::Reading),
     Written(files::Writing),
     Polled(polling::Polling),
+    Emulated(emulated::Attempt),
     Futex(futex::Waiter),
-    /// The end of this child, or of any.
-    Child(Option<Id>),
+    /// The end of a sync, after which the call has this result.
+    Synced {
+        number: u64,
+        result: i64,
+    },
+    /// The end of a child.
+    Child,
     /// A signal that is not in this mask. Without one, the thread's own mask applies.
     Signal(Option<u64>),
+    /// A signal of this set, which the call takes without a handler.
+    SignalIn(u64),
     /// The first thread of a process ends after all others, because the kernel would not report its end before.
     OtherThreads,
 }
@@ -81,30 +110,54 @@ pub(crate) enum Awaited {
 impl Awaited {
     /// It changes if a call that still waits has done a part of its work, which another thread may be waiting for.
     pub(crate) const fn progress(&self) -> usize {
-        if let Self::Written(writing) = self { writing.written } else { 0 }
+        match self {
+            Self::Written(writing) => writing.written,
+            Self::Emulated(attempt) => attempt.done,
+            _ => 0,
+        }
     }
 }
 
-/// A wrong address or descriptor is the program's own mistake, of which the kernel would tell it.
-fn mistake(error: io::Error) -> Result<Resume, Failure> {
-    match error.raw_os_error() {
-        Some(number @ (libc::EFAULT | libc::EBADF | libc::EINVAL | libc::ENOTSOCK | libc::EOPNOTSUPP)) => {
-            Ok(Resume::error(number))
-        }
-        _ => Err(error.into()),
+/// An error for the program travels as a failure, until [`mistake`] takes it out.
+impl From<Errno> for Failure {
+    fn from(error: Errno) -> Self {
+        Self::System(io::Error::other(error))
     }
+}
+
+fn fail<T>(number: i32) -> Result<T, Failure> {
+    Err(Errno(number).into())
+}
+
+/// The error that the program gets, unless the failure is the tracer's own. A wrong address or descriptor is the program's mistake,
+/// too, of which the kernel would tell it.
+fn mistake(failure: Failure) -> Result<Errno, Failure> {
+    use libc::{EBADF, EFAULT, EINVAL, ENAMETOOLONG, ENOTSOCK, EOPNOTSUPP};
+    let Failure::System(error) = &failure else { return Err(failure) };
+    match error.raw_os_error() {
+        Some(number @ (EFAULT | EBADF | EINVAL | ENAMETOOLONG | ENOTSOCK | EOPNOTSUPP)) => Ok(Errno(number)),
+        _ => error.get_ref().and_then(|inner| inner.downcast_ref().copied()).ok_or(failure),
+    }
+}
+
+/// The error of a call that the tracer has made for the program, on the program's own file.
+fn as_programs(error: io::Error) -> Failure {
+    error.raw_os_error().map_or_else(|| error.into(), |number| Errno(number).into())
 }
 
 fn unmodelled(call: &Call, detail: &str) -> Failure {
     Failure::Unmodelled(format!("`{}`{detail}", call.name))
 }
 
+/// A copy of an open file of the program.
+struct Opened {
+    file: File,
+    metadata: std::fs::Metadata,
+}
+
 impl Tracer {
     pub(crate) fn answer_to(&mut self, call: &Call) -> Result<Answer, Failure> {
-        match self.model(call) {
-            Err(Failure::System(error)) => mistake(error).map(Answer::Now),
-            answer => answer,
-        }
+        self.model(call).or_else(|failure| mistake(failure).map(|Errno(number)| Answer::error(number)))
     }
 
     fn model(&mut self, call: &Call) -> Result<Answer, Failure> {
@@ -112,13 +165,21 @@ impl Tracer {
         let [first, second, _, fourth, ..] = call.arguments();
         Ok(match call.name {
             futex => self.futex(call)?,
-            preadv2 | pwritev2 if fourth != CURRENT_POSITION => Answer::PROCEED,
-            read | readv | preadv2 | recvfrom | recvmsg | accept | accept4 => self.read(call)?,
-            write | writev | pwritev2 => self.write(call)?,
+            preadv2 if fourth != CURRENT_POSITION => Answer::PROCEED,
+            pwritev2 if fourth != CURRENT_POSITION => self.write_file(call, &self.opened(call, first)?)?,
+            pwrite64 | pwritev => self.write_file(call, &self.opened(call, first)?)?,
+            read | readv | preadv2 | recvfrom | recvmsg | recvmmsg | accept | accept4 | write | writev
+            | pwritev2 | sendto | sendmsg | sendmmsg | sendfile | connect | bind | listen | shutdown
+            | getsockname | getpeername | getsockopt | setsockopt | ioctl | timerfd_settime
+            | timerfd_gettime => self.on_descriptor(call)?,
             epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6 => self.poll(call)?,
             clock_gettime | gettimeofday | time => self.tell_time(call)?,
             nanosleep | clock_nanosleep => self.sleep(call)?,
-            alarm | setitimer | timerfd_settime => self.set_timer(call)?,
+            alarm | setitimer | getitimer => self.set_alarm(call)?,
+            timer_create | timer_settime | timer_gettime | timer_getoverrun | timer_delete => {
+                self.on_timer(call)?
+            }
+            timerfd_create => self.create_timer_file(call)?,
             sched_yield => match self.note_vain_call(call) {
                 Some(deadline) => {
                     Answer::Later { awaited: Awaited::Pause(Resume::DONE), deadline: Some(deadline) }
@@ -126,64 +187,143 @@ impl Tracer {
                 None => Answer::Later { awaited: Awaited::Turn(Resume::DONE), deadline: None },
             },
             getrandom => self.give_random(call, first, second)?,
-            kill | tkill | tgkill => self.send_signal(call)?,
+            kill | tkill | tgkill | rt_sigqueueinfo | rt_tgsigqueueinfo => self.send_signal(call)?,
             pause => Answer::Later { awaited: Awaited::Signal(None), deadline: None },
             rt_sigsuspend => self.suspend(call)?,
+            rt_sigtimedwait => self.wait_for_signal(call)?,
+            signalfd | signalfd4 => self.create_signal_file(call)?,
             wait4 | waitid => self.wait_for_child(call)?,
             exit => self.exit_thread(call),
-            socket => sockets::create(call),
-            setsockopt => sockets::set_option(call),
-            sendto | sendmsg => self.send(call)?,
-            connect => self.connect(call)?,
-            bind => self.bind(call)?,
-            listen => self.listen(call)?,
-            link => self.link(call)?,
-            // Runtimes do without these. `splice` and `sendfile` would pass the standard streams by.
-            io_uring_setup | rseq | pidfd_open | splice | sendfile => Answer::error(libc::ENOSYS),
-            _ => self.tell_of_process(call)?.ok_or_else(|| unmodelled(call, ""))?,
+            socket => self.create_socket(call)?,
+            socketpair => Answer::error(libc::EOPNOTSUPP),
+            flock | fcntl => self.lock(call)?,
+            fsync | fdatasync | msync | sync | syncfs if self.kernel.has_disk() => self.sync(call)?,
+            mmap => self.map_file(call)?,
+            // It writes no metadata, and does not empty the cache of the device. So it makes nothing durable.
+            sync_file_range | sync | syncfs => Answer::DONE,
+            link if !self.kernel.has_disk() => self.link(call)?,
+            // Runtimes do without these. `splice` and its relatives would pass the tracer by.
+            rseq | pidfd_open | copy_file_range | openat2 | fchmodat2 | futex_waitv | sched_getattr
+            | cachestat | map_shadow_stack | memfd_secret | name_to_handle_at | kcmp => {
+                Answer::error(libc::ENOSYS)
+            }
+            splice | tee | vmsplice => Answer::error(libc::EINVAL),
+            io_uring_setup => self.refuse(Refusal::Feature { name: "io_uring", error: libc::ENOSYS }),
+            io_setup | adjtimex | clock_adjtime | seccomp | landlock_create_ruleset => {
+                self.refuse(Refusal::Feature { name: call.name.name(), error: libc::ENOSYS })
+            }
+            bpf | capset | chroot | clock_settime | keyctl | mount | perf_event_open | process_vm_readv
+            | ptrace | sethostname | setns | settimeofday | syslog | unshare | userfaultfd => {
+                self.refuse(Refusal::Feature { name: call.name.name(), error: libc::EPERM })
+            }
+            _ => {
+                for model in [Self::on_path, Self::tell_of_file, Self::tell_of_process, Self::tell_of_machine]
+                {
+                    if let Some(answer) = model(self, call)? {
+                        return Ok(answer);
+                    }
+                }
+                return Err(unmodelled(call, ""));
+            }
         })
+    }
+
+    /// A call whose first argument is a socket, or a file that may be one.
+    fn on_descriptor(&mut self, call: &Call) -> Result<Answer, Failure> {
+        use Sysno::*;
+        let [descriptor, ..] = call.arguments();
+        let opened = self.opened(call, descriptor)?;
+        if let Some(bell) = self.bells.find(&opened.metadata) {
+            return self.emulate(call, bell, opened.file);
+        }
+        match call.name {
+            read | readv | preadv2 | recvfrom | recvmsg | recvmmsg | accept | accept4 => {
+                self.read(call, opened)
+            }
+            write | writev | pwritev2 => self.write(call, opened),
+            ioctl => self.control_file(call, &opened),
+            sendfile | timerfd_settime | timerfd_gettime => fail(libc::EINVAL),
+            _ => self.on_unix_socket(call, opened),
+        }
+    }
+
+    fn opened(&self, call: &Call, descriptor: u64) -> io::Result<Opened> {
+        let file = self.processes[&call.process].file(descriptor)?;
+        Ok(Opened { metadata: file.metadata()?, file })
+    }
+
+    fn refuse(&mut self, refusal: Refusal) -> Answer {
+        let error = refusal.error();
+        self.kernel.report(Event::Refused(refusal));
+        Answer::error(error)
     }
 
     /// How the call of the thread with this index ends, if it can end now.
     pub(crate) fn end_of(&mut self, wait: &mut Wait, index: usize) -> Result<Option<Resume>, Failure> {
-        self.try_to_end(wait, index).or_else(|error| mistake(error).map(Some))
+        self.try_to_end(wait, index)
+            .or_else(|failure| mistake(failure).map(|Errno(number)| Some(Resume::error(number))))
     }
 
-    fn try_to_end(&mut self, wait: &mut Wait, index: usize) -> io::Result<Option<Resume>> {
-        let (call, is_due) =
-            (&wait.call, wait.deadline.is_some_and(|deadline| deadline <= self.clock.steady));
+    fn try_to_end(&mut self, wait: &mut Wait, index: usize) -> Result<Option<Resume>, Failure> {
+        let call = &wait.call;
+        let is_due = wait.deadline.is_some_and(|deadline| deadline <= self.clock.steady);
         let ended = match &mut wait.awaited {
             Awaited::Turn(resume) => Some(*resume),
             Awaited::Pause(resume) => return Ok(is_due.then_some(*resume)),
             Awaited::Sleep => is_due.then_some(Resume::DONE),
-            Awaited::Readable(file) => {
-                (is_due || system::poll(file, libc::POLLIN, 0) != 0).then_some(Resume::Proceed)
-            }
-            Awaited::Written(writing) => return Ok(writing.go_on()),
+            Awaited::Retry => is_due.then_some(Resume::Restart),
+            Awaited::Readable(reading) => reading.end(is_due)?,
+            Awaited::Written(writing) => writing.go_on(is_due),
             Awaited::Polled(polling) => {
-                polling.end(call, wait.deadline.map(|it| it.saturating_sub(self.clock.steady)))?
+                polling.end(self, call, wait.deadline.map(|it| it.saturating_sub(self.clock.steady)))?
             }
+            Awaited::Emulated(attempt) => self.attempt(call, attempt, is_due)?,
             Awaited::Futex(waiter) => waiter.end(call, is_due)?,
-            Awaited::Child(child) => self.can_reap(call.process, *child).then_some(Resume::Proceed),
+            Awaited::Synced { number, result } => {
+                return Ok(self.kernel.disk().has_ended(*number).then_some(Resume::Return(*result)));
+            }
+            Awaited::Child => self.reap(call)?,
             Awaited::Signal(_) => None,
+            Awaited::SignalIn(set) => self.end_wait_for_signal(call, *set, is_due)?,
             Awaited::OtherThreads => return Ok(self.is_alone(call).then_some(Resume::Proceed)),
         };
         match ended {
-            None if std::mem::take(&mut self.threads[index].may_have_signal) => self.interruption(wait),
+            None if std::mem::take(&mut self.threads[index].may_have_signal) => Ok(self.interruption(wait)?),
             ended => Ok(ended),
         }
     }
 
     /// Counts a call that has found nothing and does not wait. In a busy loop, returns until when it waits all the same.
     fn note_vain_call(&mut self, call: &Call) -> Option<u64> {
+        let calls = self.count_vain_call(call);
+        let pauses = match self.kernel.has_disk() {
+            true => (calls.checked_sub(VAIN_CALLS_OF_SERVER_MAX)? / VAIN_CALLS_MAX + 1).min(BUSY_PAUSES_MAX),
+            false => (calls > VAIN_CALLS_MAX).then_some(1)?,
+        };
+        Some(self.clock.deadline_after(BUSY_PAUSE * u64::from(pauses)))
+    }
+
+    fn count_vain_call(&mut self, call: &Call) -> u32 {
         let calls = &mut self.thread_mut(call.thread).vain_calls;
         *calls = calls.saturating_add(1);
-        (*calls > VAIN_CALLS_MAX).then(|| self.clock.deadline_after(BUSY_PAUSE))
+        *calls
     }
 
     /// The thread waits of its own accord, or gets something done. So it is in no busy loop.
     fn note_useful_call(&mut self, call: &Call) {
         self.thread_mut(call.thread).vain_calls = 0;
+    }
+
+    /// Carries out a form of the call that does not wait. If that would have had to, the call is made again a little later.
+    fn try_without_waiting(&mut self, call: &Call, arguments: [u64; 6]) -> io::Result<Answer> {
+        let result = self.carry_out(call, call.name, arguments)?;
+        if result != -i64::from(libc::EAGAIN) {
+            self.note_useful_call(call);
+            return Ok(Answer::value(result));
+        }
+        let pauses = self.count_vain_call(call).min(BUSY_PAUSES_MAX);
+        let deadline = Some(self.clock.deadline_after(BUSY_PAUSE * u64::from(pauses)));
+        Ok(Answer::Later { awaited: Awaited::Retry, deadline })
     }
 
     fn give_random(&mut self, call: &Call, address: u64, length: u64) -> io::Result<Answer> {

@@ -3,14 +3,15 @@
 use std::fs::File;
 use std::io;
 
-use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
+use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI, POLLRDNORM, POLLWRNORM};
 use syscalls::Sysno;
 
 use super::time::{Unit, read_time, write_time};
 use super::{Answer, Awaited};
+use crate::bells::BellId;
 use crate::scheduler::Tracer;
-use crate::system;
-use crate::threads::{Call, Process, Resume};
+use crate::system::{self, events};
+use crate::threads::{Call, Resume};
 
 const NANOS_PER_MILLISECOND: u64 = 1_000_000;
 /// The most descriptors in one call.
@@ -24,31 +25,44 @@ pub(crate) struct Asked {
     descriptor: i32,
     /// `None` if it is not open.
     file: Option<File>,
+    bell: Option<BellId>,
     events: i16,
 }
 
 impl Asked {
-    fn events_now(&self) -> i16 {
-        match &self.file {
-            Some(file) => system::poll(file, self.events, 0),
+    fn new(tracer: &Tracer, descriptor: i32, file: Option<File>, events: i16) -> io::Result<Self> {
+        let metadata = file.as_ref().filter(|_| tracer.bells.count() > 0).map(File::metadata).transpose()?;
+        Ok(Self { descriptor, file, bell: metadata.and_then(|it| tracer.bells.find(&it)), events })
+    }
+
+    fn events_now(&self, tracer: &Tracer) -> i16 {
+        match (&self.file, self.bell) {
+            (_, Some(bell)) => {
+                let events = tracer.events_of(bell);
+                let synonym = |event: i16, synonym: i16| if events & event != 0 { synonym } else { 0 };
+                (events | synonym(POLLIN, POLLRDNORM) | synonym(POLLOUT, POLLWRNORM))
+                    & (self.events | POLLERR | POLLHUP)
+            }
+            (Some(file), _) => system::poll(file, self.events, 0),
             // `poll` skips a negative descriptor.
-            None if self.descriptor < 0 => 0,
-            None => POLLNVAL,
+            _ if self.descriptor < 0 => 0,
+            _ => POLLNVAL,
         }
     }
 }
 
 /// The files for which a call waits.
 pub(crate) enum Polling {
-    /// A set of `epoll` can be read if any of its files is ready.
     Epoll(File),
     Poll(Vec<Asked>),
     Select(Box<[Vec<Asked>; 3]>),
 }
 
 impl Polling {
-    fn of(call: &Call, process: &Process) -> io::Result<Self> {
-        let ([first, second, ..], memory) = (call.arguments(), call.memory());
+    fn of(call: &Call, tracer: &Tracer) -> io::Result<Self> {
+        let [first, second, ..] = call.arguments();
+        let memory = call.memory();
+        let process = &tracer.processes[&call.process];
         let limited = |count: u64| {
             Some(count & u64::from(u32::MAX))
                 .filter(|it| *it <= DESCRIPTORS_MAX)
@@ -56,19 +70,16 @@ impl Polling {
         };
         match call.name {
             Sysno::poll | Sysno::ppoll => {
-                let entry = |index: u64| {
-                    let [entry] =
-                        memory.words(first.wrapping_add(index * size_of::<libc::pollfd>() as u64))?;
-                    Ok(Asked {
-                        descriptor: entry as i32,
-                        file: match process.file(entry) {
-                            Err(error) if error.raw_os_error() == Some(libc::EBADF) => None,
-                            file => Some(file?),
-                        },
-                        events: (entry >> i32::BITS) as i16,
-                    })
+                let entries = memory.vector(first, limited(second)? as usize * size_of::<libc::pollfd>())?;
+                let asked = |entry: u64| {
+                    let file = match process.file(entry) {
+                        Err(error) if error.raw_os_error() == Some(libc::EBADF) => None,
+                        file => Some(file?),
+                    };
+                    Asked::new(tracer, entry as i32, file, (entry >> i32::BITS) as i16)
                 };
-                (0..limited(second)?).map(entry).collect::<io::Result<_>>().map(Self::Poll)
+                let entries = entries.as_chunks().0.iter().copied().map(u64::from_le_bytes);
+                entries.map(asked).collect::<io::Result<_>>().map(Self::Poll)
             }
             Sysno::select | Sysno::pselect6 => {
                 let (count, mut sets) = (limited(first)?, <[Vec<Asked>; 3]>::default());
@@ -78,11 +89,12 @@ impl Polling {
                     for descriptor in (0..count)
                         .filter(|it| bits.get(*it as usize / 8).is_some_and(|byte| byte >> (it % 8) & 1 == 1))
                     {
-                        set.push(Asked {
-                            descriptor: descriptor as i32,
-                            file: Some(process.file(descriptor)?),
+                        set.push(Asked::new(
+                            tracer,
+                            descriptor as i32,
+                            Some(process.file(descriptor)?),
                             events,
-                        });
+                        )?);
                     }
                 }
                 Ok(Self::Select(sets.into()))
@@ -91,30 +103,45 @@ impl Polling {
         }
     }
 
-    /// How the call ends, if a file is ready or if no time is left. The kernel would write down how much real time is left, so the
-    /// tracer answers `poll` and `select` itself.
-    pub(super) fn end(&self, call: &Call, time_left: Option<u64>) -> io::Result<Option<Resume>> {
+    /// How the call ends, if a file is ready or if no time is left. The kernel would write down how much real time is left, and
+    /// does not know all events of bells. So the tracer answers itself.
+    pub(super) fn end(
+        &self,
+        tracer: &Tracer,
+        call: &Call,
+        time_left: Option<u64>,
+    ) -> io::Result<Option<Resume>> {
         let (arguments, memory, is_due) = (call.arguments(), call.memory(), time_left == Some(0));
         match self {
-            Self::Epoll(set) if system::poll(set, POLLIN, 0) != 0 => Ok(Some(Resume::Proceed)),
-            Self::Epoll(_) => Ok(is_due.then_some(Resume::DONE)),
+            Self::Epoll(set) => {
+                let [_, events_at, count_max, ..] = arguments;
+                let mut ready = events::take(set, count_max as i32)?;
+                if ready.is_empty() {
+                    return Ok(is_due.then_some(Resume::DONE));
+                }
+                tracer.bells.complete(set, &mut ready)?;
+                let packed =
+                    |it: &events::Ready| [&it.events.to_le_bytes()[..], &it.token.to_le_bytes()].concat();
+                memory.write(events_at, &ready.iter().flat_map(packed).collect::<Vec<u8>>())?;
+                Ok(Some(Resume::Return(ready.len() as i64)))
+            }
             Self::Poll(all) => {
-                let events: Vec<i16> = all.iter().map(Asked::events_now).collect();
+                let events: Vec<i16> = all.iter().map(|asked| asked.events_now(tracer)).collect();
                 let ready = events.iter().filter(|events| **events != 0).count();
                 if ready == 0 && !is_due {
                     return Ok(None);
                 }
-                let places = (arguments[0] + std::mem::offset_of!(libc::pollfd, revents) as u64..)
-                    .step_by(size_of::<libc::pollfd>());
-                places
-                    .zip(events)
-                    .try_for_each(|(place, events)| memory.write(place, &events.to_le_bytes()))?;
+                let entry = |(asked, events): (&Asked, i16)| {
+                    [&asked.descriptor.to_le_bytes()[..], &asked.events.to_le_bytes(), &events.to_le_bytes()]
+                        .concat()
+                };
+                memory.write(arguments[0], &all.iter().zip(events).flat_map(entry).collect::<Vec<u8>>())?;
                 Ok(Some(Resume::Return(ready as i64)))
             }
             Self::Select(sets) => {
                 let ready_of = |(set, (_, ready)): (&Vec<Asked>, (i16, i16))| -> Vec<usize> {
                     set.iter()
-                        .filter(|asked| asked.events_now() & ready != 0)
+                        .filter(|asked| asked.events_now(tracer) & ready != 0)
                         .map(|asked| asked.descriptor as usize)
                         .collect()
                 };
@@ -159,16 +186,32 @@ fn timeout(call: &Call) -> io::Result<Option<u64>> {
     }
 }
 
+/// The signals that are blocked during the call, if it has a mask of its own.
+pub(super) fn mask_of(call: &Call) -> io::Result<Option<u64>> {
+    let [_, _, _, fourth, fifth, sixth] = call.arguments();
+    let address = match call.name {
+        Sysno::ppoll => fourth,
+        Sysno::epoll_pwait | Sysno::epoll_pwait2 => fifth,
+        Sysno::pselect6 if sixth != 0 => call.memory().words::<1>(sixth)?[0],
+        _ => 0,
+    };
+    (address != 0).then(|| call.memory().words(address).map(|[mask]| mask)).transpose()
+}
+
 impl Tracer {
     pub(super) fn poll(&mut self, call: &Call) -> io::Result<Answer> {
-        let (polling, timeout) = (Polling::of(call, &self.processes[&call.process])?, timeout(call)?);
+        self.update_bells()?;
+        let polling = Polling::of(call, self)?;
+        let timeout = timeout(call)?;
         if timeout != Some(0) {
             self.note_useful_call(call);
         }
         // With some time left, it ends only if a file is ready.
-        if let Some(resume) = polling.end(call, timeout.map(|timeout| timeout.max(1)))? {
+        if let Some(resume) = polling.end(self, call, timeout.map(|timeout| timeout.max(1)))? {
             return Ok(Answer::Now(resume));
         }
+        // A signal that the thread has blocked so far may be pending.
+        self.thread_mut(call.thread).may_have_signal |= mask_of(call)?.is_some();
         let pause = (timeout == Some(0)).then(|| self.note_vain_call(call)).flatten();
         let deadline = pause.or(timeout.map(|timeout| self.clock.deadline_after(timeout)));
         Ok(Answer::Later { awaited: Awaited::Polled(polling), deadline })

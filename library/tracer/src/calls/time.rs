@@ -1,20 +1,14 @@
-//! Clocks, sleeps and timers.
+//! Clocks and sleeps.
 
 use std::io;
 
 use syscalls::Sysno;
 
-use super::{Answer, Awaited, BUSY_PAUSE, unmodelled};
-use crate::Failure;
+use super::{Answer, Awaited, BUSY_PAUSE};
 use crate::clock::NANOS_PER_SECOND;
 use crate::scheduler::Tracer;
-use crate::system::{self, Id, Memory};
+use crate::system::Memory;
 use crate::threads::{Call, Resume};
-
-/// The kernel lets a timer whose time has passed fire in an interrupt, which takes far less.
-const TIMER_FILE_WAIT_MS: i32 = 1000;
-/// The size of a `timespec` and of a `timeval`.
-const TIME_BYTES: u64 = 16;
 
 /// What the second word of a time counts. The first one counts seconds.
 #[derive(Clone, Copy)]
@@ -42,24 +36,6 @@ pub(super) fn write_time(memory: Memory, address: u64, nanos: u64, unit: Unit) -
     } else {
         memory.write_words(address, [nanos / NANOS_PER_SECOND, nanos % NANOS_PER_SECOND / unit as u64])
     }
-}
-
-/// What happens when a timer fires.
-#[derive(Clone, Copy, Eq, PartialEq)]
-enum Alarm {
-    /// The process gets `SIGALRM`.
-    Signal,
-    /// This descriptor from `timerfd_create` can be read.
-    File(u64),
-}
-
-/// A timer of a process that is set.
-#[derive(Clone, Copy)]
-pub(crate) struct Timer {
-    alarm: Alarm,
-    pub(crate) deadline: u64,
-    /// 0 if it fires only once.
-    interval: u64,
 }
 
 impl Tracer {
@@ -117,73 +93,4 @@ impl Tracer {
         };
         write_time(call.memory(), address, deadline.saturating_sub(self.clock.steady), Unit::Nanos)
     }
-
-    pub(super) fn set_timer(&mut self, call: &Call) -> Result<Answer, Failure> {
-        let ([first, second, third, fourth, ..], memory) = (call.arguments(), call.memory());
-        // A setting is the interval, and then the time until the timer fires first.
-        let setting = |address: u64, unit| -> io::Result<[u64; 2]> {
-            let time = |offset| read_time(memory, if address == 0 { 0 } else { address + offset }, unit);
-            Ok([time(0)?, time(TIME_BYTES)?].map(Option::unwrap_or_default))
-        };
-        let (alarm, [interval, time], old_at, unit) = match call.name {
-            Sysno::alarm => (Alarm::Signal, [0, u64::from(first as u32) * NANOS_PER_SECOND], 0, Unit::Nanos),
-            Sysno::setitimer if first as i32 != libc::ITIMER_REAL => {
-                return Err(unmodelled(call, " for CPU time"));
-            }
-            Sysno::setitimer => (Alarm::Signal, setting(second, Unit::Micros)?, third, Unit::Micros),
-            _ => (Alarm::File(first), setting(third, Unit::Nanos)?, fourth, Unit::Nanos),
-        };
-        let mut deadline = self.clock.deadline_after(time);
-        if let Alarm::File(descriptor) = alarm {
-            system::set_timer_file(&self.processes[&call.process].file(descriptor)?, false)?;
-            if second as i32 & libc::TFD_TIMER_ABSTIME != 0 {
-                deadline = self.clock.deadline_at(clock_of_timer_file(call.process, descriptor)?, time);
-            }
-        }
-        let (now, timers) = (self.clock.steady, &mut self.process_mut(call.process).timers);
-        let old = timers.extract_if(.., |timer| timer.alarm == alarm).next();
-        timers.extend((time > 0).then_some(Timer { alarm, deadline, interval }));
-        let left = old.map_or(0, |old| old.deadline.saturating_sub(now));
-        if old_at != 0 {
-            write_time(memory, old_at, old.map_or(0, |old| old.interval), unit)?;
-            write_time(memory, old_at + TIME_BYTES, left, unit)?;
-        }
-        Ok(Answer::value(if call.name == Sysno::alarm { left.div_ceil(NANOS_PER_SECOND) as i64 } else { 0 }))
-    }
-
-    /// Lets all timers fire whose time has come. No thread runs in between, so their order does not matter.
-    pub(crate) fn fire_timers(&mut self) -> io::Result<()> {
-        let (now, mut signalled) = (self.clock.steady, Vec::new());
-        for (id, process) in &mut self.processes {
-            let due: Vec<Timer> = process.timers.extract_if(.., |timer| timer.deadline <= now).collect();
-            for timer in due {
-                match timer.alarm {
-                    Alarm::Signal => signalled.push(*id),
-                    Alarm::File(descriptor) => {
-                        // The program may have closed it.
-                        let file = process
-                            .file(descriptor)
-                            .and_then(|file| system::set_timer_file(&file, true).map(|()| file));
-                        let Ok(file) = file else { continue };
-                        system::poll(&file, libc::POLLIN, TIMER_FILE_WAIT_MS);
-                    }
-                }
-                if let Some(missed) = (now - timer.deadline).checked_div(timer.interval) {
-                    let deadline = timer.deadline.saturating_add((missed + 1).saturating_mul(timer.interval));
-                    process.timers.push(Timer { deadline, ..timer });
-                }
-            }
-        }
-        for process in signalled {
-            system::signal(process, libc::SIGALRM)?;
-            self.note_signal(process);
-        }
-        Ok(())
-    }
-}
-
-fn clock_of_timer_file(process: Id, descriptor: u64) -> io::Result<i32> {
-    let facts = std::fs::read_to_string(format!("/proc/{process}/fdinfo/{}", descriptor as i32))?;
-    let clock = facts.lines().find_map(|line| line.strip_prefix("clockid:")?.trim().parse().ok());
-    Ok(clock.unwrap_or(libc::CLOCK_MONOTONIC))
 }

@@ -1,18 +1,23 @@
 //! Safe forms of the system calls that the tracer makes itself.
 
+pub(crate) mod cores;
+pub(crate) mod events;
+pub(crate) mod signals;
 pub(crate) mod sockets;
+mod start;
 
 use std::fs::File;
 use std::io;
 use std::mem::MaybeUninit;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
-use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::process::{Command, ExitStatus};
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
 use std::ptr::null_mut;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
 use libc::{c_int, c_long, c_uint, c_ulong, c_void};
+
+pub(crate) use self::start::{Lookup, await_starts, start_traced};
 
 /// The number of a process, or of a thread.
 pub(crate) type Id = libc::pid_t;
@@ -48,60 +53,6 @@ pub(crate) fn allows_fixed_addresses() -> bool {
     std::thread::Builder::new().spawn(attempt).ok().and_then(|thread| thread.join().ok()).unwrap_or(true)
 }
 
-/// Starts a command whose process asks to be traced by this thread, with this filter and with fixed addresses.
-///
-/// A child that cannot load its program must write the error to its parent, and the filter would stop that. So a first child
-/// tries it without the filter, and is killed before its first instruction.
-pub(crate) fn start_traced(mut command: Command, filter: &'static [libc::sock_filter]) -> io::Result<Id> {
-    let is_trial = Arc::new(AtomicBool::new(true));
-    prepare_child(&mut command, filter, Arc::clone(&is_trial));
-    let trial = command.spawn()?.id() as Id;
-    signal(trial, libc::SIGKILL)?;
-    while next_change(trial)?.is_some() {}
-    is_trial.store(false, Ordering::Relaxed);
-    Ok(command.spawn()?.id() as Id)
-}
-
-fn prepare_child(command: &mut Command, filter: &'static [libc::sock_filter], is_trial: Arc<AtomicBool>) {
-    const UNUSED: c_ulong = 0;
-    static SOCKETS: OnceLock<Vec<c_int>> = OnceLock::new();
-    let inherited = SOCKETS.get_or_init(|| sockets::of_process(std::process::id() as Id).unwrap_or_default());
-    let open_files = raise_open_files_limit();
-    let prepare = move || {
-        let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut() };
-        // SAFETY: these calls take numbers, and pointers to values that the kernel only reads during the call.
-        unsafe {
-            // It covers the moment before the tracer has set its own option to that effect.
-            checked(libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as c_ulong))?;
-            checked(libc::personality(libc::ADDR_NO_RANDOMIZE as c_ulong))?;
-            checked(libc::ptrace(libc::PTRACE_TRACEME, 0, null_mut::<c_void>(), null_mut::<c_void>()))?;
-            if is_trial.load(Ordering::Relaxed) {
-                return Ok(());
-            }
-            // A socket that this process has inherited leads outside. It may be closed by now.
-            for socket in inherited.iter().filter(|socket| **socket > libc::STDERR_FILENO) {
-                libc::fcntl(*socket, libc::F_SETFD, libc::FD_CLOEXEC);
-            }
-            if let Some(limit) = &open_files {
-                checked(libc::setrlimit(libc::RLIMIT_NOFILE, limit))?;
-            }
-            checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as c_ulong))?;
-            checked(libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1 as c_ulong, UNUSED, UNUSED, UNUSED))?;
-            // The mitigation of speculative stores, which a filter turns on, protects nothing here and costs time.
-            let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-            checked(libc::syscall(
-                libc::SYS_seccomp,
-                libc::SECCOMP_SET_MODE_FILTER,
-                flags,
-                &raw const program,
-            ))?;
-        }
-        Ok(())
-    };
-    // SAFETY: `prepare` makes system calls alone. It takes no lock, and allocates nothing.
-    unsafe { command.pre_exec(prepare) };
-}
-
 /// A request whose data is a number.
 fn request(what: c_uint, thread: Id, data: c_int) -> io::Result<()> {
     // SAFETY: the callers' requests read and write no memory of this process.
@@ -129,6 +80,15 @@ pub(crate) fn follow(process: Id) -> io::Result<()> {
 /// Lets a stopped thread run. It gets the signal, unless that is 0.
 pub(crate) fn resume(thread: Id, signal: c_int) -> io::Result<()> {
     request(libc::PTRACE_CONT, thread, signal)
+}
+
+/// Lets a thread that has stopped within a system call finish it, and stops it again. Returns the result of the call.
+pub(crate) fn finish_call(thread: Id) -> io::Result<i64> {
+    request(libc::PTRACE_SYSCALL, thread, 0)?;
+    match wait_for(thread)? {
+        Some((_, Change::Signal(libc::SIGTRAP))) => Ok(registers(thread)?.rax as i64),
+        _ => Err(io::Error::other("a thread was killed in a system call")),
+    }
 }
 
 pub(crate) fn registers(thread: Id) -> io::Result<Registers> {
@@ -159,10 +119,15 @@ pub(crate) enum Change {
 
 /// Waits for the next change of any thread in a group of processes. `None` if the group has no thread left.
 pub(crate) fn next_change(group: Id) -> io::Result<Option<(Id, Change)>> {
+    wait_for(-group)
+}
+
+/// `whom` is a thread, or the negative number of a group.
+fn wait_for(whom: Id) -> io::Result<Option<(Id, Change)>> {
     let mut status = 0;
     let thread = loop {
         // SAFETY: the kernel writes one integer.
-        match checked(unsafe { libc::waitpid(-group, &raw mut status, libc::__WALL) }) {
+        match checked(unsafe { libc::waitpid(whom, &raw mut status, libc::__WALL) }) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) if error.raw_os_error() == Some(libc::ECHILD) => return Ok(None),
             thread => break thread?,
@@ -221,6 +186,32 @@ impl Memory {
         self.write(address, words.map(u64::to_le_bytes).as_flattened())
     }
 
+    pub(crate) fn integer(self, address: u64) -> io::Result<i32> {
+        self.bytes(address).map(i32::from_le_bytes)
+    }
+
+    pub(crate) fn vector(self, address: u64, length: usize) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; length];
+        self.read(address, &mut bytes).map(|()| bytes)
+    }
+
+    /// A text that ends with a zero, without that.
+    pub(crate) fn text(self, address: u64) -> io::Result<Vec<u8>> {
+        /// It divides the size of a page, so no piece reaches into a page that the text does not need.
+        const PIECE: u64 = 256;
+        let mut text = Vec::new();
+        while text.len() < libc::PATH_MAX as usize {
+            let at = address.wrapping_add(text.len() as u64);
+            let piece = self.vector(at, (PIECE - at % PIECE) as usize)?;
+            let end = piece.iter().position(|byte| *byte == 0);
+            text.extend_from_slice(&piece[..end.unwrap_or(piece.len())]);
+            if end.is_some() {
+                return Ok(text);
+            }
+        }
+        Err(io::Error::from_raw_os_error(libc::ENAMETOOLONG))
+    }
+
     /// Also writes where the process itself may not. It must be stopped, and the length must be a multiple of eight.
     pub(crate) fn overwrite_code(self, address: u64, code: &[u8]) -> io::Result<()> {
         for (at, word) in (address..).step_by(size_of::<u64>()).zip(code.as_chunks().0) {
@@ -269,9 +260,14 @@ pub(crate) fn poll(file: &File, events: i16, wait_ms: c_int) -> i16 {
     asked.revents
 }
 
-pub(crate) fn is_blocking(file: &File) -> bool {
+/// Those of `F_GETFL`, such as `O_APPEND`.
+pub(crate) fn flags(file: &File) -> c_int {
     // SAFETY: it takes numbers alone.
-    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) & libc::O_NONBLOCK == 0 }
+    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) }
+}
+
+pub(crate) fn is_blocking(file: &File) -> bool {
+    flags(file) & libc::O_NONBLOCK == 0
 }
 
 pub(crate) fn set_nonblocking(file: &impl AsRawFd) -> io::Result<()> {
@@ -279,13 +275,18 @@ pub(crate) fn set_nonblocking(file: &impl AsRawFd) -> io::Result<()> {
     checked(unsafe { libc::fcntl(file.as_raw_fd(), libc::F_SETFL, libc::O_NONBLOCK) }).map(drop)
 }
 
-/// Lets the timer of `timerfd_create` fire at once, or stops it.
-pub(crate) fn set_timer_file(timer: &File, runs_out: bool) -> io::Result<()> {
-    let time = |tv_nsec| libc::timespec { tv_sec: 0, tv_nsec };
-    let setting = libc::itimerspec { it_interval: time(0), it_value: time(runs_out.into()) };
-    // SAFETY: the kernel only reads the setting.
-    checked(unsafe {
-        libc::timerfd_settime(timer.as_raw_fd(), libc::TFD_TIMER_ABSTIME, &raw const setting, null_mut())
-    })
-    .map(drop)
+/// The first stretch of a file from this offset on that is no hole. It moves the position of the file.
+pub(crate) fn next_extent(file: &File, from: u64) -> io::Result<Option<std::ops::Range<u64>>> {
+    // SAFETY: it takes numbers alone.
+    let seek = |offset, whence| checked(unsafe { libc::lseek(file.as_raw_fd(), offset, whence) });
+    match seek(from as i64, libc::SEEK_DATA) {
+        Ok(start) => Ok(Some(start as u64..seek(start, libc::SEEK_HOLE)? as u64)),
+        Err(error) if error.raw_os_error() == Some(libc::ENXIO) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// A path by which this process can open one of its open files anew.
+pub(crate) fn path_of(file: &File) -> std::path::PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
 }

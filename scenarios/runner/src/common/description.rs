@@ -1,11 +1,14 @@
 //! What a protocol says of itself. Most say it through their type. One type that stands for many protocols, such as the
 //! adapter for libraries, says it through a value.
 
+use std::sync::Arc;
+
+use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape};
-use seedbed_contract::{Check, FaultKind, Metric, Subject};
+use seedbed_contract::{Check, FaultKind, Metric, NodeId, Subject};
 
-use crate::scenario::ClassSpec;
+use crate::scenario::{ClassSpec, Scenario};
 
 /// The part of [`Subject`] that has no argument by which two protocols of one type could differ. By default, each method asks
 /// the type.
@@ -93,6 +96,23 @@ pub trait Description<P: Subject>: Send + Sync {
         let _ = config;
         Nature::default()
     }
+    /// The description for one scenario, if roles and checks depend on that. `params` is its `[params]` for this protocol.
+    ///
+    /// # Errors
+    /// All that the protocol has against the scenario.
+    fn of_scenario(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<Option<Arc<dyn Description<P>>>, Problems> {
+        let _ = (scenario, params, files);
+        Ok(None)
+    }
+    /// The nodes that test the others. A hunt does not crash or pause them.
+    fn client_nodes(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
     /// Must call `run` once, on this thread. That is one simulated run, from the making of its world to its end. `seed` returns
     /// the seed of its nodes.
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
@@ -128,6 +148,8 @@ pub enum Nature {
     Processes,
     /// The same in real time, so no run repeats.
     RealTimeProcesses,
+    /// They are processes with sockets and files, in virtual time. A run takes seconds, and needs no workload.
+    Servers,
 }
 
 impl Nature {

@@ -47,7 +47,7 @@ pub(crate) fn add_warning(findings: &mut Findings, text: String) {
 
 /// Warns of something that a run has not done. A hunt's own faults can be the cause, so it shows the warning only if all its runs
 /// give it.
-pub(crate) fn warn_of_omission(findings: &mut Findings, text: String) {
+pub fn warn_of_omission(findings: &mut Findings, text: String) {
     Remarks::change(findings, |remarks| {
         remarks.omissions.insert(text.clone());
     });

@@ -156,6 +156,18 @@ impl<'a> Conditions<'a> {
         }
     }
 
+    /// Takes back the verdicts on conditions that the probe could not judge. A probe that knows the nodes only by their output
+    /// learns at the end whether it has understood them.
+    pub(super) fn drop_unjudged<P: Subject>(&mut self, plan: &Plan, probe: &Probes<P>, view: &dyn View<P>) {
+        let is_judged = |rule: usize| match &plan.rules[rule] {
+            Rule::Always(name, _) | Rule::Eventually(name, _) => probe.not_judged(name, view).is_none(),
+            Rule::Promise(_) | Rule::Metric(_) => true,
+        };
+        self.broken.retain(|violation| is_judged(violation.rule));
+        self.staying.retain(|staying| is_judged(staying.rule));
+        self.eventually.retain(|(rule, ..)| is_judged(*rule));
+    }
+
     /// What was broken. In a run that ended before its time, what has yet to hold is not.
     pub fn finish(self, is_over: bool) -> Vec<RuleViolation> {
         let mut broken = self.broken;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_contract::policy::Policies;
-use seedbed_contract::{FaultKind, Subject};
+use seedbed_contract::{FaultKind, NodeId, Subject};
 use seedbed_sim::Watch;
 use seedbed_sim::fault::{Generator, Kind};
 
@@ -92,6 +92,16 @@ pub trait Ready: Send + Sync {
     /// What its nodes are.
     fn nature(&self) -> Nature {
         Nature::default()
+    }
+
+    /// The roles that its nodes can have.
+    fn roles(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// The nodes that test the others.
+    fn client_nodes(&self) -> Vec<NodeId> {
+        Vec::new()
     }
 
     /// Whether some of its clients may send several commands for one operation.
@@ -202,6 +212,14 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn nature(&self) -> Nature {
         self.description.nature(&self.config)
+    }
+
+    fn roles(&self) -> &'static [&'static str] {
+        self.description.roles()
+    }
+
+    fn client_nodes(&self) -> Vec<NodeId> {
+        self.description.client_nodes()
     }
 
     fn has_clients_with_memory(&self) -> bool {

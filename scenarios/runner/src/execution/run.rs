@@ -10,7 +10,9 @@ use super::conditions::Conditions;
 use super::no_effect::Evidence;
 use super::observer::Observer;
 use super::prepared_run::PreparedRun;
+use super::ready::Ready;
 use super::trial::Trial;
+use crate::common::description::Nature;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::plan::{left_down, network_metrics};
@@ -105,6 +107,9 @@ impl<P: Subject> Run<'_, P> {
         if !self.is_cut_short {
             self.conditions.end(&self.observer.probe, &self.world, &mut self.observer.findings);
             self.observer.observe(Observation::End, &self.world);
+        }
+        if self.prepared.nature() == Nature::Servers {
+            self.conditions.drop_unjudged(&self.prepared.plan, &self.observer.probe, &self.world);
         }
     }
 

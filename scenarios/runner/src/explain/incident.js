@@ -131,11 +131,18 @@ function unquoted(literal) {
   return literal.slice(1, -1).replace(/\\(?:u\{(\w+)\}|(.))/g, meaning).replace(/\x1b\[[\d;]*m/g, "");
 }
 
-// The state of a program is the list of the lines that its last step has written.
-function standardError(state) {
+// The state of a program has lists of lines: `stderr` is what its last step has written, and `connections` what it has open.
+function linesOf(state, list) {
   const lines = [];
-  while (state.get(`stderr.${lines.length}`)) lines.push(unquoted(state.get(`stderr.${lines.length}`)));
+  while (state.get(`${list}.${lines.length}`)) lines.push(unquoted(state.get(`${list}.${lines.length}`)));
   return lines.join("\n");
+}
+
+function describeProgram(event, state) {
+  const lines = (list) => (event.sort === "fault" ? "" : linesOf(state, list));
+  $("stderr").textContent = lines("stderr");
+  $("connections").textContent = lines("connections");
+  $("of-server").hidden = !lines("connections");
 }
 
 function describe(event) {
@@ -147,7 +154,7 @@ function describe(event) {
   $("event").textContent = `Event ${first + chosen + 1} at ${time(event)}: ${nodes[event.node]}${role}`;
   $("input").textContent = `${event.sort}${event.from === null ? "" : ` from ${nodes[event.from]}`}: ${event.text}`;
   if (event.ends_at !== undefined) $("input").append(`, until ${time({ at: event.ends_at })}`);
-  if (has_programs) $("stderr").textContent = event.sort === "fault" ? "" : standardError(new Map([...before, ...changes]));
+  if (has_programs) describeProgram(event, new Map([...before, ...changes]));
   $("effects").replaceChildren(...event.effects.map((effect) => html("li", effect)));
   $("changes").replaceChildren(...changes.map(([path, value]) => row([path, before.get(path), value])));
   $("state").replaceChildren(...[...new Map([...before, ...changes])].filter(([, value]) => value !== null).map(row));

@@ -59,3 +59,10 @@ pub(super) fn mark(events: &mut [Event]) {
         events.iter().filter(|event| !event.is_routine).filter_map(|event| event.origin).collect();
     senders.into_iter().for_each(|sender| events[sender].is_routine = false);
 }
+
+/// Between servers, a bare acknowledgement of TCP is routine, however rare it is.
+pub(super) fn mark_acknowledgements(events: &mut [Event]) {
+    for event in events.iter_mut().filter(|event| event.sort == Sort::Message && event.kind == "Ack") {
+        event.is_routine |= event.deeds.is_empty();
+    }
+}

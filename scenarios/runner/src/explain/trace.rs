@@ -111,6 +111,9 @@ impl Trace {
             timer.is_internal = trace.has_programs;
         }
         routine::mark(&mut trace.events);
+        if case.has_servers() {
+            routine::mark_acknowledgements(&mut trace.events);
+        }
         if let Some(failure) = ran.failures.first() {
             let roots = Roots::of(failure, &trace, &tracer.exchanges);
             let causes = causes::mark(&mut trace, &roots);

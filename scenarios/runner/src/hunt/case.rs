@@ -356,6 +356,11 @@ impl Case {
         self.ready.nature() != Nature::Values
     }
 
+    /// Whether its nodes are programs with sockets and files.
+    pub(crate) fn has_servers(&self) -> bool {
+        self.ready.nature() == Nature::Servers
+    }
+
     pub(crate) fn has_seeded_nodes(&self) -> bool {
         self.scenario.run.dice == NodeDice::Seeded
     }
@@ -495,16 +500,17 @@ impl Case {
         let mut failures = Failure::all_of(&examined, &*self.ready);
         failures.retain(|failure| !(self.ignores_unnamed && failure.is_unnamed));
         let reach = Reach::of(self, &examined, undecided);
+        let cost = self.cost_of(&examined);
         let outcome = examined.outcome;
-        Ran {
-            failures,
-            reach,
-            listener,
-            faults: outcome.faults,
-            is_undecided,
-            digest: outcome.digest,
-            cost: (examined.events + COST_OF_SETUP + COST_OF_LINE * self.lines.len() as u64)
-                * if self.ready.nature() == Nature::Values { 1 } else { COST_OF_PROCESSES },
+        Ran { failures, reach, listener, faults: outcome.faults, is_undecided, digest: outcome.digest, cost }
+    }
+
+    fn cost_of(&self, examined: &Examined) -> u64 {
+        let of_simulator = examined.events + COST_OF_SETUP + COST_OF_LINE * self.lines.len() as u64;
+        match self.ready.nature() {
+            Nature::Values => of_simulator,
+            Nature::Servers => of_simulator + super::servers::cost_of_starts(self, &examined.outcome.faults),
+            _ => of_simulator * COST_OF_PROCESSES,
         }
     }
 }

@@ -16,6 +16,7 @@ mod reduce;
 mod remote;
 mod search;
 mod sends;
+mod servers;
 mod shrink;
 mod swarm;
 mod tally;

@@ -25,6 +25,8 @@ const SECOND: Duration = Duration::from_secs(1);
 const PASSES_MAX: u32 = 4;
 /// So many sets of constant delays are tried in the place of random ones.
 const PLAIN_WORLDS: u64 = 4;
+/// The times of a longer run of servers are not worth rounding.
+const ROUNDED_LINES_MAX: usize = 8;
 /// A scenario file holds at most so many faults, rules for messages, and commands.
 const FAULTS_MAX: usize = 1000;
 const MESSAGES_MAX: usize = 1000;
@@ -120,6 +122,36 @@ impl<'a> Reducer<'a> {
         }
     }
 
+    /// Each try of servers takes a second or more. So the changes that make later tries cheaper come first, and single segments and
+    /// simpler worlds are left out. The seed stays, because their timeouts depend on it.
+    pub(super) fn reduce_servers(&mut self, budget: u64) {
+        self.budget = budget;
+        self.shorten(SECOND);
+        self.write_out_faults();
+        self.remove_lines();
+        self.revert_settings();
+        self.keep_named_commands();
+        self.shorten(SECOND);
+        if self.has_clients() {
+            let ran = self.case.listen(Some(Traffic::new(&self.case.scenario)), Encoding::AsConfigured);
+            self.replace_commands(ran.listener.unwrap_or_default().commands);
+        }
+        self.remove_lines();
+        self.shorten(Duration::ZERO);
+        self.simplify_faults();
+        // The run is short enough by now, so it counts as minimal even if the budget ends while its times are rounded.
+        let left = self.budget;
+        if self.case.lines.len() <= ROUNDED_LINES_MAX {
+            self.round();
+        }
+        if !self.has_hung && !self.watcher.stop.load(Ordering::Relaxed) {
+            self.budget = left;
+        }
+        if !self.case.lines.iter().any(Line::is_draw) {
+            self.case = self.case.seeded(0);
+        }
+    }
+
     fn try_out(&self, case: &Case) -> Tried {
         let ran = case.run();
         let has_hung = ran.failures.iter().any(Failure::ends_search);
@@ -184,8 +216,11 @@ impl<'a> Reducer<'a> {
 
     /// A world that is too small or too short may fail without any fault, and that would be another failure.
     fn attempt_world(&mut self, case: Case) -> bool {
+        // For servers, these further runs cost too much. `is_stalled_by_faults` covers the usual case.
         self.budget > 0
-            && (!self.fails_without_faults(&case) || self.fails_without_faults(&self.case.clone()))
+            && (case.has_servers()
+                || !self.fails_without_faults(&case)
+                || self.fails_without_faults(&self.case.clone()))
             && self.attempt(case)
     }
 

@@ -11,6 +11,7 @@ use super::case::Ran;
 use super::novelty::{Coverage, Sighting};
 use super::remote::{SearchRun, run_round};
 use super::sends::crash_between;
+use super::servers::{self, Aim};
 use super::swarm::{self, EVEN, Odds, Role, spread};
 use super::vet::{must_end, note, repeat, take_machine_failure};
 use super::{Case, Finding, Tally, Target};
@@ -26,6 +27,7 @@ const LINES_MAX: usize = 600;
 /// Fresh runs choose among so many variants of the scenario. Most of them are the scenario itself.
 const VARIANTS: u32 = 48;
 const ONE_VARIED_IN: u32 = 3;
+const ONE_VARIED_IN_OF_SERVERS: u32 = 2;
 /// The seeds of runs are below this bound.
 pub(super) const SEEDS: u64 = 1 << 32;
 
@@ -34,6 +36,8 @@ const OPENING_RUNS: u64 = 256;
 
 /// A run is a branch of an earlier one, as soon as there is a moment to branch from.
 const IS_BRANCH: Odds = Odds { part: 3, of: 4 };
+/// Among the few runs of servers, most must try something new.
+const IS_BRANCH_OF_SERVERS: Odds = Odds { part: 1, of: 3 };
 /// A branch aims at a danger, and not at a rare moment. A protocol has few kinds of dangers, so they pay most in the early runs.
 const AIMS_AT_DANGER_EARLY: Odds = Odds { part: 5, of: 8 };
 const AIMS_AT_DANGER_LATER: Odds = Odds { part: 1, of: 4 };
@@ -144,6 +148,8 @@ pub struct Search {
     sends: Moments,
     /// The runs that have crashed a node at such a place. They come in addition to the others, which do not depend on them.
     crashes_in_sends: u64,
+    /// When the servers have first shown that they work, in the first run in which they have.
+    servers_ready_at: Option<Duration>,
     tally: Tally,
     machine_failure: Option<String>,
 }
@@ -155,7 +161,8 @@ impl Search {
         let keys = Keys::from_seed(seed);
         let dice = &mut Dice::new(&keys, NodeId(1), Life(0), 0);
         let variant = |nth| {
-            let varied = if nth % ONE_VARIED_IN == 0 { target.varied(&target.case, dice) } else { None };
+            let one_in = if target.case.has_servers() { ONE_VARIED_IN_OF_SERVERS } else { ONE_VARIED_IN };
+            let varied = if nth % one_in == 0 { target.varied(&target.case, dice) } else { None };
             varied.unwrap_or_else(|| target.case.clone())
         };
         Self {
@@ -165,7 +172,7 @@ impl Search {
     }
 
     pub(super) fn among(target: &Target<'_>, variants: Vec<Case>, seed: u64) -> Self {
-        let roles = target.registry.entry_of(&target.case.scenario).map_or(&[][..], |entry| entry.roles());
+        let roles = target.case.ready.roles();
         Self {
             findings: Vec::new(),
             runs: 0,
@@ -180,6 +187,7 @@ impl Search {
             dangers: Moments::default(),
             sends: Moments::default(),
             crashes_in_sends: 0,
+            servers_ready_at: None,
             tally: Tally::default(),
             machine_failure: None,
         }
@@ -220,6 +228,7 @@ impl Search {
             self.runs += 1;
             self.crashes_in_sends += u64::from(crashes_in_sends);
             self.cost += ran.cost;
+            self.servers_ready_at = self.servers_ready_at.or(ran.reach.ready_at);
             self.undecided += u64::from(ran.is_undecided);
             if self.runs == 1 && ran.failures.is_empty() {
                 repeat(&mut self.findings, &case, self.runs);
@@ -259,6 +268,9 @@ impl Search {
 
     /// Draws the runs of the next round, but at most `left`.
     fn draw_round(&mut self, left: u64) -> Vec<Drawn> {
+        if self.variants[0].has_servers() {
+            return self.draw_round_of_servers(left);
+        }
         let keys = self.keys.clone();
         let first = self.runs - self.crashes_in_sends;
         let size = (first / RUNS_PER_RUN_OF_ROUND).clamp(*ROUND.start(), *ROUND.end());
@@ -279,6 +291,42 @@ impl Search {
             round.push(Drawn { case, number, crashes_in_sends: true });
         }
         round
+    }
+
+    /// A run of servers takes seconds, so its rounds grow slowly. The first run is that of the file, and shows when they are ready.
+    fn draw_round_of_servers(&mut self, left: u64) -> Vec<Drawn> {
+        let keys = self.keys.clone();
+        let size = match self.runs {
+            0 => 1,
+            runs => (runs / RUNS_PER_RUN_OF_ROUND).clamp(*ROUND.start(), *ROUND.end()),
+        };
+        let numbers = self.runs..self.runs + size.min(left);
+        let drawn = |number| {
+            let dice = &mut Dice::new(&keys, NodeId(0), Life(0), number);
+            Drawn { case: self.draw_for_servers(dice, number), number, crashes_in_sends: false }
+        };
+        numbers.map(drawn).collect()
+    }
+
+    fn draw_for_servers(&mut self, dice: &mut Dice<'_>, number: u64) -> Case {
+        let seeded =
+            |case: &Case, dice: &mut Dice<'_>| case.only(|line| !line.is_draw()).seeded(dice.below(SEEDS));
+        if let Some(file) = self.file.as_ref().filter(|_| number == 0) {
+            return seeded(file, dice);
+        }
+        let aim = Aim { ready_at: self.servers_ready_at, roles: &self.roles };
+        let moment = match IS_BRANCH_OF_SERVERS.draw(dice) {
+            true if EVEN.draw(dice) => self.dangers.choose(dice, Moment::wear),
+            true => self.rare.choose(dice, |it| it.seen),
+            false => None,
+        };
+        let branch = moment.and_then(|moment| servers::branch(dice, &moment.case, &moment.sighting, aim));
+        branch.unwrap_or_else(|| {
+            let variant = &self.variants[dice.below(self.variants.len() as u64) as usize];
+            let mut case = seeded(variant, dice);
+            servers::add_faults(dice, &mut case, aim);
+            case
+        })
     }
 
     fn learn_sends(&mut self, case: &Arc<Case>, coverage: &Coverage, dice: &mut Dice<'_>) {

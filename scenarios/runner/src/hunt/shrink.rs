@@ -22,6 +22,8 @@ use crate::common::run_failure::RunGuarantee;
 /// Events for reducing one run, and for all searches with their reductions.
 const REDUCING: u64 = 6_000_000;
 const SEARCHING: u64 = 8_000_000;
+/// For servers, this is all. It makes a few minutes of CPU time.
+const REDUCING_SERVERS: u64 = 1_500_000;
 /// A case without a seed and with so many lines is short enough.
 const FEW_LINES: usize = 9;
 const SMALL_WORLDS: u32 = 64;
@@ -106,6 +108,10 @@ pub fn shrink_watched(
     let failure =
         case.run().failures.into_iter().find(|it| it.is_like(failure)).unwrap_or_else(|| failure.clone());
     let mut best = Reducer::new(target, case.clone(), failure, watcher);
+    if case.has_servers() {
+        best.reduce_servers(REDUCING_SERVERS);
+        return Shrunk::of(target, best.case, best.failure, best.budget > 0);
+    }
     best.reduce(REDUCING);
     let mut other = None;
     if !size(&best.case).is_short() {

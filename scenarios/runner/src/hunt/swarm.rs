@@ -71,7 +71,11 @@ pub(super) fn pick<'a, T>(dice: &mut Dice<'_>, all: &'a [T]) -> Option<&'a T> {
     all.get(dice.below(all.len() as u64) as usize)
 }
 
-fn pick_weighted<'a, T>(dice: &mut Dice<'_>, all: &'a [T], weight: impl Fn(&T) -> u64) -> Option<&'a T> {
+pub(super) fn pick_weighted<'a, T>(
+    dice: &mut Dice<'_>,
+    all: &'a [T],
+    weight: impl Fn(&T) -> u64,
+) -> Option<&'a T> {
     let mut left = dice.below(all.iter().map(&weight).sum());
     all.iter().find(|item| match left.checked_sub(weight(item)) {
         Some(rest) => {
@@ -101,7 +105,7 @@ pub(super) struct Role {
     pub(super) weight: u64,
 }
 
-fn pick_role(dice: &mut Dice<'_>, roles: &[Role]) -> Option<Selector> {
+pub(super) fn pick_role(dice: &mut Dice<'_>, roles: &[Role]) -> Option<Selector> {
     pick_weighted(dice, roles, |role| role.weight).map(|role| Selector::One(role.name.into()))
 }
 

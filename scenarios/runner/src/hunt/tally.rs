@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::ready::LINEARIZABLE;
-use seedbed_contract::{FaultKind, Time};
+use seedbed_contract::{Duration, FaultKind, Time};
 use seedbed_sim::fault::{Action, Timed};
 use seedbed_sim::network::Disturbance;
 use serde::{Deserialize, Serialize};
@@ -16,6 +16,7 @@ use crate::common::remarks::{Remarks, unjudged};
 use crate::common::run_failure::RunFailure;
 use crate::execution::trial::Examined;
 use crate::experiment::Point;
+use crate::registry::servers::READY_METRIC;
 use crate::scenario::{Check, DiskLoss, Expect, Rule};
 
 /// These kinds do nothing of their own to nodes that use no disk.
@@ -60,6 +61,8 @@ pub(crate) struct Reach {
     unjudged: BTreeMap<String, String>,
     /// When it has ended, unless it is a branch.
     end: Option<Time>,
+    /// When its servers have first shown that they work.
+    pub(super) ready_at: Option<Duration>,
     warnings: BTreeSet<String>,
     /// Further warnings, which count only if all runs give them.
     omissions: BTreeSet<String>,
@@ -101,6 +104,7 @@ impl Reach {
             has_used_disk: details.has_used_disk,
             unjudged,
             end: Some(outcome.end),
+            ready_at: outcome.findings.numbers.get(READY_METRIC).map(|ms| Duration::from_millis(*ms as u64)),
             warnings: &warnings - &omissions,
             omissions,
         }

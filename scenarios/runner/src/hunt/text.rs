@@ -8,6 +8,7 @@ use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 use super::{Case, Failure, Target, line};
 use crate::registry::guests::GuestName;
 use crate::registry::programs;
+use crate::registry::servers::FOLDER_KEY;
 use crate::scenario::{HuntSpec, PolicySpec, Scenario};
 
 impl Target<'_> {
@@ -33,6 +34,9 @@ impl Target<'_> {
         let _ = writeln!(text, "protocol = {}", Value::Text(self.located(&scenario.protocol)));
         for protocol in scenario.class.iter_mut().filter_map(|class| class.protocol.as_mut()) {
             protocol.value = self.located(protocol);
+        }
+        if case.has_servers() {
+            self.name_folder(&mut scenario);
         }
         let mut blocks = String::new();
         let Some(Value::Table(mut root)) = scenario.write() else { return text };
@@ -63,6 +67,7 @@ impl Target<'_> {
         self.files.0.iter().fold(text + &blocks, |text, (name, content)| {
             let quoted = |text: &str| Value::Text(text.into()).to_string();
             match (programs::located(name, content), self.path.with_file_name(name).canonicalize()) {
+                (Some(_), _) if case.has_servers() => text,
                 // A program may well have the name of its workload.
                 (Some((program, path)), _) => {
                     let located = |line: &str| match line.starts_with("params = ") {
@@ -75,6 +80,16 @@ impl Target<'_> {
                 (None, Err(_)) => text,
             }
         })
+    }
+
+    /// Lets the servers of a scenario find their files from any folder.
+    fn name_folder(&self, scenario: &mut Scenario) {
+        let Some(Node { value: Value::Table(params), .. }) = &mut scenario.params else { return };
+        let written = params.find(FOLDER_KEY).and_then(Node::text).unwrap_or(".");
+        if let Ok(folder) = programs::locate_folder(written, &self.files) {
+            let folder = Value::Text(folder.display().to_string());
+            params.insert(FOLDER_KEY, Span::default(), Node::unwritten(folder));
+        }
     }
 
     /// The name of a protocol or policy that holds in any folder.

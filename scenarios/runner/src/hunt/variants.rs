@@ -6,6 +6,7 @@ use seedbed_sim::distribution::DistributionSpec;
 
 use super::swarm::{Odds, spread};
 use super::{Case, Line, Target};
+use crate::registry::servers::VARIED_KEYS;
 use crate::scenario::{ClockSpec, DiskSpec, NetworkSpec, NodeDice, Scenario, Ties};
 
 /// With fewer nodes, one fault is a majority.
@@ -13,6 +14,9 @@ pub(super) const FEW_NODES: u32 = 3;
 const SHRINKS_CLUSTER: Odds = Odds { part: 1, of: 2 };
 const CHANGES_DURATION: Odds = Odds { part: 1, of: 3 };
 const DOUBLES: Odds = Odds { part: 1, of: 2 };
+const SETS_SWITCH: Odds = Odds { part: 2, of: 3 };
+/// Servers have timeouts for a network and a disk that work. With long delays, their runs would show little.
+const DELAY_OF_SERVERS_MS_MAX: u64 = 15;
 /// The longest latency or sync that a hunt invents.
 const DELAY_MS_MAX: u64 = 63;
 
@@ -22,7 +26,13 @@ pub(super) enum Invented {
     Nodes,
     Latency,
     Sync,
-    Parameter { name: String, usual: Duration, other: Duration },
+    Parameter {
+        name: String,
+        usual: Duration,
+        other: Duration,
+    },
+    /// A parameter of servers that the hunt has set to true.
+    Switch(&'static str),
 }
 
 type Delay = Option<Spanned<DistributionSpec>>;
@@ -63,6 +73,7 @@ impl Target<'_> {
             return None;
         }
         let shape = self.registry.entry_of(&case.scenario)?.params();
+        let delay_ms_max = if case.has_servers() { DELAY_OF_SERVERS_MS_MAX } else { DELAY_MS_MAX };
         let mut invented = Vec::new();
         let case = self.changed(case, |it| {
             it.check = checks;
@@ -77,16 +88,19 @@ impl Target<'_> {
                 resize(it, FEW_NODES);
                 invented.push(Invented::Nodes);
             }
-            it.disk.sync = constant(Duration::from_millis(spread(dice, DELAY_MS_MAX)));
+            it.disk.sync = constant(Duration::from_millis(spread(dice, delay_ms_max)));
             invented.push(Invented::Sync);
             if it.network.map.is_none() {
-                it.network.latency = constant(Duration::from_millis(spread(dice, DELAY_MS_MAX)));
+                it.network.latency = constant(Duration::from_millis(spread(dice, delay_ms_max)));
                 invented.push(Invented::Latency);
             }
             if let (Shape::Table(fields), Some(Node { value: Value::Table(params), .. })) =
                 (shape, &mut it.params)
             {
-                vary_durations(&fields.plain, params, dice, &mut invented);
+                match case.has_servers() {
+                    true => vary_switches(params, dice, &mut invented),
+                    false => vary_durations(&fields.plain, params, dice, &mut invented),
+                }
             }
         })?;
         Some(Case { invented, ..case })
@@ -99,11 +113,8 @@ impl Target<'_> {
             Invented::Nodes => it.cluster.clone_from(&file.cluster),
             Invented::Latency => it.network.latency.clone_from(&file.network.latency),
             Invented::Sync => it.disk.sync.clone_from(&file.disk.sync),
-            Invented::Parameter { name, .. } => {
-                if let Some(Node { value: Value::Table(params), .. }) = &mut it.params {
-                    params.remove(name);
-                }
-            }
+            Invented::Parameter { name, .. } => remove_parameter(it, name),
+            Invented::Switch(name) => remove_parameter(it, name),
         })?;
         case.invented.retain(|other| other != setting);
         Some(case)
@@ -131,11 +142,28 @@ impl Target<'_> {
             Invented::Sync => {
                 format!("disk.sync from {} to {}", delay(&file.disk.sync), delay(&own.disk.sync))
             }
+            Invented::Switch(name) => format!("params.{name} from false to true"),
             Invented::Parameter { name, usual, other } => {
                 format!("params.{name} from \"{usual}\" to \"{other}\"")
             }
         };
         case.invented.iter().map(told).collect()
+    }
+}
+
+fn remove_parameter(scenario: &mut Scenario, name: &str) {
+    if let Some(Node { value: Value::Table(params), .. }) = &mut scenario.params {
+        params.remove(name);
+    }
+}
+
+/// Varies the order of threads, and how streams are cut into reads.
+fn vary_switches(params: &mut Table, dice: &mut Dice<'_>, invented: &mut Vec<Invented>) {
+    for name in VARIED_KEYS {
+        if params.find(name).is_none() && SETS_SWITCH.draw(dice) {
+            params.insert(name, Span::default(), Node::unwritten(Value::Bool(true)));
+            invented.push(Invented::Switch(name));
+        }
     }
 }
 
@@ -159,7 +187,10 @@ fn vary_durations(fields: &[Field], params: &mut Table, dice: &mut Dice<'_>, inv
 impl Case {
     /// With fewer nodes, the Byzantine nodes or the crashes might be too many, and classes and overlays would be others.
     pub(super) fn may_resize(&self) -> bool {
-        !self.may_have_liars() && !self.is_crash_stop() && !self.scenario.has_population()
+        !self.may_have_liars()
+            && !self.is_crash_stop()
+            && !self.scenario.has_population()
+            && !self.has_servers()
     }
 }
 

@@ -3,6 +3,10 @@
 use std::sync::Arc;
 
 use seedbed_contract::NodeId;
+use seedbed_contract::settings::Problem;
+
+use super::layout::fixed_without_map;
+use crate::scenario::Scenario;
 
 /// A set of nodes that is not empty. Only these get clients, set-up and final reads. Faults and services concern all nodes.
 #[derive(Clone, Debug)]
@@ -16,6 +20,18 @@ impl RequestNodes {
         nodes.sort_unstable();
         nodes.dedup();
         Self(nodes.into())
+    }
+
+    /// Those of `maelstrom.to`.
+    pub(crate) fn of(scenario: &Scenario) -> Result<Self, Problem> {
+        let Some(to) = scenario.maelstrom.as_ref().and_then(|spec| spec.to.as_ref()) else {
+            return Ok(Self::all(scenario.cluster.nodes));
+        };
+        match fixed_without_map(scenario, to) {
+            Some(nodes) if !nodes.is_empty() => Ok(Self::new(nodes)),
+            _ => Err(Problem::new(to.span, format!("`{}` is not a fixed choice of some nodes", to.value))
+                .expected("the name of a class or a node, an index, or a range")),
+        }
     }
 
     /// Each node of a cluster of this size.

@@ -23,7 +23,7 @@ impl WorkloadPlan {
         if scenario.maelstrom.is_none() {
             return Some(Self::Clients(scenario.workload.clone()));
         }
-        let request_nodes = RequestNodes::all(scenario.cluster.nodes);
+        let request_nodes = RequestNodes::of(scenario).map_err(|problem| problems.push(problem)).ok()?;
         let plan = MaelstromPlan::of(scenario, request_nodes, files, problems)?;
         Some(Self::Maelstrom(plan.into()))
     }

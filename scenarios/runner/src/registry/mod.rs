@@ -10,6 +10,7 @@ pub(crate) mod policies;
 pub mod programs;
 pub(crate) mod refuse;
 pub(crate) mod registration;
+pub mod servers;
 mod with_policies;
 
 use std::collections::BTreeMap;

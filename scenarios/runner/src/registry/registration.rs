@@ -179,6 +179,10 @@ impl<P: Subject> Entry for Registration<P> {
         params: &Node,
         files: &dyn Files,
     ) -> Result<Box<dyn Ready>, Problems> {
+        if let Some(description) = self.description.of_scenario(scenario, params, files)? {
+            let special = Self { driver: self.driver.clone(), description };
+            return Ok(Box::new(special.prepared(scenario, params, files)?));
+        }
         let Some(past) = &scenario.past else { return Ok(Box::new(self.prepared(scenario, params, files)?)) };
         if scenario.has_population()
             || scenario.has_turnover()
@@ -279,7 +283,7 @@ fn apply_cpus_of_classes(cpus: &mut Vec<CpuModel>, classes: &Classes, scenario: 
 }
 
 /// The parameters of all nodes, with those of a class in their place.
-fn overlaid(shared: &Node, own: &Node) -> Node {
+pub(super) fn overlaid(shared: &Node, own: &Node) -> Node {
     let (Some(shared), Some(entries)) = (shared.table(), own.table()) else { return own.clone() };
     let mut all = shared.clone();
     entries.entries().iter().for_each(|entry| all.insert(&entry.key, entry.span, entry.node.clone()));

@@ -3,6 +3,7 @@
 use seedbed_contract::history::Isolation;
 use seedbed_contract::settings::Spanned;
 use seedbed_contract::{Duration, choice, settings};
+use seedbed_sim::fault::Selector;
 
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -12,6 +13,8 @@ settings! {
     pub struct MaelstromSpec {
         /// The workload.
         pub workload: Spanned<MaelstromWorkload>;
+        /// The nodes that get the requests, such as a class of clients. Default: all.
+        pub to: Option<Spanned<Selector>> = None;
         /// The requests of all clients per second. With 0, there are only those of `[[command]]`, and the final reads.
         pub rate: f64 = 5.0, in 0.0..=100_000.0;
         /// The number of clients. Each stays with one node, and has one request open. Default: `clients_per_node` for each node.

@@ -237,7 +237,7 @@ impl WorkloadPlan {
 }
 
 fn refuse_programs(nature: Nature, protocol: Span) -> Result<(), Problem> {
-    if nature == Nature::Values {
+    if matches!(nature, Nature::Values | Nature::Servers) {
         return Ok(());
     }
     let problem = Problem::new(protocol, "a program gets its requests and services from `[maelstrom]`");

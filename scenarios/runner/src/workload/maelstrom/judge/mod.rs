@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::export;
 use super::json::Body;
-use super::operation::{Moment, Operation, Outcome, shortened};
+use super::operation::{Moment, NOT_SUPPORTED, Operation, Outcome, shortened};
 use super::request_id::Purpose;
 use crate::common::description::Nature;
 use crate::common::remarks::{unjudged, warn};
@@ -51,6 +51,8 @@ pub(super) struct Judge {
     pub(super) has_unread_logs: bool,
     /// Whether the nodes are programs, which Maelstrom could run, too.
     has_programs: bool,
+    /// Whether the nodes are the clients of servers, which need not offer each kind of request.
+    has_servers: bool,
     /// Whether any reply has reached a client.
     has_replies: bool,
     /// As in the plan.
@@ -109,7 +111,8 @@ impl Judge {
             needs_successes: spec.rate > 0.0,
             is_complete: false,
             has_unread_logs: false,
-            has_programs: nature != Nature::Values,
+            has_programs: matches!(nature, Nature::Processes | Nature::RealTimeProcesses),
+            has_servers: nature == Nature::Servers,
             has_replies: false,
             names_isolation_alone: plan.names_isolation_alone,
             with_extra_fields: BTreeSet::new(),
@@ -307,6 +310,10 @@ impl Judge {
             *first = first.filter(|_| !operation.is_served(self.workload()));
         }
         for first in unserved.into_values().flatten() {
+            if self.has_servers && first.outcome == (Outcome::Failed { code: NOT_SUPPORTED }) {
+                warn(format!("the client does not support `{}`, so no check has judged it", first.kind()));
+                continue;
+            }
             violate(
                 SERVED,
                 end,
@@ -464,8 +471,10 @@ impl Judge {
             .max()
             .unwrap_or_default();
         findings.violation(check.name, at, || match maelstrom {
-            Maelstrom::Refuses => violation.line(),
-            Maelstrom::Accepts => format!("{}. Maelstrom accepts this", violation.line()),
+            Maelstrom::Accepts if !self.has_servers => {
+                format!("{}. Maelstrom accepts this", violation.line())
+            }
+            _ => violation.line(),
         });
         note_anomaly(check.name, violation);
         findings.evidence.insert(check.name, shown.iter().map(|operation| operation.id.command()).collect());

@@ -1,0 +1,21 @@
+//! `seedbed new --servers`: a folder with a server, its client and their scenario.
+
+use std::path::Path;
+
+use super::python::Names;
+use crate::commands::{Done, Verdict, print, program};
+
+pub(super) fn write(name: &str) -> Done {
+    let scenario = format!("{}.toml", Names::of(name)?.module);
+    let files = [
+        ("server.py", include_str!("../../../template/servers/server.py")),
+        ("client.py", include_str!("../../../template/servers/client.py")),
+        (scenario.as_str(), include_str!("../../../template/servers/scenario.toml")),
+    ];
+    super::write(&files.map(|(file, text)| (Path::new(name).join(file), text)))?;
+    let program = program();
+    print(&format!(
+        "wrote server.py, client.py and {scenario} in {name}. Next:\n  cd {name}\n  {program} run {scenario}\n  {program} hunt {scenario} --first\n"
+    ))?;
+    Ok(Verdict::Holds)
+}

@@ -1,0 +1,118 @@
+//! Decides who is to blame when a program ends: the program, or the model.
+
+use std::collections::VecDeque;
+use std::process::ExitStatus;
+
+use seedbed_runner::run::RunGuarantee;
+use seedbed_runner::run::panics::Panic;
+use seedbed_tracer::{Failure, Refusal};
+
+use super::server::Server;
+use crate::node::shown;
+use crate::process::advice;
+
+const TAIL_LINES_MAX: usize = 20;
+const REFUSALS_MAX: usize = 256;
+/// A shell exits with these if it cannot execute a command, or cannot find it. The loader does so if a library is missing.
+const CANNOT_EXECUTE: [i32; 2] = [126, 127];
+/// Words of the output of programs that lack a file.
+const SIGNS_OF_MISSING_FILE: [&str; 3] = ["no such file", "filenotfound", "enoent"];
+
+/// Ends the run with exit code 2, which says nothing of the programs.
+pub(super) fn cannot_follow(message: &str) -> ! {
+    Panic::new(message).at("a program that Seedbed cannot run").violating(RunGuarantee::Machine).raise()
+}
+
+/// What one start of a program has printed last, and what the model has refused it.
+#[derive(Debug, Default)]
+pub(super) struct Witness {
+    tail: VecDeque<String>,
+    refusals: Vec<Refusal>,
+    /// The first refusal of the present step that is not routine.
+    grave_refusal: Option<Refusal>,
+}
+
+impl Witness {
+    pub(super) fn begin_step(&mut self) {
+        self.grave_refusal = None;
+    }
+
+    pub(super) fn hear(&mut self, line: &str) {
+        if self.tail.len() == TAIL_LINES_MAX {
+            self.tail.pop_front();
+        }
+        self.tail.push_back(shown(line.as_bytes()));
+    }
+
+    pub(super) fn note(&mut self, refusal: Refusal) {
+        if !refusal.is_routine() {
+            self.grave_refusal.get_or_insert_with(|| refusal.clone());
+        }
+        if self.refusals.len() < REFUSALS_MAX && !self.refusals.contains(&refusal) {
+            self.refusals.push(refusal);
+        }
+    }
+
+    pub(super) fn last_line(&self) -> &str {
+        self.tail.back().map_or("it has printed nothing", String::as_str)
+    }
+
+    fn tail(&self) -> String {
+        match self.tail.is_empty() {
+            true => "It has printed nothing.".into(),
+            false => self.tail.iter().fold("Its last output:".into(), |all, line| all + "\n  " + line),
+        }
+    }
+
+    /// Ends the run with exit code 2. `what` completes a sentence that begins with the name of the node.
+    pub(super) fn give_up(&self, server: &Server, what: &str) -> ! {
+        cannot_follow(&format!("{} {what}\n{}", server.name, self.tail()))
+    }
+
+    /// Returns the status of an exit for which the program itself is responsible. After any other failure, it ends the run.
+    pub(super) fn own_exit(&self, server: &Server, failure: &Failure) -> ExitStatus {
+        let status = match failure {
+            Failure::Exited(status) => *status,
+            Failure::Hangs(_) => self.give_up(
+                server,
+                &format!("{failure}. Virtual time passes only while all threads wait, so a loop that spins needs a `sleep`"),
+            ),
+            Failure::NotStarted(error) | Failure::System(error) => self.give_up(server, &format!("{failure}{}", advice(error))),
+            _ => self.give_up(server, &failure.to_string()),
+        };
+        if status.success() {
+            return status;
+        }
+        let tail = self.tail();
+        let named = self.refusals.iter().rev().find(|refusal| refusal.is_named_in(&tail));
+        if let Some(refusal) = named.or(self.grave_refusal.as_ref()) {
+            self.give_up(server, &format!("{failure} after Seedbed refused it {refusal}{}", remedy(refusal)));
+        }
+        if status.code().is_some_and(|code| CANNOT_EXECUTE.contains(&code)) {
+            self.give_up(server, &format!("{failure}: a command or a library is missing"));
+        }
+        status
+    }
+
+    /// Ends the run with a violation of `no-panic`.
+    pub(super) fn blame(&self, server: &Server, status: ExitStatus) -> ! {
+        let tail = self.tail();
+        let lacks_file = SIGNS_OF_MISSING_FILE.iter().any(|sign| tail.to_lowercase().contains(sign));
+        let hint =
+            if lacks_file { "\nIts working folder has only what `copy` and `files` name." } else { "" };
+        // Failures of different classes are different bugs.
+        let place = format!("the exit of {}", server.subject());
+        let message =
+            format!("{} has ended ({status})\n{tail}{hint}\nThe run ends here, at {place}", server.name);
+        Panic::new(&message).at(&place).violating(RunGuarantee::NoPanic).raise()
+    }
+}
+
+/// The rest of a sentence about a refusal.
+pub(super) const fn remedy(refusal: &Refusal) -> &'static str {
+    match refusal {
+        Refusal::Write(_) => ". Add that folder to `folders`, or the program's files to `copy`",
+        Refusal::Address(_) => ". `address` gives it to a node",
+        _ => "",
+    }
+}

@@ -1,0 +1,134 @@
+//! The protocol `servers` as a kind of opaque node.
+
+mod client;
+mod cluster;
+mod ending;
+mod machines;
+mod node;
+mod onlooker;
+mod output;
+mod pattern;
+mod placeholders;
+mod server;
+mod unmodelled;
+mod words;
+
+use std::sync::Arc;
+
+use seedbed_contract::distribution::Files;
+use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Shape, Span, Value};
+use seedbed_contract::{Check, Metric, NodeId, SystemInput, Time};
+use seedbed_library::library::Description;
+use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
+use seedbed_runner::run::Nature;
+use seedbed_runner::scenario::Scenario;
+use seedbed_tracer::Packet;
+
+use self::cluster::Cluster;
+use self::node::ServerNode;
+use self::onlooker::Watcher;
+use super::params::Params;
+
+/// The roles and the checks depend on the scenario. Without one, there are no nodes.
+#[derive(Default)]
+pub(crate) struct Servers {
+    cluster: Arc<Cluster>,
+}
+
+impl Definition for Servers {
+    fn description(&self) -> Description {
+        super::DESCRIPTION.roles(self.cluster.roles).checks(self.cluster.checks)
+    }
+
+    fn params(&self) -> Shape {
+        Params::shape()
+    }
+
+    fn configure(&self, params: &Node) -> Result<Arc<dyn Configured>, Problems> {
+        Ok(Arc::new(Setup { params: settings::read(params)?, cluster: self.cluster.clone() }))
+    }
+
+    fn of_scenario(
+        &self,
+        scenario: &Scenario,
+        params: &Node,
+        files: &dyn Files,
+    ) -> Result<Option<Arc<dyn Definition>>, Problems> {
+        unmodelled::refuse(scenario)?;
+        Ok(Some(Arc::new(Self { cluster: Cluster::of(scenario, params, files)?.into() })))
+    }
+
+    fn client_nodes(&self) -> Vec<NodeId> {
+        self.cluster.nodes().filter(|node| self.cluster.server(*node).is_client()).collect()
+    }
+
+    fn describe_message(&self, bytes: &[u8]) -> String {
+        Packet::decode(bytes).map_or_else(|| "Packet".into(), |packet| packet.to_string())
+    }
+
+    fn describe_record(&self, bytes: &[u8]) -> String {
+        String::from_utf8_lossy(bytes).replace(char::is_control, " ")
+    }
+
+    fn language(&self) -> Option<&'static str> {
+        Some("servers")
+    }
+
+    fn metrics(&self) -> Vec<Metric> {
+        onlooker::metrics(&self.cluster)
+    }
+
+    fn conditions(&self) -> Vec<Check> {
+        self.cluster.has_leaders().then_some(onlooker::ONE_LEADER).into_iter().collect()
+    }
+
+    fn load(&self) -> Option<Shape> {
+        Some(<()>::shape())
+    }
+
+    fn read_load(&self, command: Option<&Node>) -> Option<Result<Arc<dyn Commands>, Problems>> {
+        let span = command.map_or_else(Span::default, |command| command.span);
+        let message =
+            "the clients of servers get their requests from `[maelstrom]`, and not from `[workload]`";
+        Some(Err(Problem::new(span, message).into()))
+    }
+
+    fn around_run(&self, _: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
+        machines::around_run(run);
+    }
+}
+
+/// The cluster, with the parameters of all its nodes or of one class.
+struct Setup {
+    params: Params,
+    cluster: Arc<Cluster>,
+}
+
+impl Configured for Setup {
+    fn instance(&self) -> Box<dyn Instance + Send> {
+        Box::new(ServerNode::new(self.cluster.clone()))
+    }
+
+    fn written(&self) -> Option<Value> {
+        self.params.write()
+    }
+
+    fn nature(&self) -> Nature {
+        Nature::Servers
+    }
+
+    fn step_operating_system(
+        &self,
+        node: NodeId,
+        input: SystemInput<&[u8]>,
+        now: Time,
+    ) -> Vec<(NodeId, Vec<u8>)> {
+        machines::with(&self.cluster, node, |host| {
+            host.step_while_down(self.cluster.server(node), input, now)
+        })
+    }
+
+    fn onlooker(&self, _: u32) -> Option<Box<dyn Onlooker>> {
+        Some(Box::new(Watcher::new(self.cluster.clone())))
+    }
+}

@@ -1,0 +1,258 @@
+//! Follows the roles of the nodes, for the timeline, the metrics and the checks.
+
+use std::collections::BTreeSet;
+use std::hash::Hasher;
+use std::sync::Arc;
+
+use seedbed_contract::ready::ONE_LEADER_PER_TERM;
+use seedbed_contract::{
+    Check, Duration, Findings, Metric, NodeId, Observation, Protocol, Time, View, unknown_condition,
+};
+use seedbed_library::library::Reply;
+use seedbed_library::opaque::{Notice, Onlooker, Opaque};
+use seedbed_runner::run::servers::READY_METRIC;
+use seedbed_runner::run::warn_of_omission;
+
+use super::cluster::{Cluster, LEADER};
+use super::node::ServerNode;
+
+/// The notice of a program that has ended. No role can have this name.
+pub(super) const EXITED: &str = "Exit";
+
+pub(super) const NEVER_PRINTED: Check =
+    Check { name: "never-printed", about: "no program prints a pattern of `never`" };
+pub(super) const SCRIPTS_PASS: Check = Check { name: "scripts-pass", about: "each script exits with 0" };
+pub(super) const ONE_LEADER: Check =
+    Check { name: "one-leader", about: "exactly one node that is up has the role `leader`" };
+
+const FIRST_LEADER: &str = "first_leader_ms";
+const LEADERLESS: &str = "leaderless_ms";
+const LEADER_CHANGES: &str = "leader_changes";
+const LEADERS: &str = "leaders";
+/// The states of the timeline besides the roles.
+const DOWN: &str = "down";
+const WITHOUT_ROLE: &str = "up";
+/// A client must have had so much time before its silence ends a run.
+const SILENCE_MIN: Duration = Duration::from_secs(1);
+
+pub(super) fn metrics(cluster: &Cluster) -> Vec<Metric> {
+    let ready = Metric::number(
+        READY_METRIC,
+        "ms",
+        "time until the first answer to a client, or without one the first leader",
+    );
+    let of_elections = [
+        Metric::number(FIRST_LEADER, "ms", "time until the first node takes the role `leader`"),
+        Metric::samples(LEADERLESS, "ms", "each time without a leader, after the first one"),
+        Metric::total(LEADER_CHANGES, "", "how often a node became leader, not counting the first time"),
+        Metric::series(LEADERS, "", "nodes that have the role `leader`"),
+    ];
+    std::iter::once(ready).chain(of_elections.into_iter().filter(|_| cluster.has_leaders())).collect()
+}
+
+#[derive(Clone)]
+pub(super) struct Watcher {
+    cluster: Arc<Cluster>,
+    nodes: Vec<Watched>,
+    /// The roles that some node has taken.
+    seen: BTreeSet<&'static str>,
+    is_ready: bool,
+    leaders: usize,
+    /// When the last leader has gone, while there is none.
+    leaderless_since: Option<Time>,
+    /// Whether two nodes have had the role `leader` at once.
+    has_seen_rivals: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Watched {
+    /// Its role, [`DOWN`] or [`WITHOUT_ROLE`].
+    state: &'static str,
+    since: Time,
+    started: Time,
+    has_answered_init: bool,
+    has_exited: bool,
+}
+
+impl Watcher {
+    pub(super) fn new(cluster: Arc<Cluster>) -> Self {
+        let node = Watched {
+            state: DOWN,
+            since: Time::ZERO,
+            started: Time::ZERO,
+            has_answered_init: false,
+            has_exited: false,
+        };
+        Self {
+            nodes: cluster.nodes().map(|_| node).collect(),
+            cluster,
+            seen: BTreeSet::new(),
+            is_ready: false,
+            leaders: 0,
+            leaderless_since: None,
+            has_seen_rivals: false,
+        }
+    }
+
+    fn node(&mut self, node: NodeId) -> &mut Watched {
+        &mut self.nodes[node.0 as usize]
+    }
+
+    fn enter(&mut self, node: NodeId, state: &'static str, now: Time, findings: &mut Findings) {
+        let watched = self.node(node);
+        if watched.state == state {
+            return;
+        }
+        findings.span(node, watched.state, watched.since, now);
+        watched.state = state;
+        watched.since = now;
+        let leaders = self.nodes.iter().filter(|node| node.state == LEADER).count();
+        if std::mem::replace(&mut self.leaders, leaders) == leaders {
+            return;
+        }
+        findings.series(LEADERS, now, leaders as f64);
+        self.has_seen_rivals |= leaders > 1;
+        if let Some(since) = std::mem::replace(&mut self.leaderless_since, (leaders == 0).then_some(now)) {
+            findings.sample(LEADERLESS, milliseconds(now.since(since)));
+        }
+    }
+
+    fn take_role(&mut self, node: NodeId, role: &'static str, now: Time, findings: &mut Findings) {
+        let is_first = self.seen.insert(role);
+        if role == LEADER {
+            findings.add(LEADER_CHANGES, if is_first { 0.0 } else { 1.0 });
+            if is_first {
+                findings.number(FIRST_LEADER, milliseconds(now.since(Time::ZERO)));
+            }
+        }
+        let has_requests = self.cluster.nodes().any(|node| self.cluster.server(node).takes_requests);
+        if !has_requests && (role == LEADER || !self.cluster.has_leaders()) {
+            self.become_ready(now, findings);
+        }
+        self.enter(node, role, now, findings);
+    }
+
+    fn become_ready(&mut self, now: Time, findings: &mut Findings) {
+        if !std::mem::replace(&mut self.is_ready, true) {
+            findings.number(READY_METRIC, milliseconds(now.since(Time::ZERO)));
+        }
+    }
+
+    fn end(&mut self, view: &dyn View<Opaque>, findings: &mut Findings) {
+        let now = view.now();
+        let whole_run = milliseconds(now.since(Time::ZERO));
+        for (node, watched) in self.cluster.nodes().zip(&self.nodes) {
+            findings.span(node, watched.state, watched.since, now);
+            let server = self.cluster.server(node);
+            let is_silent = server.takes_requests && !watched.has_answered_init;
+            if is_silent && now.since(watched.started) >= server.start + SILENCE_MIN && !self.is_ready {
+                let instance = view
+                    .state(node)
+                    .and_then(|state| state.instance()?.as_any()?.downcast_ref::<ServerNode>());
+                instance
+                    .filter(|_| view.faults().is_empty())
+                    .iter()
+                    .for_each(|instance| instance.miss_init());
+            }
+        }
+        if let Some(since) = self.leaderless_since {
+            findings.unfinished(LEADERLESS, milliseconds(now.since(since)));
+        }
+        if self.cluster.has_leaders() && !self.seen.contains(LEADER) {
+            findings.unfinished(FIRST_LEADER, whole_run);
+        }
+        let can_be_ready =
+            !self.cluster.roles.is_empty() || self.nodes.iter().any(|node| node.has_answered_init);
+        if can_be_ready && !self.is_ready {
+            findings.unfinished(READY_METRIC, whole_run);
+        }
+        for role in self.unseen_roles() {
+            warn_of_omission(findings, format!("no line of output matches a pattern of the role `{role}`"));
+        }
+    }
+
+    fn unseen_roles(&self) -> impl Iterator<Item = &'static str> {
+        self.cluster.roles.iter().copied().filter(|role| !self.seen.contains(role))
+    }
+
+    /// A wrong pattern for another role would leave a deposed leader in its role.
+    fn doubt_about_leaders(&self) -> Option<String> {
+        let unseen = self.unseen_roles().next().map(never_matched);
+        let is_endless = self.has_seen_rivals && self.cluster.roles == [LEADER];
+        unseen.or_else(|| {
+            is_endless.then(|| "no pattern shows that a leader steps down: add one for `follower`".into())
+        })
+    }
+}
+
+fn never_matched(role: &str) -> String {
+    format!("no pattern of the role `{role}` has matched")
+}
+
+fn milliseconds(duration: Duration) -> f64 {
+    duration.as_secs_f64() * 1000.0
+}
+
+impl Onlooker for Watcher {
+    fn observe(&mut self, what: &Observation<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings) {
+        let now = view.now();
+        match *what {
+            Observation::Up { node, .. } => {
+                self.node(node).started = now;
+                self.node(node).has_exited = false;
+                self.enter(node, WITHOUT_ROLE, now, findings);
+            }
+            Observation::Down { node } => self.enter(node, DOWN, now, findings),
+            Observation::Notice { node, notice: Notice::Initialised } => {
+                self.node(node).has_answered_init = true
+            }
+            Observation::Notice { node, notice: Notice::Event { name, .. } } if name.as_str() == EXITED => {
+                self.node(node).has_exited = true;
+                self.enter(node, WITHOUT_ROLE, now, findings);
+            }
+            Observation::Notice { node, notice: Notice::Event { name, .. } } => {
+                self.take_role(node, name.as_str(), now, findings);
+            }
+            Observation::Reply { reply: Reply::Data(data), .. }
+                if !self.is_ready && data.value()["type"] != "topology_ok" =>
+            {
+                self.become_ready(now, findings);
+            }
+            Observation::End => self.end(view, findings),
+            _ => {}
+        }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Opaque>) -> bool {
+        if condition != ONE_LEADER.name {
+            unknown_condition(condition);
+        }
+        self.cluster
+            .nodes()
+            .filter_map(|node| view.state(node))
+            .filter(|state| state.role() == LEADER)
+            .count()
+            == 1
+    }
+
+    fn not_judged(&self, check: &str, _: &dyn View<Opaque>) -> Option<String> {
+        if check == ONE_LEADER.name {
+            self.doubt_about_leaders()
+        } else if check == ONE_LEADER_PER_TERM.name {
+            (!self.seen.contains(LEADER)).then(|| never_matched(LEADER))
+        } else if check == SCRIPTS_PASS.name {
+            let servers = self.cluster.nodes().map(|node| self.cluster.server(node));
+            let (script, _) =
+                servers.zip(&self.nodes).find(|(server, watched)| server.is_script && !watched.has_exited)?;
+            Some(format!("the script of {} has not ended", script.name))
+        } else {
+            None
+        }
+    }
+
+    fn memory(&self, _: &mut dyn Hasher) {}
+
+    fn copy(&self) -> Box<dyn Onlooker> {
+        Box::new(self.clone())
+    }
+}

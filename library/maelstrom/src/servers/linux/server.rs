@@ -1,0 +1,302 @@
+//! The program of one node, with its files found and its placeholders filled. Nothing here executes it.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::path::{Component, Path, PathBuf};
+use std::process::Command;
+
+use seedbed_contract::Duration;
+use seedbed_contract::distribution::Files;
+use seedbed_contract::settings::{Problem, Spanned};
+use seedbed_runner::run::programs::{locate, locate_folder};
+use seedbed_runner::run::servers::NodeSpec;
+use seedbed_tracer::{HOME, Layout, OWN_FOLDERS, Variation};
+
+use super::cluster::lasting_role;
+use super::pattern::Pattern;
+use super::placeholders::{Placeholders, misspelt};
+use super::words;
+use crate::launch::{self, FIXED, INHERITED};
+use crate::servers::params::Params;
+
+/// Where each machine has the module for clients in Python.
+const MODULES: &str = "/seedbed";
+const CLIENT_MODULE: &str = include_str!("../seedbed_client.py");
+/// Lines must come at once, and without colours.
+const PLAIN_OUTPUT: [(&str, &str); 3] = [("PYTHONUNBUFFERED", "1"), ("TERM", "dumb"), ("NO_COLOR", "1")];
+/// The most files that `copy` gives a node.
+const COPIES_MAX: usize = 1000;
+/// `copy` leaves these out of a folder.
+const NEVER_COPIED: [&str; 2] = [".git", "__pycache__"];
+/// A program needs the real ones of these folders.
+const SYSTEM_FOLDERS: [&str; 9] =
+    ["/bin", "/dev", "/etc", "/lib", "/lib64", "/proc", "/sys", "/usr", MODULES];
+
+/// A pattern by which a node takes a role.
+#[derive(Debug)]
+pub(super) struct RoleSign {
+    pub(super) role: &'static str,
+    pub(super) pattern: Pattern,
+}
+
+#[derive(Debug)]
+pub(super) struct Server {
+    pub(super) name: String,
+    pub(super) class: String,
+    program: PathBuf,
+    args: Vec<OsString>,
+    env: BTreeMap<OsString, OsString>,
+    pub(super) layout: Layout,
+    pub(super) input: String,
+    pub(super) roles: Vec<RoleSign>,
+    pub(super) never: Vec<Pattern>,
+    pub(super) start: Duration,
+    pub(super) restart: Option<Duration>,
+    pub(super) is_script: bool,
+    pub(super) takes_requests: bool,
+    pub(super) variation: Variation,
+}
+
+impl Server {
+    pub(super) fn of(
+        spec: &NodeSpec,
+        params: &Params,
+        values: &Placeholders,
+        files: &dyn Files,
+    ) -> Result<Self, Problem> {
+        let run = params.run.as_ref().ok_or_else(|| {
+            Problem::new(spec.span, format!("{} has no command", spec.name))
+                .help("set `params.run` for all nodes, or give each node a class with one")
+        })?;
+        if spec.takes_requests && (params.script || params.input.is_some()) {
+            let message = format!(
+                "{} takes the requests of `[maelstrom]`, so it has no `script` and no `input`",
+                spec.name
+            );
+            return Err(
+                Problem::new(spec.span, message).help("name the class of the clients in `maelstrom.to`")
+            );
+        }
+        let beside = Beside { folder: &params.folder, files };
+        let mut layout = layout(params, values, beside)?;
+        let (program, args) = command(run, values, beside, &layout)?;
+        let env = environment(params, values)?;
+        layout.visible = needed_paths(&program, &args, &env, values);
+        let pattern = |text: &Spanned<String>| {
+            Pattern::new(values.fill(text)).map_err(|why| Problem::new(text.span, why))
+        };
+        let signs =
+            params.roles.iter().flat_map(|(role, patterns)| patterns.0.iter().map(move |text| (role, text)));
+        let mut variation = Variation::default();
+        variation.shuffles_threads = params.shuffle_threads;
+        variation.cuts_reads = params.cut_reads;
+        Ok(Self {
+            name: spec.name.clone(),
+            class: spec.class.clone(),
+            program,
+            args,
+            env,
+            layout,
+            input: params
+                .input
+                .iter()
+                .flat_map(|text| text.lines())
+                .map(|line| values.fill(line) + "\n")
+                .collect(),
+            roles: signs
+                .map(|(role, text)| Ok(RoleSign { role: lasting_role(role), pattern: pattern(text)? }))
+                .collect::<Result<_, Problem>>()?,
+            never: params.never.iter().map(pattern).collect::<Result<_, _>>()?,
+            start: params.start,
+            restart: params.restart,
+            is_script: params.script,
+            takes_requests: spec.takes_requests,
+            variation,
+        })
+    }
+
+    pub(super) const fn is_client(&self) -> bool {
+        self.is_script || self.takes_requests
+    }
+
+    /// The first one for a command says what will run.
+    pub(super) fn command(&self) -> Command {
+        launch::announce(&self.program, &self.args);
+        let mut command = Command::new(&self.program);
+        command.args(&self.args).env_clear().envs(&self.env);
+        command
+    }
+
+    /// The subject of a warning, which is the same for all nodes of a class.
+    pub(super) fn subject(&self) -> String {
+        match self.class.as_str() {
+            "" => "a program".into(),
+            class => format!("the program of `{class}`"),
+        }
+    }
+}
+
+/// Finds the user's files.
+#[derive(Clone, Copy)]
+struct Beside<'a> {
+    folder: &'a str,
+    files: &'a dyn Files,
+}
+
+impl Beside<'_> {
+    fn name(self, name: &str) -> String {
+        if self.folder == "." { name.into() } else { Path::new(self.folder).join(name).display().to_string() }
+    }
+
+    fn file(self, name: &str) -> Result<PathBuf, String> {
+        locate(&self.name(name), self.files)
+    }
+
+    /// Adds a copy of a file, or of all files in a folder.
+    fn copy(self, name: &str, seen: PathBuf, copies: &mut Vec<(PathBuf, PathBuf)>) -> Result<(), String> {
+        let Ok(folder) = locate_folder(&self.name(name), self.files) else {
+            if copies.len() == COPIES_MAX {
+                return Err(format!(
+                    "`copy` takes at most {COPIES_MAX} files. A program can also read them in `{{folder}}`"
+                ));
+            }
+            copies.push((seen, self.file(name)?));
+            return Ok(());
+        };
+        let entries =
+            folder.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
+        let inner: std::collections::BTreeSet<OsString> =
+            entries.map_err(|error| format!("{} cannot be read: {error}", folder.display()))?;
+        let mut wanted = inner
+            .iter()
+            .map(|entry| entry.to_string_lossy())
+            .filter(|entry| !NEVER_COPIED.contains(&&**entry));
+        wanted.try_for_each(|entry| self.copy(&format!("{name}/{entry}"), seen.join(&*entry), copies))
+    }
+}
+
+fn has_only_names(path: &Path) -> bool {
+    path.components().all(|part| part != Component::ParentDir) && path.file_name().is_some()
+}
+
+fn layout(params: &Params, values: &Placeholders, beside: Beside<'_>) -> Result<Layout, Problem> {
+    let mut layout = Layout::default();
+    for folder in &params.folders {
+        let path = PathBuf::from(values.fill(folder));
+        if !path.is_absolute() || !has_only_names(&path) {
+            return Err(Problem::new(folder.span, "this is not an absolute path such as `/data`"));
+        }
+        if SYSTEM_FOLDERS.iter().any(|system| path == Path::new(system)) {
+            return Err(
+                Problem::new(folder.span, "programs need the real folder").help("name a folder within it")
+            );
+        }
+        layout.folders.push(path);
+    }
+    for (name, text) in &params.files {
+        let seen = Path::new(HOME).join(values.fill(name));
+        let mut own = OWN_FOLDERS.iter().map(Path::new).chain(layout.folders.iter().map(PathBuf::as_path));
+        if !has_only_names(&seen) || !own.any(|folder| seen.starts_with(folder) && seen != folder) {
+            return Err(Problem::new(
+                text.span,
+                format!("{} is not within the node's folders", seen.display()),
+            )
+            .help("use a relative path without `..`, or add its folder to `folders`"));
+        }
+        layout.texts.push((seen, values.fill(text)));
+    }
+    layout.texts.push((Path::new(MODULES).join("seedbed_client.py"), CLIENT_MODULE.into()));
+    for written in &params.copy {
+        let name = values.fill(written);
+        let path = Path::new(&name);
+        // What comes from elsewhere keeps only its last name.
+        let place = if path.is_relative() && has_only_names(path) {
+            Some(path.as_os_str())
+        } else {
+            path.file_name()
+        };
+        let place = place.ok_or_else(|| {
+            Problem::new(written.span, "name the files and folders that the program needs")
+                .help("the whole folder would include the results of each run")
+        })?;
+        beside
+            .copy(&name, Path::new(HOME).join(place), &mut layout.copies)
+            .map_err(|why| Problem::new(written.span, why))?;
+    }
+    Ok(layout)
+}
+
+/// The file of the program, and its arguments.
+fn command(
+    run: &Spanned<String>,
+    values: &Placeholders,
+    beside: Beside<'_>,
+    layout: &Layout,
+) -> Result<(PathBuf, Vec<OsString>), Problem> {
+    let wrong = |why: String| Problem::new(run.span, why);
+    // Filling comes last, so that a folder with a space stays one word. Sums with spaces need quotes.
+    let words: Vec<String> = words::split(run).map_err(wrong)?.iter().map(|word| values.fill(word)).collect();
+    if let Some(why) = words.iter().find_map(|word| misspelt(word)) {
+        return Err(wrong(why));
+    }
+    let (name, args) = words.split_first().ok_or_else(|| wrong("this command is empty".into()))?;
+    let in_path = || launch::in_path(name);
+    let program = beside.file(name).or_else(|why| match name.contains('/') {
+        true => Err(wrong(why)),
+        false if name.contains('=') => {
+            Err(wrong(format!("`{name}` is not a program")).help("variables belong in `env`"))
+        }
+        false => {
+            in_path().ok_or_else(|| wrong(format!("`{name}` is neither in PATH nor beside the scenario")))
+        }
+    })?;
+    launch::check_executable(&program, run.span)?;
+    let is_on_disk = |word: &str| {
+        let seen = Path::new(HOME).join(word);
+        layout.texts.iter().any(|(path, _)| *path == seen)
+            || layout.copies.iter().any(|(path, _)| *path == seen)
+    };
+    let argument = |word: &String| match is_on_disk(word) || word.starts_with('/') {
+        true => word.into(),
+        false => beside.file(word).map_or_else(|_| word.into(), Into::into),
+    };
+    Ok((program, args.iter().map(argument).collect()))
+}
+
+fn environment(params: &Params, values: &Placeholders) -> Result<BTreeMap<OsString, OsString>, Problem> {
+    let inherited = INHERITED.into_iter().filter_map(|name| Some((name.into(), std::env::var_os(name)?)));
+    let mut env: BTreeMap<OsString, OsString> = inherited.collect();
+    // Python finds the packages of `pip install --user` by the real home.
+    if let Some(home) = env.insert("HOME".into(), HOME.into()) {
+        env.insert("PYTHONUSERBASE".into(), Path::new(&home).join(".local").into());
+    }
+    env.extend(FIXED.into_iter().chain(PLAIN_OUTPUT).map(|(name, value)| (name.into(), value.into())));
+    for variable in &params.env {
+        let (name, value) = launch::split_variable(variable)?;
+        env.insert(name.into(), values.fill(value).into());
+    }
+    let python_path = env.entry("PYTHONPATH".into()).or_default();
+    python_path.push(if python_path.is_empty() { "" } else { ":" });
+    python_path.push(MODULES);
+    Ok(env)
+}
+
+/// The real files that a program must see, even if they lie in `/tmp`, of which it has its own.
+fn needed_paths(
+    program: &Path,
+    args: &[OsString],
+    env: &BTreeMap<OsString, OsString>,
+    values: &Placeholders,
+) -> Vec<PathBuf> {
+    let of_runtimes = INHERITED.iter().chain(&["PYTHONUSERBASE"]).filter(|name| **name != "HOME");
+    let searched =
+        of_runtimes.filter_map(|name| env.get(std::ffi::OsStr::new(name))).flat_map(std::env::split_paths);
+    // A folder among the arguments is rather one that the program means to write to.
+    let named = args.iter().map(PathBuf::from).filter(|path| path.is_file());
+    let paths = [program.into(), PathBuf::from(&values.folder)].into_iter().chain(named).chain(searched);
+    paths
+        .filter(|path| path.is_absolute())
+        .flat_map(|path| [path.canonicalize().ok(), Some(path)])
+        .flatten()
+        .collect()
+}

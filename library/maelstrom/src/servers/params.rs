@@ -1,0 +1,46 @@
+//! What a scenario says of the program of a node.
+
+use std::collections::BTreeMap;
+
+use seedbed_contract::Duration;
+use seedbed_contract::settings::Spanned;
+use seedbed_runner::scenario::Several;
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+seedbed_contract::settings! {
+    /// The program of each node. A class can have its own. Texts may hold `{index}`, `{member}`, `{nodes}`, `{name}`, `{address}`,
+    /// `{folder}`, and sums such as `{8001+index}`.
+    pub(super) struct Params {
+        /// The command, with quotes as in a shell. A word that names a file beside the scenario becomes an absolute path.
+        pub run: Option<Spanned<String>> = None, in 1..=65_536;
+        /// Further variables of its environment, each as `NAME=VALUE`.
+        pub env: Vec<Spanned<String>> = Vec::new(), in 0..=1000;
+        /// Files that its disk has at first: each path with its text.
+        pub files: BTreeMap<String, Spanned<String>> = BTreeMap::new();
+        /// Files and folders beside the scenario of which its working folder has a copy at first.
+        pub copy: Vec<Spanned<String>> = Vec::new(), in 0..=1000;
+        /// Further folders of its own disk, such as `/data`.
+        pub folders: Vec<Spanned<String>> = Vec::new(), in 0..=100;
+        /// The folder in which `run` and `copy` find their files, relative to the scenario's. A class cannot have its own.
+        pub folder: Spanned<String> = String::from(".").into(), in 1..=4096;
+        /// Lines that are typed into it at each start.
+        pub input: Option<Spanned<String>> = None, in 1..=65_536;
+        /// Its IPv4 address within the simulation, or a list with one for each node of the class. Default: 127.1.0.1, 127.1.0.2, ...
+        pub address: Several<Spanned<String>> = Several::default();
+        /// For each role, the patterns of the output by which the node takes it. `*` stands for any text, and `{term}` for a number.
+        pub roles: BTreeMap<String, Several<Spanned<String>>> = BTreeMap::new();
+        /// Patterns that violate the check `never-printed`.
+        pub never: Vec<Spanned<String>> = Vec::new(), in 0..=100;
+        /// It starts so long after the run.
+        pub start: Duration = Duration::ZERO, in Duration::ZERO..=DAY;
+        /// If it fails, it starts again after this time. Default: its failure violates `no-panic`.
+        pub restart: Option<Duration> = None, in Duration::from_millis(10)..=DAY;
+        /// It is a client that must exit with 0: 1 violates the check `scripts-pass`. A hunt does not crash it.
+        pub script: bool = false;
+        /// Its threads take turns in a seeded order. A hunt sets this in some runs, unless the scenario sets it.
+        pub shuffle_threads: bool = false;
+        /// A read from TCP may get a part of a write, or several writes. A hunt sets this in some runs, unless the scenario sets it.
+        pub cut_reads: bool = false;
+    }
+}

@@ -1,0 +1,25 @@
+//! Locks on files. Linux keeps them, but no thread may wait for one in the kernel.
+
+use std::io;
+
+use syscalls::Sysno;
+
+use super::Answer;
+use crate::scheduler::Tracer;
+use crate::threads::Call;
+
+impl Tracer {
+    /// `flock`, and those commands of `fcntl` that wait.
+    pub(super) fn lock(&mut self, call: &Call) -> io::Result<Answer> {
+        let [descriptor, command, lock, ..] = call.arguments();
+        let without_waiting = match (call.name, command as i32) {
+            (Sysno::flock, operation) if operation & (libc::LOCK_NB | libc::LOCK_UN) != 0 => {
+                return Ok(Answer::PROCEED);
+            }
+            (Sysno::flock, operation) => operation | libc::LOCK_NB,
+            (_, libc::F_OFD_SETLKW) => libc::F_OFD_SETLK,
+            _ => libc::F_SETLK,
+        };
+        self.try_without_waiting(call, [descriptor, without_waiting as u64, lock, 0, 0, 0])
+    }
+}

@@ -1,0 +1,106 @@
+//! The files by which a program learns of its machine. Those of the real one would differ from run to run.
+
+use std::path::Path;
+
+use crate::net::Host;
+
+/// The user of each program, so that a run is the same with and without root.
+pub(crate) const USER: u32 = 1000;
+pub(crate) const MEMORY_BYTES: u64 = 4 << 30;
+pub(crate) const FREE_MEMORY_BYTES: u64 = 3 << 30;
+pub(crate) const KERNEL_RELEASE: &str = "6.1.0";
+
+/// The folder of the modules that Seedbed gives to programs.
+const MODULES: &str = "/seedbed";
+const IN_ETC: [&str; 7] =
+    ["hosts", "hostname", "nsswitch.conf", "resolv.conf", "passwd", "group", "machine-id"];
+
+/// Whether the real file is hidden. Most of `/proc` and `/sys` has no stand-in, and seems not to exist.
+pub(super) fn replaces(seen: &Path) -> bool {
+    ["/proc", "/sys", MODULES].iter().any(|folder| seen.starts_with(folder))
+        || seen.strip_prefix("/etc").is_ok_and(|name| IN_ETC.iter().any(|known| name == Path::new(known)))
+}
+
+/// The paths and the texts of the stand-ins that never change.
+pub(super) fn of_machine(hosts: &[Host], me: usize) -> Vec<(&'static str, String)> {
+    let name = &hosts[me].names[0];
+    let lines: String =
+        hosts.iter().map(|host| format!("{} {}\n", host.address, host.names.join(" "))).collect();
+    let [total, free] = [MEMORY_BYTES >> 10, FREE_MEMORY_BYTES >> 10];
+    let memory = format!(
+        "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\nBuffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\n\
+         SwapFree: 0 kB\nActive: 0 kB\nInactive: 0 kB\nShmem: 0 kB\n"
+    );
+    let users = format!(
+        "root:x:0:0::/root:/bin/sh\nnode:x:{USER}:{USER}::/node:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n"
+    );
+    let no_ticks = "0 0 0 0 0 0 0 0 0 0";
+    vec![
+        ("/etc/hosts", format!("127.0.0.1 localhost\n{lines}")),
+        ("/etc/hostname", format!("{name}\n")),
+        (
+            "/etc/nsswitch.conf",
+            "passwd: files\ngroup: files\nhosts: files\nprotocols: files\nservices: files\n".into(),
+        ),
+        ("/etc/resolv.conf", "nameserver 127.0.0.1\n".into()),
+        ("/etc/passwd", users),
+        ("/etc/group", format!("root:x:0:\nnode:x:{USER}:\nnogroup:x:65534:\n")),
+        ("/etc/machine-id", format!("{:032x}\n", me + 1)),
+        (
+            "/proc/cpuinfo",
+            "processor\t: 0\nmodel name\t: simulated\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\n\n".into(),
+        ),
+        ("/proc/loadavg", "0.00 0.00 0.00 1/1 1\n".into()),
+        ("/proc/meminfo", memory),
+        ("/proc/mounts", MOUNTS.into()),
+        (
+            "/proc/stat",
+            format!(
+                "cpu  {no_ticks}\ncpu0 {no_ticks}\nintr 0\nctxt 0\nbtime 0\nprocesses 1\nprocs_running 1\n"
+            ),
+        ),
+        ("/proc/uptime", "1000.00 1000.00\n".into()),
+        ("/proc/version", format!("Linux version {KERNEL_RELEASE}\n")),
+        ("/proc/sys/fs/file-max", "1000000\n".into()),
+        ("/proc/sys/kernel/hostname", format!("{name}\n")),
+        ("/proc/sys/kernel/osrelease", format!("{KERNEL_RELEASE}\n")),
+        ("/proc/sys/kernel/random/boot_id", format!("00000000-0000-4000-8000-{:012x}\n", me + 1)),
+        ("/proc/sys/net/core/somaxconn", "4096\n".into()),
+        ("/proc/sys/vm/max_map_count", "262144\n".into()),
+        ("/proc/sys/vm/overcommit_memory", "1\n".into()),
+        ("/sys/devices/system/cpu/online", "0\n".into()),
+        ("/sys/devices/system/cpu/possible", "0\n".into()),
+        ("/sys/devices/system/cpu/present", "0\n".into()),
+    ]
+}
+
+const MOUNTS: &str = "/dev/sda1 / ext4 rw 0 0\n";
+
+/// The entries of `/proc/self` that are the real ones.
+pub(crate) const REAL_OF_PROCESS: [&str; 11] =
+    ["auxv", "cmdline", "comm", "cwd", "environ", "exe", "fd", "fdinfo", "limits", "maps", "task"];
+
+/// The text of another entry of `/proc/self`, for a process with this number, this parent and so many threads.
+pub(crate) fn of_process(entry: &str, process: i32, parent: i32, threads: usize) -> Option<String> {
+    /// Each process seems to have so many pages.
+    const PAGES: u64 = 4096;
+    /// The fields of `stat` after the number of resident pages. See `proc_pid_stat(5)`.
+    const LATER_FIELDS: usize = 28;
+    let kilobytes = PAGES * 4;
+    Some(match entry {
+        "stat" => format!(
+            "{process} (program) R {parent} {process} {process} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 0 {} {PAGES}{}\n",
+            kilobytes << 10,
+            " 0".repeat(LATER_FIELDS)
+        ),
+        "statm" => format!("{PAGES} {PAGES} 0 0 0 {PAGES} 0\n"),
+        "status" => format!(
+            "Name:\tprogram\nState:\tR (running)\nTgid:\t{process}\nPid:\t{process}\nPPid:\t{parent}\n\
+             Uid:\t{USER}\t{USER}\t{USER}\t{USER}\nGid:\t{USER}\t{USER}\t{USER}\t{USER}\n\
+             VmSize:\t{kilobytes} kB\nVmRSS:\t{kilobytes} kB\nThreads:\t{threads}\n"
+        ),
+        "mounts" => MOUNTS.into(),
+        "mountinfo" => "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n".into(),
+        _ => return None,
+    })
+}

@@ -1,0 +1,66 @@
+//! What the runner and the protocol `servers` know of each other. The protocol itself is in `seedbed-maelstrom`.
+
+use seedbed_contract::NodeId;
+use seedbed_contract::settings::{Node, Problem, Span};
+
+use super::registration::overlaid;
+use crate::plan::RequestNodes;
+use crate::scenario::{Scenario, members};
+
+/// The key of `[params]` with the folder of the user's files. A shrunk scenario sets it, because it is saved elsewhere.
+pub const FOLDER_KEY: &str = "folder";
+/// The keys of `[params]` that a hunt sets to true in some runs, unless the file sets them.
+pub const VARIED_KEYS: [&str; 2] = ["shuffle_threads", "cut_reads"];
+/// The metric with the time at which the servers have first shown that they work. A hunt adds its faults after that.
+pub const READY_METRIC: &str = "ready_ms";
+
+/// What a scenario says of one node.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct NodeSpec {
+    /// Its number.
+    pub node: NodeId,
+    /// Its name in `cluster.names`, or else `n0`, `n1`, and so on.
+    pub name: String,
+    /// The name of its class. Empty if it has none.
+    pub class: String,
+    /// Its place among the nodes of its class, from 0.
+    pub member: usize,
+    /// `[params]`, with those of its class in their place.
+    pub params: Node,
+    /// Where the scenario describes it.
+    pub span: Span,
+    /// Whether it gets the requests of `[maelstrom]`.
+    pub takes_requests: bool,
+}
+
+/// The nodes of a scenario. `params` is its `[params]` for this protocol.
+///
+/// # Errors
+/// If its classes or `maelstrom.to` do not fit its cluster.
+pub fn nodes_of(scenario: &Scenario, params: &Node) -> Result<Vec<NodeSpec>, Problem> {
+    let members = members(&scenario.class, scenario.cluster.nodes)?;
+    let request_nodes = scenario.maelstrom.as_ref().map(|_| RequestNodes::of(scenario)).transpose()?;
+    let of_node = |node: NodeId| NodeSpec {
+        node,
+        name: scenario.cluster.name(node),
+        class: String::new(),
+        member: node.0 as usize,
+        params: params.clone(),
+        span: scenario.protocol.span,
+        takes_requests: request_nodes.as_ref().is_some_and(|nodes| nodes.contains(node)),
+    };
+    let mut specs: Vec<NodeSpec> = (0..scenario.cluster.nodes).map(NodeId).map(of_node).collect();
+    for (class, nodes) in scenario.class.iter().zip(members) {
+        for (member, node) in nodes.into_iter().enumerate() {
+            let spec = &mut specs[node.0 as usize];
+            spec.class.clone_from(&class.name.value);
+            spec.member = member;
+            spec.span = class.name.span;
+            if let Some(own) = &class.params {
+                spec.params = overlaid(params, own);
+            }
+        }
+    }
+    Ok(specs)
+}

@@ -16,6 +16,13 @@ need_debian() {
     fi
 }
 
+# The server package of Debian would start a service. It has only a link to a program of redis-tools, which acts by its name.
+need_redis() {
+    need_debian redis-check-rdb redis-tools
+    mkdir -p "$tools/redis"
+    ln -sf "$(command -v redis-check-rdb)" "$tools/redis/redis-server"
+}
+
 # need_conda NAME PACKAGE...: installs packages of conda-forge into $tools/NAME.
 need_conda() {
     local prefix=$tools/$1

@@ -77,6 +77,7 @@ step_scripts() {
     "$tools/actionlint/bin/actionlint" -shellcheck "$python_bin/shellcheck" .github/workflows/*.yml
     lint_python_scripts
     lint_python_package
+    lint_python_of_servers
     # The page's scripts are one module.
     cat transport/runtime/src/http/page/*.js systems/*/src/*.js >"$scratch/page.mjs"
     cp scenarios/runner/src/explain/incident.js "$scratch/incident.mjs"
@@ -118,6 +119,16 @@ lint_python_package() {
     for folder in examples/{policies,tuning}/ framework/template/policy/*/; do
         "${mypy[@]}" "$folder"*.py
     done
+}
+
+# The module for clients, the examples that use it, and the template. Their libraries may not be installed.
+lint_python_of_servers() {
+    local config=benches/peers/pyproject.toml
+    local module=library/maelstrom/src/servers
+    local all=("$module/seedbed_client.py" examples/servers/*.py framework/template/servers/*.py)
+    "$python_bin/ruff" check --no-cache --config $config "${all[@]}" examples/maelstrom/tests/maelstrom/conformance
+    MYPYPATH=$module "$python_bin/mypy" --config-file $config --cache-dir "$scratch/mypy" --no-site-packages \
+        --ignore-missing-imports --allow-subclassing-any --allow-untyped-decorators "${all[@]}"
 }
 
 step readme "the README's blocks of commands: the first report, the quick tests and the example"
@@ -270,6 +281,20 @@ step_languages() {
     "$tools/go/bin/gofmt" examples/maelstrom/broadcast.go | diff examples/maelstrom/broadcast.go -
     python3 tests/programs/languages.py "$target/debug" "$tools/go/bin/go"
     python3 tests/tutorial/follow.py "$seedbed" maelstrom.md
+}
+
+step servers "etcd, Redis with Sentinel and PySyncObj as unmodified servers, and their tutorial"
+step_servers() {
+    need_programs
+    need_conda etcd etcd=3.4.16
+    need_redis
+    need_pip redis==8.2.1 pysyncobj==0.3.17
+    local file
+    local path=$python_bin:$tools/etcd/bin:$tools/redis:$PATH
+    for file in examples/servers/*.toml; do
+        PATH=$path "$seedbed" run "$file" --out "$scratch/servers/$(basename "$file" .toml)"
+    done
+    PATH=$path python3 tests/tutorial/follow.py "$seedbed" servers.md
 }
 
 step cloud "clouds on several loopback addresses, with the clients of S3"

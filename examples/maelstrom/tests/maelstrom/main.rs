@@ -1,7 +1,9 @@
-//! `seedbed maelstrom` and the protocol `program`, as a user meets them.
+//! `seedbed maelstrom` and the protocols `program` and `servers`, as a user meets them.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod conformance;
 mod failures;
+mod servers;
 mod tools;
 mod tracer;
 mod verdicts;

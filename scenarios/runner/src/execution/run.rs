@@ -254,9 +254,17 @@ impl<P: Subject> Run<'_, P> {
         if let Some(graph) = self.graph.filter(|_| self.trial.is_none()) {
             network_metrics::note_overlay(&graph, &mut findings);
         }
+        let mut broken = self.conditions.finish(self.failure.is_none() && !self.is_cut_short);
+        // If the model could not follow a server, it may also have caused what looks like a violation.
+        let has_given_up = self.failure.as_ref().is_some_and(|failure| failure.owed == RunGuarantee::Machine);
+        if has_given_up && self.prepared.nature() == Nature::Servers {
+            broken.clear();
+            findings.violated.clear();
+            findings.violations.clear();
+        }
         RunOutcome {
             digest: Some(digest),
-            broken: self.conditions.finish(self.failure.is_none() && !self.is_cut_short),
+            broken,
             faults: self.world.fault_trace().to_vec(),
             healed: self.healed,
             end: self.world.now(),

@@ -493,6 +493,10 @@ fn make(
     }
     invariants::add_to(&mut scenario, entry);
     let mut ready = entry.prepare(&scenario, &params, files)?;
+    let is_left_out = |name: &str| unchecked.iter().any(|it| it.check.value == name);
+    if crate::registry::servers::name_asked_checks(&mut scenario, &*ready, is_left_out) {
+        ready = entry.prepare(&scenario, &params, files)?;
+    }
     let mut left_out = BTreeSet::new();
     unchecked.retain(|it| {
         it.applies(&scenario.protocol, &point.labels) && left_out.insert(it.check.value.clone())

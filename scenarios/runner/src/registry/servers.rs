@@ -5,7 +5,8 @@ use seedbed_contract::settings::{Node, Problem, Span};
 
 use super::registration::overlaid;
 use crate::plan::RequestNodes;
-use crate::scenario::{Scenario, members};
+use crate::run::{Nature, Ready};
+use crate::scenario::{Check, Rule, Scenario, members};
 
 /// The key of `[params]` with the folder of the user's files. A shrunk scenario sets it, because it is saved elsewhere.
 pub const FOLDER_KEY: &str = "folder";
@@ -13,6 +14,29 @@ pub const FOLDER_KEY: &str = "folder";
 pub const VARIED_KEYS: [&str; 2] = ["shuffle_threads", "cut_reads"];
 /// The metric with the time at which the servers have first shown that they work. A hunt adds its faults after that.
 pub const READY_METRIC: &str = "ready_ms";
+
+/// The check that `params.never` asks for.
+pub const NEVER_PRINTED: &str = "never-printed";
+/// The check that `params.script` asks for.
+pub const SCRIPTS_PASS: &str = "scripts-pass";
+
+/// Whoever writes `never` or `script` has asked for its check, as if by `[[check]]`. Returns whether this has added one.
+pub(crate) fn name_asked_checks(
+    scenario: &mut Scenario,
+    ready: &dyn Ready,
+    is_left_out: impl Fn(&str) -> bool,
+) -> bool {
+    if ready.nature() != Nature::Servers {
+        return false;
+    }
+    let unnamed = &ready.rules()[ready.named_rules()..];
+    let is_unnamed = |name: &&str| unnamed.contains(&Rule::Promise((*name).into())) && !is_left_out(name);
+    let before = scenario.check.len();
+    scenario
+        .check
+        .extend([NEVER_PRINTED, SCRIPTS_PASS].into_iter().filter(is_unnamed).map(Check::of_promise));
+    scenario.check.len() > before
+}
 
 /// What a scenario says of one node.
 #[derive(Clone, Debug)]

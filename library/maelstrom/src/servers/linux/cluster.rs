@@ -34,6 +34,15 @@ pub(super) struct Cluster {
 }
 
 impl Cluster {
+    /// Without a scenario, there are no nodes, and all checks that a scenario can have.
+    pub(super) fn for_listing() -> Self {
+        Self {
+            roles: &[LEADER],
+            checks: &[ONE_LEADER_PER_TERM, NEVER_PRINTED, SCRIPTS_PASS],
+            ..Self::default()
+        }
+    }
+
     pub(super) fn of(scenario: &Scenario, shared: &Node, files: &dyn Files) -> Result<Self, Problems> {
         let folder = settings::read::<Params>(shared)?.folder;
         let real_folder = locate_folder(&folder, files).map_err(|why| Problem::new(folder.span, why))?;

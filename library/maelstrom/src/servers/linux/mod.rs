@@ -29,10 +29,15 @@ use self::node::ServerNode;
 use self::onlooker::Watcher;
 use super::params::Params;
 
-/// The roles and the checks depend on the scenario. Without one, there are no nodes.
-#[derive(Default)]
+/// The roles and the checks depend on the scenario.
 pub(crate) struct Servers {
     cluster: Arc<Cluster>,
+}
+
+impl Default for Servers {
+    fn default() -> Self {
+        Self { cluster: Cluster::for_listing().into() }
+    }
 }
 
 impl Definition for Servers {
@@ -75,7 +80,7 @@ impl Definition for Servers {
     }
 
     fn metrics(&self) -> Vec<Metric> {
-        onlooker::metrics(&self.cluster)
+        onlooker::METRICS.into()
     }
 
     fn conditions(&self) -> Vec<Check> {

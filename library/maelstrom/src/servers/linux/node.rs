@@ -211,9 +211,9 @@ impl Step<'_> {
     fn carry_out(&mut self, event: tracer::Event) {
         let subject = || self.server.subject();
         match event {
-            tracer::Event::Wrote(path) => self.io.write(format!("write to {}", path.display()).into()),
+            tracer::Event::Wrote(path) => self.io.write(path.display().to_string().into()),
             tracer::Event::Syncs { number, path } => {
-                self.io.write(format!("sync of {}", path.display()).into());
+                self.io.write(path.display().to_string().into());
                 self.io.set_after_sync((SYNC, number));
             }
             tracer::Event::Refused(refusal) => {

@@ -10,7 +10,7 @@ use seedbed_contract::{
 };
 use seedbed_library::library::Reply;
 use seedbed_library::opaque::{Notice, Onlooker, Opaque};
-use seedbed_runner::run::servers::READY_METRIC;
+use seedbed_runner::run::servers::{self, READY_METRIC};
 use seedbed_runner::run::warn_of_omission;
 
 use super::cluster::{Cluster, LEADER};
@@ -20,8 +20,9 @@ use super::node::ServerNode;
 pub(super) const EXITED: &str = "Exit";
 
 pub(super) const NEVER_PRINTED: Check =
-    Check { name: "never-printed", about: "no program prints a pattern of `never`" };
-pub(super) const SCRIPTS_PASS: Check = Check { name: "scripts-pass", about: "each script exits with 0" };
+    Check { name: servers::NEVER_PRINTED, about: "no program prints a pattern of `never`" };
+pub(super) const SCRIPTS_PASS: Check =
+    Check { name: servers::SCRIPTS_PASS, about: "each script exits with 0" };
 pub(super) const ONE_LEADER: Check =
     Check { name: "one-leader", about: "exactly one node that is up has the role `leader`" };
 
@@ -35,20 +36,17 @@ const WITHOUT_ROLE: &str = "up";
 /// A client must have had so much time before its silence ends a run.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
 
-pub(super) fn metrics(cluster: &Cluster) -> Vec<Metric> {
-    let ready = Metric::number(
+pub(super) const METRICS: [Metric; 5] = [
+    Metric::number(
         READY_METRIC,
         "ms",
         "time until the first answer to a client, or without one the first leader",
-    );
-    let of_elections = [
-        Metric::number(FIRST_LEADER, "ms", "time until the first node takes the role `leader`"),
-        Metric::samples(LEADERLESS, "ms", "each time without a leader, after the first one"),
-        Metric::total(LEADER_CHANGES, "", "how often a node became leader, not counting the first time"),
-        Metric::series(LEADERS, "", "nodes that have the role `leader`"),
-    ];
-    std::iter::once(ready).chain(of_elections.into_iter().filter(|_| cluster.has_leaders())).collect()
-}
+    ),
+    Metric::number(FIRST_LEADER, "ms", "time until the first node takes the role `leader`"),
+    Metric::samples(LEADERLESS, "ms", "each time without a leader, after the first one"),
+    Metric::total(LEADER_CHANGES, "", "how often a node became leader, not counting the first time"),
+    Metric::series(LEADERS, "", "nodes that have the role `leader`"),
+];
 
 #[derive(Clone)]
 pub(super) struct Watcher {
@@ -190,7 +188,7 @@ fn never_matched(role: &str) -> String {
 }
 
 fn milliseconds(duration: Duration) -> f64 {
-    duration.as_secs_f64() * 1000.0
+    duration.as_nanos() as f64 / Duration::from_millis(1).as_nanos() as f64
 }
 
 impl Onlooker for Watcher {

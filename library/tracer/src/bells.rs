@@ -18,6 +18,8 @@ use crate::system::{events, sockets};
 
 /// A socket counts as writable while at most a quarter of its buffer is taken. So many bytes take more of the smallest one.
 const PLUG_BYTES: usize = 2048;
+/// So many single bytes fit into the usual buffer. Without a limit of its own, a setting of the host would decide.
+const RINGS_MAX: usize = 256;
 
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) struct BellId(u64);
@@ -39,8 +41,8 @@ struct Bell {
     rings: usize,
     is_plugged: bool,
     has_ended: bool,
-    /// `POLLERR` and `POLLHUP`, if its owner has them. A bell could show them only once and for all.
-    hidden_events: i16,
+    /// Those of its owner. A bell could show `POLLERR` and `POLLHUP` only once and for all.
+    events: i16,
 }
 
 /// Makes the tracer's ends.
@@ -104,7 +106,7 @@ impl Bells {
         }
         self.all.insert(
             id,
-            Bell { owner, ours, inode, rings: 0, is_plugged: false, has_ended: false, hidden_events: 0 },
+            Bell { owner, ours, inode, rings: 0, is_plugged: false, has_ended: false, events: 0 },
         );
         Ok(id)
     }
@@ -132,7 +134,7 @@ impl Bells {
 
     /// Adds to the events of a set what its bells cannot show.
     pub(crate) fn complete(&self, set: &File, ready: &mut [events::Ready]) -> io::Result<()> {
-        if ready.is_empty() || self.all.values().all(|bell| bell.hidden_events == 0) {
+        if ready.is_empty() || self.all.values().all(|bell| bell.events & (POLLERR | POLLHUP) == 0) {
             return Ok(());
         }
         let members = events::members(set)?;
@@ -142,7 +144,12 @@ impl Bells {
             if let (Some(only), None) = (with_token.next(), with_token.next())
                 && let Some(id) = self.by_inode.get(&only.inode)
             {
-                ready.events |= self.all[id].hidden_events as u32;
+                let events = self.all[id].events as u32;
+                ready.events |= events & ((POLLERR | POLLHUP) as u32 | only.events & POLLRDHUP as u32);
+                // An error has rung the bell, too.
+                if events & (POLLIN | POLLERR) as u32 == POLLERR as u32 {
+                    ready.events &= !(POLLIN as u32);
+                }
             }
         }
         Ok(())
@@ -172,9 +179,10 @@ impl Bells {
 impl Bell {
     /// Shows the events that need only the tracer's end. `is_new` makes an edge for `EPOLLET`, even if it is readable already.
     fn raise(&mut self, events: i16, is_new: bool) {
-        self.hidden_events = events & (POLLERR | POLLHUP);
-        // These calls fail only if the program has just closed its end, or has ignored hundreds of arrivals.
-        if events & (POLLIN | POLLERR) != 0 && (is_new || self.rings == 0) && !self.has_ended {
+        self.events = events;
+        let needs_ring = self.rings == 0 || is_new && self.rings < RINGS_MAX;
+        // These calls fail only if the program has just closed its end.
+        if events & (POLLIN | POLLERR) != 0 && needs_ring && !self.has_ended {
             self.rings += sockets::send(&self.ours, &[0]).unwrap_or(0);
         }
         if events & POLLOUT != 0 && std::mem::take(&mut self.is_plugged) {

@@ -87,9 +87,9 @@ fn filter(also_harmless: &[Sysno]) -> Vec<sock_filter> {
     for call in HARMLESS.iter().chain(also_harmless) {
         filter.extend(when(BPF_JEQ, call.id() as u32, ALLOW));
     }
-    let waits_for_lock =
-        [libc::F_SETLKW, libc::F_OFD_SETLKW].map(|command| when(BPF_JEQ, command as u32, STOP));
-    filter.extend(by_argument(fcntl, 1, &waits_for_lock, ALLOW));
+    // These wait for a lock, or name its holder.
+    let of_locks = [libc::F_SETLKW, libc::F_OFD_SETLKW, libc::F_GETLK, libc::F_OFD_GETLK];
+    filter.extend(by_argument(fcntl, 1, &of_locks.map(|command| when(BPF_JEQ, command as u32, STOP)), ALLOW));
     let sets_flag =
         [libc::FIONBIO, libc::FIOCLEX, libc::FIONCLEX].map(|request| when(BPF_JEQ, request as u32, ALLOW));
     filter.extend(by_argument(ioctl, 1, &sets_flag, STOP));

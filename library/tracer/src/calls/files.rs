@@ -41,6 +41,15 @@ pub(super) fn would_wait(call: &Call, file: &File) -> bool {
     flags_of(call) & libc::MSG_DONTWAIT == 0 && system::is_blocking(file)
 }
 
+/// Whether the kernel refuses a read or an `accept` at once, although its file is not ready.
+fn is_misdirected(call: &Call, file: &File, is_socket: bool) -> io::Result<bool> {
+    if !is_socket {
+        return Ok(system::flags(file) & libc::O_ACCMODE == libc::O_WRONLY);
+    }
+    let is_listening = sockets::option(file, libc::SO_ACCEPTCONN)? != 0;
+    Ok(is_listening != matches!(call.name, Sysno::accept | Sysno::accept4))
+}
+
 /// The bytes of a write, or `None` if they are more than so many.
 fn content(call: &Call, bytes_max: usize) -> io::Result<Option<Vec<u8>>> {
     let transfer = Transfer::of(call)?;
@@ -143,6 +152,9 @@ impl Tracer {
             self.note_useful_call(call);
             return Ok(Answer::Now(resume));
         }
+        if is_misdirected(call, &reading.file, kind.is_socket())? {
+            return Ok(Answer::PROCEED);
+        }
         if waits {
             self.note_useful_call(call);
             return Ok(Answer::Later { awaited: Awaited::Readable(reading), deadline: timeout });
@@ -178,7 +190,9 @@ impl Tracer {
         if kind.is_file() {
             return self.write_file(call, &opened);
         }
-        if !(kind.is_fifo() || kind.is_socket()) || !would_wait(call, &opened.file) {
+        let is_writing_end =
+            kind.is_fifo() && system::flags(&opened.file) & libc::O_ACCMODE != libc::O_RDONLY;
+        if !(is_writing_end || kind.is_socket()) || !would_wait(call, &opened.file) {
             return Ok(Answer::PROCEED);
         }
         let bytes = content(call, bytes_max)?.ok_or(Failure::Floods(bytes_max))?;

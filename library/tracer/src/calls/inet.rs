@@ -213,7 +213,7 @@ impl Tracer {
         let room = transfer.length() - attempt.done;
         let is_stream = self.kernel.net.protocol(socket) == Protocol::Tcp;
         let only_peeks = transfer.has_flag(libc::MSG_PEEK);
-        let waits_for_all = is_stream && attempt.waits && !only_peeks && transfer.has_flag(libc::MSG_WAITALL);
+        let waits_for_all = is_stream && attempt.waits && transfer.has_flag(libc::MSG_WAITALL);
         if transfer.has_flag(libc::MSG_ERRQUEUE) {
             attempt.waits = false;
             return fail(libc::EAGAIN);
@@ -221,7 +221,17 @@ impl Tracer {
         if room == 0 && matches!(call.name, Sysno::read | Sysno::readv) {
             return Ok(0);
         }
+        if self.kernel.net.unread_bytes(socket) == Ok(0) {
+            self.keep_error_for_next_call(socket, attempt)?;
+        }
         let mut peeked = self.kernel.net.peek(socket, room)?;
+        let may_get_more = self.kernel.net.events(socket) & libc::POLLRDHUP == 0;
+        let has_seen_too_little = only_peeks && waits_for_all && may_get_more && peeked.bytes.len() < room;
+        // After `shutdown`, only a read of datagrams that would wait sees an end.
+        let lacks_datagram = !is_stream && !attempt.waits && peeked.datagram.is_none();
+        if has_seen_too_little || lacks_datagram {
+            return fail(libc::EAGAIN);
+        }
         // A program that has looked ahead may rely on getting what it has seen.
         self.variation.cuts_reads &= !only_peeks;
         if is_stream && !waits_for_all && peeked.bytes.len() > 1 && self.varies_stream(READS_PER_CUT) {
@@ -239,11 +249,17 @@ impl Tracer {
         if !only_peeks {
             self.kernel.net.consume(socket, length);
         }
-        if waits_for_all && (1..room).contains(&length) {
+        if waits_for_all && !only_peeks && (1..room).contains(&length) {
             attempt.done += length;
             return fail(libc::EAGAIN);
         }
         Ok(attempt.done + if transfer.has_flag(libc::MSG_TRUNC) { whole_length } else { length })
+    }
+
+    /// A call that has moved some bytes ends with their number, so it must not take the error of the socket.
+    fn keep_error_for_next_call(&self, socket: SocketId, attempt: &Attempt) -> Result<(), Failure> {
+        let has_error = self.kernel.net.events(socket) & libc::POLLERR != 0;
+        if has_error && attempt.done > 0 { fail(libc::EPIPE) } else { Ok(()) }
     }
 
     fn varies_stream(&mut self, one_in: u32) -> bool {
@@ -252,6 +268,7 @@ impl Tracer {
 
     /// The bytes that a write may have now. It raises `SIGPIPE` as Linux does.
     fn room(&mut self, call: &Call, socket: SocketId, attempt: &Attempt) -> Result<usize, Failure> {
+        self.keep_error_for_next_call(socket, attempt)?;
         let room = self.kernel.net.room(socket);
         let is_quiet = super::transfer::flags_of(call) & libc::MSG_NOSIGNAL != 0 || attempt.done > 0;
         if room == Err(Errno(libc::EPIPE)) && !is_quiet {
@@ -296,6 +313,9 @@ impl Tracer {
             return Err(Failure::Limit(format!("{PACKETS_AT_ONCE_MAX} datagrams that leave at one instant")));
         }
         let named = transfer.has_destination().then(|| read_address(memory, transfer.name)).transpose()?;
+        if named.is_some_and(|to| to.port() == 0) {
+            return fail(libc::EINVAL);
+        }
         let net = &mut self.kernel.net;
         if self.kernel.disk.is_none()
             && let Some(to) = named.or(net.peer_address(socket).ok().map(SocketAddr::V4))

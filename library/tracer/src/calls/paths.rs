@@ -16,6 +16,8 @@ use crate::threads::Call;
 use crate::{Event, Failure, Refusal};
 
 const WRITABLE_DEVICES: [&str; 5] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom"];
+/// The kernel follows no longer chain.
+const LINKS_MAX: usize = 40;
 
 /// What a call does with its first path.
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -104,7 +106,11 @@ impl Tracer {
 
     fn tell_working_folder(&mut self, call: &Call) -> Result<Answer, Failure> {
         let [buffer, room, ..] = call.arguments();
-        let seen = self.kernel.disk().view.seen(&working_folder(call)?);
+        let real = working_folder(call)?;
+        if real.as_os_str().as_bytes().ends_with(b" (deleted)") && !real.exists() {
+            return fail(libc::ENOENT);
+        }
+        let seen = self.kernel.disk().view.seen(&real);
         let bytes = [seen.as_os_str().as_bytes(), &[0]].concat();
         if bytes.len() as u64 > room {
             return fail(libc::ERANGE);
@@ -171,8 +177,17 @@ impl Tracer {
 
     fn create(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, Failure> {
         // Through a link without a file, the call would make one wherever that leads.
-        let behind_link =
-            target.real.read_link().ok().map(|content| normalised(&target.real.with_file_name(content)));
+        let follow = |link: &PathBuf| {
+            let file = link.with_file_name(link.read_link().ok()?);
+            let folder = file.parent()?.canonicalize();
+            Some(
+                folder
+                    .ok()
+                    .zip(file.file_name())
+                    .map_or_else(|| normalised(&file), |(folder, name)| folder.join(name)),
+            )
+        };
+        let behind_link = std::iter::successors(follow(&target.real), follow).take(LINKS_MAX).last();
         if !self.may_change(target)
             || behind_link.as_ref().is_some_and(|real| !self.kernel.disk().view.has(real))
         {
@@ -265,8 +280,11 @@ impl Tracer {
             target.real.symlink_metadata().map_err(as_programs)?;
             return Ok(self.refuse_write(target));
         }
-        self.touch_parent(target);
-        self.pass(call, place, target)
+        let result = self.carry_out_on(call, &[(place, target)])?;
+        if result == 0 {
+            self.touch_parent(target);
+        }
+        Ok(Answer::value(result))
     }
 
     /// `rename` and `link`.

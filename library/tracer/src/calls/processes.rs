@@ -49,8 +49,12 @@ impl Tracer {
             Sysno::getppid => Answer::value(self.parent_of(call.process)),
             // All real processes stay in one group, by which the tracer waits for them and kills them.
             Sysno::getpgrp => Answer::value(identity.group),
-            Sysno::getpgid => Answer::value(self.processes[&self.named_process(call)?].identity.group),
-            Sysno::getsid => Answer::value(self.processes[&self.named_process(call)?].identity.session),
+            Sysno::getpgid => Answer::value(self.named_identity(call)?.group),
+            Sysno::getsid => Answer::value(self.named_identity(call)?.session),
+            // The first process leads its group only because it has no parent, so it may do what a child of a script may.
+            Sysno::setsid if identity.group == identity.process && call.process != self.root => {
+                Answer::error(libc::EPERM)
+            }
             Sysno::setsid => {
                 let own = identity.process;
                 self.process_mut(call.process).identity = Identity { process: own, group: own, session: own };
@@ -58,7 +62,11 @@ impl Tracer {
             }
             Sysno::setpgid => {
                 let named = self.named_process(call)?;
+                let is_first = named == self.root;
                 let identity = &mut self.process_mut(named).identity;
+                if identity.session == identity.process && !is_first {
+                    return fail(libc::EPERM);
+                }
                 identity.group = if second as Id == 0 { identity.process } else { second as Id };
                 Answer::DONE
             }
@@ -109,6 +117,16 @@ impl Tracer {
         match call.arguments()[0] as Id {
             0 => Ok(call.process),
             known => self.real_process(known).map_or_else(|| fail(libc::ESRCH), Ok),
+        }
+    }
+
+    /// The same, and it may have ended, as long as its parent has not waited for it.
+    fn named_identity(&self, call: &Call) -> Result<Identity, Failure> {
+        let [known, ..] = call.arguments();
+        let mut ended = self.processes.values().flat_map(|process| &process.ended_children);
+        match ended.find(|it| it.identity.process == known as Id && system::signal(it.id, 0).is_ok()) {
+            Some(ended) => Ok(ended.identity),
+            None => Ok(self.processes[&self.named_process(call)?].identity),
         }
     }
 

@@ -313,7 +313,7 @@ impl Tracer {
 
     /// The signal with which a thread continues after it has stopped before this one, or 0 for none.
     pub(crate) fn signal_to_deliver(&mut self, thread: Id, process: Id, signal: i32) -> io::Result<i32> {
-        if STOPPING.contains(&signal) {
+        if STOPPING.contains(&signal) && Masks::of(process, thread)?.ignored & bit(signal) != 0 {
             return Ok(0);
         }
         if signal != libc::SIGSEGV {

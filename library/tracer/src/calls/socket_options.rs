@@ -29,9 +29,22 @@ const REFUSED: [(OptionKey, &str); 12] = [
     ((IPPROTO_UDP, libc::UDP_GRO), "UDP_GRO"),
 ];
 
+/// Linux keeps only whether these are on.
+const SWITCHES: [OptionKey; 8] = [
+    (SOL_SOCKET, libc::SO_BROADCAST),
+    (SOL_SOCKET, libc::SO_DONTROUTE),
+    (SOL_SOCKET, libc::SO_KEEPALIVE),
+    (SOL_SOCKET, libc::SO_OOBINLINE),
+    (SOL_SOCKET, libc::SO_REUSEADDR),
+    (SOL_SOCKET, libc::SO_REUSEPORT),
+    (IPPROTO_TCP, libc::TCP_CORK),
+    (IPPROTO_TCP, libc::TCP_NODELAY),
+];
+
 /// The first byte of `TCP_INFO`.
 const TCP_ESTABLISHED: u8 = 1;
 const TCP_CLOSE: u8 = 7;
+const TCP_CLOSE_WAIT: u8 = 8;
 const TCP_LISTEN: u8 = 10;
 
 impl Tracer {
@@ -62,6 +75,25 @@ impl Tracer {
                     Ipv4Addr::from(group),
                     change == libc::IP_ADD_MEMBERSHIP,
                 );
+            }
+            (_, Some(number)) if SWITCHES.contains(&key) => {
+                value = i32::from(number != [0; 4]).to_le_bytes().into()
+            }
+            ((SOL_SOCKET, libc::SO_TYPE | libc::SO_PROTOCOL | libc::SO_DOMAIN | libc::SO_ERROR), _) => {
+                return fail(libc::ENOPROTOOPT);
+            }
+            ((SOL_SOCKET, libc::SO_LINGER), _) if value.len() < size_of::<libc::linger>() => {
+                return fail(libc::EINVAL);
+            }
+            ((SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO), _)
+                if value.len() < size_of::<libc::timeval>() =>
+            {
+                return fail(libc::EINVAL);
+            }
+            ((IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL | libc::TCP_KEEPCNT), Some(number))
+                if i32::from_le_bytes(number) < 1 =>
+            {
+                return fail(libc::EINVAL);
             }
             // Linux doubles these, for its own records.
             ((SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF), Some(size)) => {
@@ -99,6 +131,7 @@ impl Tracer {
             (IPPROTO_TCP, libc::TCP_INFO) => {
                 let mut info = vec![0; size_of::<libc::tcp_info>()];
                 info[0] = match net.peer_address(socket) {
+                    Ok(_) if net.events(socket) & libc::POLLRDHUP != 0 => TCP_CLOSE_WAIT,
                     Ok(_) => TCP_ESTABLISHED,
                     Err(_) if net.is_listening(socket) => TCP_LISTEN,
                     Err(_) => TCP_CLOSE,

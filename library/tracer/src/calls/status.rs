@@ -171,9 +171,13 @@ impl Tracer {
             _ => {}
         }
         let Subject { named, metadata } = self.subject_of(call, place, target)?;
-        let Some(status) = self.status_of(&metadata) else {
+        let Some(mut status) = self.status_of(&metadata) else {
             return named.map_or(Ok(Answer::PROCEED), |(place, target)| self.pass(call, place, &target));
         };
+        // An absolute link has the real path, whose length differs from run to run.
+        if let Some((_, target)) = named.filter(|_| metadata.is_symlink()) {
+            status.size = self.kernel.disk().view.seen(&target.real.read_link()?).as_os_str().len() as u64;
+        }
         let [_, second, third, _, fifth, _] = call.arguments();
         match call.name {
             Sysno::statx => write_words(call, fifth, &status.as_statx()),

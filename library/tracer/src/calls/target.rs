@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
-use super::{Answer, fail};
+use super::{Answer, as_programs, fail};
 use crate::disk::{Realm, normalised, stand_ins, way};
 use crate::image::SCRATCH_BYTES;
 use crate::scheduler::Tracer;
@@ -82,13 +82,18 @@ impl Tracer {
             },
         };
         let natural = base.join(path);
-        let seen = normalised(&disk.view.seen(&natural));
+        let goes_up = path.components().any(|component| component == Component::ParentDir);
+        let seen = disk.view.seen(&natural);
+        let seen =
+            if goes_up { disk.view.without_dots(&seen).map_err(as_programs)? } else { normalised(&seen) };
         let realm = disk.view.realm(&seen);
         let begins_inside = disk.view.has(&natural);
-        let goes_up = path.components().any(|component| component == Component::ParentDir);
-        // A slash at the end demands a folder.
-        let with_slash =
-            |real: PathBuf| if path.as_os_str().as_bytes().ends_with(b"/") { real.join("") } else { real };
+        // A slash or a dot at the end demands a folder.
+        let with_slash = |real: PathBuf| match path.as_os_str().as_bytes() {
+            [.., b'/'] => real.join(""),
+            [.., b'/', b'.'] => real.join("."),
+            _ => real,
+        };
         let (real, is_natural) = match realm {
             Realm::Outside if begins_inside => (with_slash(seen.clone()), false),
             Realm::Outside => (natural, true),

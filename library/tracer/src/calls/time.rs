@@ -23,7 +23,9 @@ pub(super) fn read_time(memory: Memory, address: u64, unit: Unit) -> io::Result<
         return Ok(None);
     }
     let [seconds, fraction] = memory.words(address)?;
-    if (seconds as i64) < 0 || (fraction as i64) < 0 {
+    // Only `select` takes a fraction of a second or more.
+    let is_too_large = matches!(unit, Unit::Nanos) && fraction >= NANOS_PER_SECOND;
+    if (seconds as i64) < 0 || (fraction as i64) < 0 || is_too_large {
         return Err(io::Error::from_raw_os_error(libc::EINVAL));
     }
     Ok(Some(seconds.saturating_mul(NANOS_PER_SECOND).saturating_add(fraction.saturating_mul(unit as u64))))

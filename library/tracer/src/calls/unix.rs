@@ -82,7 +82,11 @@ impl Tracer {
 
     fn bind_or_connect(&mut self, call: &Call) -> Result<Answer, Failure> {
         let [descriptor, address, length, ..] = call.arguments();
-        let named = read_address(call, Buffer { address, length })?;
+        let mut named = read_address(call, Buffer { address, length })?;
+        // It asks for any free abstract name. That of the kernel would differ from run to run.
+        if call.name == Sysno::bind && named == FAMILY {
+            named.extend(format!("\0{:05x}", self.socket_names.0.len()).bytes());
+        }
         let real = self.real_address(call, &named)?;
         let scratch = self.processes[&call.process].scratch();
         call.memory().write(scratch, &real)?;
@@ -106,6 +110,8 @@ impl Tracer {
     fn real_address(&mut self, call: &Call, named: &[u8]) -> Result<Vec<u8>, Failure> {
         let real = match Address::parse(named) {
             Address::Other => return Ok(named.into()),
+            // `recvfrom` and `accept` tell the real name of a peer.
+            Address::Abstract(_) if self.socket_names.0.contains_key(named) => named.into(),
             // The real number of its first process sets a program apart from all others.
             Address::Abstract(name) => {
                 [&FAMILY, format!("\0seedbed{:07}", self.root).as_bytes(), &name].concat()

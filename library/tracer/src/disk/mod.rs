@@ -39,6 +39,8 @@ const BYTES_PER_NEW_FILE: u64 = BYTES_PER_MEASUREMENT / 10_000;
 const FIRST_INODE: u64 = 16;
 /// The time of the files that a machine has at first: 2025-01-01.
 const FIRST_TIME: u64 = 1_735_689_600 * NANOS_PER_SECOND;
+/// Changes at one instant move the time of a file ahead of the clock. Further ahead, the program has set it, or the clock has jumped.
+const TIME_AHEAD_MAX: u64 = NANOS_PER_SECOND / 1000;
 
 /// What the disk of a machine has at first. All paths are absolute, as the program sees them.
 #[derive(Clone, Debug, Default)]
@@ -183,7 +185,9 @@ impl Disk {
     pub(crate) fn touch(&mut self, metadata: &Metadata) {
         let now = self.clocks.wall;
         // Programs notice a change by its time, even if it follows another one at once.
-        self.entry(metadata).into_iter().for_each(|entry| entry.modified = now.max(entry.modified + 1));
+        if let Some(Entry { modified, .. }) = self.entry(metadata) {
+            *modified = if (now..now + TIME_AHEAD_MAX).contains(modified) { *modified + 1 } else { now };
+        }
     }
 
     pub(crate) const fn wall_clock(&self) -> u64 {

@@ -2,6 +2,7 @@
 //!
 //! A machine keeps its own folders below one real folder, its *root*, under the paths by which its program knows them.
 
+use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use super::stand_ins;
@@ -45,6 +46,18 @@ impl View {
 
     pub(crate) fn has(&self, real: &Path) -> bool {
         real.starts_with(&self.root)
+    }
+
+    /// An absolute path without `.` and `..`. As for the kernel, `..` needs a folder before it, and leaves the target of a link.
+    pub(crate) fn without_dots(&self, seen: &Path) -> io::Result<PathBuf> {
+        let mut plain = PathBuf::from("/");
+        for component in seen.components() {
+            if component == Component::ParentDir && self.realm(&plain) == Realm::Own {
+                plain = self.seen(&self.real(&plain).join("").canonicalize()?);
+            }
+            plain = normalised(&plain.join(component));
+        }
+        Ok(plain)
     }
 
     /// `seen` is absolute, and has no `..`.

@@ -47,6 +47,8 @@ pub(crate) fn take(set: &File, count_max: i32) -> io::Result<Vec<Ready>> {
 pub(crate) struct Member {
     pub(crate) token: u64,
     pub(crate) inode: u64,
+    /// Those for which it is watched.
+    pub(crate) events: u32,
 }
 
 /// See `proc_pid_fdinfo(5)`.
@@ -55,7 +57,7 @@ pub(crate) fn members(set: &File) -> io::Result<Vec<Member>> {
     let member = |line: &str| {
         let field =
             |name: &str| u64::from_str_radix(line.split_once(name)?.1.split_whitespace().next()?, 16).ok();
-        Some(Member { token: field(" data:")?, inode: field(" ino:")? })
+        Some(Member { token: field(" data:")?, inode: field(" ino:")?, events: field(" events:")? as u32 })
     };
     Ok(facts.lines().filter_map(member).collect())
 }

@@ -125,7 +125,7 @@ os.execv(sys.argv[1], sys.argv[1:])
 #[test]
 fn a_program_that_is_blocked_in_the_kernel_hangs() {
     Folder::new("blocked")
-        .python(ECHO, "import fcntl; [fcntl.flock(it, fcntl.LOCK_EX) for it in (open('a', 'w'), open('a'))]")
+        .python(ECHO, "import os; os.mkfifo('pipe'); open('pipe')")
         .expect(1, &["\u{2717} no-hang", "has been blocked"]);
 }
 

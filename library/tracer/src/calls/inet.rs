@@ -89,14 +89,18 @@ impl Tracer {
     ) -> Result<i64, Failure> {
         let [_, second, third, ..] = call.arguments();
         let memory = call.memory();
+        let is_alone_with_tcp = !self.kernel.has_disk() && self.kernel.net.protocol(socket) == Protocol::Tcp;
         match call.name {
+            Sysno::bind | Sysno::listen | Sysno::connect if is_alone_with_tcp => {
+                return Err(unmodelled(call, FOR_NETWORK));
+            }
             Sysno::bind => {
                 let address = self.address_in(call)?;
                 self.kernel.net.bind(socket, address)?;
             }
             Sysno::listen => self.kernel.net.listen(socket, second as u32)?,
             Sysno::accept | Sysno::accept4 => return self.accept(call, socket),
-            Sysno::connect => self.connect(call, socket, attempt)?,
+            Sysno::connect => self.connect(call, socket)?,
             Sysno::shutdown => {
                 let how = match second as i32 {
                     libc::SHUT_RD => Shutdown::Read,
@@ -144,20 +148,14 @@ impl Tracer {
         self.give_bell(call, flags, |tracer| Ok(Owner::Socket(tracer.kernel.net.accept(listener)?)))
     }
 
-    fn connect(&mut self, call: &Call, socket: SocketId, attempt: &Attempt) -> Result<(), Failure> {
+    fn connect(&mut self, call: &Call, socket: SocketId) -> Result<(), Failure> {
         let [_, address, ..] = call.arguments();
         if call.memory().bytes(address)? == (libc::AF_UNSPEC as u16).to_le_bytes() {
             self.kernel.net.disconnect(socket);
             return Ok(());
         }
         let to = self.address_in(call)?;
-        let net = &mut self.kernel.net;
-        let leaves_program =
-            net.protocol(socket) == Protocol::Tcp && !attempt.is_repeated && !net.has_listener(to);
-        if leaves_program && self.kernel.disk.is_none() {
-            return Err(unmodelled(call, FOR_NETWORK));
-        }
-        Ok(net.connect(socket, to)?)
+        Ok(self.kernel.net.connect(socket, to)?)
     }
 
     /// Only the first message may wait.

@@ -207,6 +207,12 @@ impl Tracer {
             | cachestat | map_shadow_stack | memfd_secret | name_to_handle_at | kcmp => {
                 Answer::error(libc::ENOSYS)
             }
+            // The kernel of a machine seems older than these, or to be built without them.
+            mseal | statmount | listmount | futex_wake | futex_wait | futex_requeue | getxattrat
+            | setxattrat | listxattrat | removexattrat | lsm_get_self_attr | lsm_list_modules
+            | move_pages | migrate_pages | process_madvise | pidfd_send_signal | fanotify_init => {
+                Answer::error(libc::ENOSYS)
+            }
             splice | tee | vmsplice => Answer::error(libc::EINVAL),
             io_uring_setup => self.refuse(Refusal::Feature { name: "io_uring", error: libc::ENOSYS }),
             io_setup | adjtimex | clock_adjtime | seccomp | landlock_create_ruleset => {

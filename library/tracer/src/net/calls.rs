@@ -101,13 +101,7 @@ impl Stack {
         }
     }
 
-    /// Whether a connection to this address would find a listener on this machine.
-    pub(crate) fn has_listener(&self, to: SocketAddrV4) -> bool {
-        let is_here = self.network.route(self.me, Protocol::Tcp, destination(to)) == Route::To(self.me);
-        is_here && self.sockets.values().any(|socket| socket.is_listening() && socket.overlaps(to))
-    }
-
-    /// The same for a datagram.
+    /// Whether a datagram to this address would find a socket on this machine.
     pub(crate) fn has_receiver(&self, to: SocketAddrV4) -> bool {
         let is_here = self.network.route(self.me, Protocol::Udp, destination(to)) == Route::To(self.me);
         is_here

@@ -19,7 +19,7 @@ Body = dict[str, Any]
 Handler = Callable[..., Any]
 
 
-class Refused(Exception):  # noqa: N818
+class Refused(Exception):
     """Raise this if the request has certainly had no effect, and will never have one."""
 
 

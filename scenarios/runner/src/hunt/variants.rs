@@ -147,7 +147,13 @@ impl Target<'_> {
                 format!("params.{name} from \"{usual}\" to \"{other}\"")
             }
         };
-        case.invented.iter().map(told).collect()
+        // A draw may have hit the file's own value.
+        let differs = |setting: &&Invented| match setting {
+            Invented::Latency => delay(&file.network.latency) != delay(&own.network.latency),
+            Invented::Sync => delay(&file.disk.sync) != delay(&own.disk.sync),
+            _ => true,
+        };
+        case.invented.iter().filter(differs).map(told).collect()
     }
 }
 

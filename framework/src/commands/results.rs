@@ -253,7 +253,7 @@ impl Filling {
         // What the runs that have ended violate is a verdict, whatever the others would have shown.
         if stalled_runs > 0 && (is_part || tally.broken_runs == 0) {
             bail!(
-                "the machine has kept {stalled_runs} of {} runs from ending, so there is no verdict. To do these runs again, repeat the \
+                "the machine has kept {stalled_runs} of {} runs from ending, so there is no verdict. Once its cause has gone, repeat the \
                  command with `--out {}`",
                 tally.runs,
                 path.display()

@@ -147,10 +147,12 @@ fn a_program_is_not_blamed_for_what_the_model_refuses() {
     folder
         .servers(1, "socket.create_connection(('127.9.9.9', 80))", "")
         .expect(2, &["127.9.9.9, which is not that of a node"]);
+    let in_thread = "import threading\nthreading.Thread(target=lambda: socket.socket(socket.AF_INET6)).start()\ntime.sleep(9)";
+    folder.servers(1, in_thread, "params.never = [\"Traceback\"]").expect(2, &["IPv6"]);
     folder.servers(1, "socket.socket(socket.AF_INET6)", "").expect(2, &["IPv6"]);
     folder.servers(1, "print('boom'); sys.exit(3)", "").expect(1, &["no-panic", "exit status: 3", "boom"]);
     let restarted = folder.servers(1, "print('boom'); sys.exit(3)", "params.restart = \"1s\"");
-    assert_eq!(restarted.expect(0, &[]).text.matches("boom").count(), 3);
+    assert_eq!(restarted.expect(0, &["`restart` starts it again"]).text.matches("boom").count(), 3);
 }
 
 #[test]
@@ -188,7 +190,7 @@ time.sleep(100)"
         .servers(3, &code(2), &rest("leads", "folows"))
         .expect(0, &["no pattern of the role `follower` has matched"]);
     let never = "params.never = [\"Trace*ck\"]\n[[check]]\nmetric = \"crashes == 0\"";
-    folder.servers(1, "print('Traceback')", never).expect(1, &["✗ never-printed"]);
+    folder.servers(1, "print('Traceback', end=''); time.sleep(9)", never).expect(1, &["✗ never-printed"]);
 }
 
 #[test]
@@ -224,6 +226,11 @@ fn the_module_for_clients_serves_the_workloads() {
     }
     let echo = "maelstrom.workload = \"echo\"";
     folder.servers(1, &client("echo=lambda text: 'other'"), echo).expect(1, &["✗ echo"]);
+    folder
+        .servers(1, &client("echo=lambda text: 1 / 0"), echo)
+        .expect(1, &["no request has succeeded", "ZeroDivisionError"]);
+    let not_awaited = format!("async def echo(text): pass\n{}", client("echo=echo"));
+    folder.servers(1, &not_awaited, echo).expect(1, &["has returned before its request has ended"]);
     folder.servers(1, "time.sleep(100)", echo).expect(2, &["has not answered `init`"]);
 }
 

@@ -25,7 +25,7 @@ seedbed_contract::settings! {
         /// The folder in which `run` and `copy` find their files, relative to the scenario's. A class cannot have its own.
         pub folder: Spanned<String> = String::from(".").into(), in 1..=4096;
         /// Lines that are typed into it at each start.
-        pub input: Option<Spanned<String>> = None, in 1..=65_536;
+        pub input: Several<String> = Several::default();
         /// Its IPv4 address within the simulation, or a list with one for each node of the class. Default: 127.1.0.1, 127.1.0.2, ...
         pub address: Several<Spanned<String>> = Several::default();
         /// For each role, the patterns of the output by which the node takes it. `*` stands for any text, and `{term}` for a number.

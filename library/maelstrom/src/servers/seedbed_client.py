@@ -78,6 +78,8 @@ def _answer(request: Body, handlers: dict[str, Handler]) -> Body:
     except Exception as error:
         print(f"{kind}: {type(error).__name__}: {error}")
         return _error(CRASH, type(error).__name__)
+    if hasattr(result, "__await__") or hasattr(result, "add_done_callback"):
+        raise TypeError(f"`{kind}` has returned before its request has ended: wait for the result within the function")
     if kind == "cas":
         if result not in (True, False):
             raise TypeError(f"`cas` must return whether it has written, and has returned {result!r}")

@@ -28,13 +28,13 @@ pub(super) fn cannot_follow(message: &str) -> ! {
 pub(super) struct Witness {
     tail: VecDeque<String>,
     refusals: Vec<Refusal>,
-    /// The first refusal of the present step that is not routine.
-    grave_refusal: Option<Refusal>,
+    /// The refusals of the present step.
+    of_step: Vec<Refusal>,
 }
 
 impl Witness {
     pub(super) fn begin_step(&mut self) {
-        self.grave_refusal = None;
+        self.of_step.clear();
     }
 
     pub(super) fn hear(&mut self, line: &str) {
@@ -45,9 +45,7 @@ impl Witness {
     }
 
     pub(super) fn note(&mut self, refusal: Refusal) {
-        if !refusal.is_routine() {
-            self.grave_refusal.get_or_insert_with(|| refusal.clone());
-        }
+        self.of_step.push(refusal.clone());
         if self.refusals.len() < REFUSALS_MAX && !self.refusals.contains(&refusal) {
             self.refusals.push(refusal);
         }
@@ -69,6 +67,21 @@ impl Witness {
         cannot_follow(&format!("{} {what}\n{}", server.name, self.tail()))
     }
 
+    /// The same, if a refusal may have caused what the program has done.
+    pub(super) fn give_up_if_refused(&self, server: &Server, what: &str) {
+        let tail = self.tail();
+        let named = self.refusals.iter().rev().find(|refusal| refusal.is_named_in(&tail));
+        if let Some(refusal) = named.or_else(|| self.of_step.iter().find(|refusal| !refusal.is_routine())) {
+            self.give_up(server, &format!("{what} after Seedbed refused it {refusal}{}", remedy(refusal)));
+        }
+    }
+
+    /// A feature that was refused in this step, and of which the program has complained.
+    pub(super) fn lamented_refusal(&self) -> Option<&Refusal> {
+        let mut features = self.of_step.iter().filter(|refusal| matches!(refusal, Refusal::Feature { .. }));
+        features.find(|refusal| refusal.is_named_in(&self.tail()))
+    }
+
     /// Returns the status of an exit for which the program itself is responsible. After any other failure, it ends the run.
     pub(super) fn own_exit(&self, server: &Server, failure: &Failure) -> ExitStatus {
         let status = match failure {
@@ -83,11 +96,7 @@ impl Witness {
         if status.success() {
             return status;
         }
-        let tail = self.tail();
-        let named = self.refusals.iter().rev().find(|refusal| refusal.is_named_in(&tail));
-        if let Some(refusal) = named.or(self.grave_refusal.as_ref()) {
-            self.give_up(server, &format!("{failure} after Seedbed refused it {refusal}{}", remedy(refusal)));
-        }
+        self.give_up_if_refused(server, &failure.to_string());
         if status.code().is_some_and(|code| CANNOT_EXECUTE.contains(&code)) {
             self.give_up(server, &format!("{failure}: a command or a library is missing"));
         }
@@ -95,11 +104,14 @@ impl Witness {
     }
 
     /// Ends the run with a violation of `no-panic`.
-    pub(super) fn blame(&self, server: &Server, status: ExitStatus) -> ! {
+    pub(super) fn blame(&self, server: &Server, status: ExitStatus, has_lost_power: bool) -> ! {
         let tail = self.tail();
         let lacks_file = SIGNS_OF_MISSING_FILE.iter().any(|sign| tail.to_lowercase().contains(sign));
-        let hint =
-            if lacks_file { "\nIts working folder has only what `copy` and `files` name." } else { "" };
+        let hint = match (has_lost_power, lacks_file) {
+            (true, _) => "\nAn earlier power failure has taken what it had not synced.",
+            (false, true) => "\nIts working folder has only what `copy` and `files` name.",
+            (false, false) => "",
+        };
         // Failures of different classes are different bugs.
         let place = format!("the exit of {}", server.subject());
         let message =

@@ -82,6 +82,8 @@ pub(super) struct Host {
     /// The node's steady clock at the last step. `None` before the first life.
     node_clock: Option<Time>,
     has_power: bool,
+    /// Whether a power failure has struck it in this run.
+    pub(super) has_lost_power: bool,
 }
 
 impl Host {
@@ -91,6 +93,7 @@ impl Host {
             clocks: Clocks { steady: UPTIME.as_nanos(), wall: 0 },
             node_clock: None,
             has_power: false,
+            has_lost_power: false,
         }
     }
 
@@ -142,6 +145,7 @@ impl Host {
             }
             _ => {
                 self.has_power = false;
+                self.has_lost_power = true;
                 self.machine.lose_power(if let SystemInput::TornWrite { draw } = input {
                     Some(draw)
                 } else {

@@ -33,6 +33,8 @@ const START_GAP: Duration = Duration::from_millis(10);
 const SHOWN_LINES_MAX: usize = 20;
 /// The exit code by which a script says that it has seen something wrong.
 const SCRIPT_FAILED: i32 = 1;
+/// The log shows this in place of an exit code, as a shell would with the number of the signal added.
+const KILLED_BY_SIGNAL: i32 = 128;
 
 pub(super) struct ServerNode {
     cluster: Arc<Cluster>,
@@ -70,6 +72,11 @@ impl ServerNode {
         Self { cluster, life: Life::default() }
     }
 
+    /// The line that its program has printed last.
+    pub(super) fn last_line(&self) -> &str {
+        self.life.program.witness.last_line()
+    }
+
     /// Ends the run, because this client has never answered `init`.
     pub(super) fn miss_init(&self) -> ! {
         let what = "takes the requests of `[maelstrom]`, but has not answered `init`. A client calls `serve` of the module \
@@ -86,7 +93,7 @@ impl Instance for ServerNode {
         life.printed.clear();
         life.program.witness.begin_step();
         machines::with(cluster, io.me, |host| {
-            let mut step = Step { life, host, server: cluster.server(io.me), io: &mut io };
+            let mut step = Step { life, host, server: cluster.server(io.me), io: &mut io, forbidden: None };
             match call {
                 Call::Start(_) => step.boot(oracle.answer(Question::Bits).unwrap_or_default()),
                 Call::Step(event) => step.handle(event),
@@ -112,6 +119,8 @@ struct Step<'a> {
     host: &'a mut Host,
     server: &'a Server,
     io: &'a mut Io,
+    /// The first violation of `never` in this step.
+    forbidden: Option<String>,
 }
 
 impl Step<'_> {
@@ -143,6 +152,13 @@ impl Step<'_> {
             return self.io.set(LAUNCH, self.stagger());
         }
         self.life.starts += 1;
+        let patterns = self.server.never.iter().chain(self.server.roles.iter().map(|sign| &sign.pattern));
+        for pattern in patterns.filter(|pattern| pattern.seems_a_regular_expression()) {
+            let text = pattern.text();
+            warn(format!(
+                "the pattern {text:?} is read as plain text with `*`, and not as a regular expression"
+            ));
+        }
         let seed = fingerprint(&(self.life.seed, self.life.starts));
         if let Err(failure) = self.host.machine.start(self.server.command(), seed, self.server.variation) {
             return self.end(&failure);
@@ -255,24 +271,53 @@ impl Step<'_> {
             }
         }
         error_lines.iter().for_each(|line| self.hear(line));
+        if !(output.standard.is_empty() && output.errors.is_empty()) {
+            self.judge_output();
+        }
     }
 
     fn hear(&mut self, line: &str) {
-        print_to_log(line);
+        print_to_log(&format!("{line}\n"));
         self.life.program.witness.hear(line);
         match self.life.printed.len().cmp(&SHOWN_LINES_MAX) {
             std::cmp::Ordering::Less => self.life.printed.push(shown(line.as_bytes())),
             std::cmp::Ordering::Equal => self.life.printed.push("(more lines: see `seedbed replay`)".into()),
             std::cmp::Ordering::Greater => {}
         }
-        if let Some(pattern) = self.server.never.iter().find(|pattern| pattern.find(line).is_some()) {
-            let why = || format!("has printed {:?}: {}", pattern.text(), shown(line.as_bytes()));
-            self.io.assert(NEVER_PRINTED.name, false, why);
-        }
+        self.look_for_forbidden(line);
         // The longest pattern is the most specific one: "not the leader" beats "leader".
         let matches = self.server.roles.iter().filter_map(|sign| Some((sign, sign.pattern.find(line)?)));
         if let Some((sign, found)) = matches.max_by_key(|(sign, _)| sign.pattern.text().len()) {
             self.take_role(sign.role, found.term);
+        }
+    }
+
+    fn look_for_forbidden(&mut self, line: &str) {
+        let mut patterns = self.server.never.iter().filter(|pattern| pattern.find(line).is_some());
+        if let Some(pattern) = patterns.next().filter(|_| self.forbidden.is_none()) {
+            self.forbidden = Some(format!("has printed {:?}: {}", pattern.text(), shown(line.as_bytes())));
+        }
+    }
+
+    /// A traceback names its cause in its last line, so this waits for all output of the step.
+    fn judge_output(&mut self) {
+        let Program { standard, errors, .. } = &self.life.program;
+        if !self.server.never.is_empty() {
+            // A crash or the end of the run may come before the end of these lines.
+            [standard.unfinished(), errors.unfinished()]
+                .iter()
+                .for_each(|line| self.look_for_forbidden(line));
+        }
+        let witness = &self.life.program.witness;
+        if let Some(what) = self.forbidden.take() {
+            witness.give_up_if_refused(self.server, &what);
+            self.io.assert(NEVER_PRINTED.name, false, || what);
+        }
+        if let Some(refusal) = witness.lamented_refusal() {
+            warn(format!(
+                "Seedbed refuses {} {refusal}, and its output speaks of that",
+                self.server.subject()
+            ));
         }
     }
 
@@ -309,14 +354,19 @@ impl Step<'_> {
                 );
             }
             _ if status.success() => warn(format!(
-                "{} ends by itself, and so do the processes that it has started. Keep a server in the foreground, and set \
-                 `script = true` for a script",
+                "{} ends by itself, so its node has no program from then on. For a script, set `script = true`",
                 server.subject()
             )),
-            Some(wait) => self.launch_after(wait),
-            None => witness.blame(server, status),
+            Some(wait) => {
+                warn(format!(
+                    "{} fails ({status}), and `restart` starts it again. Without `restart`, a run shows its last output",
+                    server.subject()
+                ));
+                self.launch_after(wait);
+            }
+            None => witness.blame(server, status, self.host.has_lost_power),
         }
         self.io.role("");
-        self.io.notify(EXITED, u64::from(!status.success()));
+        self.io.notify(EXITED, status.code().unwrap_or(KILLED_BY_SIGNAL).unsigned_abs().into());
     }
 }

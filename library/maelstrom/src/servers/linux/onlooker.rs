@@ -55,6 +55,7 @@ pub(super) struct Watcher {
     /// The roles that some node has taken.
     seen: BTreeSet<&'static str>,
     is_ready: bool,
+    has_unknown_outcomes: bool,
     leaders: usize,
     /// When the last leader has gone, while there is none.
     leaderless_since: Option<Time>,
@@ -86,6 +87,7 @@ impl Watcher {
             cluster,
             seen: BTreeSet::new(),
             is_ready: false,
+            has_unknown_outcomes: false,
             leaders: 0,
             leaderless_since: None,
             has_seen_rivals: false,
@@ -142,15 +144,21 @@ impl Watcher {
         for (node, watched) in self.cluster.nodes().zip(&self.nodes) {
             findings.span(node, watched.state, watched.since, now);
             let server = self.cluster.server(node);
-            let is_silent = server.takes_requests && !watched.has_answered_init;
-            if is_silent && now.since(watched.started) >= server.start + SILENCE_MIN && !self.is_ready {
-                let instance = view
-                    .state(node)
-                    .and_then(|state| state.instance()?.as_any()?.downcast_ref::<ServerNode>());
-                instance
-                    .filter(|_| view.faults().is_empty())
-                    .iter()
-                    .for_each(|instance| instance.miss_init());
+            let instance =
+                view.state(node).and_then(|state| state.instance()?.as_any()?.downcast_ref::<ServerNode>());
+            let Some(instance) = instance.filter(|_| server.takes_requests) else { continue };
+            let has_had_time =
+                now.since(watched.started) >= server.start + SILENCE_MIN && view.faults().is_empty();
+            if !watched.has_answered_init && has_had_time {
+                instance.miss_init();
+            }
+            if !self.is_ready && self.has_unknown_outcomes {
+                let text = format!(
+                    "no request has succeeded. The last output of {}: {}",
+                    server.name,
+                    instance.last_line()
+                );
+                warn_of_omission(findings, text);
             }
         }
         if let Some(since) = self.leaderless_since {
@@ -216,6 +224,7 @@ impl Onlooker for Watcher {
             {
                 self.become_ready(now, findings);
             }
+            Observation::Reply { reply: Reply::Unknown, .. } => self.has_unknown_outcomes = true,
             Observation::End => self.end(view, findings),
             _ => {}
         }

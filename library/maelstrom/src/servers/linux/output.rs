@@ -5,6 +5,8 @@ use seedbed_contract::Time;
 use crate::node::Lines;
 use crate::process::Fault;
 
+/// A line that grows byte by byte is looked at in each step.
+const UNFINISHED_BYTES_MAX: usize = 4096;
 const ESCAPE: char = '\u{1b}';
 
 /// One stream of one start of a program.
@@ -14,7 +16,9 @@ pub(super) struct Stream(Lines);
 impl Stream {
     /// Adds output, and returns the lines that are whole now. After the end of the program, its last line is whole, too.
     pub(super) fn take(&mut self, output: &[u8], now: Time, has_ended: bool) -> Result<Vec<String>, Fault> {
-        let mut whole = self.0.take(output, now)?;
+        // A progress bar ends its lines with a carriage return alone.
+        let output: Vec<u8> = output.iter().map(|byte| if *byte == b'\r' { b'\n' } else { *byte }).collect();
+        let mut whole = self.0.take(&output, now)?;
         if has_ended {
             whole.extend_from_slice(self.0.unfinished());
             self.0 = Lines::default();
@@ -24,6 +28,12 @@ impl Stream {
             .filter(|line| !line.is_empty())
             .map(|line| self.0.count().map(|()| without_colours(line)))
             .collect()
+    }
+
+    /// The end of the line that is not whole yet.
+    pub(super) fn unfinished(&self) -> String {
+        let begun = self.0.unfinished();
+        without_colours(&String::from_utf8_lossy(&begun[begun.len().saturating_sub(UNFINISHED_BYTES_MAX)..]))
     }
 }
 

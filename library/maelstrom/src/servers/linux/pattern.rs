@@ -26,6 +26,9 @@ impl Pattern {
         if text.matches(TERM).count() > 1 {
             return Err("a pattern has at most one `{term}`");
         }
+        if text.split('*').any(|part| part.trim() == TERM) {
+            return Err("`{term}` would take any number of a line: write the word that stands beside it");
+        }
         Ok(Self { text })
     }
 
@@ -35,6 +38,15 @@ impl Pattern {
 
     pub(super) fn has_term(&self) -> bool {
         self.text.contains(TERM)
+    }
+
+    pub(super) fn seems_a_regular_expression(&self) -> bool {
+        let has_alternatives =
+            self.text.contains('|') && !self.text.contains(" |") && !self.text.contains("| ");
+        has_alternatives
+            || self.text.starts_with('^')
+            || self.text.ends_with('$')
+            || [".*", ".+", "\\", "[0-9]"].iter().any(|sign| self.text.contains(sign))
     }
 
     /// Each part between stars takes its earliest place, which leaves the most room for the others.
@@ -84,5 +96,13 @@ mod tests {
         assert_eq!(term("a*b*c", "c b a"), None);
         assert_eq!(term("term {term}", "term none"), None);
         assert_eq!(term("(1)", "1"), None);
+    }
+
+    #[test]
+    fn doubtful_patterns_are_noticed() {
+        assert!(Pattern::new("leader*{term}".into()).is_err());
+        let is_regular = |text: &str| Pattern::new(text.into()).unwrap().seems_a_regular_expression();
+        assert!(["ERROR|FATAL", "^PANIC", "ERROR.*5", r"term (\d+)"].into_iter().all(is_regular));
+        assert!(!["INFO | leader", "state*leader", "[leader]"].into_iter().any(is_regular));
     }
 }

@@ -68,7 +68,7 @@ impl Server {
             Problem::new(spec.span, format!("{} has no command", spec.name))
                 .help("set `params.run` for all nodes, or give each node a class with one")
         })?;
-        if spec.takes_requests && (params.script || params.input.is_some()) {
+        if spec.takes_requests && (params.script || !params.input.0.is_empty()) {
             let message = format!(
                 "{} takes the requests of `[maelstrom]`, so it has no `script` and no `input`",
                 spec.name
@@ -99,6 +99,7 @@ impl Server {
             layout,
             input: params
                 .input
+                .0
                 .iter()
                 .flat_map(|text| text.lines())
                 .map(|line| values.fill(line) + "\n")

@@ -34,6 +34,10 @@ const HARMLESS_WITHOUT_DISK: &[Sysno] = &[
     sync_file_range, truncate, unlink, unlinkat, utime, utimensat, utimes,
 ];
 
+const F_SETOWN_EX: i32 = 15;
+/// The commands of `fcntl` that name the receiver of `SIGIO`.
+pub(crate) const SET_OWNER: [i32; 2] = [libc::F_SETOWN, F_SETOWN_EX];
+
 /// The places in the kernel's `seccomp_data`.
 const NUMBER_AT: u32 = 0;
 const ARCHITECTURE_AT: u32 = 4;
@@ -89,7 +93,9 @@ fn filter(also_harmless: &[Sysno]) -> Vec<sock_filter> {
     }
     // These wait for a lock, or name its holder.
     let of_locks = [libc::F_SETLKW, libc::F_OFD_SETLKW, libc::F_GETLK, libc::F_OFD_GETLK];
-    filter.extend(by_argument(fcntl, 1, &of_locks.map(|command| when(BPF_JEQ, command as u32, STOP)), ALLOW));
+    let stops: Vec<_> =
+        of_locks.iter().chain(&SET_OWNER).map(|command| when(BPF_JEQ, *command as u32, STOP)).collect();
+    filter.extend(by_argument(fcntl, 1, &stops, ALLOW));
     let sets_flag =
         [libc::FIONBIO, libc::FIOCLEX, libc::FIONCLEX].map(|request| when(BPF_JEQ, request as u32, ALLOW));
     filter.extend(by_argument(ioctl, 1, &sets_flag, STOP));

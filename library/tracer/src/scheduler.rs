@@ -12,7 +12,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use syscalls::Sysno;
 
 use crate::bells::Bells;
-use crate::calls::{Answer, FileId, Semaphore, SocketNames};
+use crate::calls::{Answer, FileId, Segment, Semaphore, SocketNames};
 use crate::clock::Clock;
 use crate::machine::{Event, Kernel, Variation};
 use crate::system::{self, Change, Id, Lookup, Memory, Registers};
@@ -66,6 +66,7 @@ pub(crate) struct Tracer {
     pub(crate) folder: Option<PathBuf>,
     pub(crate) first_lost_datagram: Option<SocketAddr>,
     pub(crate) semaphores: Vec<Semaphore>,
+    pub(crate) segments: Vec<Segment>,
     pub(crate) socket_names: SocketNames,
     /// What outlives the program, if that is on a simulated machine.
     pub(crate) kernel: Kernel,
@@ -130,6 +131,7 @@ impl Tracer {
             last_ticket: 0,
             folder,
             first_lost_datagram: None,
+            segments: Vec::new(),
             semaphores: Vec::new(),
             socket_names: SocketNames::default(),
             kernel: Kernel::default(),

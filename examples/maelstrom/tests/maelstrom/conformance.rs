@@ -12,11 +12,12 @@ const CASES_MIN: usize = 200;
 const BROKEN: &str = "RAISED";
 
 /// The cases whose outcomes differ.
-const DIFFERENCES: [&str; 18] = [
+const DIFFERENCES: [&str; 19] = [
     "files.sendfile_to_file",
     "files.time_of_access",
     "options.control_messages",
     "options.low_water_mark",
+    "options.owner",
     "options.small_buffers",
     "options.unknown",
     "processes.clock_of_computing",

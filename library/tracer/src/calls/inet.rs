@@ -8,7 +8,7 @@ use rand_chacha::rand_core::Rng;
 use syscalls::Sysno;
 
 use super::emulated::{Attempt, is_receiving};
-use super::interfaces::Netlink;
+use super::interfaces::{ETH0_INDEX, LO_INDEX, Netlink};
 use super::transfer::{Buffer, Transfer, write_address};
 use super::{Answer, as_programs, fail, unmodelled};
 use crate::bells::Owner;
@@ -243,7 +243,9 @@ impl Tracer {
         }
         let sender = peeked.datagram.map(|(from, _)| encoded(from)).unwrap_or_default();
         let whole_length = peeked.datagram.map_or(length, |(_, whole)| whole);
+        let info = self.packet_info(socket);
         transfer.tell_sender(&sender, whole_length > length)?;
+        info.iter().try_for_each(|info| transfer.tell_control(info))?;
         if !only_peeks {
             self.kernel.net.consume(socket, length);
         }
@@ -252,6 +254,19 @@ impl Tracer {
             return fail(libc::EAGAIN);
         }
         Ok(attempt.done + if transfer.has_flag(libc::MSG_TRUNC) { whole_length } else { length })
+    }
+
+    /// The control message for the next datagram, if the socket has `IP_PKTINFO`.
+    fn packet_info(&mut self, socket: SocketId) -> Option<Vec<u8>> {
+        let net = &mut self.kernel.net;
+        let is_wanted = net.options(socket).number((libc::IPPROTO_IP, libc::IP_PKTINFO)) != 0;
+        let to = net.next_destination(socket).filter(|_| is_wanted)?;
+        let own = net.host().address;
+        let (interface, local) =
+            if to.is_loopback() && to != own { (LO_INDEX, to) } else { (ETH0_INDEX, own) };
+        let length = size_of::<libc::cmsghdr>() + size_of::<libc::in_pktinfo>();
+        let numbers = [libc::IPPROTO_IP, libc::IP_PKTINFO, interface as i32].map(i32::to_le_bytes);
+        Some([&length.to_le_bytes()[..], numbers.as_flattened(), &local.octets(), &to.octets()].concat())
     }
 
     /// A call that has moved some bytes ends with their number, so it must not take the error of the socket.

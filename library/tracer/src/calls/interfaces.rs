@@ -16,6 +16,8 @@ use crate::threads::Call;
 const MTU: u32 = 1500;
 /// The number that netlink gives each socket of the program.
 const PORT: u32 = 1;
+pub(super) const LO_INDEX: u32 = 1;
+pub(super) const ETH0_INDEX: u32 = 2;
 const HEADER_BYTES: usize = size_of::<libc::nlmsghdr>();
 const ANSWERS_MAX: usize = 64;
 
@@ -36,7 +38,7 @@ fn interfaces(host: &Host) -> [Interface; 2] {
     let [a, b, c, d] = host.address.octets();
     let up = libc::IFF_UP | libc::IFF_RUNNING;
     let loopback = Interface {
-        index: 1,
+        index: LO_INDEX,
         name: "lo",
         hardware_type: libc::ARPHRD_LOOPBACK,
         hardware_address: [0; 6],
@@ -46,7 +48,7 @@ fn interfaces(host: &Host) -> [Interface; 2] {
         scope: libc::RT_SCOPE_HOST,
     };
     let ethernet = Interface {
-        index: 2,
+        index: ETH0_INDEX,
         name: "eth0",
         hardware_type: libc::ARPHRD_ETHER,
         hardware_address: [LOCAL, 0, a, b, c, d],

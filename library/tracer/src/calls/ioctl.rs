@@ -65,6 +65,7 @@ impl Tracer {
             }
             (libc::TIOCOUTQ, Owner::Socket(socket)) => net.unacknowledged_bytes(*socket),
             (SIOCATMARK, Owner::Socket(_)) => 0,
+            (libc::FIOASYNC, _) => return Ok(0),
             _ => return fail(libc::ENOTTY),
         };
         Ok(call.memory().write(argument, &(count as u32).to_le_bytes()).map(|()| 0)?)

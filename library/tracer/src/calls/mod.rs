@@ -11,6 +11,7 @@ mod locks;
 mod paths;
 mod polling;
 mod processes;
+mod segments;
 mod semaphores;
 mod signals;
 mod socket_options;
@@ -28,6 +29,7 @@ use std::io;
 pub(crate) use files::FileId;
 pub(crate) use interfaces::Netlink;
 use rand_chacha::rand_core::Rng;
+pub(crate) use segments::Segment;
 pub(crate) use semaphores::Semaphore;
 pub(crate) use signals::SignalFile;
 use syscalls::Sysno;
@@ -37,7 +39,7 @@ pub(crate) use unix::SocketNames;
 use crate::net::Errno;
 use crate::scheduler::Tracer;
 use crate::threads::{Call, Resume, Wait};
-use crate::{Event, Failure, Refusal};
+use crate::{Event, Failure, Refusal, filter};
 
 /// After so many calls without progress, a thread is in a busy loop. A server may well look at many sockets in a row.
 const VAIN_CALLS_MAX: u32 = 20;
@@ -196,6 +198,11 @@ impl Tracer {
             exit => self.exit_thread(call),
             socket => self.create_socket(call)?,
             socketpair => Answer::error(libc::EOPNOTSUPP),
+            // A real signal would come at a time that the tracer does not see. Servers such as nginx ask for one, and do without.
+            fcntl if filter::SET_OWNER.contains(&(second as i32)) => {
+                self.opened(call, first).map(|_| Answer::DONE)?
+            }
+            shmget | shmat | shmdt | shmctl => self.on_segment(call)?,
             flock | fcntl => self.lock(call)?,
             fsync | fdatasync | msync | sync | syncfs if self.kernel.has_disk() => self.sync(call)?,
             mmap => self.map_file(call)?,

@@ -14,13 +14,12 @@ const VALUE_BYTES_MAX: usize = 256;
 const SO_ZEROCOPY: i32 = 60;
 
 /// A program that has set one of these relies on control messages, or on a way of sending, that the model lacks.
-const REFUSED: [(OptionKey, &str); 12] = [
+const REFUSED: [(OptionKey, &str); 11] = [
     ((SOL_SOCKET, libc::SO_TIMESTAMP), "SO_TIMESTAMP"),
     ((SOL_SOCKET, libc::SO_TIMESTAMPNS), "SO_TIMESTAMPNS"),
     ((SOL_SOCKET, libc::SO_TIMESTAMPING), "SO_TIMESTAMPING"),
     ((SOL_SOCKET, libc::SO_ATTACH_FILTER), "SO_ATTACH_FILTER"),
     ((SOL_SOCKET, SO_ZEROCOPY), "SO_ZEROCOPY"),
-    ((IPPROTO_IP, libc::IP_PKTINFO), "IP_PKTINFO"),
     ((IPPROTO_IP, libc::IP_RECVTTL), "IP_RECVTTL"),
     ((IPPROTO_IP, libc::IP_RECVTOS), "IP_RECVTOS"),
     ((IPPROTO_TCP, libc::TCP_INQ), "TCP_INQ"),

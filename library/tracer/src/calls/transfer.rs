@@ -28,7 +28,8 @@ pub(super) struct Transfer {
     name_length_at: u64,
     /// The address of its `msghdr`, if it has one.
     pub(super) header: Option<u64>,
-    pub(super) has_control: bool,
+    /// Its control messages, or the room for them.
+    pub(super) control: Buffer,
 }
 
 /// The flags of a call, as those of `send` and `recv`.
@@ -68,7 +69,7 @@ impl Transfer {
             name: Buffer { address: 0, length: 0 },
             name_length_at: 0,
             header: None,
-            has_control: false,
+            control: Buffer { address: 0, length: 0 },
         };
         Ok(match call.name {
             read | write | pwrite64 => plain,
@@ -76,13 +77,13 @@ impl Transfer {
             recvfrom => Self { name: Buffer { address: fifth, length: 0 }, name_length_at: sixth, ..plain },
             sendmsg | recvmsg | sendmmsg | recvmmsg => {
                 let header = address.wrapping_add(nth * size_of::<mmsghdr>() as u64);
-                let [name, name_length, list, buffers, _, control_length] = memory.words(header)?;
+                let [name, name_length, list, buffers, control, control_length] = memory.words(header)?;
                 Self {
                     buffers: list_of_buffers(memory, list, buffers)?,
                     name: Buffer { address: name, length: u64::from(name_length as u32) },
                     name_length_at: header + offset_of!(msghdr, msg_namelen) as u64,
                     header: Some(header),
-                    has_control: control_length > 0,
+                    control: Buffer { address: control, length: control_length },
                     ..plain
                 }
             }
@@ -138,13 +139,29 @@ impl Transfer {
         Ok(())
     }
 
-    /// Writes what comes with the bytes of a message. No simulated socket has control messages.
+    /// Writes what comes with the bytes of a message.
     pub(super) fn tell_sender(&self, sender: &[u8], is_cut: bool) -> io::Result<()> {
         write_address(self.memory, self.name.address, self.name_length_at, sender)?;
         let Some(header) = self.header else { return Ok(()) };
         self.memory.write_words(header + offset_of!(msghdr, msg_controllen) as u64, [0])?;
         let flags = if is_cut { libc::MSG_TRUNC } else { 0 };
         self.memory.write(header + offset_of!(msghdr, msg_flags) as u64, &flags.to_le_bytes())
+    }
+
+    /// Adds a control message after [`tell_sender`](Self::tell_sender), or says that it does not fit.
+    pub(super) fn tell_control(&self, message: &[u8]) -> io::Result<()> {
+        let Some(header) = self.header else { return Ok(()) };
+        if self.control.length < message.len() as u64 {
+            let flags_at = header + offset_of!(msghdr, msg_flags) as u64;
+            let flags = self.memory.integer(flags_at)? | libc::MSG_CTRUNC;
+            return self.memory.write(flags_at, &flags.to_le_bytes());
+        }
+        self.memory.write(self.control.address, message)?;
+        let padded = message.len().next_multiple_of(size_of::<usize>()) as u64;
+        self.memory.write_words(
+            header + offset_of!(msghdr, msg_controllen) as u64,
+            [padded.min(self.control.length)],
+        )
     }
 
     /// `sendmmsg` and `recvmmsg` tell the length of each message beside its header.

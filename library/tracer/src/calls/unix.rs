@@ -181,7 +181,7 @@ impl Tracer {
         } else if transfer.has_destination() {
             let real = self.real_address(call, &read_address(call, transfer.name)?)?;
             self.replace_destination(call, &transfer, &real, &mut arguments)?;
-        } else if !transfer.has_control {
+        } else if transfer.control.length == 0 {
             return self.write(call, opened);
         }
         Ok(match waits {

@@ -138,7 +138,11 @@ impl Stack {
         let State::Datagrams(datagrams) = &mut self.socket(id).state else { return };
         if datagrams.queue.len() < QUEUED_DATAGRAMS_MAX && datagrams.queued_bytes < QUEUED_BYTES_MAX {
             datagrams.queued_bytes += packet.payload.len();
-            datagrams.queue.push_back(Datagram { from: packet.header.from, bytes: packet.payload.clone() });
+            datagrams.queue.push_back(Datagram {
+                from: packet.header.from,
+                to: *packet.header.to.ip(),
+                bytes: packet.payload.clone(),
+            });
             self.changed.insert(id);
         }
     }

@@ -433,6 +433,12 @@ impl Stack {
         }
     }
 
+    /// The address to which the next datagram was sent.
+    pub(crate) fn next_destination(&self, id: SocketId) -> Option<std::net::Ipv4Addr> {
+        let State::Datagrams(datagrams) = &self.sockets[&id].state else { return None };
+        Some(datagrams.queue.front()?.to)
+    }
+
     /// Removes so many bytes of a stream, or a whole datagram.
     pub(crate) fn consume(&mut self, id: SocketId, bytes: usize) {
         let now = self.now;

@@ -59,6 +59,7 @@ pub(super) struct Datagrams {
 #[derive(Debug)]
 pub(super) struct Datagram {
     pub(super) from: SocketAddrV4,
+    pub(super) to: Ipv4Addr,
     pub(super) bytes: Vec<u8>,
 }
 

@@ -12,6 +12,7 @@ from tools import ANY_PORT, Steps, bound, connection, dial, events, fill, listen
 
 SIOCGIFADDR = 0x8915
 IP_PKTINFO = 8
+IP_RECVTTL = 12
 UNKNOWN_OPTION = 9999
 
 
@@ -86,7 +87,20 @@ def unknown() -> Steps:
 
 
 def control_messages() -> Steps:
-    yield tried(bound(socket.SOCK_DGRAM).setsockopt, socket.IPPROTO_IP, IP_PKTINFO, 1)
+    yield tried(bound(socket.SOCK_DGRAM).setsockopt, socket.IPPROTO_IP, IP_RECVTTL, 1)
+
+
+def packet_info() -> Steps:
+    it = bound(socket.SOCK_DGRAM)
+    it.setsockopt(socket.IPPROTO_IP, IP_PKTINFO, 1)
+    for room in 99, 0:
+        it.sendto(b"x", it.getsockname())
+        yield it.recvmsg(9, room)[:3]
+
+
+def owner() -> Steps:
+    it = bound()
+    yield fcntl.fcntl(it, fcntl.F_SETOWN, os.getpid()), fcntl.fcntl(it, fcntl.F_GETOWN) == os.getpid()
 
 
 def timeout_of_read() -> Steps:

@@ -1,6 +1,7 @@
 """Processes and threads."""
 
 import concurrent.futures
+import ctypes
 import multiprocessing
 import os
 import resource
@@ -12,6 +13,17 @@ import time
 from tools import MOMENT, PATIENCE, Steps, bound, exit_code, fork, later, linger, read, tried, write
 
 FORKING = multiprocessing.get_context("fork")
+
+
+def shared_segment() -> Steps:
+    libc = ctypes.CDLL(None)
+    libc.shmat.restype = ctypes.c_void_p
+    private, remove = 0, 0
+    segment = libc.shmget(private, 100, 0o600)
+    address = libc.shmat(segment, None, 0)
+    yield libc.shmctl(segment, remove, None)
+    os.waitpid(fork(lambda: ctypes.memmove(address, b"shared", 6)), 0)
+    yield ctypes.string_at(address), libc.shmdt(ctypes.c_void_p(address))
 
 
 def numbers() -> Steps:

@@ -74,7 +74,7 @@ pub use seedbed_settings::splitmix;
 pub use speed::Speed;
 pub use stopwatch::Stopwatch;
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};
-pub use system_input::SystemInput;
+pub use system_input::{SystemInput, SystemOutput};
 
 #[doc(inline)]
 pub use seedbed_history as history;

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::policy::Policies;
-use super::{Context, Dice, Duration, InputOf, NodeId, Occasion, SystemInput, Time};
+use super::{Context, Dice, Duration, InputOf, NodeId, Occasion, SystemInput, SystemOutput, Time};
 
 /// The time after which a driver writes a [lazy](Protocol::is_lazy) record, if no other record has taken it along.
 pub const LAZY_DELAY: Duration = Duration::from_millis(10);
@@ -192,15 +192,14 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
         false
     }
 
-    /// Lets that operating system handle an input while the node is down. Returns the messages that it sends, such as those that
-    /// close and refuse connections. `now` is the steady clock of the node's last life.
+    /// Lets that operating system handle an input while the node is down. `now` is the steady clock of the node's last life.
     fn step_operating_system(
         &self,
         input: SystemInput<&Self::Message>,
         now: Time,
-    ) -> Vec<(NodeId, Self::Message)> {
+    ) -> SystemOutput<Self::Message> {
         let _ = (input, now);
-        Vec::new()
+        SystemOutput::new(Vec::new(), None)
     }
 
     /// The timer that fires when the node must leave gracefully. In that step, the node can say goodbye and hand over its

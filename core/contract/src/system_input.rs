@@ -1,6 +1,6 @@
 //! What happens to the operating system of a node that is down.
 
-use crate::NodeId;
+use crate::{Duration, NodeId};
 
 /// An input of [`Protocol::step_operating_system`](crate::Protocol::step_operating_system).
 #[derive(Clone, Copy, Debug)]
@@ -17,6 +17,8 @@ pub enum SystemInput<Message> {
     },
     /// The machine has stopped, and has lost its disk.
     LostDisk,
+    /// The time has passed that an earlier [`SystemOutput`] has asked for.
+    Timer,
     /// A message has arrived while the node is down.
     Message {
         /// Its sender.
@@ -33,8 +35,27 @@ impl<Message> SystemInput<Message> {
             Self::ProcessCrash => SystemInput::ProcessCrash,
             Self::PowerFailure => SystemInput::PowerFailure,
             Self::TornWrite { draw } => SystemInput::TornWrite { draw },
+            Self::Timer => SystemInput::Timer,
             Self::LostDisk => SystemInput::LostDisk,
             Self::Message { from, message } => SystemInput::Message { from, message: convert(message) },
         }
+    }
+}
+
+/// What the operating system does in return.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SystemOutput<Message> {
+    /// What it sends, such as the messages that close and refuse connections.
+    pub messages: Vec<(NodeId, Message)>,
+    /// It gets [`SystemInput::Timer`] after this time, if the node is still down. Earlier timers stay set.
+    pub timer: Option<Duration>,
+}
+
+impl<Message> SystemOutput<Message> {
+    /// These messages, and this timer.
+    #[must_use]
+    pub const fn new(messages: Vec<(NodeId, Message)>, timer: Option<Duration>) -> Self {
+        Self { messages, timer }
     }
 }

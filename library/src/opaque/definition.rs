@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{Node, Problems, Shape, Value};
-use seedbed_contract::{Check, Dice, Metric, NodeId, SystemInput, Time, Turn};
+use seedbed_contract::{Check, Dice, Metric, NodeId, SystemInput, SystemOutput, Time, Turn};
 use seedbed_runner::run::Nature;
 use seedbed_runner::scenario::{ClassSpec, Scenario};
 
@@ -133,9 +133,9 @@ pub trait Configured: Send + Sync {
         node: NodeId,
         input: SystemInput<&[u8]>,
         now: Time,
-    ) -> Vec<(NodeId, Vec<u8>)> {
+    ) -> SystemOutput<Vec<u8>> {
         let _ = (node, input, now);
-        Vec::new()
+        SystemOutput::new(Vec::new(), None)
     }
 
     /// Makes the probe of a run.

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use seedbed_contract::history::Operation;
 use seedbed_contract::ready::{Claim, fingerprint};
 use seedbed_contract::{
-    Answer, Context, Dice, Duration, Input, InputOf, NodeId, Protocol, Store, Subject, SystemInput, Time,
-    Turn,
+    Answer, Context, Dice, Duration, Input, InputOf, NodeId, Protocol, Store, Subject, SystemInput,
+    SystemOutput, Time, Turn,
 };
 use seedbed_runner::run::Nature;
 use serde::{Serialize, Serializer};
@@ -265,10 +265,12 @@ impl Protocol for Opaque {
         self.config.program.configured.nature() == Nature::Servers
     }
 
-    fn step_operating_system(&self, input: SystemInput<&Bytes>, now: Time) -> Vec<(NodeId, Bytes)> {
+    fn step_operating_system(&self, input: SystemInput<&Bytes>, now: Time) -> SystemOutput<Bytes> {
         let ConfiguredProgram { configured, printers, .. } = &self.config.program;
-        let messages = configured.step_operating_system(self.me, input.map(Bytes::as_ref), now);
-        messages.into_iter().map(|(to, bytes)| (to, Bytes::new(printers.messages, bytes))).collect()
+        let output = configured.step_operating_system(self.me, input.map(Bytes::as_ref), now);
+        let messages =
+            output.messages.into_iter().map(|(to, bytes)| (to, Bytes::new(printers.messages, bytes)));
+        SystemOutput::new(messages.collect(), output.timer)
     }
 
     fn leave_timer() -> Option<Timer> {

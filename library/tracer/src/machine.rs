@@ -85,7 +85,7 @@ pub struct Machine {
     idle: Kernel,
     program: Option<Box<Tracer>>,
     /// What an ended program has written last.
-    last_output: Output,
+    last_output: Vec<Output>,
     /// Whether the program has something to do, besides its timers and its sockets.
     is_stirred: bool,
 }
@@ -98,7 +98,7 @@ impl Machine {
     pub fn new(network: &Network, number: u32, root: &Path, layout: &Layout) -> io::Result<Self> {
         let disk = Disk::new(root, layout, network.hosts(), number as usize)?;
         let idle = Kernel { net: Stack::new(network.clone(), number), disk: Some(disk), events: Vec::new() };
-        Ok(Self { idle, program: None, last_output: Output::default(), is_stirred: false })
+        Ok(Self { idle, program: None, last_output: Vec::new(), is_stirred: false })
     }
 
     fn kernel(&mut self) -> &mut Kernel {
@@ -125,6 +125,11 @@ impl Machine {
         self.program = Some(tracer.into());
         self.is_stirred = true;
         Ok(())
+    }
+
+    /// Lets the running program end with its first process, as a script does. A server may start a daemon, and end.
+    pub fn end_with_first_process(&mut self) {
+        self.program.iter_mut().for_each(|tracer| tracer.ends_with_root = true);
     }
 
     /// Whether a program runs.
@@ -188,7 +193,7 @@ impl Machine {
     pub fn kill(&mut self) {
         if let Some(mut tracer) = self.program.take() {
             self.idle = std::mem::take(&mut tracer.kernel);
-            self.last_output = std::mem::take(&mut tracer.output);
+            self.last_output = tracer.take_ordered_output();
             drop(tracer);
             self.idle.net.close_all();
             self.idle.disk().unmap_all();
@@ -220,9 +225,10 @@ impl Machine {
         self.kernel().net.take_packets()
     }
 
-    /// What its program has written since the last call.
-    pub fn take_output(&mut self) -> Output {
-        std::mem::take(self.program.as_mut().map_or(&mut self.last_output, |tracer| &mut tracer.output))
+    /// What its program has written since the last call, in order. Within each piece, standard output came first.
+    pub fn take_output(&mut self) -> Vec<Output> {
+        let last_output = std::mem::take(&mut self.last_output);
+        self.program.as_mut().map_or(last_output, |tracer| tracer.take_ordered_output())
     }
 
     /// What has happened since the last call. Equal events count once.

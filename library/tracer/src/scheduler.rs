@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
 use std::net::SocketAddr;
-use std::os::unix::process::CommandExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 
@@ -60,6 +60,11 @@ pub(crate) struct Tracer {
     /// What has not fitted into the pipe yet.
     pub(crate) input: VecDeque<u8>,
     pub(crate) output: Output,
+    /// What a simulated machine has written before that. Within each piece, standard output came first.
+    pub(crate) earlier_output: Vec<Output>,
+    pub(crate) earlier_output_bytes: usize,
+    /// Whether the program ends with its first process, or else with its last one.
+    pub(crate) ends_with_root: bool,
     /// That of the last thread that has begun to wait at a futex.
     pub(crate) last_ticket: u64,
     /// The working folder that its command names, without links.
@@ -131,6 +136,9 @@ impl Tracer {
             last_ticket: 0,
             folder,
             first_lost_datagram: None,
+            earlier_output: Vec::new(),
+            earlier_output_bytes: 0,
+            ends_with_root: !has_disk,
             segments: Vec::new(),
             semaphores: Vec::new(),
             socket_names: SocketNames::default(),
@@ -371,12 +379,16 @@ impl Tracer {
         let Some(process) = self.processes.remove(&id) else { return Ok(()) };
         self.watch.remove(id);
         // On a simulated machine, a script may start a server in the background, and end.
-        let is_end = match self.kernel.has_disk() {
-            true => self.processes.is_empty() || id == self.root && !status.success(),
-            false => id == self.root,
-        };
-        if is_end {
+        if id == self.root && (self.ends_with_root || !status.success()) {
             return Err(Failure::Exited(status));
+        }
+        if self.processes.is_empty() {
+            // The first process has succeeded. Only the program itself sends these signals, to stop its helpers.
+            let was_stopped = match status.signal() {
+                Some(libc::SIGKILL) => self.has_killed,
+                signal => matches!(signal, Some(libc::SIGTERM | libc::SIGINT | libc::SIGHUP | libc::SIGPIPE)),
+            };
+            return Err(Failure::Exited(if was_stopped { ExitStatus::default() } else { status }));
         }
         self.end_loan(id);
         self.former_ids.insert(id, process.identity.process);

@@ -75,6 +75,8 @@ pub(crate) enum Other<P: Protocol> {
     },
     /// A node that has not started yet does.
     Start,
+    /// The operating system of a node that is down has something to do.
+    SystemTimer,
     /// A stall of the disk may be over.
     Unstalled,
     /// Messages may have passed their uplinks and downlinks.

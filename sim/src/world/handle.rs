@@ -217,6 +217,8 @@ impl<P: Protocol> World<P> {
             Other::Depart { writes } => self.depart(to, writes, watch),
             Other::Members(members) => self.step(to, Input::Members(members), watch),
             Other::Link { peer, up } => self.step(to, Input::Link { peer, up }, watch),
+            Other::SystemTimer if is_up => {}
+            Other::SystemTimer => self.step_operating_system(to, SystemInput::Timer, watch),
             Other::Unstalled => self.unstall(to, watch),
             Other::Transferred => self.finish_transfers(watch),
             Other::Disk { life, done } if is_up && life == now_life => self.disk_did(to, done, watch),

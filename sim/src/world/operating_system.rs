@@ -2,8 +2,8 @@
 
 use seedbed_contract::{NodeId, Protocol, SystemInput};
 
-use super::World;
 use super::effects::SENDS_BITS;
+use super::{Other, World};
 use crate::disk::Loss;
 use crate::watch::Watch;
 
@@ -39,8 +39,11 @@ impl<P: Protocol> World<P> {
         // It counts as a step of the last life, so that its messages have draws of their own.
         let first_ordinal = slot.steps << SENDS_BITS;
         slot.steps += 1;
-        let messages = slot.state.step_operating_system(input, now);
-        for (ordinal, (to, message)) in (first_ordinal..).zip(messages) {
+        let output = slot.state.step_operating_system(input, now);
+        if let Some(after) = output.timer {
+            self.other(self.now.saturating_add(self.world_time(node, after)), node, Other::SystemTimer);
+        }
+        for (ordinal, (to, message)) in (first_ordinal..).zip(output.messages) {
             self.transmit(node, to, ordinal, message, None, watch);
         }
     }

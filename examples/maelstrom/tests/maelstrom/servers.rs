@@ -70,6 +70,21 @@ for name, call in ('old', lambda: old.recv(1)), ('new', lambda: socket.create_co
 }
 
 #[test]
+fn the_machine_of_a_killed_process_sends_the_end_of_a_stream_again() {
+    let code = "
+if me == 0:
+    held = socket.create_server(('', 7000)).accept()
+    time.sleep(100)
+time.sleep(0.5)
+print('reads', socket.create_connection(('n0', 7000)).recv(1))";
+    let faults = r#"fault = [
+    { kind = "partition", sides = [0], at = "1s", lasts = "1s" },
+    { kind = "crash", target = 0, disk = "nothing", at = "1900ms" },
+]"#;
+    Folder::new("again").servers(2, code, faults).expect(0, &["reads b''"]);
+}
+
+#[test]
 fn a_stream_arrives_whole_through_loss_and_a_partition() {
     let code = "
 data = bytes(range(251)) * 4000
@@ -189,6 +204,9 @@ time.sleep(100)"
     folder
         .servers(3, &code(2), &rest("leads", "folows"))
         .expect(0, &["no pattern of the role `follower` has matched"]);
+    let mixed =
+        folder.servers(1, "print('follows', file=sys.stderr); print('leads term 1'); time.sleep(9)", "");
+    assert!(mixed.text.find("follows").unwrap() < mixed.text.find("leads").unwrap(), "{}", mixed.text);
     let never = "params.never = [\"Trace*ck\"]\n[[check]]\nmetric = \"crashes == 0\"";
     folder.servers(1, "print('Traceback', end=''); time.sleep(9)", never).expect(1, &["✗ never-printed"]);
 }
@@ -197,6 +215,9 @@ time.sleep(100)"
 fn a_script_passes_fails_or_is_not_judged() {
     let folder = Folder::new("scripts");
     let script = "params.script = true";
+    let with_helper = "if os.fork() == 0:\n    time.sleep(1)\n    sys.exit(1)";
+    folder.servers(1, with_helper, script).expect(0, &["✓ scripts-pass"]);
+    folder.servers(1, "sys.exit(2)", &format!("{script}\nparams.restart = \"1s\"")).expect(1, &["no-panic"]);
     folder.servers(1, "time.sleep(1)", script).expect(0, &["✓ scripts-pass"]);
     folder
         .servers(1, "assert False, 'stale'", script)
@@ -224,6 +245,10 @@ fn the_module_for_clients_serves_the_workloads() {
         let ran = folder.servers(1, &client(handlers), &rest);
         assert!(!ran.expect(0, &["✓ served"]).text.contains("not judged"), "{}", ran.text);
     }
+    let only_writes = client("write=lambda key, value: None");
+    folder
+        .servers(1, &only_writes, "maelstrom.workload = \"lin-kv\"")
+        .expect(0, &["no request has read anything"]);
     let echo = "maelstrom.workload = \"echo\"";
     folder.servers(1, &client("echo=lambda text: 'other'"), echo).expect(1, &["✗ echo"]);
     folder

@@ -54,11 +54,16 @@ def _error(code: int, text: str) -> Body:
     return {"type": "error", "code": code, "text": text}
 
 
+def _number(value: object) -> object:
+    """The workloads write only numbers, and many stores keep only text. Any other text is for the checks to report."""
+    return int(value) if isinstance(value, str) and value.removeprefix("-").isdecimal() else value
+
+
 def _plain(value: object) -> object:
     """Libraries return sets, and the bytes that they have stored for a number."""
     if isinstance(value, bytes):
         return json.loads(value)
-    if isinstance(value, set | frozenset):
+    if isinstance(value, (set, frozenset)):
         return sorted(value)
     raise TypeError(f"a handler has returned {value!r}, which is not JSON")
 
@@ -84,9 +89,8 @@ def _answer(request: Body, handlers: dict[str, Handler]) -> Body:
         if result not in (True, False):
             raise TypeError(f"`cas` must return whether it has written, and has returned {result!r}")
         return reply if result else _error(PRECONDITION_FAILED, "the value differs")
-    if kind == "read" and "key" in request and isinstance(result, str):
-        # The workload writes only numbers, and many stores keep only text. Another text is for the check to report.
-        result = int(result) if result.isdecimal() else result
+    if kind == "read":
+        result = [_number(item) for item in result] if isinstance(result, (list, set)) else _number(result)
     if shape.result is not None:
         reply["messages" if kind == "read" and "broadcast" in handlers else shape.result] = result
     return reply

@@ -115,6 +115,13 @@ impl Writing {
 }
 
 impl Tracer {
+    /// All that the program has written since the last call, in order.
+    pub(crate) fn take_ordered_output(&mut self) -> Vec<crate::Output> {
+        self.earlier_output_bytes = 0;
+        self.earlier_output.push(std::mem::take(&mut self.output));
+        std::mem::take(&mut self.earlier_output)
+    }
+
     pub(super) fn read(&mut self, call: &Call, opened: Opened) -> Result<Answer, Failure> {
         let [_, _, third, ..] = call.arguments();
         let kind = opened.metadata.file_type();
@@ -176,13 +183,19 @@ impl Tracer {
 
     pub(super) fn write(&mut self, call: &Call, opened: Opened) -> Result<Answer, Failure> {
         let bytes_max = self.limits.output_bytes_max;
-        let stream = match FileId::of(&opened.metadata) {
+        let file = FileId::of(&opened.metadata);
+        if self.kernel.has_disk() && file == self.streams.standard && !self.output.errors.is_empty() {
+            self.earlier_output_bytes += self.output.standard.len() + self.output.errors.len();
+            self.earlier_output.push(std::mem::take(&mut self.output));
+        }
+        let stream = match file {
             id if id == self.streams.standard => Some(&mut self.output.standard),
             id if id == self.streams.errors => Some(&mut self.output.errors),
             _ => None,
         };
         if let Some(stream) = stream {
-            let bytes = content(call, bytes_max - stream.len())?.ok_or(Failure::Floods(bytes_max))?;
+            let room = bytes_max.saturating_sub(self.earlier_output_bytes + stream.len());
+            let bytes = content(call, room)?.ok_or(Failure::Floods(bytes_max))?;
             stream.extend(&bytes);
             return Ok(Answer::value(bytes.len() as i64));
         }

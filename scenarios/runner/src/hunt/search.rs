@@ -172,7 +172,11 @@ impl Search {
     }
 
     pub(super) fn among(target: &Target<'_>, variants: Vec<Case>, seed: u64) -> Self {
-        let roles = target.case.ready.roles();
+        // The roles of servers depend on the scenario.
+        let roles = match target.case.has_servers() {
+            true => target.case.ready.roles(),
+            false => target.registry.entry_of(&target.case.scenario).map_or(&[][..], |entry| entry.roles()),
+        };
         Self {
             findings: Vec::new(),
             runs: 0,

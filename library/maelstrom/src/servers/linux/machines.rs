@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io;
 
-use seedbed_contract::{Duration, NodeId, SystemInput, Time};
+use seedbed_contract::{Duration, NodeId, SystemInput, SystemOutput, Time};
 use seedbed_tracer::{Clocks, Machine, Network, Packet, Pinned};
 
 use super::cluster::Cluster;
@@ -14,6 +14,9 @@ use crate::{folders, process};
 
 /// What the steady clock of a machine shows at first. Some programs subtract a timeout from it.
 const UPTIME: Duration = Duration::from_secs(1000);
+
+/// A clock that drifts may show a nanosecond less than a timer has asked for.
+const CLOCK_ROUNDING: Duration = Duration::from_nanos(2);
 
 thread_local! {
     static OF_RUN: RefCell<Option<Run>> = const { RefCell::new(None) };
@@ -82,6 +85,8 @@ pub(super) struct Host {
     /// The node's steady clock at the last step. `None` before the first life.
     node_clock: Option<Time>,
     has_power: bool,
+    /// The earliest timer that is set while the node is down.
+    wakes_at: Option<u64>,
     /// Whether a power failure has struck it in this run.
     pub(super) has_lost_power: bool,
 }
@@ -93,6 +98,7 @@ impl Host {
             clocks: Clocks { steady: UPTIME.as_nanos(), wall: 0 },
             node_clock: None,
             has_power: false,
+            wakes_at: None,
             has_lost_power: false,
         }
     }
@@ -105,6 +111,7 @@ impl Host {
             self.clocks.steady += wall.0.saturating_sub(self.clocks.wall);
         }
         self.has_power = true;
+        self.wakes_at = None;
         is_first
     }
 
@@ -131,7 +138,7 @@ impl Host {
         server: &Server,
         input: SystemInput<&[u8]>,
         now: Time,
-    ) -> io::Result<Vec<(NodeId, Vec<u8>)>> {
+    ) -> io::Result<SystemOutput<Vec<u8>>> {
         if self.has_power {
             self.advance(now, None)?;
         }
@@ -139,6 +146,9 @@ impl Host {
             SystemInput::ProcessCrash => self.machine.kill(),
             SystemInput::Message { from, message } if self.has_power => self.receive(from, message),
             SystemInput::Message { .. } => {}
+            SystemInput::Timer => {
+                self.wakes_at.take_if(|at| *at <= self.clocks.steady);
+            }
             SystemInput::LostDisk => {
                 self.has_power = false;
                 self.machine.lose_disk(&server.layout)?;
@@ -153,6 +163,16 @@ impl Host {
                 })?;
             }
         }
-        Ok(self.take_messages())
+        let messages = self.take_messages();
+        // A timer that is set for an earlier time will ask again.
+        let deadline =
+            self.machine.deadline().filter(|at| self.has_power && self.wakes_at.is_none_or(|set| *at < set));
+        self.wakes_at = deadline.or(self.wakes_at);
+        Ok(SystemOutput::new(messages, deadline.map(|at| self.time_until(at) + CLOCK_ROUNDING)))
+    }
+
+    /// The time until a deadline of the machine. It is never zero, or time would stand still.
+    pub(super) fn time_until(&self, deadline: u64) -> Duration {
+        Duration::from_nanos(deadline.saturating_sub(self.clocks.steady).max(1))
     }
 }

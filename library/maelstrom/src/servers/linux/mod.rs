@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Shape, Span, Value};
-use seedbed_contract::{Check, Metric, NodeId, SystemInput, Time};
+use seedbed_contract::{Check, Metric, NodeId, SystemInput, SystemOutput, Time};
 use seedbed_library::library::Description;
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
 use seedbed_runner::run::Nature;
@@ -127,7 +127,7 @@ impl Configured for Setup {
         node: NodeId,
         input: SystemInput<&[u8]>,
         now: Time,
-    ) -> Vec<(NodeId, Vec<u8>)> {
+    ) -> SystemOutput<Vec<u8>> {
         machines::with(&self.cluster, node, |host| {
             host.step_while_down(self.cluster.server(node), input, now)
         })

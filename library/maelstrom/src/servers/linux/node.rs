@@ -10,13 +10,13 @@ use seedbed_library::library::{Event, Io};
 use seedbed_library::opaque::{Call, Instance, Oracle, Question, Tree};
 use seedbed_runner::run::guests::print_to_log;
 use seedbed_runner::run::{warn, watchdog};
-use seedbed_tracer::{self as tracer, Failure};
+use seedbed_tracer::{self as tracer, Failure, Output};
 
 use super::client::Client;
 use super::cluster::{Cluster, LEADER};
 use super::ending::{Witness, remedy};
 use super::machines::{self, Host};
-use super::onlooker::{EXITED, NEVER_PRINTED, SCRIPTS_PASS};
+use super::onlooker::{EXITED, NEVER_PRINTED, SCRIPTS_PASS, STARTED};
 use super::output::Stream;
 use super::server::Server;
 use crate::node::shown;
@@ -163,6 +163,10 @@ impl Step<'_> {
         if let Err(failure) = self.host.machine.start(self.server.command(), seed, self.server.variation) {
             return self.end(&failure);
         }
+        if self.server.is_script {
+            self.host.machine.end_with_first_process();
+        }
+        self.io.notify(STARTED, self.life.starts);
         match self.server.takes_requests {
             true => self.host.machine.give(self.life.program.client.init(self.io).as_bytes()),
             false => self.host.machine.give(self.server.input.as_bytes()),
@@ -216,9 +220,7 @@ impl Step<'_> {
         let deadline = self.host.machine.deadline();
         match deadline {
             _ if std::mem::replace(&mut self.life.wakes_at, deadline) == deadline => {}
-            Some(at) => {
-                self.io.set(WAKE, Duration::from_nanos(at.saturating_sub(self.host.clocks.steady).max(1)))
-            }
+            Some(at) => self.io.set(WAKE, self.host.time_until(at)),
             None => self.io.cancel(WAKE),
         }
     }
@@ -253,7 +255,17 @@ impl Step<'_> {
     }
 
     fn read_output(&mut self, has_ended: bool) {
-        let output = self.host.machine.take_output();
+        let pieces = self.host.machine.take_output();
+        pieces.iter().for_each(|piece| self.read_piece(piece, false));
+        if has_ended {
+            self.read_piece(&Output::default(), true);
+        }
+        if has_ended || pieces.iter().any(|piece| !(piece.standard.is_empty() && piece.errors.is_empty())) {
+            self.judge_output();
+        }
+    }
+
+    fn read_piece(&mut self, output: &Output, has_ended: bool) {
         let Program { standard, errors, witness, .. } = &mut self.life.program;
         let lines_of = |stream: &mut Stream, bytes: &[u8]| {
             stream
@@ -271,9 +283,6 @@ impl Step<'_> {
             }
         }
         error_lines.iter().for_each(|line| self.hear(line));
-        if !(output.standard.is_empty() && output.errors.is_empty()) {
-            self.judge_output();
-        }
     }
 
     fn hear(&mut self, line: &str) {

@@ -16,7 +16,8 @@ use seedbed_runner::run::warn_of_omission;
 use super::cluster::{Cluster, LEADER};
 use super::node::ServerNode;
 
-/// The notice of a program that has ended. No role can have this name.
+/// The notices of a program that starts, and that has ended. No role can have these names.
+pub(super) const STARTED: &str = "Start";
 pub(super) const EXITED: &str = "Exit";
 
 pub(super) const NEVER_PRINTED: Check =
@@ -55,6 +56,8 @@ pub(super) struct Watcher {
     /// The roles that some node has taken.
     seen: BTreeSet<&'static str>,
     is_ready: bool,
+    /// Whether a program with `never` has started.
+    has_started_with_never: bool,
     has_unknown_outcomes: bool,
     leaders: usize,
     /// When the last leader has gone, while there is none.
@@ -87,6 +90,7 @@ impl Watcher {
             cluster,
             seen: BTreeSet::new(),
             is_ready: false,
+            has_started_with_never: false,
             has_unknown_outcomes: false,
             leaders: 0,
             leaderless_since: None,
@@ -212,6 +216,9 @@ impl Onlooker for Watcher {
             Observation::Notice { node, notice: Notice::Initialised } => {
                 self.node(node).has_answered_init = true
             }
+            Observation::Notice { node, notice: Notice::Event { name, .. } } if name.as_str() == STARTED => {
+                self.has_started_with_never |= !self.cluster.server(node).never.is_empty();
+            }
             Observation::Notice { node, notice: Notice::Event { name, .. } } if name.as_str() == EXITED => {
                 self.node(node).has_exited = true;
                 self.enter(node, WITHOUT_ROLE, now, findings);
@@ -247,6 +254,8 @@ impl Onlooker for Watcher {
             self.doubt_about_leaders()
         } else if check == ONE_LEADER_PER_TERM.name {
             (!self.seen.contains(LEADER)).then(|| never_matched(LEADER))
+        } else if check == NEVER_PRINTED.name {
+            (!self.has_started_with_never).then(|| "no program with `never` has started".into())
         } else if check == SCRIPTS_PASS.name {
             let servers = self.cluster.nodes().map(|node| self.cluster.server(node));
             let (script, _) =

@@ -109,7 +109,8 @@ impl Server {
                 .collect::<Result<_, Problem>>()?,
             never: params.never.iter().map(pattern).collect::<Result<_, _>>()?,
             start: params.start,
-            restart: params.restart,
+            // A script has one verdict, also if it inherits this key.
+            restart: params.restart.filter(|_| !params.script),
             is_script: params.script,
             takes_requests: spec.takes_requests,
             variation,

@@ -25,6 +25,9 @@ use crate::plan::maelstrom::checks::{
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
 use crate::workload::anomalies::note_anomaly;
 
+/// The requests whose answers can show a violation. The client of a server may support none of them.
+const OBSERVING: [&str; 6] = ["cas", "echo", "generate", "poll", "read", "txn"];
+
 /// The most operations of a run, and the most bytes of their results.
 const OPERATIONS_MAX: usize = 1_000_000;
 const RESULTS_MAX: usize = 256 << 20;
@@ -336,6 +339,13 @@ impl Judge {
         }
         if !self.requests().any(Operation::is_ok) {
             leave_unjudged(checks, "no request has succeeded", findings);
+            return Ok(());
+        }
+        let observes = |operation: &Operation| {
+            OBSERVING.contains(&operation.kind()) && operation.is_served(self.workload())
+        };
+        if self.has_servers && !self.requests().any(observes) {
+            leave_unjudged(checks, "no request has read anything", findings);
             return Ok(());
         }
         let (object, check) = match self.workload() {

@@ -62,8 +62,30 @@ need_programs() {
 
 # The program seedbed-elections and the kernel's tests in release. One selection serves both, so that they share their libraries.
 small_release=(--release -p seedbed-elections -p seedbed-quick-tests --test kernel)
+small_release_build=(cargo build "${small_release[@]}" --bin seedbed-elections)
 need_small_release() {
-    cargo build "${small_release[@]}" --bin seedbed-elections
+    wait_for_builds_ahead
+    "${small_release_build[@]}"
+}
+
+# With clippy as the compiler of the example alone, one build lints it and makes the program.
+raft_rs_build=(env RUSTC_WORKSPACE_WRAPPER="$(command -v clippy-driver)" CLIPPY_ARGS=-Dwarnings
+    cargo build --locked --manifest-path examples/raft-rs/Cargo.toml --target-dir "$target/raft-rs")
+
+# build_ahead COMMAND...: begins a build with the lowest priority. Many steps wait for real nodes, and leave the cores idle.
+builds_ahead=()
+build_ahead() {
+    nice -n 19 "$@" >/dev/null 2>&1 &
+    builds_ahead+=($!)
+}
+
+# The step that needs a build repeats its command, which shows any error.
+wait_for_builds_ahead() {
+    local build
+    for build in "${builds_ahead[@]}"; do
+        wait "$build" || true
+    done
+    builds_ahead=()
 }
 
 # Builds the wheel from the crates that the tests have compiled, and installs it.

@@ -54,6 +54,17 @@ features_of() {
         grep -vE '^(mimalloc|libmimalloc-sys|seedbed|seedbed-python) '
 }
 
+step ahead "begin the builds of the last steps, on what the others leave of the cores"
+step_ahead() {
+    if is_chosen release; then
+        build_ahead "${small_release_build[@]}"
+    fi
+    if is_chosen raft-rs; then
+        need_debian protoc protobuf-compiler
+        build_ahead "${raft_rs_build[@]}"
+    fi
+}
+
 step released "programs that were written against a release still compile"
 step_released() {
     if [[ $(rustc --print host-tuple) == *64*-linux-gnu ]]; then
@@ -199,7 +210,7 @@ step_pythons() {
     oldest=$(sed -n 's/^requires-python = ">=\(.*\)"$/\1/p' python/pyproject.toml)
     [ -d "$scratch/wheel" ] || need_wheel
     for version in "$oldest" "$newest"; do
-        if [[ " ${chosen[*]} " == *" python "* && $("$python_bin/python" --version) == "Python $version."* ]]; then
+        if is_chosen python && [[ $("$python_bin/python" --version) == "Python $version."* ]]; then
             echo "The step python runs all tests on Python $version."
             continue
         fi
@@ -208,44 +219,6 @@ step_pythons() {
         "$tools/python-$version/bin/python" -m pytest --quiet -p no:cacheprovider --numprocesses 2 \
             python/tests/test_{chance,data,interpreter,released,tasks}.py
     done
-}
-
-step release "the framework and the cores in release, and the kernel's digests there"
-step_release() {
-    need_small_release
-    cargo test "${small_release[@]}" golden:: | tee "$scratch/golden"
-    grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
-}
-
-step scenarios "every built-in scenario, small; release and debug builds write the same bytes"
-step_scenarios() {
-    need_programs
-    need_small_release
-    local file name library
-    local optimised=$target/release/seedbed-elections
-    local debug_runs=()
-    local compared=()
-    [ "$profile" = debug ] || optimised=$seedbed
-    # The folder is also that of a crate.
-    mapfile -t library < <(find scenarios -maxdepth 1 -name '*.toml' ! -name Cargo.toml | sort)
-    "$seedbed" check "${library[@]}"
-    for file in "${library[@]}" tests/golden/*.toml; do
-        name=$(basename "$(dirname "$file")")-$(basename "$file" .toml)
-        debug_runs+=("$file" --out "$scratch/debug/$name")
-        # seedbed-elections refuses the scenarios of other protocols.
-        if [ "$profile" = release ] || "$optimised" check "$file" >/dev/null 2>&1; then
-            # A report has commands with the name of its program, so both builds are called by one name.
-            (exec -a seedbed "$optimised" run "$file" --quick --jobs 2 --out "$scratch/release/$name")
-            compared+=("$name")
-        fi
-    done
-    # Each of these takes one core, so two run at a time.
-    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run --quick --jobs 1 >/dev/null
-    for name in "${compared[@]}"; do
-        diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
-    done
-    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also in release"
-    [ "${#compared[@]}" -gt 0 ]
 }
 
 step cores "the eight commands of the README's table, with small experiments and on free ports"
@@ -347,15 +320,58 @@ step_examples() {
     done
 }
 
+step tutorial "its three chapters, as a reader follows them"
+step_tutorial() {
+    need_programs
+    python3 tests/tutorial/follow.py "$seedbed"
+}
+
+step release "the framework and the cores in release, and the kernel's digests there"
+step_release() {
+    need_small_release
+    cargo test "${small_release[@]}" golden:: | tee "$scratch/golden"
+    grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
+}
+
+step scenarios "every built-in scenario, small; release and debug builds write the same bytes"
+step_scenarios() {
+    need_programs
+    need_small_release
+    local file name library
+    local optimised=$target/release/seedbed-elections
+    local debug_runs=()
+    local compared=()
+    [ "$profile" = debug ] || optimised=$seedbed
+    # The folder is also that of a crate.
+    mapfile -t library < <(find scenarios -maxdepth 1 -name '*.toml' ! -name Cargo.toml | sort)
+    "$seedbed" check "${library[@]}"
+    for file in "${library[@]}" tests/golden/*.toml; do
+        name=$(basename "$(dirname "$file")")-$(basename "$file" .toml)
+        debug_runs+=("$file" --out "$scratch/debug/$name")
+        # seedbed-elections refuses the scenarios of other protocols.
+        if [ "$profile" = release ] || "$optimised" check "$file" >/dev/null 2>&1; then
+            # A report has commands with the name of its program, so both builds are called by one name.
+            (exec -a seedbed "$optimised" run "$file" --quick --jobs 2 --out "$scratch/release/$name")
+            compared+=("$name")
+        fi
+    done
+    # Each of these takes one core, so two run at a time.
+    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run --quick --jobs 1 >/dev/null
+    for name in "${compared[@]}"; do
+        diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
+    done
+    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also in release"
+    [ "${#compared[@]}" -gt 0 ]
+}
+
 step raft-rs "the hunt finds the known bug of a published library, and each saved run still shows its own"
 step_raft_rs() {
+    wait_for_builds_ahead
     need_debian protoc protobuf-compiler
     local file
     local folder=examples/raft-rs
     local program=$target/raft-rs/debug/raft-rs
-    # With clippy as the compiler of the example alone, one build lints it and makes the program.
-    RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) CLIPPY_ARGS=-Dwarnings \
-        cargo build --locked --manifest-path $folder/Cargo.toml --target-dir "$target/raft-rs"
+    "${raft_rs_build[@]}"
     expect_violation "$program" hunt $folder/raft-rs.toml --runs 400 --no-shrink --out "$scratch/raft-rs"
     [ -s "$scratch/raft-rs/raft-rs-next-above-matched.toml" ] || fail "the hunt has missed the known bug"
     for file in "$folder"/bugs/0.7.0-*.toml; do
@@ -368,10 +384,4 @@ expect_violation() {
     local code=0
     "$@" || code=$?
     [ $code = 1 ] || fail "'$*' has ended with $code, and not with 1"
-}
-
-step tutorial "its three chapters, as a reader follows them"
-step_tutorial() {
-    need_programs
-    python3 tests/tutorial/follow.py "$seedbed"
 }

@@ -27,13 +27,14 @@ use self::servers::Servers;
 /// The name of the protocol. A scenario names the program itself in `[params]`.
 pub const PROTOCOL: &str = "program";
 
-/// The name of the protocol whose programs have sockets and files.
-pub const SERVERS: &str = "servers";
-
 /// Adds the protocols `program` and `servers`. They run only in the simulator, so no peer and no join token can start a program.
 #[must_use]
 pub fn register(registry: Registry) -> Registry {
-    Program::new(Arc::new(Servers::default())).add_to(register_with(registry, None), SERVERS, None)
+    Program::new(Arc::new(Servers::default())).add_to(
+        register_with(registry, None),
+        seedbed_runner::run::servers::PROTOCOL,
+        None,
+    )
 }
 
 fn register_with(registry: Registry, logs: Option<Arc<Logs>>) -> Registry {

@@ -140,7 +140,11 @@ impl Keys<'_> {
         let protocol = crate::registry::guests::table_name(&self.scenario.protocol);
         for entry in params.entries() {
             let key = format!("params.{}", entry.key);
-            let Some(table) = entry.node.table().filter(|_| registry.is_table_name(&entry.key)) else {
+            let Some(table) = entry
+                .node
+                .table()
+                .filter(|_| registry.is_table_name_for(&self.scenario.protocol, &entry.key))
+            else {
                 let own = format!("params.{protocol}.{}", entry.key);
                 // `--set` of a shared parameter sets the protocol's own one, too.
                 let is_hidden =

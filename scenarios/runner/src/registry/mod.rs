@@ -18,7 +18,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use seedbed_contract::Subject;
-use seedbed_contract::settings::{Node, Problem, Spanned, Table, Value};
+use seedbed_contract::settings::{Node, Problem, Shape, Spanned, Table, Value};
 use seedbed_sim::distribution::Files;
 
 use self::beside::Beside;
@@ -163,6 +163,16 @@ impl Registry {
         self.names().any(|name| table_name(name) == key)
     }
 
+    /// The same for a scenario of this protocol. `servers` has a parameter `files`, and a user's protocol may have had one named
+    /// `servers` before that name was taken. Such a parameter keeps its meaning.
+    pub(crate) fn is_table_name_for(&self, protocol: &str, key: &str) -> bool {
+        let is_parameter = || match self.find(protocol).map(Entry::params) {
+            Some(Shape::Table(fields)) => fields.plain.iter().any(|field| field.name == key),
+            _ => false,
+        };
+        self.is_table_name(key) && !([protocol, key].contains(&servers::PROTOCOL) && is_parameter())
+    }
+
     /// The part of `[params]` that is for this protocol: its own table, laid over what is for all.
     #[must_use]
     pub fn params(&self, name: &str, params: Option<&Node>) -> Node {
@@ -172,7 +182,8 @@ impl Registry {
         let own = table.find(table_name(self.stored_name(name))).and_then(Node::table);
         // A key of a protocol's name that holds no table is wrong, and is found to be so when it is read.
         let all = table.entries().iter();
-        let shared = all.filter(|entry| !self.is_table_name(&entry.key) || entry.node.table().is_none());
+        let shared =
+            all.filter(|entry| entry.node.table().is_none() || !self.is_table_name_for(name, &entry.key));
         let mut merged = Table::default();
         for entry in shared.chain(own.into_iter().flat_map(Table::entries)) {
             merged.remove(&entry.key);

@@ -4,10 +4,13 @@ use seedbed_contract::NodeId;
 use seedbed_contract::settings::{Node, Problem, Span};
 
 use super::registration::overlaid;
+use crate::common::description::Nature;
+use crate::execution::ready::Ready;
 use crate::plan::RequestNodes;
-use crate::run::{Nature, Ready};
 use crate::scenario::{Check, Rule, Scenario, members};
 
+/// The name of the protocol.
+pub const PROTOCOL: &str = "servers";
 /// The key of `[params]` with the folder of the user's files. A shrunk scenario sets it, because it is saved elsewhere.
 pub const FOLDER_KEY: &str = "folder";
 /// The keys of `[params]` that a hunt sets to true in some runs, unless the file sets them.

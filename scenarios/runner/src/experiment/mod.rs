@@ -497,6 +497,7 @@ fn make(
     if crate::registry::servers::name_asked_checks(&mut scenario, &*ready, is_left_out) {
         ready = entry.prepare(&scenario, &params, files)?;
     }
+    crate::registry::servers::add_timeline(&mut scenario, &*ready);
     let mut left_out = BTreeSet::new();
     unchecked.retain(|it| {
         it.applies(&scenario.protocol, &point.labels) && left_out.insert(it.check.value.clone())

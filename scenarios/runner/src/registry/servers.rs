@@ -1,7 +1,7 @@
 //! What the runner and the protocol `servers` know of each other. The protocol itself is in `seedbed-maelstrom`.
 
 use seedbed_contract::NodeId;
-use seedbed_contract::settings::{Node, Problem, Span};
+use seedbed_contract::settings::{self, Node, Problem, Span, Table, Value};
 
 use super::registration::overlaid;
 use crate::common::description::Nature;
@@ -39,6 +39,20 @@ pub(crate) fn name_asked_checks(
         .check
         .extend([NEVER_PRINTED, SCRIPTS_PASS].into_iter().filter(is_unnamed).map(Check::of_promise));
     scenario.check.len() > before
+}
+
+/// Servers with roles get a timeline, unless the scenario chooses its charts.
+pub(crate) fn add_timeline(scenario: &mut Scenario, ready: &dyn Ready) {
+    if ready.nature() != Nature::Servers || ready.roles().is_empty() || !scenario.chart.is_empty() {
+        return;
+    }
+    let mut chart = Table::default();
+    for (key, text) in [("name", "timeline"), ("kind", "timeline"), ("title", "The roles in the first run")] {
+        chart.insert(key, Span::default(), Node::unwritten(Value::Text(text.into())));
+    }
+    scenario
+        .chart
+        .push(settings::read(&Node::unwritten(Value::Table(chart))).expect("this is a valid chart"));
 }
 
 /// What a scenario says of one node.

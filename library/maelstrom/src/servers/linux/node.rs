@@ -231,7 +231,7 @@ impl Step<'_> {
         match event {
             tracer::Event::Wrote(path) => self.io.write(path.display().to_string().into()),
             tracer::Event::Syncs { number, path } => {
-                self.io.write(path.display().to_string().into());
+                self.io.persist(path.display().to_string().into());
                 self.io.set_after_sync((SYNC, number));
             }
             tracer::Event::Refused(refusal) => {

@@ -39,15 +39,18 @@ mod overlay;
 pub mod policy;
 mod population;
 mod protocol;
+pub mod raw;
 pub mod ready;
 pub mod refusal;
 pub mod rendezvous;
 pub mod reserved;
+mod run_event;
 mod speed;
 mod stopwatch;
 mod subject;
 mod system_input;
 pub mod testing;
+mod unused_key;
 pub mod users;
 
 pub use blob::{Blob, BlobId, BlobInput, BlobState, Tag};
@@ -63,18 +66,20 @@ pub use input::{CommandId, Input, InputOf, Life, Members, NodeId};
 pub use json::{DEPTH_MAX, Json, JsonError};
 pub use machine::{Machine, Moment, Opening, Page};
 pub use observe::{
-    Findings, Observation, Probe, StateSpan, UNDECLARED_MEMORY, View, Violation, all_follow_one_liar,
+    Findings, NodeCpu, Observation, Probe, StateSpan, UNDECLARED_MEMORY, View, Violation, all_follow_one_liar,
 };
 pub use occasion::{Occasion, Restore};
 pub use overlay::{Overlay, no_overlay};
 pub use population::Population;
 pub use protocol::{Data, LAZY_DELAY, Lane, Never, Protocol, Wire};
+pub use run_event::{Request, RequestOutcome, RunEvent};
 #[doc(hidden)]
 pub use seedbed_settings::splitmix;
 pub use speed::Speed;
 pub use stopwatch::Stopwatch;
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};
 pub use system_input::{SystemInput, SystemOutput};
+pub use unused_key::UnusedKey;
 
 #[doc(inline)]
 pub use seedbed_history as history;

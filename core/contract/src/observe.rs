@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::declared::{Usage, entry};
 use super::{
     ActiveFault, Bar, BarNode, BlobId, BlobState, CommandId, Declared, Life, MetricKind, NodeId, Protocol,
-    Time, unknown_condition,
+    RunEvent, Time, unknown_condition,
 };
 
 /// The whole system at the present moment, as a probe sees it. No node can see this.
@@ -21,6 +21,24 @@ pub trait View<P: Protocol> {
     fn clock(&self, node: NodeId) -> Time;
     /// Returns true if no partition stops messages from `from` to `to`.
     fn linked(&self, from: NodeId, to: NodeId) -> bool;
+
+    /// Returns true if a message from `from` can reach `to` now: they are [`linked`](Self::linked), neither is paused, and the link
+    /// does not lose everything. Partial loss and delays do not count. Whether the nodes are up is for [`is_up`](Self::is_up) to say.
+    fn delivers(&self, from: NodeId, to: NodeId) -> bool {
+        self.linked(from, to)
+    }
+
+    /// Returns true if the node is up, but frozen by a fault.
+    fn is_frozen(&self, node: NodeId) -> bool {
+        let _ = node;
+        false
+    }
+
+    /// The CPU that runs the node's jobs. Only the simulator can tell.
+    fn node_cpu(&self, node: NodeId) -> Option<NodeCpu> {
+        let _ = node;
+        None
+    }
 
     /// Returns true if a fault has replaced the node's disk by an old copy or an empty one since its last start, so
     /// that writes may be gone. Read it when the node starts again.
@@ -73,6 +91,24 @@ pub trait View<P: Protocol> {
     /// Returns true if the node is up.
     fn is_up(&self, node: NodeId) -> bool {
         self.state(node).is_some()
+    }
+}
+
+/// The CPU of a simulated node.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct NodeCpu {
+    /// The number of its cores.
+    pub cores: u32,
+    /// The speed of each core. A job of one second takes half a second at speed 2.
+    pub speed: f64,
+}
+
+impl NodeCpu {
+    /// A CPU with so many cores of this speed.
+    #[must_use]
+    pub const fn new(cores: u32, speed: f64) -> Self {
+        Self { cores, speed }
     }
 }
 
@@ -155,6 +191,9 @@ pub trait Probe<P: Protocol>: Clone + Send {
     /// [`View::is_byzantine`] before it judges a node.
     const SEES_LIARS: bool = false;
 
+    /// Whether the probe gets [`RunEvent::RequestEnded`]. The run then keeps a copy of each command until its request ends.
+    const SEES_REQUESTS: bool = false;
+
     /// Whether the probe gets this notice of a Byzantine node even without [`SEES_LIARS`](Self::SEES_LIARS), because it only measures.
     fn is_measurement(notice: &P::Notice) -> bool {
         let _ = notice;
@@ -170,6 +209,13 @@ pub trait Probe<P: Protocol>: Clone + Send {
     /// `view` shows the system at that moment: for a command, before the node handles it; for notices,
     /// messages and replies, after the step that caused them.
     fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings);
+
+    /// Handles steps, pauses and the ends of requests, on both engines. A probe that wraps another one must pass them on, and take
+    /// over its [`SEES_REQUESTS`](Self::SEES_REQUESTS).
+    #[inline]
+    fn on_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        let _ = (event, view, findings);
+    }
 
     /// A node has taken a step, whose events follow. A probe of a large cluster can then skip the nodes that have not changed.
     ///
@@ -193,6 +239,16 @@ pub trait Probe<P: Protocol>: Clone + Send {
     /// A probe that wraps another one must pass the question on.
     fn not_judged(&self, check: &str, view: &dyn View<P>) -> Option<String> {
         let _ = (check, view);
+        None
+    }
+
+    /// How often a check or a condition could have failed in this run, such as the number of deletions for "nothing deleted returns".
+    /// Seedbed asks after [`Observation::End`]. A probe that wraps another one must pass the question on.
+    ///
+    /// With 0 cases, a check has not held. It is *not judged* if the scenario names it, and otherwise *not exercised*, which is no
+    /// warning. [`not_judged`](Self::not_judged) may say what was missing. `None` means that the probe does not count.
+    fn cases(&self, check: &str) -> Option<u64> {
+        let _ = check;
         None
     }
 

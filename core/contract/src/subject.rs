@@ -1,8 +1,9 @@
 //! The description of a protocol that Seedbed needs to run experiments and real nodes with it.
 
 use super::policy::{Decision, Meter, Policies, Scope};
+use super::raw::RawWriter;
 use super::ready::Claim;
-use super::{Blob, BlobId, Client, Dice, Duration, FaultKind, NodeId, Probe, Protocol, Time};
+use super::{Blob, BlobId, Client, Dice, Duration, FaultKind, NodeId, Probe, Protocol, Time, UnusedKey};
 use crate::distribution::Files;
 use crate::history::Operation;
 use crate::settings::{Problem, Setting};
@@ -48,6 +49,12 @@ pub trait Subject: Protocol {
     /// A message for the user that names the wrong parameter, such as "`copies` must not exceed the number of
     /// nodes".
     fn config(settings: &Self::Settings, nodes: u32) -> Result<Self::Config, String>;
+
+    /// The keys that have no effect with these parameters. A scenario that sets one of them gets a warning.
+    fn unused_keys(settings: &Self::Settings, nodes: u32) -> Vec<UnusedKey> {
+        let _ = (settings, nodes);
+        Vec::new()
+    }
 
     /// Declares the decisions for which `[policy]` can name a [policy](super::policy). By default, there are none.
     fn decisions() -> Vec<Decision> {
@@ -125,6 +132,12 @@ pub trait Subject: Protocol {
         Vec::new()
     }
 
+    /// Makes the writer of the protocol's own [raw tables](super::raw), for one run of `seedbed replay --raw`.
+    fn raw_writer(config: &Self::Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {
+        let _ = (config, nodes);
+        None
+    }
+
     /// Declares the safety properties that no run may violate, for example
     /// `Check { name: "one-leader", about: "no term has two leaders" }`. The probe looks for violations and
     /// reports them with [`Findings::violation`](super::Findings::violation).
@@ -200,6 +213,18 @@ pub trait Subject: Protocol {
     /// `None` means that this client sends no more commands; by default, clients send none.
     fn command(load: &Self::Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Self::Command> {
         let _ = (load, turn, dice);
+        None
+    }
+
+    /// The nodes that can serve these commands, if not all can. A workload without `to` sends each command to one of them.
+    fn serving_nodes(config: &Self::Config, load: &Self::Load, nodes: u32) -> Option<Vec<NodeId>> {
+        let _ = (config, load, nodes);
+        None
+    }
+
+    /// The kind of a command in charts and raw tables, such as `read`. By default, the name of its variant.
+    fn command_kind(command: &Self::Command) -> Option<&'static str> {
+        let _ = command;
         None
     }
 
@@ -287,6 +312,13 @@ pub trait Subject: Protocol {
     fn answer(reply: &Self::Reply) -> Answer {
         let _ = reply;
         Answer::Done
+    }
+
+    /// Why a reply is a failure, in a few words such as "the disk is full". Reports count equal reasons, so leave out names and
+    /// numbers. By default, the name of the reply's variant.
+    fn failure_reason(reply: &Self::Reply) -> Option<String> {
+        let _ = reply;
+        None
     }
 
     /// Names the operation that a command is, such as a write to a key, and with a reply what came of it. A scenario can

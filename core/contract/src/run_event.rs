@@ -1,0 +1,108 @@
+//! What a probe sees besides an [`Observation`](crate::Observation): steps, pauses, and requests as their clients see them.
+
+use super::{CommandId, NodeId, Protocol, Time};
+
+/// An event for [`Probe::on_event`](crate::Probe::on_event). `seedbed explore` has no time and no clients, and sends none.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum RunEvent<'a, P: Protocol> {
+    /// The first event of a run, before any observation. A probe that does not get it gets no other `RunEvent` either, and should
+    /// leave the metrics that need them without a value.
+    Began {
+        /// The end of the warm-up, or zero.
+        measured_from: Time,
+    },
+    /// A node has taken a step, with or without effects. The view shows its new state, and the step's observations follow.
+    Stepped {
+        /// The node.
+        node: NodeId,
+    },
+    /// A node is frozen. It keeps its state, and takes no step until it resumes or goes down.
+    Paused {
+        /// The node.
+        node: NodeId,
+    },
+    /// A paused node runs again. A pause that ends with a crash has no such event.
+    Resumed {
+        /// The node.
+        node: NodeId,
+    },
+    /// The outcome of a request of `[workload]` is certain. Only a probe with [`SEES_REQUESTS`](crate::Probe::SEES_REQUESTS) gets this.
+    ///
+    /// Each request has one such event; those that are still open come just before the end of the run. A reply may still be on its way
+    /// to the client, so the events are not sorted by [`Request::ended`].
+    RequestEnded {
+        /// Its client, times and outcome.
+        request: &'a Request,
+        /// What the client asked for.
+        command: &'a P::Command,
+        /// The last reply that reached the client.
+        reply: Option<&'a P::Reply>,
+    },
+}
+
+// A derive would demand `P: Copy`.
+impl<P: Protocol> Clone for RunEvent<'_, P> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<P: Protocol> Copy for RunEvent<'_, P> {}
+
+/// One operation of a client, with all its attempts.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct Request {
+    /// The ID of its command. A client that retries gives each attempt another ID.
+    pub id: CommandId,
+    /// The position of its `[[workload]]`, from 0.
+    pub workload: u32,
+    /// The client within that workload, as in [`Turn::client`](crate::Turn::client).
+    pub client: u64,
+    /// The node to which the last attempt went.
+    pub node: Option<NodeId>,
+    /// When the client sent it.
+    pub began: Time,
+    /// When the client learns the outcome, or gives up. For an open request, the end of the run.
+    pub ended: Time,
+    /// What became of it.
+    pub outcome: RequestOutcome,
+    /// False if it began in the warm-up, whenever it ended.
+    pub is_measured: bool,
+}
+
+impl Request {
+    /// An open, measured request of the first client.
+    #[must_use]
+    pub const fn new(id: CommandId, began: Time) -> Self {
+        let outcome = RequestOutcome::Open;
+        Self { id, workload: 0, client: 0, node: None, began, ended: began, outcome, is_measured: true }
+    }
+}
+
+/// What became of a [`Request`].
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+#[non_exhaustive]
+pub enum RequestOutcome {
+    /// The client got what it asked for.
+    Succeeded,
+    /// A reply said that it failed, or a stateful client decided so.
+    Failed,
+    /// The node was down.
+    NodeDown,
+    /// `workload.to` selected no node.
+    NoTarget,
+    /// The client gave up waiting.
+    TimedOut,
+    /// The client was still waiting when the run ended.
+    Open,
+}
+
+impl RequestOutcome {
+    /// Whether the metric `failed` counts the request.
+    #[must_use]
+    pub const fn is_failure(self) -> bool {
+        !matches!(self, Self::Succeeded | Self::Open)
+    }
+}

@@ -1,0 +1,27 @@
+//! Keys of a scenario that have no effect with its other settings.
+
+/// A key that a protocol ignores: see [`Subject::unused_keys`](crate::Subject::unused_keys).
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct UnusedKey {
+    /// The path of a key or a table in the scenario, such as `params.quorum` or `overlay`.
+    pub path: &'static str,
+    /// The cause, as a clause: "only `validation = \"adaptive\"` reads it".
+    pub reason: String,
+    /// Whether only the real engine ignores it.
+    pub is_only_real: bool,
+}
+
+impl UnusedKey {
+    /// A key that has no effect on either engine.
+    #[must_use]
+    pub fn new(path: &'static str, reason: impl Into<String>) -> Self {
+        Self { path, reason: reason.into(), is_only_real: false }
+    }
+
+    /// A key that has an effect only in the simulator.
+    #[must_use]
+    pub fn on_real_engine(path: &'static str, reason: impl Into<String>) -> Self {
+        Self { path, reason: reason.into(), is_only_real: true }
+    }
+}

@@ -96,6 +96,12 @@ pub use seedbed_settings::{
     __wrong_field,
 };
 
+/// For the other crates of this workspace only.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::ready::judge::ready_cases;
+}
+
 /// The older name of [`MetricKind`].
 #[deprecated = "use `MetricKind`"]
 pub type Yield = MetricKind;

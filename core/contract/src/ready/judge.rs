@@ -29,6 +29,35 @@ pub struct Judge {
     is_healed: bool,
     is_asked_after_healing: bool,
     has_progressed: bool,
+    cases: Cases,
+}
+
+/// How often each built-in check could have failed. The first value of a key and the first item of a reader cannot be wrong.
+#[derive(Clone, Copy, Debug, Default)]
+struct Cases {
+    compared_entries: u64,
+    compared_values: u64,
+    leaders: u64,
+    later_items: u64,
+    commands_before_healing: u64,
+}
+
+/// How often a built-in check or condition could have failed so far. `None` if the protocol, which declares these checks, has no
+/// built-in one of that name.
+#[must_use]
+pub fn ready_cases(judge: &Judge, name: &str, declared: &[Check]) -> Option<u64> {
+    let Judge { cases, has_converged, has_answered, has_progress, .. } = *judge;
+    match declared.iter().find(|check| check.name == name) {
+        Some(&SAME_ENTRIES) => Some(cases.compared_entries),
+        Some(&AGREEMENT) => Some(cases.compared_values),
+        Some(&ONE_LEADER_PER_TERM) => Some(cases.leaders),
+        Some(&NO_GAPS) => Some(cases.later_items),
+        _ if has_answered && name == ANSWERED.name => Some(cases.commands_before_healing),
+        // These two are false until something happens, so each run can violate them.
+        _ if has_converged && name == CONVERGED.name => Some(1),
+        _ if has_progress && name == PROGRESS.name => Some(1),
+        _ => None,
+    }
 }
 
 /// Something that has one permanent value.
@@ -110,6 +139,7 @@ impl Judge {
                 self.decide(Key::Other { key, topic }, Decided { value: claimed(value), by }, now, findings)
             }
             Claim::Feed { reader, position } => {
+                self.cases.later_items += u64::from(self.feeds.contains_key(&reader));
                 let highest = self.feeds.entry(reader).or_insert(position);
                 if position > highest.saturating_add(1) {
                     findings.violation(NO_GAPS.name, now, || {
@@ -130,10 +160,18 @@ impl Judge {
             "the built-in checks compare at most {KEYS_MAX} keys: shorten the run"
         );
         let keeps_text = self.decided.len() < TEXTS_MAX;
+        let mut is_compared = true;
         let first = &*self.decided.entry(key).or_insert_with(|| {
+            is_compared = false;
             let text = if keeps_text { new.value.text.clone() } else { None };
             Decided { value: Claimed { number: new.value.number, text }, by: new.by }
         });
+        match key {
+            Key::Position(_) => self.cases.compared_entries += u64::from(is_compared),
+            Key::Other { .. } => self.cases.compared_values += u64::from(is_compared),
+            // In a correct run, each term is claimed only once.
+            Key::Term(_) => self.cases.leaders += 1,
+        }
         if first.value == new.value {
             return;
         }
@@ -175,6 +213,7 @@ impl Judge {
         let is_needed =
             if self.is_healed { self.has_progress && !self.has_progressed } else { self.has_answered };
         self.is_asked_after_healing |= self.is_healed;
+        self.cases.commands_before_healing += u64::from(!self.is_healed);
         if is_needed {
             self.open.insert(id, OpenCommand { node, since: now, is_after_healing: self.is_healed });
         }

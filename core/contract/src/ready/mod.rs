@@ -4,7 +4,7 @@
 //! [`Subject::conditions`](crate::Subject::conditions). [`Subject::claim`](crate::Subject::claim) says which [`Claim`] each of
 //! its notices makes, and Seedbed compares the claims of all nodes.
 
-mod judge;
+pub(crate) mod judge;
 #[cfg(test)]
 mod tests;
 mod text;

@@ -11,15 +11,48 @@ use serde::{Deserialize, Serialize};
 const WORD: &str = "remarks of the run";
 /// The most warnings that one run keeps.
 const WARNINGS_MAX: usize = 20;
+/// The most characters of a reason.
+const REASON_MAX: usize = 1_000;
 
 #[derive(Default, Deserialize, Serialize)]
 pub(crate) struct Remarks {
     /// The checks and conditions that were not judged, each with the reason.
     pub(crate) unjudged: BTreeMap<String, String>,
+    /// Those of them that had no case.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) unexercised: BTreeSet<String>,
     pub(crate) warnings: BTreeSet<String>,
     /// Those warnings that come from [`warn_of_omission`].
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) omissions: BTreeSet<String>,
+}
+
+/// Why a check without a violation has not held in a run.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) enum Gap {
+    /// Nothing could have violated it. The text says what was missing.
+    NoCase(String),
+    /// It may have been violated unseen, for this reason.
+    Doubt(String),
+}
+
+/// Notes the gaps of checks. The first gap of each counts, and a violation counts more.
+pub(crate) fn note_gaps(findings: &mut Findings, gaps: Vec<(&str, Gap)>) {
+    if gaps.is_empty() {
+        return;
+    }
+    Remarks::change(findings, |remarks| {
+        for (check, gap) in gaps {
+            if remarks.unjudged.contains_key(check) {
+                continue;
+            }
+            if matches!(gap, Gap::NoCase(_)) {
+                remarks.unexercised.insert(check.into());
+            }
+            let (Gap::NoCase(reason) | Gap::Doubt(reason)) = gap;
+            remarks.unjudged.insert(check.into(), reason.chars().take(REASON_MAX).collect());
+        }
+    });
 }
 
 thread_local! {
@@ -77,17 +110,11 @@ impl Remarks {
 
 /// The checks and conditions that a run could not judge.
 pub mod unjudged {
-    use super::{BTreeMap, Findings, Remarks};
-
-    /// The most characters of a reason.
-    const REASON_MAX: usize = 1_000;
+    use super::{BTreeMap, Findings, Gap, Remarks, note_gaps};
 
     /// Says that a check was not judged. The first reason counts, and a violation counts more.
     pub fn note(findings: &mut Findings, check: &str, reason: impl Into<String>) {
-        let reason = reason.into().chars().take(REASON_MAX).collect();
-        Remarks::change(findings, |remarks| {
-            remarks.unjudged.entry(check.into()).or_insert(reason);
-        });
+        note_gaps(findings, vec![(check, Gap::Doubt(reason.into()))]);
     }
 
     /// Their names, each with the reason.

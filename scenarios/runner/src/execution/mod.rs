@@ -1,6 +1,7 @@
 //! One run of a plan with one seed, from its first event to its outcome.
 
 pub(crate) mod branches;
+mod cases;
 pub(crate) mod coarse_relay;
 pub(crate) mod conditions;
 pub(crate) mod details;

@@ -15,7 +15,7 @@ use super::policy_meters::PolicyMeters;
 use super::prepared_run::PreparedRun;
 use super::probes::Probes;
 use crate::common::monitor::Monitor;
-use crate::common::remarks::{add_warning, unjudged};
+use crate::common::remarks::add_warning;
 use crate::common::run_failure::RunFailure;
 use crate::plan::metrics::{EVERY_RUN, open_commands};
 use crate::workload::agenda::FIRST_ID;
@@ -217,18 +217,9 @@ impl<P: Subject> Observer<P> {
         let is_end = matches!(what, Observation::End);
         self.probe.observe(what, view, &mut self.findings);
         if is_end {
-            self.note_unjudged(view);
+            self.probe.note_gaps(&self.checks_and_conditions, view, &mut self.findings);
             if let Some(policies) = &self.policies {
                 policies.warn_of_unasked(&mut self.findings);
-            }
-        }
-    }
-
-    #[cold]
-    fn note_unjudged(&mut self, view: &dyn View<P>) {
-        for name in self.checks_and_conditions.iter() {
-            if let Some(reason) = self.probe.not_judged(name, view) {
-                unjudged::note(&mut self.findings, name, reason);
             }
         }
     }

@@ -147,7 +147,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
         for (name, was_judged) in self.promises.iter().zip(&self.was_judged) {
             if !was_judged.load(Ordering::Relaxed) {
                 probe.declared = Some(self.declared.clone());
-                was_judged.fetch_or(probe.not_judged(name, view).is_none(), Ordering::Relaxed);
+                was_judged.fetch_or(probe.gap(name, view).is_none(), Ordering::Relaxed);
             }
         }
     }

@@ -1,0 +1,38 @@
+//! Whether a run had anything to judge a check by. A check that could not have failed has not held.
+
+use seedbed_contract::__private::ready_cases;
+use seedbed_contract::ready::LINEARIZABLE;
+use seedbed_contract::{Findings, Probe, Subject, View};
+
+use super::probes::Probes;
+use crate::common::remarks::{Gap, note_gaps};
+
+/// The reason for a check without cases whose probe gives none.
+const NO_CASE: &str = "nothing happened that could have violated it";
+
+impl<P: Subject> Probes<P> {
+    /// What keeps a check or a condition from having held, apart from violations.
+    pub(crate) fn gap(&self, check: &str, view: &dyn View<P>) -> Option<Gap> {
+        let reason = self.not_judged(check, view);
+        if self.cases(check) == Some(0) {
+            return Some(Gap::NoCase(reason.unwrap_or_else(|| NO_CASE.into())));
+        }
+        reason.map(Gap::Doubt)
+    }
+
+    /// Notes the gaps of these checks and conditions, after the end of the run.
+    #[cold]
+    pub(super) fn note_gaps(&self, checks: &[&'static str], view: &dyn View<P>, findings: &mut Findings) {
+        let gaps = checks.iter().filter_map(|check| Some((*check, self.gap(check, view)?)));
+        note_gaps(findings, gaps.collect());
+    }
+
+    fn cases(&self, name: &str) -> Option<u64> {
+        let declared = self.declared.as_ref().map_or(&[][..], |declared| &declared.checks);
+        // The recorder of the history counts these cases.
+        if name == LINEARIZABLE.name && declared.contains(&LINEARIZABLE) {
+            return None;
+        }
+        ready_cases(&self.ready, name, declared).or_else(|| self.own.cases(name))
+    }
+}

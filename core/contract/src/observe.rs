@@ -349,13 +349,14 @@ impl Findings {
     }
 
     /// Sets a metric that is declared with `Metric::number` to one total divided by another, such as busy time by time. If
-    /// the scenario has a warm-up, both count from its end. Does nothing if the second one is 0.
+    /// the scenario has a warm-up, both count from its end. The metric has no value if the second one is 0.
     #[track_caller]
     pub fn ratio(&mut self, metric: &'static str, part: f64, whole: f64) {
         if whole > 0.0 {
             self.number(metric, part / whole);
-            self.ratios.insert(metric, (part, whole));
         }
+        // A warm-up may end with a part and no whole, such as messages before the first task. That part must be left out, too.
+        self.ratios.insert(metric, (part, whole));
     }
 
     /// Adds to a metric that is declared with `Metric::number`. It starts at 0.

@@ -10,18 +10,21 @@ pub struct UnusedKey {
     pub reason: String,
     /// Whether only the real engine ignores it.
     pub is_only_real: bool,
+    /// Keys outside `[params]` that may give it an effect again. A scenario that sets one of them gets no warning. A key of
+    /// `[policy]` counts only if it names a custom policy.
+    pub unless: &'static [&'static str],
 }
 
 impl UnusedKey {
     /// A key that has no effect on either engine.
     #[must_use]
     pub fn new(path: &'static str, reason: impl Into<String>) -> Self {
-        Self { path, reason: reason.into(), is_only_real: false }
+        Self { path, reason: reason.into(), is_only_real: false, unless: &[] }
     }
 
     /// A key that has an effect only in the simulator.
     #[must_use]
     pub fn on_real_engine(path: &'static str, reason: impl Into<String>) -> Self {
-        Self { path, reason: reason.into(), is_only_real: true }
+        Self { path, reason: reason.into(), is_only_real: true, unless: &[] }
     }
 }

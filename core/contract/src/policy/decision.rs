@@ -23,6 +23,8 @@ pub struct Decision {
     pub ready_made: Vec<Definition>,
     /// See [`local`](Self::local).
     pub is_local: bool,
+    /// What the terminal says if a scenario chooses no policy, for a default that changes results more than users expect.
+    pub default_note: Option<&'static str>,
 }
 
 /// A policy that a protocol has itself.
@@ -57,6 +59,7 @@ impl Decision {
             tuned_by: Vec::new(),
             ready_made: Vec::new(),
             is_local: false,
+            default_note: None,
         }
     }
 

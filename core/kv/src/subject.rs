@@ -85,6 +85,15 @@ impl MachineSubject for Store {
         Some((FORWARD, wrong))
     }
 
+    fn is_case(_: &str, query: &Query) -> bool {
+        matches!(query, Query::Changes { .. })
+    }
+
+    fn failure_reason(answer: &Answer) -> Option<String> {
+        let Answer::Refused(limit) = answer else { return None };
+        Some(limit.to_string())
+    }
+
     fn is_failure(answer: &Answer) -> bool {
         matches!(answer, Answer::Refused(_))
     }

@@ -37,7 +37,9 @@
 //! - All replicas save their state at the same entries, and compare its hash. One that differs from the majority stops.
 
 mod apply;
+mod availability;
 mod blocks;
+mod cases;
 mod defence;
 mod disk;
 mod embedded;

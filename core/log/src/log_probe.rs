@@ -1,8 +1,9 @@
 //! Checks the safety properties of Raft for a log inside another protocol.
 
-use seedbed_contract::{Findings, Machine, NodeId, Observation, Time, View};
+use seedbed_contract::{Findings, Machine, NodeCpu, NodeId, Observation, Time, View};
 use seedbed_core_elections as election;
 
+use super::cases::Cases;
 use super::embedding::EmbedsLog;
 use super::group::Group;
 use super::messages::Notice;
@@ -11,8 +12,8 @@ use super::probe::GroupProbe;
 /// Watches the [`Embedded`](super::Embedded) log of a protocol, as a part of that protocol's probe.
 ///
 /// The protocol declares [`PROMISES`](super::PROMISES) among its checks and [`CONDITIONS`](super::CONDITIONS) among its
-/// conditions. Its probe passes on every observation, every condition that it does not know, and `not_judged`. The
-/// metrics of the log are left out, because the protocol has its own.
+/// conditions. Its probe passes on every observation, every condition that it does not know, `cases` and `not_judged`. The
+/// metrics of the log are left out, because the protocol has its own. So it needs no `RunEvent`.
 ///
 /// A [volatile](super::Config::volatile) log is not judged: it has neither a second replica nor a disk.
 #[derive(Clone, Debug)]
@@ -66,6 +67,15 @@ impl<M: Machine> LogProbe<M> {
                 .iter()
                 .any(|own| own.name == check)
                 .then(|| "no node has kept a log on disk".into()),
+        }
+    }
+
+    /// See [`Probe::cases`](seedbed_contract::Probe::cases). `None` for a name that the log does not have.
+    #[must_use]
+    pub fn cases(&self, check: &str) -> Option<u64> {
+        match &self.watched {
+            Some(watched) => watched.probe.cases_of_log(check),
+            None => Cases::default().of(check),
         }
     }
 
@@ -201,6 +211,18 @@ impl<P: EmbedsLog> View<Group<P::Machine>> for Logs<'_, P> {
 
     fn linked(&self, from: NodeId, to: NodeId) -> bool {
         self.view.linked(from, to)
+    }
+
+    fn delivers(&self, from: NodeId, to: NodeId) -> bool {
+        self.view.delivers(from, to)
+    }
+
+    fn is_frozen(&self, node: NodeId) -> bool {
+        self.view.is_frozen(node)
+    }
+
+    fn node_cpu(&self, node: NodeId) -> Option<NodeCpu> {
+        self.view.node_cpu(node)
     }
 
     fn lost_data(&self, node: NodeId) -> bool {

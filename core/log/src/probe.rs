@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, Stopwatch, Time, View,
+    Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, RunEvent, Stopwatch, Time, View,
     all_follow_one_liar, unknown_condition,
 };
 use seedbed_core_elections as election;
 use seedbed_core_elections::raft::{self, Position};
 
+use super::availability::Availability;
+use super::cases::Cases;
 use super::embedding::MessageOf;
 use super::entry::Shared;
 use super::group::Group;
@@ -29,7 +31,8 @@ pub const METRICS: &[Metric] = &[
     Metric::samples(
         "unavailable_ms",
         "ms",
-        "each interval without a leader, the one before the first leader included",
+        "each interval without a leader that can reach a majority, the one before the first leader included; partial \
+         loss and slow links do not count",
     ),
     Metric::total("elections", "", "campaigns that nodes started"),
     Metric::total("leader_changes", "", "how often a node became leader, not counting the first time"),
@@ -95,11 +98,13 @@ pub struct GroupProbe<M: Machine> {
     /// The questions that have no answer yet, if the machine has safety properties for its answers.
     queries: OrderedMap<CommandId, M::Query>,
     leader: Option<NodeId>,
-    /// Whether any node has led yet.
-    has_had_leader: bool,
+    cases: Cases,
+    /// The answers that each safety property of the machine has judged.
+    judged_answers: OrderedMap<&'static str, u64>,
     /// Whether the run has healed without a minority of its nodes.
     is_minority_down: bool,
-    unavailable: Stopwatch<()>,
+    /// None if the probe is not told of pauses.
+    availability: Option<Availability>,
     election: Stopwatch<()>,
     /// The checks that could not be judged, each with the reason.
     unjudged: OrderedMap<&'static str, &'static str>,
@@ -165,23 +170,72 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
                 let query = self.queries.remove(&id);
                 let Outcome::Done { index, answer } = reply else { return self.look(node, view, findings) };
                 self.answered(node, *index, view, findings);
-                if let Some((check, wrong)) = query.and_then(|query| M::judge(&query, answer)) {
-                    findings.violation(check, view.now(), || format!("{node} {wrong}"));
+                if let Some(query) = query {
+                    self.judge_answer(node, &query, answer, view.now(), findings);
                 }
             }
-            other => self.watch(other, view, findings),
+            Observation::Sent { .. } | Observation::Command { .. } => self.watch(what, view, findings),
+            other => {
+                if let Some(availability) = &mut self.availability {
+                    match other {
+                        Observation::End => availability.finish(view, findings),
+                        _ => availability.review(view, findings),
+                    }
+                }
+                self.watch(other, view, findings);
+            }
+        }
+    }
+
+    #[inline]
+    fn on_event(
+        &mut self,
+        event: RunEvent<'_, Group<M>>,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
+        if matches!(event, RunEvent::Began { .. } | RunEvent::Paused { .. } | RunEvent::Resumed { .. }) {
+            self.availability.get_or_insert_with(Availability::new).review(view, findings);
         }
     }
 
     fn not_judged(&self, check: &str, _: &dyn View<Group<M>>) -> Option<String> {
-        if self.ever_committed == 0 && M::PROMISES.iter().any(|own| own.name == check) {
-            return Some("no entry was committed".into());
+        match self.cases_of_machine(check) {
+            Some(0) if self.ever_committed == 0 => Some("no entry was committed".into()),
+            Some(0) => Some("no query that it judges was answered".into()),
+            _ => self.why_not_judged(check),
         }
-        self.why_not_judged(check)
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        self.cases_of_machine(check).or_else(|| self.cases_of_log(check))
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Group<M>>) -> bool {
         self.is_waived(condition) || Self::is_met(condition, view)
+    }
+}
+
+impl<M: MachineSubject> GroupProbe<M> {
+    fn judge_answer(
+        &mut self,
+        node: NodeId,
+        query: &M::Query,
+        answer: &M::Answer,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        for check in M::PROMISES.iter().filter(|check| M::is_case(check.name, query)) {
+            *self.judged_answers.entry(check.name).or_insert(0) += 1;
+        }
+        if let Some((check, wrong)) = M::judge(query, answer) {
+            findings.violation(check, now, || format!("{node} {wrong}"));
+        }
+    }
+
+    fn cases_of_machine(&self, check: &str) -> Option<u64> {
+        let answers = if self.ever_committed == 0 { None } else { self.judged_answers.get(check) };
+        M::PROMISES.iter().any(|own| own.name == check).then(|| answers.copied().unwrap_or(0))
     }
 }
 
@@ -202,9 +256,10 @@ impl<M: Machine> GroupProbe<M> {
             noted: vec![Noted { durable: None, underway: None }; nodes as usize],
             queries: OrderedMap::new(),
             leader: None,
-            has_had_leader: false,
+            cases: Cases::default(),
+            judged_answers: OrderedMap::new(),
             is_minority_down: false,
-            unavailable: Stopwatch::new("unavailable_ms"),
+            availability: None,
             election: Stopwatch::new("election_ms"),
             unjudged: OrderedMap::new(),
         }
@@ -217,9 +272,6 @@ impl<M: Machine> GroupProbe<M> {
         view: &dyn View<Group<M>>,
         findings: &mut Findings,
     ) {
-        if !self.has_had_leader {
-            self.unavailable.begin((), Time::ZERO, findings);
-        }
         match what {
             Observation::Sent { from, to, message } => {
                 if matches!(message, Message::Returned) {
@@ -284,19 +336,12 @@ impl<M: Machine> GroupProbe<M> {
         if self.losses.has_excused(check) {
             return Some("an old copy of a disk, or a majority of empty ones, has forked the log".into());
         }
-        let reason = match check {
-            "election-safety" | "append-only" | "log-matching" | "successor-caught-up"
-                if !self.has_had_leader =>
-            {
-                "no node became leader"
-            }
-            "leader-completeness" | "state-machine-safety" | "nothing-lost" if self.ever_committed == 0 => {
-                "no entry was committed"
-            }
-            "one-vote" if !self.has_had_leader && self.votes.is_empty() => "no node has voted",
-            _ => *self.unjudged.get(check)?,
-        };
-        Some(reason.into())
+        self.cases.why_none(check).or_else(|| self.unjudged.get(check).copied()).map(String::from)
+    }
+
+    /// How often a check or a condition of the log could have failed.
+    pub(super) fn cases_of_log(&self, check: &str) -> Option<u64> {
+        self.cases.of(check)
     }
 
     /// Whether one of the [`CONDITIONS`] holds.
@@ -323,7 +368,9 @@ impl<M: Machine> GroupProbe<M> {
             Notice::Election(election::Notice::Leading { term }) => {
                 self.on_leading(node, *term, view, findings)
             }
-            Notice::Election(election::Notice::SteppedDown { .. }) => self.lose(node, view.now(), findings),
+            Notice::Election(election::Notice::SteppedDown { .. }) if self.leader == Some(node) => {
+                self.leader = None
+            }
             Notice::Election(election::Notice::Campaigning { .. }) => findings.add("elections", 1.0),
             Notice::Checkpoint { .. } => findings.add("checkpoints", 1.0),
             Notice::Installed { .. } => findings.add("installed", 1.0),
@@ -350,17 +397,17 @@ impl<M: Machine> GroupProbe<M> {
                 format!("{node} becomes leader in term {term}, as {other} did")
             });
         }
-        if self.leaders.len() > 1 {
+        self.cases.leaders += 1;
+        if self.cases.leaders > 1 {
             findings.add("leader_changes", 1.0);
         }
-        self.unavailable.end(&(), now, findings);
         self.election.end(&(), now, findings);
-        self.has_had_leader = true;
         self.leader = Some(node);
         let Some(state) = view.state(node) else { return };
         // A leader of an earlier term, whose votes arrive late, need not have them.
         let is_earlier = |(_, (_, in_term)): &(&u64, &(u64, u64))| *in_term < term;
         let earlier = self.committed.iter().rfind(is_earlier).map(|(index, (of_term, _))| (*index, *of_term));
+        self.cases.later_leaders += u64::from(earlier.is_some());
         if let Some((index, committed)) = earlier
             && index > state.log.base().index
             && state.log.term(index) != Some(committed)
@@ -373,6 +420,7 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     fn vote(&mut self, term: u64, node: NodeId, to: NodeId, now: Time, findings: &mut Findings) {
+        self.cases.votes += 1;
         let first = *self.votes.entry((term, node)).or_insert(to);
         if first != to && !self.losses.excuses("one-vote", now) {
             findings
@@ -384,9 +432,10 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// A node that starts in an earlier term than it has stored is free to vote again.
-    fn check_term(&self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn check_term(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let Some(state) = view.state(node).filter(|state| !state.config.is_volatile) else { return };
         let (term, stored) = (state.term(), self.losses.term_of(node));
+        self.cases.votes += u64::from(stored > 0);
         if term < stored {
             findings.violation("one-vote", view.now(), || {
                 format!("{node} starts in term {term}, and has forgotten its vote of term {stored}")
@@ -403,6 +452,7 @@ impl<M: Machine> GroupProbe<M> {
         view: &dyn View<Group<M>>,
         findings: &mut Findings,
     ) {
+        self.cases.handovers += 1;
         if let (Some(leader), Some(successor)) = (view.state(from), view.state(to))
             && let (last, has) = (leader.log.last(), successor.log.last())
             && successor.term() == term
@@ -422,13 +472,6 @@ impl<M: Machine> GroupProbe<M> {
                     has.index, last.index
                 )
             });
-        }
-    }
-
-    fn lose(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
-        if self.leader == Some(node) {
-            self.leader = None;
-            self.unavailable.begin((), now, findings);
         }
     }
 
@@ -487,8 +530,8 @@ impl<M: Machine> GroupProbe<M> {
         self.losses.disturb(Some(node));
         if self.leader == Some(node) {
             self.election.begin((), now, findings);
+            self.leader = None;
         }
-        self.lose(node, now, findings);
     }
 
     /// Compares the log of a node with all others, as far as it has changed.
@@ -509,7 +552,9 @@ impl<M: Machine> GroupProbe<M> {
             self.losses.set_members(state.members.at(state.commit_index));
         }
         let keeps = state.log.has(seen.last) || seen.last.index <= state.log.base().index;
-        if now.leads.is_some() && seen.leads == now.leads && !keeps {
+        let still_leads = now.leads.is_some() && seen.leads == now.leads;
+        self.cases.appends += u64::from(still_leads);
+        if still_leads && !keeps {
             findings.violation("append-only", view.now(), || {
                 format!(
                     "{node} leads and no longer has its entry {} of term {}",
@@ -563,6 +608,7 @@ impl<M: Machine> GroupProbe<M> {
         let log: &Log<M::Entry> = &state.log;
         for index in from.max(log.base().index) + 1..=log.last().index {
             let (Some(entry), Some(before)) = (log.get(index), log.term(index - 1)) else { continue };
+            let entries_before = self.entries.len();
             let known = self
                 .entries
                 .entry((index, entry.term))
@@ -573,6 +619,7 @@ impl<M: Machine> GroupProbe<M> {
                     format!("the entry {index} of term {} at {node} differs from that of another node, or the one before it", entry.term)
                 });
             }
+            self.cases.matched_entries += u64::from(self.entries.len() == entries_before);
             if self.entries.len() > ENTRIES_MAX {
                 self.entries.pop_first();
             }
@@ -590,6 +637,8 @@ impl<M: Machine> GroupProbe<M> {
         for index in from.max(state.log.base().index) + 1..=state.commit_index {
             let Some(term) = state.log.term(index) else { continue };
             let (known, _) = *self.committed.entry(index).or_insert((term, state.term()));
+            self.cases.commits += 1;
+            self.cases.matched_commits += u64::from(index <= self.ever_committed);
             self.ever_committed = self.ever_committed.max(index);
             if known != term && !self.losses.excuses("state-machine-safety", view.now()) {
                 findings.violation("state-machine-safety", view.now(), || {
@@ -630,7 +679,9 @@ impl<M: Machine> GroupProbe<M> {
         let committed = self.committed.last_key_value().map_or(0, |(index, _)| *index);
         findings.number("committed", committed as f64);
         self.election.give_up_all(view.now(), findings);
-        self.unavailable.give_up_all(view.now(), findings);
+        for total in METRICS.iter().filter(|metric| metric.is_total) {
+            findings.add(total.name, 0.0);
+        }
         if !self.losses.reaches(self.told) && live(view).all(|(_, state)| state.log.last().index < self.told)
         {
             self.unjudged.insert(
@@ -680,10 +731,13 @@ fn latest_leader<M: Machine>(view: &dyn View<Group<M>>) -> Option<(NodeId, &Grou
 
 fn has_leader<M: Machine>(view: &dyn View<Group<M>>) -> bool {
     latest_leader(view).is_some_and(|(leader, leading)| {
-        live(view)
-            .filter(|(node, _)| {
-                leading.members().contains(*node) && view.linked(leader, *node) && view.linked(*node, leader)
-            })
-            .all(|(_, state)| state.leader() == Some(leader) && state.term() == leading.term())
+        !view.is_frozen(leader)
+            && live(view)
+                .filter(|(node, _)| {
+                    leading.members().contains(*node)
+                        && view.delivers(leader, *node)
+                        && view.delivers(*node, leader)
+                })
+                .all(|(_, state)| state.leader() == Some(leader) && state.term() == leading.term())
     }) || all_follow_one_liar(view, Group::leader)
 }

@@ -2,10 +2,13 @@
 
 use seedbed_contract::history::Operation;
 use seedbed_contract::settings::Setting;
-use seedbed_contract::{Answer, Check, Dice, FaultKind, Gauge, Machine, Metric, Never, Subject, Turn};
+use seedbed_contract::{
+    Answer, Check, Dice, FaultKind, Gauge, Machine, Metric, Never, Subject, Turn, UnusedKey,
+};
 
 use super::{
     CONDITIONS, Command, Config, Group, GroupProbe, METRICS, Notice, Outcome, PROMISES, Parameters, ROLES,
+    Refusal,
 };
 
 /// Describes a machine to Seedbed. [`Group<Self>`](Group) is then a [`Subject`] with the safety properties, metrics and roles
@@ -70,6 +73,18 @@ pub trait MachineSubject: Machine<Output = Never> {
         None
     }
 
+    /// Whether the answer to this query can violate this safety property. By default, each one can.
+    fn is_case(check: &str, query: &Self::Query) -> bool {
+        let _ = (check, query);
+        true
+    }
+
+    /// Why an answer is a [failure](Self::is_failure), in a few words without names and numbers.
+    fn failure_reason(answer: &Self::Answer) -> Option<String> {
+        let _ = answer;
+        None
+    }
+
     /// Whether an answer means failure to the client. By default, none does.
     fn is_failure(answer: &Self::Answer) -> bool {
         let _ = answer;
@@ -90,6 +105,14 @@ impl<M: MachineSubject> Subject for Group<M> {
     fn config(settings: &M::Settings, nodes: u32) -> Result<Self::Config, String> {
         let (parameters, rules) = M::rules(settings);
         Config::new(parameters, nodes, rules)
+    }
+
+    fn unused_keys(settings: &M::Settings, _: u32) -> Vec<UnusedKey> {
+        let (parameters, _) = M::rules(settings);
+        match parameters.lease {
+            true => Vec::new(),
+            false => vec![UnusedKey::new("params.drift_ppm", "only `lease = true` reads it")],
+        }
     }
 
     fn metrics() -> Vec<Metric> {
@@ -148,11 +171,48 @@ impl<M: MachineSubject> Subject for Group<M> {
         M::promises_linearizability(load)
     }
 
+    fn command_kind(command: &Self::Command) -> Option<&'static str> {
+        Some(match command {
+            Command::Change { .. } => "write",
+            Command::Query(_) => "read",
+            Command::ReadLocal(_) => "local-read",
+            Command::Members(_) => "members",
+            Command::Status => "status",
+            Command::Transfer(_) => "transfer",
+        })
+    }
+
+    fn failure_reason(reply: &Self::Reply) -> Option<String> {
+        match reply {
+            Outcome::Refused(refusal) => Some(short_reason(*refusal).into()),
+            Outcome::Done { answer, .. } => {
+                M::failure_reason(answer).or_else(|| Some("the state machine has refused it".into()))
+            }
+            _ => None,
+        }
+    }
+
     fn answer(reply: &Self::Reply) -> Answer {
         match reply {
             Outcome::Refused(_) => Answer::Failed,
             Outcome::Done { answer, .. } if M::is_failure(answer) => Answer::Failed,
             _ => Answer::Done,
+        }
+    }
+}
+
+/// The cause of a refusal, without the advice that its message gives to an operator.
+const fn short_reason(refusal: Refusal) -> &'static str {
+    match refusal {
+        Refusal::NoLeader => "no majority can be reached",
+        Refusal::Unknown => "no majority has answered in time",
+        Refusal::TooLarge => "the request is too large",
+        Refusal::Busy => "too many requests are under way",
+        Refusal::Repeated => "the answer to a repeated request is forgotten",
+        Refusal::Members(_) => "the members cannot be changed so",
+        Refusal::TooNew => "some members run an earlier version",
+        Refusal::Diverged | Refusal::Unreadable | Refusal::Contradicted | Refusal::OtherLog => {
+            "the replica has halted"
         }
     }
 }

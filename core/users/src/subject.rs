@@ -48,6 +48,11 @@ impl MachineSubject for Directory {
         true
     }
 
+    fn failure_reason(answer: &Answer) -> Option<String> {
+        let Answer::Refused(error) = answer else { return None };
+        Some(error.to_string())
+    }
+
     fn is_failure(answer: &Answer) -> bool {
         matches!(answer, Answer::Refused(_))
     }

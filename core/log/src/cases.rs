@@ -1,0 +1,58 @@
+//! Counts how often each check of a log could have failed.
+
+/// See [`Probe::cases`](seedbed_contract::Probe::cases).
+#[derive(Clone, Debug, Default)]
+pub(super) struct Cases {
+    pub(super) leaders: u64,
+    /// Votes for another node, and starts of a node that had stored a term.
+    pub(super) votes: u64,
+    /// Changes of the log of a node while it leads.
+    pub(super) appends: u64,
+    /// Entries whose index and term were seen before.
+    pub(super) matched_entries: u64,
+    /// Leaders that were elected after a commit.
+    pub(super) later_leaders: u64,
+    /// Commits of an index that was committed before.
+    pub(super) matched_commits: u64,
+    /// Commits, counted at each node.
+    pub(super) commits: u64,
+    pub(super) handovers: u64,
+}
+
+impl Cases {
+    /// The cases of a check or a condition, if it is one of the log.
+    pub(super) fn of(&self, check: &str) -> Option<u64> {
+        match check {
+            // Both fail without a leader, so each run is a case.
+            "has-leader" | "caught-up" => Some(1),
+            _ => self.count_and_reason(check).map(|(count, _)| count),
+        }
+    }
+
+    /// What was missing, if a check has no case.
+    pub(super) fn why_none(&self, check: &str) -> Option<&'static str> {
+        self.count_and_reason(check).and_then(|(count, reason)| (count == 0).then_some(reason))
+    }
+
+    fn count_and_reason(&self, check: &str) -> Option<(u64, &'static str)> {
+        const NO_LEADER: &str = "no node became leader";
+        const NO_COMMIT: &str = "no entry was committed";
+        let with_leader = |reason| if self.leaders == 0 { NO_LEADER } else { reason };
+        let with_commit = |reason| if self.commits == 0 { NO_COMMIT } else { reason };
+        Some(match check {
+            "election-safety" => (self.leaders, NO_LEADER),
+            "one-vote" => (self.votes, "no node has voted"),
+            "append-only" => (self.appends, with_leader("the log of no leader has changed")),
+            "log-matching" => (self.matched_entries, with_leader("no entry has reached a second log")),
+            "leader-completeness" => {
+                (self.later_leaders, with_commit("no node became leader after a commit"))
+            }
+            "state-machine-safety" => {
+                (self.matched_commits, with_commit("no second node has committed an entry"))
+            }
+            "nothing-lost" => (self.commits, NO_COMMIT),
+            "successor-caught-up" => (self.handovers, with_leader("no leader has handed over the lead")),
+            _ => return None,
+        })
+    }
+}

@@ -15,7 +15,7 @@ class Gossip(seedbed.Node):
         pull: bool = True
 
     spread_ms = seedbed.Stopwatch("from a command until all live nodes know its rumour")
-    word_is_kept = seedbed.Check("no node sends a rumour older than its last reply")
+    word_is_kept = seedbed.Check("no node sends a rumour older than its last reply", counted=True)
 
     def on_start(self, cx: seedbed.Context, log: list[int]) -> None:
         self.latest = max(log, default=0)
@@ -54,8 +54,8 @@ class Gossip(seedbed.Node):
             self.answered[node] = rumour
 
         def on_sent(self, view: seedbed.View, sender: int, receiver: int, rumour: int) -> None:
-            if rumour < self.answered.get(sender, 0):
-                Gossip.word_is_kept.fail(f"n{sender} sends {rumour} again")
+            if sender in self.answered:
+                Gossip.word_is_kept.require(rumour >= self.answered[sender], f"n{sender} sends {rumour} again")
             if self.spreading:
                 everywhere = min((node.latest for node in view), default=0)
                 for known in sorted(told for told in self.spreading if told <= everywhere):

@@ -102,11 +102,12 @@ pub struct Watcher {
     /// What is still open at the end of the run becomes a censored value.
     spreading: Stopwatch<Rumour>,
     answered: BTreeMap<NodeId, Rumour>,
+    sent_after_reply: u64,
 }
 
 impl Probe<Gossip> for Watcher {
     fn new(_: &(Parameters, u32), _: u32) -> Self {
-        Self { spreading: Stopwatch::new("spread_ms"), answered: BTreeMap::new() }
+        Self { spreading: Stopwatch::new("spread_ms"), answered: BTreeMap::new(), sent_after_reply: 0 }
     }
 
     fn observe(&mut self, what: Observation<'_, Gossip>, view: &dyn View<Gossip>, findings: &mut Findings) {
@@ -114,6 +115,7 @@ impl Probe<Gossip> for Watcher {
             Observation::Command { command, .. } => self.spreading.begin(*command, view.now(), findings),
             Observation::Reply { node, reply, .. } => _ = self.answered.insert(node, *reply),
             Observation::Sent { from, message, .. } => {
+                self.sent_after_reply += u64::from(self.answered.contains_key(&from));
                 if self.answered.get(&from) > Some(message) {
                     findings
                         .violation("word-is-kept", view.now(), || format!("{from} sends {message:?} again"));
@@ -129,7 +131,7 @@ impl Probe<Gossip> for Watcher {
         }
     }
 
-    fn not_judged(&self, check: &str, _: &dyn View<Gossip>) -> Option<String> {
-        (check == "word-is-kept" && self.answered.is_empty()).then(|| "no node has replied".into())
+    fn cases(&self, check: &str) -> Option<u64> {
+        (check == "word-is-kept").then_some(self.sent_after_reply)
     }
 }

@@ -16,3 +16,10 @@ pub use seedbed_framework::{
     Check, check, check_str, choice, contract, history, hunt, ordered, reports, scenarios, settings, sim,
     variants, written,
 };
+
+/// For the other crates of this workspace only.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::library::io::count_case;
+    pub use crate::opaque::onlooker::READY_CHECKS;
+}

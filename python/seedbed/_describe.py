@@ -131,6 +131,7 @@ class Description:
             "has_crash_stop": self.node.crash_stop is not None,
             "ready_checks": self.ready_checks,
             "checks": [named(check) for check in self.all_of(Check)],
+            "counted_checks": [check.name for check in self.all_of(Check) if check.counted],
             "conditions": [named(it) for it in self.conditions.values() if not isinstance(it, Invariant)],
             "invariants": [named(invariant) for invariant in self.all_of(Invariant)],
             "metrics": [{**named(metric), "unit": metric.unit, "kind": metric.kind} for metric in self.all_of(Metric)],

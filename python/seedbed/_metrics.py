@@ -23,6 +23,11 @@ def verdict(value: object, source: str) -> bool:
     return bool(value)
 
 
+def _is_condition(value: object) -> bool:
+    """Whether it cannot be meant as a message."""
+    return value is True or not (value is None or isinstance(value, str) or value)
+
+
 class Declaration:
     """What all metrics and checks have in common."""
 
@@ -186,10 +191,24 @@ class Rule(Declaration):
 
 
 class Check(Rule):
-    """A safety property that no run may violate. A node or the probe reports a violation."""
+    """A safety property that no run may violate. A node or the probe reports a violation.
+
+    Each call of `require` is a case. A `counted` check without a case has not held. Any other passes with "no case counted".
+    """
+
+    # For the checks of a class that an earlier version has pickled.
+    counted = False
+
+    def __init__(self, about: str = "", *, counted: bool = False) -> None:
+        super().__init__(about)
+        self.counted = counted
 
     def require(self, holds: object, why: str | None = None) -> None:
-        """Reports a violation unless `holds` is true."""
+        """Counts a case, and reports a violation unless `holds` is true."""
+        if isinstance(holds, str) and _is_condition(why):
+            raise TypeError(f"`require` of `{self.name}` takes the condition first and the message second: swap the arguments")
+        if self._name is not None:
+            _native.count_case(self._name)
         if holds is not True and not verdict(holds, f"the condition of `{self.name}`"):
             self._violate(why)
 

@@ -304,6 +304,9 @@ def state_hash(source: object, value: object) -> int:
 def time(metric: str, how: str, key: object) -> None:
     """Begins or ends a duration of a stopwatch."""
 
+def count_case(check: str) -> None:
+    """Counts one occasion on which a check could have failed."""
+
 def not_judged(check: str, reason: str) -> None:
     """Says that this run cannot judge a check."""
 

@@ -22,7 +22,7 @@ _RESULTS_VERSION = 4
 # These columns hold texts, even if they look like numbers.
 _TEXTS = ("digest", "check", "metric", "name", "unit", "about", "message", "command", "no_effect", "reason")
 # These are names in `runs.csv`, and counts in `verdicts.csv`.
-_OUTCOMES = ("violated", "not_judged", "also_violated")
+_OUTCOMES = ("violated", "not_judged", "also_violated", "not_exercised", "uncounted")
 
 
 def load(folder: str | os.PathLike[str]) -> "Results":

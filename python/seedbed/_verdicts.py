@@ -1,4 +1,4 @@
-"""What each check of an experiment has come to: held, violated, or not judged."""
+"""What each check of an experiment has come to: held, violated, not judged or not exercised."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -8,6 +8,8 @@ Row = Mapping[str, str]
 
 # In `checks.csv`, the name of a check that must be violated has one of these endings.
 _EXPECTED = (": broken, as expected", ": expected to break")
+# The columns of `verdicts.csv` that count runs. Older folders lack the last two.
+_COUNTS = ("held", "violated", "not_judged", "not_exercised", "uncounted")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -22,23 +24,35 @@ class Verdict:
     not_judged: int = 0
     reason: str = ""
     """Why runs have not judged it."""
+    not_exercised: int = 0
+    """The runs in which nothing could have violated it. If `[[check]]` asks for it, they count as not judged instead."""
+    uncounted: int = 0
+    """Those runs of `held` in which `require` never ran. See `Check`."""
 
     @property
-    def outcome(self) -> Literal["held", "violated", "not judged"]:
-        """A check has held only if every run has judged it."""
+    def outcome(self) -> Literal["held", "violated", "not judged", "not exercised"]:
+        """A check has held only if some run has judged it, and none has left it open."""
         if self.violated:
             return "violated"
+        if self.not_exercised and not self.held and not self.not_judged:
+            return "not exercised"
         return "held" if self.held and not self.not_judged else "not judged"
 
     def __str__(self) -> str:
         reason = f" ({self.reason})" if self.reason else ""
         if self.role == "unchecked":
             return f"– {self.check}: left out{reason}"
-        counts = {"violated": self.violated, "held": self.held, "not judged": self.not_judged}
+        counts = {
+            "violated": self.violated,
+            "held": self.held - self.uncounted,
+            "no case counted": self.uncounted,
+            "not exercised": self.not_exercised,
+            "not judged": self.not_judged,
+        }
         text = ", ".join(f"{outcome} in {count} run{'s' * (count != 1)}" for outcome, count in counts.items() if count)
         if self.role == "expected":
             return f"{'✓' if self.violated else '✗'} {self.check}, expected to break: {text or 'not judged'}{reason}"
-        mark = {"held": "✓", "violated": "✗", "not judged": "?"}[self.outcome]
+        mark = {"held": "✓" if counts["held"] else "–", "violated": "✗", "not judged": "?", "not exercised": "–"}[self.outcome]
         return f"{mark} {self.check}: {text or 'not judged'}{reason}"
 
 
@@ -51,7 +65,7 @@ def read(checks: Sequence[Row], verdicts: Sequence[Row]) -> list[Verdict]:
         role = "expected" if ending else "named"
         joined[check, role] = Verdict(check=check, role=role, held=int(row["holds"]), violated=int(row["violated"]))
     for row in verdicts:
-        counts = {outcome: int(row[outcome]) for outcome in ("held", "violated", "not_judged")}
+        counts = {outcome: int(row.get(outcome, 0)) for outcome in _COUNTS}
         joined[row["check"], row["role"]] = Verdict(check=row["check"], role=row["role"], reason=row["reason"], **counts)
     return list(joined.values())
 

@@ -6,9 +6,9 @@ use std::sync::{Arc, Weak};
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 use seedbed_contract::distribution::Files;
-use seedbed_contract::ready::{AGREEMENT, LINEARIZABLE, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES};
 use seedbed_contract::settings::{self, Node, Problem, Problems, Shape, Span, Table, Value};
 use seedbed_contract::{Check, Dice, FaultKind, Metric, Turn};
+use seedbed_library::__private::READY_CHECKS;
 use seedbed_library::library::{Command, Description};
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
 use seedbed_runner::run::guests::warn;
@@ -24,8 +24,6 @@ use crate::probe::{ProbeMethods, PythonProbe};
 use crate::scope::{LentOracle, ORACLE};
 use crate::values::{decode, describe, encode, encode_data, forget_texts};
 
-const READY_CHECKS: [Check; 5] = [ONE_LEADER_PER_TERM, SAME_ENTRIES, AGREEMENT, NO_GAPS, LINEARIZABLE];
-
 /// What `seedbed/_describe.py` says of a class.
 #[derive(Deserialize)]
 struct Declared {
@@ -36,6 +34,7 @@ struct Declared {
     has_crash_stop: bool,
     ready_checks: Vec<String>,
     checks: Vec<Named>,
+    counted_checks: Vec<String>,
     conditions: Vec<Named>,
     invariants: Vec<Named>,
     metrics: Vec<DeclaredMetric>,
@@ -145,6 +144,11 @@ impl Class {
             lies,
             declared,
         }))
+    }
+
+    /// Whether it promises to count each case of this check.
+    pub(crate) fn counts(&self, check: &str) -> bool {
+        self.declared.counted_checks.iter().any(|name| name == check)
     }
 
     /// Reads the parameters of the main class, or of a companion. `own` are those of `params` that only its nodes get.

@@ -48,7 +48,7 @@ mod _native {
     #[pymodule_export]
     use crate::policy::bindings;
     #[pymodule_export]
-    use crate::probe::{measure, not_judged, time, violate};
+    use crate::probe::{count_case, measure, not_judged, time, violate};
     #[pymodule_export]
     use crate::values::{Layouts, state_hash};
     #[pymodule_export]

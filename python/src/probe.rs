@@ -66,6 +66,7 @@ impl ProbeMethods {
 pub(crate) enum Note {
     Measure { metric: &'static str, measure: Measure },
     Violation { check: &'static str, why: String },
+    Case { check: &'static str },
     Timing { metric: &'static str, timing: Timing, key: u64 },
     NotJudged { check: &'static str, reason: String },
     Span { node: NodeId, state: &'static str, from: Time, to: Time },
@@ -118,6 +119,17 @@ pub(crate) fn violate(check: &str, why: String) -> PyResult<()> {
     Ok(())
 }
 
+/// Counts one occasion on which a check could have failed. Outside of a step and a probe, nobody counts.
+#[pyfunction]
+pub(crate) fn count_case(check: &str) {
+    let check = interned(check);
+    if STEP.is_set() {
+        STEP.with(|step| seedbed_library::__private::count_case(&mut step.io, check));
+    } else if NOTES.is_set() {
+        NOTES.with(|notes| notes.push(Note::Case { check }));
+    }
+}
+
 /// Says that this run cannot judge a check.
 #[pyfunction]
 pub(crate) fn not_judged(check: &str, reason: String) -> PyResult<()> {
@@ -160,6 +172,8 @@ pub(crate) struct PythonProbe {
     stopwatches: Stopwatches,
     /// The first reason for each check that the probe cannot judge.
     not_judged: BTreeMap<&'static str, String>,
+    /// The cases that the probe has counted for each check.
+    cases: BTreeMap<&'static str, u64>,
 }
 
 impl PythonProbe {
@@ -169,7 +183,13 @@ impl PythonProbe {
             || "the probe is made".into(),
             |py| Ok(setup.in_python(py)?.call_method0("view")?.unbind()),
         );
-        Self { setup, view: Arc::new(view), stopwatches: Stopwatches::default(), not_judged: BTreeMap::new() }
+        Self {
+            setup,
+            view: Arc::new(view),
+            stopwatches: Stopwatches::default(),
+            not_judged: BTreeMap::new(),
+            cases: BTreeMap::new(),
+        }
     }
 
     fn show(&self, what: &Observation<'_, Opaque>, py: Python<'_>) -> PyResult<()> {
@@ -250,6 +270,7 @@ impl Onlooker for PythonProbe {
                 match note {
                     Note::Measure { metric, measure } => measure.note(metric, seen.now(), findings),
                     Note::Violation { check, why } => findings.violation(check, seen.now(), || why),
+                    Note::Case { check } => *self.cases.entry(check).or_default() += 1,
                     Note::Timing { metric, timing, key } => {
                         self.stopwatches.of(metric).take(timing, key, None, seen.now(), findings);
                     }
@@ -291,6 +312,10 @@ impl Onlooker for PythonProbe {
         self.not_judged.get(check).cloned()
     }
 
+    fn cases(&self, check: &str) -> Option<u64> {
+        self.cases.get(check).copied().or_else(|| self.setup.class.counts(check).then_some(0))
+    }
+
     fn memory(&self, hasher: &mut dyn Hasher) {
         if self.setup.class.has_probe {
             let memory = call(
@@ -319,6 +344,7 @@ impl Onlooker for PythonProbe {
             view,
             stopwatches: self.stopwatches.clone(),
             not_judged: self.not_judged.clone(),
+            cases: self.cases.clone(),
         })
     }
 }

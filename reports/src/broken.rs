@@ -80,6 +80,9 @@ pub(crate) enum CheckResult {
     /// It has held in some runs, and the others have not judged it.
     PartlyJudged,
     NotJudged,
+    NotExercised,
+    /// It has reported neither a case nor a violation.
+    Uncounted,
     Unchecked,
 }
 
@@ -89,7 +92,9 @@ impl CheckResult {
         match self {
             Self::Held | Self::BrokenAsExpected => Some(true),
             Self::Violated | Self::NotBroken => Some(false),
-            Self::PartlyJudged | Self::NotJudged | Self::Unchecked => None,
+            Self::PartlyJudged | Self::NotJudged | Self::NotExercised | Self::Uncounted | Self::Unchecked => {
+                None
+            }
         }
     }
 }
@@ -101,20 +106,28 @@ impl CheckVerdict {
             CheckRole::Expected if self.violated > 0 => CheckResult::BrokenAsExpected,
             CheckRole::Expected => CheckResult::NotBroken,
             _ if self.violated > 0 => CheckResult::Violated,
+            _ if self.not_exercised > 0 && self.not_exercised == self.runs() => CheckResult::NotExercised,
             _ if self.held == 0 => CheckResult::NotJudged,
             _ if self.not_judged > 0 => CheckResult::PartlyJudged,
+            _ if self.uncounted == self.held => CheckResult::Uncounted,
             _ => CheckResult::Held,
         }
     }
+
+    /// Whether nobody has asked for it, and nothing is wrong with it. Such checks share their lines.
+    pub(crate) fn is_routine(&self) -> bool {
+        (self.implied || self.role == CheckRole::Unnamed)
+            && matches!(self.result(), CheckResult::Held | CheckResult::NotExercised)
+    }
 }
 
-/// How many checks came to each result: `7 held, 2 broken as expected`. Other safety checks follow unless all have held.
+/// How many checks came to each result: `7 held, 2 broken as expected`. Other safety checks follow unless all are routine.
 pub(crate) fn results(checks: &[Check], verdicts: &Verdicts) -> String {
     let named: Vec<CheckResult> = checks.iter().map(|check| verdicts.of(check).result()).collect();
     let others: Vec<CheckResult> = verdicts.others().map(CheckVerdict::result).collect();
     if named.is_empty() {
         counted(&others)
-    } else if others.iter().all(|result| *result == CheckResult::Held) {
+    } else if verdicts.others().all(CheckVerdict::is_routine) {
         counted(&named)
     } else {
         format!("{}; other safety checks: {}", counted(&named), counted(&others))
@@ -129,6 +142,8 @@ fn counted(results: &[CheckResult]) -> String {
         (CheckResult::NotBroken, "expected to break but unbroken"),
         (CheckResult::PartlyJudged, "not judged in some runs"),
         (CheckResult::NotJudged, "not judged"),
+        (CheckResult::NotExercised, "not exercised"),
+        (CheckResult::Uncounted, "with no case counted"),
         (CheckResult::Unchecked, "left out"),
     ];
     let counted = names.into_iter().filter_map(|(result, name)| {

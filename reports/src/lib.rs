@@ -10,6 +10,7 @@ mod baseline;
 mod broken;
 mod censored;
 mod chart;
+mod checks;
 mod compare;
 mod data;
 mod error;

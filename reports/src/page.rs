@@ -5,12 +5,12 @@ use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
-use crate::html::{Part, charts, command, document, folded, mark, prose, table};
+use crate::html::{Part, charts, command, document, folded, prose, table};
 use crate::markup::{Markup, put};
 use crate::render::Report;
-use crate::rows::{About, Check, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Violation};
+use crate::rows::{About, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Violation};
 use crate::summary::Summary;
-use crate::{CheckRole, CheckVerdict, Experiment, Verdicts};
+use crate::{Experiment, checks};
 use std::collections::{BTreeMap, BTreeSet};
 
 const VIOLATIONS_MAX: usize = 30;
@@ -37,7 +37,7 @@ pub(crate) fn page(report: &Report<'_, '_>) -> String {
         Part { id: "results", name: "Results", body: tables(report, false) },
         Part { id: "charts", name: "Charts", body: charts(report.other_charts()) },
         Part { id: "overlay", name: "Overlay", body: overlay(report) },
-        Part { id: "checks", name: "Checks", body: checks(&experiment.checks, report.verdicts) },
+        Part { id: "checks", name: "Checks", body: checks::section(&experiment.checks, report.verdicts) },
         Part { id: "setup", name: "Set-up", body: setup(experiment) },
         Part { id: "reproduce", name: "How to reproduce", body: reproduce(experiment) },
         Part { id: "tables", name: "Long tables", body: long },
@@ -152,53 +152,6 @@ fn details(data: &Data<'_>, summary: &[Summary]) -> Grid {
         rows: summary.iter().take(DETAILS_MAX).map(row).collect(),
         note: notes.join(" "),
     }
-}
-
-fn checks(checks: &[Check], verdicts: &Verdicts) -> Markup {
-    let mut list = Markup::default();
-    let named = checks.iter().map(|check| CheckVerdict { check: check.name.clone(), ..verdicts.of(check) });
-    let checks: Vec<CheckVerdict> = named.chain(verdicts.others().cloned()).collect();
-    if checks.is_empty() {
-        return list;
-    }
-    // An older folder does not know which runs have judged a check.
-    let outcomes = &["held", "violated", "not judged"][..if verdicts.checks.is_empty() { 2 } else { 3 }];
-    put!(list, "<table class=\"checks\">\n<thead><tr><th></th><th scope=\"col\">check</th>");
-    for outcome in outcomes {
-        put!(list, "<th class=\"n\" scope=\"col\">{}</th>", *outcome);
-    }
-    put!(list, "</tr></thead>\n<tbody>\n");
-    for check in &checks {
-        let sign = match check.result().is_right() {
-            None => Markup::constant(" <span role=\"img\" aria-label=\"not judged\">?</span>"),
-            is_right => mark(is_right),
-        };
-        put!(
-            list,
-            "<tr><td>{}</td><th scope=\"row\"><code>{}</code><p>{}</p>",
-            sign,
-            check.check,
-            check.about
-        );
-        if check.role == CheckRole::Unnamed {
-            put!(list, "<p>A safety check that the scenario does not name.</p>");
-        }
-        if check.role == CheckRole::Unchecked {
-            put!(list, "<p>Left out by <code>[[unchecked]]</code>. {}</p>", prose(&check.reason));
-        } else if check.not_judged > 0 {
-            put!(list, "<p>Not judged: {}.</p>", prose(&check.reason));
-        }
-        if let Some(operations) = check.operations {
-            put!(list, "<p>The histories have {} successful operations.</p>", operations);
-        }
-        put!(list, "</th>");
-        for count in &[check.held, check.violated, check.not_judged][..outcomes.len()] {
-            put!(list, "<td class=\"n\">{}</td>", count);
-        }
-        put!(list, "</tr>\n");
-    }
-    put!(list, "</tbody></table>\n");
-    list
 }
 
 fn violations(experiment: &Experiment, all: &[Violation], file: &str) -> Markup {

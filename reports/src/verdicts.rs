@@ -50,6 +50,15 @@ pub struct CheckVerdict {
     /// For `linearizable`, the successful operations of the runs that judged it.
     pub operations: Option<u64>,
     pub about: String,
+    /// The runs in which nothing could have violated it. If `[[check]]` asks for it, they count as not judged instead.
+    #[serde(default)]
+    pub not_exercised: u64,
+    /// Those runs of `held` in which it has counted no case. A check that only reports violations never counts one.
+    #[serde(default)]
+    pub uncounted: u64,
+    /// Whether it is a check of the protocol for which no `[[check]]` asks.
+    #[serde(default)]
+    pub implied: bool,
 }
 row!(
     CheckVerdict,
@@ -61,7 +70,8 @@ row!(
     "not_judged",
     "reason",
     "operations",
-    "about"
+    "about";
+    later "not_exercised", "uncounted", "implied"
 );
 
 /// What a check came to in a run in which it has not held.
@@ -168,12 +178,15 @@ impl CheckVerdict {
             reason: String::new(),
             operations: None,
             about,
+            not_exercised: 0,
+            uncounted: 0,
+            implied: false,
         }
     }
 
     /// The number of runs that have the check.
     pub fn runs(&self) -> u64 {
-        self.held.saturating_add(self.violated).saturating_add(self.not_judged)
+        [self.violated, self.not_judged, self.not_exercised].into_iter().fold(self.held, u64::saturating_add)
     }
 }
 

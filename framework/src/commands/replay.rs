@@ -161,7 +161,7 @@ impl Replay {
             print(&format!("backtrace of the panic:\n{backtrace}"))?;
         }
         if judged.lacks_verdict() {
-            bail!("the machine has kept the run from ending, so there is no verdict");
+            bail!("Seedbed could not finish the run, so there is no verdict");
         }
         let is_repeated = !is_same_run || is_repeated(&experiment, point, seed, &outcome)?;
         Ok(if judged.holds() && is_repeated { Verdict::Holds } else { Verdict::Violated })

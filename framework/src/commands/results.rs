@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
+use seedbed_runner::__private::note_on_finding;
 use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
 
 use super::folder::{self, Folder, RESULTS};
@@ -209,6 +210,7 @@ impl Filling {
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
         let kept = journal.map_or(Ok(()), Journal::finish);
+        let note = note_on_finding(experiment, &runs).filter(|_| !is_part);
         let JudgedResults { results: Results { mut tables, tally }, verdicts, stalled_runs, .. } =
             runs.judged_results(experiment);
         let data = experiment.finish_data().map_err(anyhow::Error::msg)?;
@@ -236,6 +238,9 @@ impl Filling {
         if !is_part {
             print(&marked(&rendered.terminal(folder::width())))?;
         }
+        if let Some(note) = note {
+            print(&format!("note: {note}\n"))?;
+        }
         let shown = folder.shown();
         let (plural, more) = (
             if new == 1 { "" } else { "s" },
@@ -253,10 +258,9 @@ impl Filling {
         // What the runs that have ended violate is a verdict, whatever the others would have shown.
         if stalled_runs > 0 && (is_part || tally.broken_runs == 0) {
             bail!(
-                "the machine has kept {stalled_runs} of {} runs from ending, so there is no verdict. Once its cause has gone, repeat the \
-                 command with `--out {}`",
+                "Seedbed could not finish {stalled_runs} of {} runs, so there is no verdict. {} has the reasons",
                 tally.runs,
-                path.display()
+                path.join("run_verdicts.csv").display()
             );
         }
         Ok(if is_part { Verdict::Holds } else { verdict(tally) })

@@ -16,7 +16,7 @@ class CLASS(seedbed.Node):
 
     # Metrics and checks take a line each.
     spread_ms = seedbed.Stopwatch("from the arrival of a rumour at one node until another one knows it, or a newer one")
-    word_is_kept = seedbed.Check("a node never forgets a rumour that it has acknowledged")
+    word_is_kept = seedbed.Check("a node never forgets a rumour that it has acknowledged", counted=True)
     everybody_knows = seedbed.Condition("all nodes know the same rumour", lambda view: len({n.latest for n in view}) == 1)
 
     def on_start(self, cx: seedbed.Context, log: list[int]) -> None:
@@ -67,9 +67,6 @@ class CLASS(seedbed.Node):
             self.acknowledged[node] = max(reply, self.acknowledged.get(node, 0))
 
         def on_sent(self, view: seedbed.View, sender: int, receiver: int, message: dict[str, Any]) -> None:
-            if message["number"] < self.acknowledged.get(sender, 0):
-                CLASS.word_is_kept.fail(f"n{sender} has forgotten the rumour {self.acknowledged[sender]}")
-
-        def on_end(self, view: seedbed.View) -> None:
-            if not self.acknowledged:
-                CLASS.word_is_kept.not_judged("no rumour was acknowledged")
+            if acknowledged := self.acknowledged.get(sender):
+                is_kept = message["number"] >= acknowledged
+                CLASS.word_is_kept.require(is_kept, f"n{sender} has forgotten the rumour {acknowledged}")

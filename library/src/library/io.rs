@@ -65,6 +65,8 @@ pub(crate) struct Shown {
     pub(crate) role: &'static str,
     pub(crate) values: Vec<(&'static str, u64)>,
     pub(crate) state: Option<u64>,
+    /// The checks that the last step has tested, and how often. They are not notices, because those would change the digest.
+    pub(crate) cases: Vec<(&'static str, u64)>,
     view: Option<u64>,
     term_led: Option<u64>,
 }
@@ -91,6 +93,14 @@ pub struct Io {
     pub(crate) draws: u64,
     pub(crate) requests: Vec<Request>,
     pub(crate) shown: Shown,
+}
+
+/// Counts one occasion on which a check could have failed.
+pub fn count_case(io: &mut Io, check: &'static str) {
+    match io.shown.cases.iter_mut().find(|(name, _)| *name == check) {
+        Some((_, count)) => *count += 1,
+        None => io.shown.cases.push((check, 1)),
+    }
 }
 
 /// Effects.
@@ -276,13 +286,14 @@ impl Io {
         self.state(NO_GAPS.name, Notice::Feeds { reader, position });
     }
 
-    /// Violates the check of this name unless `holds`. `why` says what is wrong.
+    /// Violates the check of this name unless `holds`. `why` says what is wrong. Each call counts as a case of the check.
     ///
     /// # Panics
     /// Unless the library has a check of this name.
     #[track_caller]
     pub fn assert(&mut self, check: &'static str, holds: bool, why: impl FnOnce() -> String) {
         self.expect(check);
+        count_case(self, check);
         if !holds {
             self.requests.push(Request::Notify(Notice::Violates { check: Name(check), why: why() }));
         }

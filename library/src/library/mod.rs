@@ -3,7 +3,7 @@
 mod commands;
 mod data;
 mod description;
-mod io;
+pub(crate) mod io;
 mod mix;
 
 use std::fmt::Debug;

@@ -10,7 +10,7 @@ mod definition;
 mod instance;
 mod node;
 mod of_library;
-mod onlooker;
+pub(crate) mod onlooker;
 mod program;
 mod questions;
 mod request;

@@ -90,6 +90,7 @@ impl Live {
         (io.now, io.wall, io.entropy, io.draws) = (now, wall, entropy, 0);
         io.requests.clear();
         io.shown.state = None;
+        io.shown.cases.clear();
         self.io.insert(self.instance.call(call, io, oracle))
     }
 }
@@ -107,7 +108,7 @@ impl Opaque {
         self.config.program.is_guest.then(|| self.instance())?
     }
 
-    fn shown(&self) -> &Shown {
+    pub(super) fn shown(&self) -> &Shown {
         self.live.get().and_then(|live| live.io.as_ref()).map_or(&self.shown, |io| &io.shown)
     }
 

@@ -3,11 +3,16 @@
 use std::collections::BTreeMap;
 use std::hash::Hasher;
 
-use seedbed_contract::{Findings, Observation, Probe, Time, View, unknown_condition};
+use seedbed_contract::ready::{AGREEMENT, LINEARIZABLE, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES};
+use seedbed_contract::{Check, Findings, Observation, Probe, RunEvent, Time, View, unknown_condition};
+use seedbed_runner::__private::note_uncounted;
 use serde::{Deserialize, Serialize};
 
 use super::node::Config;
 use super::{Notice, Opaque};
+
+/// The runner counts the cases of these checks.
+pub const READY_CHECKS: [Check; 5] = [ONE_LEADER_PER_TERM, SAME_ENTRIES, AGREEMENT, NO_GAPS, LINEARIZABLE];
 
 /// The probe of a guest. The methods mean what those of [`Probe`] mean.
 pub trait Onlooker: Send {
@@ -18,6 +23,11 @@ pub trait Onlooker: Send {
     /// Why this run could not judge a check.
     fn not_judged(&self, check: &str, view: &dyn View<Opaque>) -> Option<String> {
         let _ = (check, view);
+        None
+    }
+    /// How often a check could have failed, besides the cases that the nodes have counted.
+    fn cases(&self, check: &str) -> Option<u64> {
+        let _ = check;
         None
     }
     /// Hashes what later verdicts depend on.
@@ -71,17 +81,33 @@ pub struct OpaqueProbe {
     onlooker: Option<Box<dyn Onlooker>>,
     /// The first reason for each check that a node could not judge.
     not_judged: BTreeMap<&'static str, String>,
+    /// The cases that the nodes have counted, for each check that is not built in.
+    cases: BTreeMap<&'static str, u64>,
+    /// False in `seedbed explore`, where the cases of the nodes stay unknown.
+    sees_steps: bool,
 }
 
 impl Clone for OpaqueProbe {
     fn clone(&self) -> Self {
-        Self { onlooker: self.onlooker.as_deref().map(Onlooker::copy), not_judged: self.not_judged.clone() }
+        Self {
+            onlooker: self.onlooker.as_deref().map(Onlooker::copy),
+            not_judged: self.not_judged.clone(),
+            cases: self.cases.clone(),
+            sees_steps: self.sees_steps,
+        }
     }
 }
 
 impl Probe<Opaque> for OpaqueProbe {
     fn new(config: &Config, nodes: u32) -> Self {
-        Self { onlooker: config.program.configured.onlooker(nodes), not_judged: BTreeMap::new() }
+        let own_checks =
+            config.program.description.checks.iter().filter(|check| !READY_CHECKS.contains(check));
+        Self {
+            onlooker: config.program.configured.onlooker(nodes),
+            not_judged: BTreeMap::new(),
+            cases: own_checks.map(|check| (check.name, 0)).collect(),
+            sees_steps: false,
+        }
     }
 
     fn is_measurement(notice: &Notice) -> bool {
@@ -96,6 +122,33 @@ impl Probe<Opaque> for OpaqueProbe {
             self.not_judged.entry(check.0).or_insert_with(|| reason.clone());
         } else if let Some(onlooker) = &mut self.onlooker {
             onlooker.observe(&what, view, findings);
+        }
+        if matches!(what, Observation::End) && self.sees_steps {
+            let uncounted = self.cases.keys().copied().filter(|check| self.cases(check).is_none());
+            note_uncounted(findings, &uncounted.collect::<Vec<_>>());
+        }
+    }
+
+    #[inline]
+    fn on_event(&mut self, event: RunEvent<'_, Opaque>, view: &dyn View<Opaque>, _: &mut Findings) {
+        match event {
+            RunEvent::Began { .. } => self.sees_steps = true,
+            RunEvent::Stepped { node } if !self.cases.is_empty() => {
+                for (check, count) in view.state(node).iter().flat_map(|state| &state.shown().cases) {
+                    self.cases.entry(check).and_modify(|sum| *sum += count);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Code that reports only violations counts nothing, so 0 cases are certain only if the onlooker says so.
+    fn cases(&self, check: &str) -> Option<u64> {
+        let of_onlooker = self.onlooker.as_ref().and_then(|onlooker| onlooker.cases(check));
+        match self.cases.get(check) {
+            Some(_) if !self.sees_steps => None,
+            None | Some(0) => of_onlooker,
+            Some(of_nodes) => Some(of_nodes + of_onlooker.unwrap_or(0)),
         }
     }
 

@@ -33,6 +33,16 @@ pub mod hunt;
 
 pub mod run;
 
+/// For the other crates of this workspace only.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::batch::verdicts::note_on_finding;
+    pub use crate::common::remarks::note_uncounted;
+    pub use crate::hunt::failure::AFTER_REFUSAL;
+    pub use crate::hunt::search::doubtful_run;
+    pub use crate::hunt::tally::checks_without_cases;
+}
+
 #[cfg(test)]
 mod module_order;
 #[cfg(test)]

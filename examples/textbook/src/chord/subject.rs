@@ -113,6 +113,10 @@ impl Probe<Chord> for Lookups {
         findings.ratio("disturbed", 100.0 * self.disturbed, self.ended);
     }
 
+    fn cases(&self, condition: &str) -> Option<u64> {
+        (condition == STABLE_RING.name).then_some(self.started.len() as u64)
+    }
+
     fn holds(&self, condition: &str, view: &dyn View<Chord>) -> bool {
         if condition != STABLE_RING.name {
             unknown_condition(condition);

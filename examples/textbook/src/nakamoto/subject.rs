@@ -68,6 +68,7 @@ pub struct Chain {
     tip: BlockId,
     /// The mining power of the nodes that have started.
     power: f64,
+    started: u64,
     arrivals: f64,
     delays_s: f64,
 }
@@ -86,7 +87,7 @@ impl Probe<Nakamoto> for Chain {
     const SEES_LIARS: bool = true;
 
     fn new(_: &Config, _: u32) -> Self {
-        Self { blocks: BTreeMap::new(), tip: GENESIS, power: 0.0, arrivals: 0.0, delays_s: 0.0 }
+        Self { blocks: BTreeMap::new(), tip: GENESIS, power: 0.0, started: 0, arrivals: 0.0, delays_s: 0.0 }
     }
 
     fn observe(
@@ -97,6 +98,7 @@ impl Probe<Nakamoto> for Chain {
     ) {
         match what {
             Observation::Up { node, life: Life(0) } => {
+                self.started += 1;
                 self.power += view.state(node).map_or(0.0, Nakamoto::power);
                 if self.power > 1.0 + ROUNDING {
                     let message =
@@ -134,6 +136,10 @@ impl Probe<Nakamoto> for Chain {
             Observation::End => self.measure(view, findings),
             _ => {}
         }
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        (check == WHOLE_POWER.name).then_some(self.started)
     }
 }
 

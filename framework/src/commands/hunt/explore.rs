@@ -87,9 +87,11 @@ impl Explore {
         for name in target.unchecked() {
             writeln!(text, "\u{2013} {name}: unchecked, as the scenario asks")?;
         }
-        // Strict mode asks only for the sorts of checks that a search without a clock can judge.
+        // Strict mode asks only for the sorts of checks that a search without a clock can judge. A check that the file does not ask for
+        // may belong to an unused feature.
         let is_missed = |rule: &&Rule| {
             why_unjudged(rule, &found.checks) == Some(OUT_OF_REACH)
+                && (is_in_file(rule) || found.checks.is_empty())
                 && target.required_checks().contains(&rule.to_string())
         };
         let missed: Vec<&Rule> = target.rules().iter().filter(is_missed).collect();

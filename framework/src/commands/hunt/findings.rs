@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
+use seedbed_runner::__private::checks_without_cases;
 use seedbed_runner::hunt::{Failure, Finding, Shrunk, Tally, Target};
 use seedbed_runner::signals::Signals;
 
@@ -108,12 +109,24 @@ impl<'a> Folder<'a> {
         Self { labels, ..self }
     }
 
+    fn create(&self) -> anyhow::Result<()> {
+        std::fs::create_dir_all(self.out)
+            .with_context(|| format!("cannot create the folder {}", self.out.display()))
+    }
+
+    /// Saves a run without a verdict, so that a person can judge it.
+    pub(super) fn save_doubtful(&self, Finding { case, failure, run, .. }: &Finding) -> anyhow::Result<()> {
+        self.create()?;
+        let path = self.out.join(format!("{}-not-judged.toml", self.scenario));
+        save(&path, for_file(&self.target.text(case, failure), &path))?;
+        print(&format!("run {run} has no verdict: saved as {}\n", path.display()))
+    }
+
     /// Saves and prints the findings that are new, or that have another run now.
     pub(super) fn save_news(&mut self, findings: &[Finding]) -> anyhow::Result<()> {
         for (place, Finding { case, failure, run, .. }) in findings.iter().enumerate() {
             if place == self.saved.len() {
-                std::fs::create_dir_all(self.out)
-                    .with_context(|| format!("cannot create the folder {}", self.out.display()))?;
+                self.create()?;
                 let mut name = failure.check.replace(|c: char| !c.is_alphanumeric(), "-");
                 // Panics at different places are different findings.
                 if findings[..place].iter().any(|earlier| earlier.failure.check == failure.check) {
@@ -162,10 +175,13 @@ impl<'a> Folder<'a> {
             return Ok(Ending::NothingFound);
         }
         if findings.is_empty() {
+            let without_cases = checks_without_cases(tally, self.target);
+            without_cases.iter().try_for_each(|line| print(&format!("\u{2013} {line}\n")))?;
             let failures = tally.strict_failures(self.target);
             failures.iter().try_for_each(|failure| print(&marked(&format!("\u{2717} {failure}\n"))))?;
             failures.iter().try_for_each(|failure| record::strict_failure(failure))?;
             print(&marked(&match gaps.is_empty() {
+                true if !without_cases.is_empty() => format!("\u{2713} no violation in {runs} runs\n"),
                 true => format!("\u{2713} every check holds in {runs} runs\n"),
                 false => format!("no violation in {runs} runs, as far as the checks were judged\n"),
             }))?;

@@ -6,6 +6,7 @@ use std::time::Instant;
 use anyhow::{Context, Error, ensure};
 use clap::Args;
 use seedbed_contract::{Duration, FaultKind};
+use seedbed_runner::__private::doubtful_run;
 use seedbed_runner::hunt::{Search, Target, try_crashpoints};
 use seedbed_runner::run::Registry;
 use seedbed_runner::run::executor::Remote;
@@ -133,6 +134,9 @@ impl Hunt {
             }
         }
         search.ensure_verdict().map_err(Error::msg)?;
+        if let Some(doubtful) = doubtful_run(&search) {
+            folder.save_doubtful(doubtful)?;
+        }
         eprintln!("{:.0} runs per second", search.runs as f64 / began.elapsed().as_secs_f64());
         search.tally().faults(target).iter().try_for_each(|line| print(&format!("{line}\n")))?;
         folder.conclude(&search.findings, search.tally(), !self.no_shrink, interrupt)

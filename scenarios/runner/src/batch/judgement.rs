@@ -1,4 +1,4 @@
-//! What each check comes to in one run: held, violated or not judged.
+//! What each check comes to in one run: held, violated, not judged or not exercised.
 
 use std::fmt;
 
@@ -24,6 +24,8 @@ pub enum CheckOutcome {
     Violated(Vec<RuleViolation>),
     /// The run could not judge it, for this reason.
     NotJudged(String),
+    /// Nothing in the run could have violated it, and no `[[check]]` asks for it.
+    NotExercised,
 }
 
 /// A check with its outcome in one run.
@@ -45,6 +47,9 @@ pub struct Judgement {
     figures: Vec<(String, String)>,
     checks: Vec<JudgedCheck>,
     warnings: Vec<String>,
+    /// The labels of the checks that pass without having counted a case.
+    uncounted: Vec<String>,
+    note: Option<String>,
     is_strict: bool,
     /// Whether the machine has kept the run from ending.
     is_stalled: bool,
@@ -86,10 +91,17 @@ impl Experiment {
                 format!("{}, the longest at least {longest}", values.len()),
             ));
         }
-        let checks =
-            point.checks.iter().zip(outcomes(self, point, outcome)).filter_map(|(check, outcome)| {
-                Some(JudgedCheck { label: check.label.clone(), role: check.role?, outcome: outcome? })
-            });
+        let remarks = Remarks::of(&outcome.findings);
+        let outcomes = outcomes(self, point, outcome);
+        let rules = point.ready.rules();
+        let violated =
+            rules.iter().zip(&outcomes).filter(|(_, it)| matches!(it, Some(CheckOutcome::Violated(_))));
+        let failed = outcome.failure.as_ref().map(|failure| failure.owed.name().to_owned());
+        let note = self.note_on_finding(violated.map(|(rule, _)| rule.to_string()).chain(failed));
+        let uncounted = rules.iter().zip(&point.checks).filter(|(rule, _)| rule.is_among(&remarks.uncounted));
+        let checks = point.checks.iter().zip(outcomes).filter_map(|(check, outcome)| {
+            Some(JudgedCheck { label: check.label.clone(), role: check.role?, outcome: outcome? })
+        });
         let unchecked = point.unchecked.iter().map(|unchecked| JudgedCheck {
             label: unchecked.check.value.clone(),
             role: CheckRole::Unchecked,
@@ -100,7 +112,9 @@ impl Experiment {
             digest: outcome.digest,
             figures,
             checks: checks.chain(unchecked).chain(failure).collect(),
-            warnings: Remarks::of(&outcome.findings).warnings.into_iter().collect(),
+            uncounted: uncounted.map(|(_, check)| check.label.clone()).collect(),
+            note,
+            warnings: remarks.warnings.into_iter().collect(),
             is_strict: self.is_strict(),
             is_stalled: outcome.failure.as_ref().is_some_and(|failure| self.is_stall(failure.owed)),
         }
@@ -167,8 +181,13 @@ impl fmt::Display for Judgement {
             writeln!(f, "{name:<width$}  {value}")?;
         }
         let indented = |text: &str| text.replace('\n', "\n    ");
+        let mut not_exercised = Vec::new();
         for JudgedCheck { label, role, outcome } in &self.checks {
             match outcome {
+                CheckOutcome::NotExercised => not_exercised.push(label.as_str()),
+                CheckOutcome::Held if self.uncounted.contains(label) => {
+                    writeln!(f, "\u{2013} {label}: no case counted")?
+                }
                 CheckOutcome::Held => writeln!(f, "\u{2713} {label}")?,
                 CheckOutcome::NotJudged(reason) => {
                     writeln!(f, "? {label}: not judged: {}", indented(reason))?
@@ -188,6 +207,12 @@ impl fmt::Display for Judgement {
                 }
             }
         }
+        if !not_exercised.is_empty() {
+            writeln!(f, "\u{2013} not exercised: {}", not_exercised.join(", "))?;
+        }
+        if let Some(note) = self.note.as_ref().filter(|_| !self.is_stalled) {
+            writeln!(f, "note: {note}")?;
+        }
         self.warnings.iter().try_for_each(|warning| writeln!(f, "warning: {}", indented(warning)))
     }
 }
@@ -198,7 +223,7 @@ pub(super) fn outcomes(
     point: &Point,
     run: &RunOutcome,
 ) -> Vec<Option<CheckOutcome>> {
-    let excuses = Remarks::of(&run.findings).unjudged;
+    let Remarks { unjudged: excuses, unexercised, .. } = Remarks::of(&run.findings);
     let is_stalled = run.failure.as_ref().is_some_and(|failure| experiment.is_stall(failure.owed));
     let outcome = |index: usize, rule: &Rule| {
         let mut seen: Vec<RuleViolation> = run.broken.iter().filter(|it| it.rule == index).cloned().collect();
@@ -230,6 +255,9 @@ pub(super) fn outcomes(
             return CheckOutcome::Violated(seen);
         }
         let failure = run.failure.as_ref().map(|failure| excuse_of_failure(failure.owed));
+        if failure.is_none() && rule.is_among(&unexercised) && !point.checks[index].is_written() {
+            return CheckOutcome::NotExercised;
+        }
         failure.or(excuse).map_or(CheckOutcome::Held, CheckOutcome::NotJudged)
     };
     let rules = point.ready.rules().iter().zip(&point.checks).enumerate();
@@ -239,7 +267,7 @@ pub(super) fn outcomes(
 /// Why nobody can say that a check has held in a run without a proper end.
 pub(super) fn excuse_of_failure(owed: RunGuarantee) -> String {
     match owed {
-        RunGuarantee::Machine => "the machine has kept the run from ending".into(),
+        RunGuarantee::Machine => "Seedbed could not finish the run".into(),
         owed => format!("the run violates `{}`", owed.name()),
     }
 }

@@ -1,6 +1,7 @@
 //! All points with all seeds, over all cores; what they came to, as tables.
 
 pub(crate) mod bounds;
+mod check_lists;
 pub(crate) mod delegated;
 pub(crate) mod graphs;
 pub(crate) mod inputs;
@@ -24,6 +25,7 @@ use seedbed_contract::Time;
 use seedbed_reports as reports;
 
 use self::bounds::Kept;
+use self::check_lists::CheckList;
 use self::judgement::CheckOutcome;
 use self::runs::{FinishedRun, Runs, Shard};
 use self::timeline::Timeline;
@@ -34,7 +36,7 @@ use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::execution::no_effect::{Part, Reason, Unused};
 use crate::experiment::{Experiment, Point};
-use crate::plan::metrics::Column;
+use crate::plan::metrics::{Column, NOT_EXERCISED, UNCOUNTED};
 use crate::registry::mixed::Mix;
 use crate::scenario::{ChartSpec, Kind, Rule};
 
@@ -249,16 +251,37 @@ fn run_each(
 fn finish(experiment: &Experiment, job: Job, mut outcome: RunOutcome) -> FinishedRun {
     let point = &experiment.points[job.point];
     let outcomes = judgement::outcomes(experiment, point, &outcome);
+    let remarks = Remarks::of(&outcome.findings);
+    let mut without_case = Vec::new();
+    let mut uncounted = Vec::new();
     for ((rule, check), judged) in point.ready.rules().iter().zip(&point.checks).zip(&outcomes) {
+        let label = check.label.as_str();
+        match judged {
+            Some(CheckOutcome::Held) if rule.is_among(&remarks.uncounted) => uncounted.push(label),
+            Some(CheckOutcome::NotJudged(_) | CheckOutcome::NotExercised)
+                if rule.is_among(&remarks.unexercised) =>
+            {
+                without_case.push(label);
+            }
+            _ => {}
+        }
         if let (Rule::Metric(bound), Some(index), Some(CheckOutcome::NotJudged(_))) =
             (rule, check.index, judged)
             && bounds::judge(experiment, point, &outcome, bound) == Kept::Undefined
         {
             Unused { part: Part::Check(index), reason: Reason::Undefined }.note(&mut outcome.findings);
+            without_case.push(label);
         }
     }
     let failure = outcome.failure.as_ref().map(|failure| experiment.judge_failure(point, failure));
     let mut run = row(experiment, job, outcome);
+    // A run that has ended early might have had cases later.
+    if failure.is_none() && !without_case.is_empty() {
+        CheckList::of(experiment, NOT_EXERCISED).set(&mut run, &without_case);
+    }
+    if !uncounted.is_empty() {
+        CheckList::of(experiment, UNCOUNTED).set(&mut run, &uncounted);
+    }
     for (rule, outcome) in outcomes.into_iter().enumerate() {
         if let Some(outcome) = outcome {
             run.note_rule(experiment, rule, outcome);

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_reports::{self as reports, CheckRole};
 use serde::{Deserialize, Serialize};
 
+use super::check_lists::is_listed;
 use super::{Job, JudgedResults, Results, samples_max, tables, thinned, thinned_alike};
 use crate::common::run_failure::RunGuarantee;
 use crate::experiment::Experiment;
 use crate::experiment::named_check::NamedCheck;
-use crate::plan::metrics::{ALSO_VIOLATED, NOT_JUDGED, free_name};
+use crate::plan::metrics::{ALSO_VIOLATED, NOT_EXERCISED, NOT_JUDGED, free_name};
 
 /// What one run adds to the tables.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -179,6 +180,7 @@ impl Runs {
             tables.flaws.iter().map(|flaw| (flaw.point, flaw.seed, flaw.check.as_str())).collect();
         let mut runs = BTreeMap::new();
         let not_judged = free_name(NOT_JUDGED, &experiment.columns);
+        let not_exercised = free_name(NOT_EXERCISED, &experiment.columns);
         let also_violated = free_name(ALSO_VIOLATED, &experiment.columns);
         let mut renamed = BTreeMap::new();
         for run in &tables.runs {
@@ -192,8 +194,7 @@ impl Runs {
             renamed.insert(run.point, point);
             let place = &experiment.points[point as usize];
             let lists = |column: &str, label: &str| {
-                let list = places.get(column).map(|place| format!(";{};", run.values[*place]));
-                list.is_some_and(|list| list.contains(&format!(";{label};")))
+                places.get(column).is_some_and(|place| is_listed(&run.values[*place], label))
             };
             let stall = Some(RunGuarantee::Machine).filter(|owed| lists(not_judged, owed.name()));
             let failed = run.violated.iter().find_map(|name| RunGuarantee::named(name)).or(stall);
@@ -205,7 +206,8 @@ impl Runs {
                     _ if !places.contains_key(also_violated) => return None,
                     _ => lists(also_violated, &check.label),
                 };
-                let is_judged = is_violated || (failed.is_none() && !lists(not_judged, &check.label));
+                let has_gap = lists(not_judged, &check.label) || lists(not_exercised, &check.label);
+                let is_judged = is_violated || (failed.is_none() && !has_gap);
                 is_judged.then_some(!is_violated)
             };
             let values =

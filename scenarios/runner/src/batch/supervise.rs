@@ -103,7 +103,7 @@ impl Abandoned {
             return hang_of_guest().unwrap_or_else(of_hang);
         }
         let message = format!(
-            "the machine is too busy for a verdict: a step got less than {} s of CPU time in {} s",
+            "the machine is too busy for a verdict: a step got less than {} s of CPU time in {} s. Repeat the command when it is idle",
             STEP_TIME_MAX.as_secs(),
             REAL_TIME_MAX.as_secs()
         );

@@ -37,7 +37,8 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
         ..reports::Experiment::default()
     };
     tables.about.extend(inputs::about(experiment, &rows));
-    let warnings = warnings(experiment, &rows).into_iter().chain(verdicts::warnings(experiment, &verdicts));
+    let warnings =
+        warnings(experiment, &rows).into_iter().chain(verdicts::warnings(experiment, &rows, &verdicts));
     tables.about.extend(warnings.map(reports::About::warning));
     let mut tally = Tally { runs: rows.len(), ..Tally::default() };
     for row in rows {

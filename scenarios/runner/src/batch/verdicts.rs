@@ -7,12 +7,13 @@ use seedbed_reports::{
     self as reports, CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, Verdicts,
 };
 
+use super::check_lists::CheckList;
 use super::judgement::{CheckOutcome, JudgedCheck};
-use super::runs::{FinishedRun, value_columns};
+use super::runs::{FinishedRun, Runs, value_columns};
 use super::seconds;
 use super::tables::replay_command;
 use crate::experiment::Experiment;
-use crate::plan::metrics::{ALSO_VIOLATED, JUDGED_OPERATIONS, NOT_JUDGED, free_name};
+use crate::plan::metrics::{ALSO_VIOLATED, JUDGED_OPERATIONS, NOT_EXERCISED, NOT_JUDGED, UNCOUNTED};
 use crate::scenario::Rule;
 
 /// The most runs that `run_verdicts.csv` lists for each check and outcome. `runs.csv` has all.
@@ -30,7 +31,7 @@ impl FinishedRun {
         self.held[rule] = match outcome {
             CheckOutcome::Held => Some(true),
             CheckOutcome::Violated(_) => Some(false),
-            CheckOutcome::NotJudged(_) => None,
+            CheckOutcome::NotJudged(_) | CheckOutcome::NotExercised => None,
         };
         self.note(experiment, JudgedCheck { label: check.label.clone(), role, outcome });
     }
@@ -51,7 +52,7 @@ impl FinishedRun {
             command: replay_command(experiment, &experiment.points[point as usize], seed),
         };
         match outcome {
-            CheckOutcome::Held => {}
+            CheckOutcome::Held | CheckOutcome::NotExercised => {}
             CheckOutcome::NotJudged(reason) => {
                 self.verdicts.push(RunVerdict::new(role, RunResult::NotJudged, row(None, reason)))
             }
@@ -86,26 +87,23 @@ impl FinishedRun {
 
 /// Fills in the columns `not_judged` and `also_violated`.
 pub(super) fn fill_columns(experiment: &Experiment, runs: &mut [FinishedRun]) {
-    let columns = value_columns(experiment);
+    let without_case = CheckList::of(experiment, NOT_EXERCISED);
+    let not_judged_column = CheckList::of(experiment, NOT_JUDGED);
+    let also_violated_column = CheckList::of(experiment, ALSO_VIOLATED);
     for run in runs {
         let mut not_judged = Vec::new();
         let mut also_violated = Vec::new();
         for (check, held) in experiment.points[run.run.point as usize].checks.iter().zip(&run.held) {
             match (check.role, held) {
+                (Some(_), None) if !check.is_written() && without_case.has(run, &check.label) => {}
                 (Some(_), None) => not_judged.push(check.label.as_str()),
                 (Some(CheckRole::Unnamed), Some(false)) => also_violated.push(check.label.as_str()),
                 _ => {}
             }
         }
         not_judged.extend(run.failed.filter(|owed| experiment.is_stall(*owed)).map(|owed| owed.name()));
-        for (column, labels) in [(NOT_JUDGED, not_judged), (ALSO_VIOLATED, also_violated)] {
-            let column = free_name(column, &experiment.columns);
-            let Some(place) = columns.iter().position(|name| name == column) else { continue };
-            run.run.values[place] = match labels.is_empty() {
-                true => reports::Value::Empty,
-                false => reports::Value::Text(labels.join(";")),
-            };
-        }
+        not_judged_column.set(run, &not_judged);
+        also_violated_column.set(run, &also_violated);
     }
 }
 
@@ -113,15 +111,22 @@ pub(super) fn fill_columns(experiment: &Experiment, runs: &mut [FinishedRun]) {
 pub(crate) fn count(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
     let mut verdicts = Verdicts::default();
     let operations = value_columns(experiment).iter().position(|name| name == JUDGED_OPERATIONS.name);
+    let without_case = CheckList::of(experiment, NOT_EXERCISED);
+    let uncounted = CheckList::of(experiment, UNCOUNTED);
     let mut listed: BTreeMap<(&str, CheckRole, RunResult), usize> = BTreeMap::new();
     for run in runs {
         let point = &experiment.points[run.run.point as usize];
         for ((check, held), rule) in point.checks.iter().zip(&run.held).zip(point.ready.rules()) {
             let Some(role) = check.role else { continue };
             let row = row_of(&mut verdicts, &check.label, role, &check.about);
+            row.implied = !check.is_written() && (row.implied || row.runs() == 0);
             match held {
-                Some(true) => row.held += 1,
+                Some(true) => {
+                    row.held += 1;
+                    row.uncounted += u64::from(uncounted.has(run, &check.label));
+                }
                 Some(false) => row.violated += 1,
+                None if !check.is_written() && without_case.has(run, &check.label) => row.not_exercised += 1,
                 None => row.not_judged += 1,
             }
             if matches!(rule, Rule::Promise(name) if name == LINEARIZABLE.name)
@@ -184,8 +189,43 @@ fn row_of<'v>(verdicts: &'v mut Verdicts, label: &str, role: CheckRole, about: &
     &mut checks[place]
 }
 
+/// The checks that a run has left in doubt, or that `[[check]]` asks of a point at which they never have a case. That only some seeds
+/// give a check a case is no reason to act.
+fn worth_a_warning<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> BTreeSet<&'e str> {
+    let without_case = CheckList::of(experiment, NOT_EXERCISED);
+    let mut labels = BTreeSet::new();
+    for of_point in runs.chunk_by(|one, next| one.run.point == next.run.point) {
+        let checks = &experiment.points[of_point[0].run.point as usize].checks;
+        for (rule, check) in checks.iter().enumerate().filter(|(_, check)| check.role.is_some()) {
+            let mut unjudged = of_point.iter().filter(|run| run.held[rule].is_none());
+            let is_never_judged = unjudged.clone().count() == of_point.len();
+            if (check.is_written() && is_never_judged)
+                || unjudged.any(|run| !without_case.has(run, &check.label))
+            {
+                labels.insert(check.label.as_str());
+            }
+        }
+    }
+    labels.extend(runs.iter().filter_map(|run| Some(run.failed?.name())));
+    labels
+}
+
+/// What to tell the user if the experiment is a saved finding, and none of its runs shows the bug.
+#[must_use]
+pub fn note_on_finding(experiment: &Experiment, runs: &Runs) -> Option<String> {
+    if runs.iter().any(|run| run.is_stalled(experiment)) {
+        return None;
+    }
+    experiment.note_on_finding(runs.iter().flat_map(|run| {
+        let rules = experiment.points[run.run.point as usize].ready.rules().iter().zip(&run.held);
+        let violated = rules.filter(|(_, held)| **held == Some(false)).map(|(rule, _)| rule.to_string());
+        violated.chain(run.failed.map(|owed| owed.name().to_owned()))
+    }))
+}
+
 /// The warnings of unnamed checks that are violated, of checks that were not judged, and of the runs themselves.
-pub(crate) fn warnings(experiment: &Experiment, verdicts: &Verdicts) -> Vec<String> {
+pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun], verdicts: &Verdicts) -> Vec<String> {
+    let worth_a_warning = worth_a_warning(experiment, runs);
     let share = |count: u64, check: &CheckVerdict| {
         format!("{count} of {} run{}", check.runs(), if check.runs() == 1 { "" } else { "s" })
     };
@@ -200,7 +240,8 @@ pub(crate) fn warnings(experiment: &Experiment, verdicts: &Verdicts) -> Vec<Stri
                 share(check.violated, check)
             ));
         }
-        if check.not_judged > 0 {
+        let is_broken_as_expected = check.role == CheckRole::Expected && check.violated > 0;
+        if check.not_judged > 0 && worth_a_warning.contains(check.check.as_str()) && !is_broken_as_expected {
             let why = format!("{}: {}", share(check.not_judged, check), check.reason);
             unjudged.entry(why).or_default().push(format!("`{}`", check.check));
         }
@@ -227,8 +268,13 @@ pub(super) fn strict_failure(
     if !experiment.is_strict() {
         return None;
     }
-    let is_never_judged =
-        |check: &&CheckVerdict| check.role == CheckRole::Named && check.not_judged == check.runs();
+    let is_judged = |check: &CheckVerdict| check.held + check.violated > 0;
+    // A feature that the scenario does not use is no failure, unless it has tested nothing at all.
+    let is_any_judged = verdicts.checks.iter().any(is_judged);
+    let is_never_judged = |check: &&CheckVerdict| {
+        let is_asked = check.role == CheckRole::Named && check.not_judged > 0;
+        !is_judged(check) && (is_asked || !is_any_judged && check.not_exercised > 0)
+    };
     let never_judged: BTreeSet<&str> =
         verdicts.checks.iter().filter(is_never_judged).map(|it| it.check.as_str()).collect();
     let mut violations = Vec::new();
@@ -243,9 +289,11 @@ pub(super) fn strict_failure(
             let what = match check.role {
                 Some(CheckRole::Unnamed) if *held == Some(false) => "is violated",
                 // A run without a proper end has a failure of its own.
-                Some(CheckRole::Named) if run.failed.is_none() && never_judged.contains(label) => {
-                    "was judged in no run"
+                _ if run.failed.is_some() || !never_judged.contains(label) => continue,
+                Some(_) if !is_any_judged && !check.is_written() => {
+                    "was judged in no run, nor was any other check"
                 }
+                Some(CheckRole::Named) => "was judged in no run",
                 _ => continue,
             };
             fails = true;

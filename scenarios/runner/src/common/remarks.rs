@@ -21,6 +21,9 @@ pub(crate) struct Remarks {
     /// Those of them that had no case.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) unexercised: BTreeSet<String>,
+    /// The checks that may count their cases but need not, and have counted none.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) uncounted: BTreeSet<String>,
     pub(crate) warnings: BTreeSet<String>,
     /// Those warnings that come from [`warn_of_omission`].
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -53,6 +56,13 @@ pub(crate) fn note_gaps(findings: &mut Findings, gaps: Vec<(&str, Gap)>) {
             remarks.unjudged.insert(check.into(), reason.chars().take(REASON_MAX).collect());
         }
     });
+}
+
+/// Notes checks that have counted no case, and may report only violations. They pass, but no report says that they have held.
+pub fn note_uncounted(findings: &mut Findings, checks: &[&str]) {
+    if !checks.is_empty() {
+        Remarks::change(findings, |remarks| remarks.uncounted.extend(checks.iter().map(|it| (*it).into())));
+    }
 }
 
 thread_local! {
@@ -108,9 +118,29 @@ impl Remarks {
     }
 }
 
+/// The checks and conditions of which a run cannot say that they have held, without the violated ones. See [`Remarks`].
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub(crate) struct Gaps {
+    pub(crate) unjudged: BTreeMap<String, String>,
+    pub(crate) unexercised: BTreeSet<String>,
+    pub(crate) uncounted: BTreeSet<String>,
+}
+
+impl Gaps {
+    pub(crate) fn of(findings: &Findings) -> Self {
+        let Remarks { mut unjudged, mut unexercised, mut uncounted, .. } = Remarks::of(findings);
+        for check in findings.violated.keys() {
+            unjudged.remove(*check);
+            unexercised.remove(*check);
+            uncounted.remove(*check);
+        }
+        Self { unjudged, unexercised, uncounted }
+    }
+}
+
 /// The checks and conditions that a run could not judge.
 pub mod unjudged {
-    use super::{BTreeMap, Findings, Gap, Remarks, note_gaps};
+    use super::{BTreeMap, Findings, Gap, Gaps, note_gaps};
 
     /// Says that a check was not judged. The first reason counts, and a violation counts more.
     pub fn note(findings: &mut Findings, check: &str, reason: impl Into<String>) {
@@ -120,8 +150,6 @@ pub mod unjudged {
     /// Their names, each with the reason.
     #[must_use]
     pub fn of(findings: &Findings) -> BTreeMap<String, String> {
-        let mut unjudged = Remarks::of(findings).unjudged;
-        unjudged.retain(|check, _| !findings.violated.contains_key(check.as_str()));
-        unjudged
+        Gaps::of(findings).unjudged
     }
 }

@@ -5,7 +5,7 @@ use seedbed_contract::{Duration, Findings, Subject, Time};
 use super::run::Run;
 use super::trial::BranchEnd;
 use crate::common::panics::caught;
-use crate::common::remarks::unjudged;
+use crate::common::remarks::Gaps;
 use crate::plan::Plan;
 use crate::scenario::{CrashSpec, Rule};
 
@@ -53,6 +53,6 @@ impl<P: Subject> Run<'_, P> {
         if plan.is_violated(plan.rules.len(), &findings) || !branch.conditions.finish(true).is_empty() {
             return BranchEnd::Suspect;
         }
-        BranchEnd::Passed { unjudged: unjudged::of(&findings) }
+        BranchEnd::Passed { gaps: Gaps::of(&findings) }
     }
 }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::details::Details;
 use super::prepared_run::Encoding;
+use crate::common::remarks::Gaps;
 use crate::common::run_outcome::RunOutcome;
 use crate::scenario::{CrashSpec, Script};
 
@@ -77,8 +78,8 @@ pub struct Examined {
 pub(crate) enum BranchEnd {
     /// It may violate a check, so it must be repeated as a whole run.
     Suspect,
-    /// It violates no check. These ones it has not judged, each with the reason.
-    Passed { unjudged: BTreeMap<String, String> },
+    /// It violates no check.
+    Passed { gaps: Gaps },
 }
 
 impl From<RunOutcome> for Examined {

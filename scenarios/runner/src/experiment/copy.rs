@@ -84,6 +84,11 @@ pub(super) fn original(text: &str) -> &str {
     text.rfind(MARK).map_or(text, |end| &text[..end])
 }
 
+/// The text of a scenario for a worker, which must read a copy as a copy. It gets the request and the files separately.
+pub(crate) fn for_workers(text: &str, is_copy: bool) -> String {
+    if is_copy { format!("{text}{MARK}") } else { text.into() }
+}
+
 /// Reads the files that a scenario names, or their copies, and remembers them.
 pub(crate) struct Remembered<'a> {
     files: &'a dyn Files,

@@ -13,6 +13,7 @@ pub(crate) mod result_folders;
 pub(crate) mod sets;
 pub(crate) mod source;
 mod spelling;
+pub(crate) mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -180,6 +181,8 @@ impl Experiment {
         let asked = part::<Asked>(&document, copy::KEY)?;
         document.remove(copy::KEY);
         let copy_of = asked.as_ref().map(|asked| PathBuf::from(&asked.file));
+        let is_stored = asked.is_some() || text.starts_with(stored::FINDING);
+        let mut has_old_stays = false;
         let copies = asked.as_ref().map_or_else(Vec::new, |asked| asked.files.clone());
         let request = match asked {
             Some(asked) => asked.then(&request).map_err(|problem| document.report(problem.into()))?,
@@ -223,6 +226,12 @@ impl Experiment {
         let mut at = |point: &format::Point| {
             let mut document = assigned.at(&document, point, registry)?;
             document.edit(|root| spelling.apply(root))?;
+            if is_stored {
+                document.edit(|root| {
+                    has_old_stays |= stored::renew_stays(root);
+                    Ok(())
+                })?;
+            }
             let mut file = document.read::<ScenarioFile>()?;
             first_file.get_or_insert_with(|| file.clone());
             let scenario = &file.scenario;
@@ -274,9 +283,10 @@ impl Experiment {
         add_columns(&mut columns, readings.column());
         let files = files.into_read();
         let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
+        let warnings = warnings.into_iter().chain(has_old_stays.then(|| stored::OLD_STAYS.into())).collect();
         let workers = registry.loader().filter(|_| points.iter().any(Point::has_guests)).map(|loader| {
             let sent = SentExperiment {
-                text: text.to_string(),
+                text: copy::for_workers(&text, copy_of.is_some()),
                 path: path.clone().into(),
                 folder: source.files.folder.clone().into(),
                 files: files.clone(),
@@ -411,6 +421,7 @@ fn columns_of_verdicts(points: &[Point], others: &[Column]) -> Vec<Column> {
     if points.iter().any(has_history) {
         columns.push(Column::Number(metrics::JUDGED_OPERATIONS));
     }
+    columns.extend([list(metrics::NOT_EXERCISED), list(metrics::UNCOUNTED)]);
     columns
 }
 

@@ -18,6 +18,13 @@ pub(crate) struct NamedCheck {
     pub(crate) role: Option<CheckRole>,
 }
 
+impl NamedCheck {
+    /// Whether `[[check]]` asks for it. Without a case, such a check is not judged; any other is only not exercised.
+    pub(crate) const fn is_written(&self) -> bool {
+        self.index.is_some()
+    }
+}
+
 /// The names and roles of a point's rules, in their order.
 pub(crate) fn named(
     scenario: &Scenario,

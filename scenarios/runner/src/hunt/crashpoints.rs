@@ -131,9 +131,7 @@ pub fn try_crashpoints(
         for ((run, point), end) in (crashed.tally.runs() + 1..).zip(round).zip(ends) {
             match end {
                 BranchEnd::Suspect => suspects.push((run, point)),
-                BranchEnd::Passed { unjudged } => {
-                    crashed.tally.add(&case, &case, &Reach::of_branch(unjudged), true)
-                }
+                BranchEnd::Passed { gaps } => crashed.tally.add(&case, &case, &Reach::of_branch(gaps), true),
             }
         }
         for some in suspects.chunks(16) {

@@ -13,6 +13,9 @@ use crate::scenario::Rule;
 /// The most characters of a message in one line.
 const LINE_MAX: usize = 400;
 
+/// The place of a failure that a refusal of the model may have caused.
+pub const AFTER_REFUSAL: &str = "a call that Seedbed has refused";
+
 /// A violated check.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Failure {
@@ -79,7 +82,7 @@ impl Failure {
             Some(of_rule(rule, it.check, it.at, &it.message, kind))
         });
         let conditions = outcome.broken.iter().map(|it| {
-            let name = name_of(&rules[it.rule]).unwrap_or_default();
+            let name = rules[it.rule].name().unwrap_or_default();
             let kind = FailureKind::Condition { name: name.into() };
             of_rule(it.rule, name, it.at.unwrap_or(outcome.end), &it.message, kind)
         });
@@ -120,6 +123,11 @@ impl Failure {
 
     fn lacks_verdict(&self) -> bool {
         self.owed() == Some(RunGuarantee::Machine)
+    }
+
+    /// Whether either the program or a refusal of the model has ended the run. Other runs may still have a verdict.
+    pub(super) fn is_doubtful(&self) -> bool {
+        matches!(&self.kind, FailureKind::Run { owed: RunGuarantee::Machine, place: Some(place) } if place == AFTER_REFUSAL)
     }
 
     /// Tells a violation by the protocol from a failure of the machine.
@@ -163,14 +171,6 @@ impl Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} at {}: {}", self.check, self.at.since(Time::ZERO), self.message)
-    }
-}
-
-/// The name under which the protocol declares what a rule asks.
-pub(super) fn name_of(rule: &Rule) -> Option<&str> {
-    match rule {
-        Rule::Promise(name) | Rule::Always(name, _) | Rule::Eventually(name, _) => Some(name),
-        Rule::Metric(_) => None,
     }
 }
 

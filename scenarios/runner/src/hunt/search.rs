@@ -152,6 +152,13 @@ pub struct Search {
     servers_ready_at: Option<Duration>,
     tally: Tally,
     machine_failure: Option<String>,
+    doubtful: Option<Finding>,
+}
+
+/// The first run of a search that either the program or a refusal of the model has ended.
+#[must_use]
+pub const fn doubtful_run(search: &Search) -> Option<&Finding> {
+    search.doubtful.as_ref()
 }
 
 impl Search {
@@ -194,6 +201,7 @@ impl Search {
             servers_ready_at: None,
             tally: Tally::default(),
             machine_failure: None,
+            doubtful: None,
         }
     }
 
@@ -248,6 +256,16 @@ impl Search {
             }
             let file = self.file.as_ref().unwrap_or(&case);
             self.tally.add(file, &case, &ran.reach, ran.failures.is_empty());
+            // The first run shows whether the model can run the programs at all.
+            if self.runs > 1
+                && let Some(failure) = ran.failures.iter().find(|failure| failure.is_doubtful())
+            {
+                self.tally.note_no_verdict(&failure.line());
+                let first =
+                    || Finding { case: (*case).clone(), failure: failure.clone(), run: self.runs, count: 0 };
+                self.doubtful.get_or_insert_with(first).count += 1;
+                continue;
+            }
             note(&mut self.findings, file, &case, ran.failures, self.runs);
         }
         if let Some(message) = take_machine_failure(&mut self.findings) {

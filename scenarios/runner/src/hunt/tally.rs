@@ -8,11 +8,10 @@ use seedbed_sim::fault::{Action, Timed};
 use seedbed_sim::network::Disturbance;
 use serde::{Deserialize, Serialize};
 
-use super::failure::name_of;
 use super::line::{kind_of, kind_of_crash};
 use super::swarm::is_crash;
 use super::{Case, Line, Target};
-use crate::common::remarks::{Remarks, unjudged};
+use crate::common::remarks::{Gaps, Remarks};
 use crate::common::run_failure::RunFailure;
 use crate::execution::trial::Examined;
 use crate::experiment::Point;
@@ -32,6 +31,8 @@ pub(super) struct Scope {
     bounds: Vec<String>,
     /// The labels of the rules that some run must judge in strict mode.
     required: Vec<String>,
+    /// The labels of the rules that `[[check]]` asks for.
+    written: Vec<String>,
     is_strict: bool,
 }
 
@@ -46,6 +47,7 @@ impl Scope {
         Self {
             bounds: checks.iter().filter(|check| check.metric.is_some()).map(Check::label).collect(),
             required: named.filter(is_required).map(Rule::to_string).collect(),
+            written: checks.iter().filter_map(Check::rule).map(|rule| rule.to_string()).collect(),
             is_strict: point.ready.additions().strict,
         }
     }
@@ -57,8 +59,7 @@ pub(crate) struct Reach {
     /// A bit for each fault kind that has struck.
     struck: u32,
     has_used_disk: bool,
-    /// The checks and conditions that it has not judged, by their names, each with the reason.
-    unjudged: BTreeMap<String, String>,
+    gaps: Gaps,
     /// When it has ended, unless it is a branch.
     end: Option<Time>,
     /// When its servers have first shown that they work.
@@ -94,15 +95,15 @@ impl Reach {
             kinds.insert(FaultKind::MinorityDown);
         }
         kinds.retain(|kind| details.has_used_disk || !OF_DISKS.contains(kind));
-        let mut unjudged = unjudged::of(&outcome.findings);
+        let mut gaps = Gaps::of(&outcome.findings);
         if let Some(undecided) = undecided {
-            unjudged.entry(LINEARIZABLE.name.into()).or_insert(undecided.message);
+            gaps.unjudged.entry(LINEARIZABLE.name.into()).or_insert(undecided.message);
         }
         let Remarks { warnings, omissions, .. } = Remarks::of(&outcome.findings);
         Self {
             struck: kinds.into_iter().map(bit).sum(),
             has_used_disk: details.has_used_disk,
-            unjudged,
+            gaps,
             end: Some(outcome.end),
             ready_at: outcome.findings.numbers.get(READY_METRIC).map(|ms| Duration::from_millis(*ms as u64)),
             warnings: &warnings - &omissions,
@@ -110,8 +111,8 @@ impl Reach {
         }
     }
 
-    pub(super) fn of_branch(unjudged: BTreeMap<String, String>) -> Self {
-        Self { unjudged, ..Self::default() }
+    pub(super) fn of_branch(gaps: Gaps) -> Self {
+        Self { gaps, ..Self::default() }
     }
 
     /// Why the run has not judged a rule.
@@ -119,7 +120,7 @@ impl Reach {
         if matches!(rule, Rule::Always(_, from) if self.end.is_some_and(|end| end <= Time::ZERO + *from)) {
             return Some("the run has ended before `from`");
         }
-        self.unjudged.get(name_of(rule)?).map(String::as_str)
+        self.gaps.unjudged.get(rule.name()?).map(String::as_str)
     }
 }
 
@@ -167,7 +168,11 @@ impl Case {
     pub(crate) fn gaps(&self, reach: &Reach) -> Vec<String> {
         let unjudged = |rule| Some(format!("{rule} is not judged: {}", reach.why_unjudged(rule)?));
         let unchecked = self.unchecked().into_iter().map(|name| format!("{name} is unchecked"));
-        self.ready.rules().iter().filter_map(unjudged).chain(unchecked).collect()
+        let matters = |rule: &&Rule| {
+            !rule.is_among(&reach.gaps.unexercised)
+                || self.scenario.check.iter().any(|check| check.rule().as_ref() == Some(*rule))
+        };
+        self.ready.rules().iter().filter(matters).filter_map(unjudged).chain(unchecked).collect()
     }
 
     fn unchecked(&self) -> Vec<String> {
@@ -186,16 +191,43 @@ pub struct Tally {
     has_used_disk: bool,
     /// By the label of the rule.
     unjudged: BTreeMap<String, Unjudged>,
+    /// The same without the runs that had no case.
+    doubted: BTreeMap<String, Unjudged>,
+    /// The runs in which a check has passed without counting a case.
+    uncounted: BTreeMap<String, u64>,
+    /// The runs that have no verdict at all.
+    without_verdict: Option<Unjudged>,
     warnings: BTreeSet<String>,
     /// Those that all runs so far have in common.
     omissions: BTreeSet<String>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Unjudged {
     runs: u64,
     /// That of the first run. One that a probe gives is preferred to [`INVENTED`].
     reason: String,
+}
+
+impl Unjudged {
+    fn add(&mut self, reason: &str) {
+        if self.runs == 0 || self.reason == INVENTED {
+            reason.clone_into(&mut self.reason);
+        }
+        self.runs += 1;
+    }
+}
+
+/// Lines that name the checks without a case in any run. Unlike [`Tally::gaps`], they are no reason to act.
+#[must_use]
+pub fn checks_without_cases(tally: &Tally, target: &Target<'_>) -> Vec<String> {
+    let uncounted = tally.uncounted.iter().filter(|(_, runs)| **runs == tally.passed);
+    let groups = [
+        ("not exercised", tally.not_exercised(target)),
+        ("no case counted", uncounted.map(|(label, _)| label.as_str()).collect()),
+    ];
+    let filled = groups.into_iter().filter(|(_, labels)| !labels.is_empty());
+    filled.map(|(what, labels)| format!("{what}: {}", labels.join(", "))).collect()
 }
 
 impl Tally {
@@ -213,19 +245,26 @@ impl Tally {
             return;
         }
         self.passed += 1;
-        let reasons = file.ready.rules().iter().filter_map(|rule| {
-            let reason = if case.ready.rules().contains(rule) { reach.why_unjudged(rule)? } else { INVENTED };
-            Some((rule.to_string(), reason))
-        });
         // A file may name a check twice.
-        for (label, reason) in reasons.collect::<BTreeMap<_, _>>() {
-            let known =
-                self.unjudged.entry(label).or_insert_with(|| Unjudged { runs: 0, reason: reason.into() });
-            known.runs += 1;
-            if known.reason == INVENTED {
-                reason.clone_into(&mut known.reason);
+        let rules: BTreeMap<String, &Rule> =
+            file.ready.rules().iter().map(|rule| (rule.to_string(), rule)).collect();
+        for (label, rule) in rules {
+            let reason =
+                if case.ready.rules().contains(rule) { reach.why_unjudged(rule) } else { Some(INVENTED) };
+            if let Some(reason) = reason {
+                if !rule.is_among(&reach.gaps.unexercised) {
+                    self.doubted.entry(label.clone()).or_default().add(reason);
+                }
+                self.unjudged.entry(label).or_default().add(reason);
+            } else if rule.is_among(&reach.gaps.uncounted) {
+                *self.uncounted.entry(label).or_default() += 1;
             }
         }
+    }
+
+    /// Says why the run that was added last has no verdict.
+    pub(super) fn note_no_verdict(&mut self, reason: &str) {
+        self.without_verdict.get_or_insert_default().add(reason);
     }
 
     /// The number of runs.
@@ -295,14 +334,23 @@ impl Tally {
         lines
     }
 
-    /// A line for each check that some runs or all have not judged. Only if there is none, and no finding, every check holds.
+    /// A line for each check that some runs or all have not judged. Only if there is none, and no finding, every exercised
+    /// check holds.
     #[must_use]
     pub fn gaps(&self, target: &Target<'_>) -> Vec<String> {
         let which = if self.passed == self.runs { "runs" } else { "runs without a violation" };
         let unjudged = |(label, Unjudged { runs, reason }): (&String, &Unjudged)| {
             format!("{label}: not judged in {runs} of {} {which}: {reason}", self.passed)
         };
-        let mut lines: Vec<String> = self.unjudged.iter().map(unjudged).collect();
+        let that_matter =
+            self.unjudged.iter().filter_map(|(label, all)| match self.is_asked(label, target) {
+                true => Some((label, all)),
+                false => self.doubted.get_key_value(label),
+            });
+        let mut lines: Vec<String> = that_matter.map(unjudged).collect();
+        if let Some(Unjudged { runs, reason }) = &self.without_verdict {
+            lines.push(format!("{runs} of {} runs are not judged: {reason}", self.runs));
+        }
         lines.extend(
             target
                 .scope
@@ -321,10 +369,31 @@ impl Tally {
     /// In strict mode, a line for each named check that no run has judged.
     #[must_use]
     pub fn strict_failures(&self, target: &Target<'_>) -> Vec<String> {
-        let is_never_judged =
-            |label: &&String| self.unjudged.get(*label).is_some_and(|it| it.runs == self.runs);
+        let ended = self.runs - self.without_verdict.as_ref().map_or(0, |it| it.runs);
+        let not_exercised = self.not_exercised(target);
+        let is_never_judged = |label: &&String| {
+            self.unjudged.get(*label).is_some_and(|it| it.runs == ended)
+                && !not_exercised.contains(&label.as_str())
+        };
         let failure = |label| format!("{label}: no run has judged it, which fails in strict mode");
         target.required_checks().iter().filter(is_never_judged).map(failure).collect()
+    }
+
+    fn is_never_judged(&self, label: &str) -> bool {
+        self.unjudged.get(label).is_some_and(|it| it.runs == self.passed)
+    }
+
+    /// Whether a run without a case leaves a gap: `[[check]]` asks for the check, or the search has judged nothing at all.
+    fn is_asked(&self, label: &String, target: &Target<'_>) -> bool {
+        target.scope.written.contains(label)
+            || target.rules().iter().all(|rule| self.is_never_judged(&rule.to_string()))
+    }
+
+    fn not_exercised(&self, target: &Target<'_>) -> Vec<&str> {
+        let is_meant = |label: &&String| {
+            self.is_never_judged(label) && !self.doubted.contains_key(*label) && !self.is_asked(label, target)
+        };
+        self.unjudged.keys().filter(is_meant).map(String::as_str).collect()
     }
 }
 

@@ -6,6 +6,7 @@ use seedbed_contract::Time;
 use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 
 use super::{Case, Failure, Target, line};
+use crate::experiment::stored::FINDING;
 use crate::registry::guests::GuestName;
 use crate::registry::programs;
 use crate::registry::servers::FOLDER_KEY;
@@ -27,7 +28,7 @@ impl Target<'_> {
             scenario.check.extend(case.check_of(failure));
         }
         let at = failure.at.since(Time::ZERO);
-        let mut text = format!("# Violates {} at {at}: {}\n", failure.check, failure.line());
+        let mut text = format!("{FINDING}{} at {at}: {}\n", failure.check, failure.line());
         for change in self.changes(case) {
             let _ = writeln!(text, "# The hunt has changed {change}");
         }

@@ -53,6 +53,18 @@ pub(crate) const ALSO_VIOLATED: Metric = Metric::word(
     "the violated safety checks that the scenario does not name, separated by `;`",
 );
 
+/// The checks without a case in a run.
+pub(crate) const NOT_EXERCISED: Metric = Metric::word(
+    "not_exercised",
+    "the checks that nothing in this run could have violated, separated by `;`",
+);
+
+/// The checks that need not count their cases, and have counted none in a run.
+pub(crate) const UNCOUNTED: Metric = Metric::word(
+    "uncounted",
+    "the checks that have reported neither a case nor a violation, separated by `;`",
+);
+
 /// What the check `linearizable` rests on.
 pub(crate) const JUDGED_OPERATIONS: Metric = Metric::number(
     "judged_operations",
@@ -67,6 +79,8 @@ pub(crate) fn free_name(metric: Metric, columns: &[Column]) -> &'static str {
     match metric {
         NOT_JUDGED if is_taken => "checks_not_judged",
         ALSO_VIOLATED if is_taken => "checks_also_violated",
+        NOT_EXERCISED if is_taken => "checks_not_exercised",
+        UNCOUNTED if is_taken => "checks_uncounted",
         _ => metric.name,
     }
 }

@@ -102,6 +102,10 @@ const GROWN_TABLES: [&str; 2] = ["check", "hunt"];
 
 impl CheckKeys {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
+        // Only `into_check` may make that pair, which does not mean that both are judged.
+        if self.check.stays() {
+            return Err(("eventually", "cannot be combined with `always`".into()));
+        }
         match self.stays && self.check.eventually.is_none() {
             true => Err(("stays", "works only with `eventually`".into())),
             false => Ok(()),
@@ -110,7 +114,7 @@ impl CheckKeys {
 
     fn into_check(self) -> Check {
         let mut check = self.check;
-        if self.stays || check.stays() {
+        if self.stays {
             check.always.clone_from(&check.eventually);
             let label = format!("{}, and stays", check.label());
             check.name.get_or_insert(label);
@@ -202,16 +206,30 @@ impl Additions {
             put(&mut hunt, "crash_stop", Value::Integer(crashes.into()));
             put(root, "hunt", Value::Table(hunt));
         }
-        let Some(Node { value: Value::List(checks), .. }) = root.find_mut("check") else { return };
-        for check in checks {
-            if let Value::Table(check) = &mut check.value
-                && check.find("eventually").is_some()
-                && check.remove("always").is_some()
-            {
-                put(check, "stays", Value::Bool(true));
-            }
+        spell_stays(root);
+    }
+}
+
+/// The frozen [`Check`] holds `stays` as one condition in both `always` and `eventually`. Writes `stays` for each such pair, and returns
+/// whether there was one.
+pub(crate) fn spell_stays(root: &mut Table) -> bool {
+    let checks = match root.find_mut("check") {
+        Some(Node { value: Value::List(checks), .. }) => checks.as_mut_slice(),
+        Some(single) => std::slice::from_mut(single),
+        None => return false,
+    };
+    let mut has_pair = false;
+    for check in checks {
+        if let Value::Table(check) = &mut check.value
+            && let Some(condition) = check.find("eventually").and_then(Node::text)
+            && check.find("always").and_then(Node::text) == Some(condition)
+        {
+            check.remove("always");
+            put(check, "stays", Value::Bool(true));
+            has_pair = true;
         }
     }
+    has_pair
 }
 
 fn put(table: &mut Table, key: &str, value: Value) {

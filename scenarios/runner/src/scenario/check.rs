@@ -1,6 +1,6 @@
 //! `[[check]]`: what must hold.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
@@ -136,6 +136,21 @@ impl Check {
 /// Whether the point with these labels has all that `only` asks for.
 pub(super) fn selects(only: &BTreeMap<String, Spanned<String>>, labels: &[(String, String)]) -> bool {
     only.iter().all(|(axis, label)| labels.iter().any(|(name, value)| name == axis && *value == label.value))
+}
+
+impl Rule {
+    /// The name under which the protocol declares what it asks.
+    pub(crate) fn name(&self) -> Option<&str> {
+        match self {
+            Self::Promise(name) | Self::Always(name, _) | Self::Eventually(name, _) => Some(name),
+            Self::Metric(_) => None,
+        }
+    }
+
+    /// Whether its check or condition is among these.
+    pub(crate) fn is_among(&self, names: &BTreeSet<String>) -> bool {
+        self.name().is_some_and(|name| names.contains(name))
+    }
 }
 
 impl fmt::Display for Rule {

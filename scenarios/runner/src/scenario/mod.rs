@@ -4,7 +4,7 @@
 //! Each section is a struct whose fields are its keys; messages, schema and listings come from the same
 //! declarations.
 
-mod additions;
+pub(crate) mod additions;
 mod byzantine;
 mod check;
 mod class;

@@ -1,13 +1,13 @@
 //! The check `linearizable`: what clients asked and were told, judged when the run is over.
 
-use seedbed_contract::history::{History, Outcome, Verdict, Violation};
+use seedbed_contract::history::{Action, History, Operation, Outcome, Verdict, Violation};
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Check, CommandId, Dice, Findings, Keys, Life, NodeId, Subject, Time, Turn};
 
 use super::anomalies::note_anomaly;
 use super::repeats::Repeats;
-use crate::common::remarks::unjudged;
+use crate::common::remarks::{Gap, note_gaps, unjudged};
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::plan::Plan;
 use crate::plan::metrics::JUDGED_OPERATIONS;
@@ -31,6 +31,8 @@ pub struct Recorder<P: Subject> {
     is_full: bool,
     /// The operations that have read or written something.
     succeeded: u64,
+    /// The operations whose answers could contradict others.
+    cases: u64,
     /// Whether the scenario names the check. A history that is too large for a verdict then fails its run.
     is_named: bool,
     /// Kept if clients repeat commands, although the guarantee covers only commands that are sent once.
@@ -81,6 +83,17 @@ fn commands_of(violation: &Violation, history: &History, commands: &[(u32, Comma
     commands.iter().filter(|(number, _)| numbers.contains(&(*number as usize))).map(|(_, id)| *id).collect()
 }
 
+/// Whether its answer tells something of the key. Any order explains a history of blind writes.
+const fn can_contradict(operation: &Operation) -> bool {
+    match operation.outcome {
+        Outcome::Unknown | Outcome::Failed => false,
+        Outcome::Done { version: None } => {
+            !matches!(operation.action, Action::Write(_) | Action::Append(_) | Action::Delete)
+        }
+        Outcome::Refused | Outcome::Value { .. } | Outcome::Done { .. } => true,
+    }
+}
+
 impl<P: Subject> Recorder<P> {
     pub(crate) fn new(plan: &Plan, checks: &[Check]) -> Self {
         let is_named = plan.rules[..plan.named_rules()].iter().any(is_asked);
@@ -91,6 +104,7 @@ impl<P: Subject> Recorder<P> {
             commands: Vec::new(),
             is_full: false,
             succeeded: 0,
+            cases: 0,
             is_named,
             repeats: (has_repeats && !is_named && !checks.contains(&LINEARIZABLE)).then(Repeats::new),
         }
@@ -133,6 +147,7 @@ impl<P: Subject> Recorder<P> {
         {
             self.succeeded +=
                 u64::from(matches!(operation.outcome, Outcome::Value { .. } | Outcome::Done { .. }));
+            self.cases += u64::from(can_contradict(&operation));
             self.history.answer(number, at, &operation);
         }
     }
@@ -170,7 +185,14 @@ impl<P: Subject> Recorder<P> {
                 return None;
             }
             _ if self.succeeded == 0 => {
-                unjudged::note(findings, name, "the history has no successful operation");
+                note_gaps(
+                    findings,
+                    vec![(name, Gap::NoCase("the history has no successful operation".into()))],
+                );
+                return None;
+            }
+            _ if self.cases == 0 && !self.is_full => {
+                note_gaps(findings, vec![(name, Gap::NoCase("no operation has read anything".into()))]);
                 return None;
             }
             Verdict::Linearizable if !self.is_full => return None,

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::process::ExitStatus;
 
+use seedbed_runner::__private::AFTER_REFUSAL;
 use seedbed_runner::run::RunGuarantee;
 use seedbed_runner::run::panics::Panic;
 use seedbed_tracer::{Failure, Refusal};
@@ -21,6 +22,41 @@ const SIGNS_OF_MISSING_FILE: [&str; 3] = ["no such file", "filenotfound", "enoen
 /// Ends the run with exit code 2, which says nothing of the programs.
 pub(super) fn cannot_follow(message: &str) -> ! {
     Panic::new(message).at("a program that Seedbed cannot run").violating(RunGuarantee::Machine).raise()
+}
+
+/// The refusals with which a node's program has run on until a fault ended its life. They explain no failure of a later life.
+#[derive(Debug)]
+pub(super) struct Outlived {
+    of_earlier_lives: Vec<Refusal>,
+    of_running_program: Vec<Refusal>,
+}
+
+impl Outlived {
+    pub(super) const NONE: Self = Self { of_earlier_lives: Vec::new(), of_running_program: Vec::new() };
+
+    pub(super) fn begin_life(&mut self) {
+        self.of_earlier_lives.append(&mut self.of_running_program);
+        self.of_earlier_lives.truncate(REFUSALS_MAX);
+    }
+
+    /// The program has ended by itself, perhaps because of its refusals.
+    pub(super) fn end_program(&mut self) {
+        self.of_running_program.clear();
+    }
+
+    pub(super) fn has(&self, refusal: &Refusal) -> bool {
+        self.of_earlier_lives.contains(refusal)
+    }
+
+    pub(super) fn note(&mut self, refusal: Refusal) {
+        remember(&mut self.of_running_program, refusal);
+    }
+}
+
+fn remember(refusals: &mut Vec<Refusal>, refusal: Refusal) {
+    if refusals.len() < REFUSALS_MAX && !refusals.contains(&refusal) {
+        refusals.push(refusal);
+    }
 }
 
 /// What one start of a program has printed last, and what the model has refused it.
@@ -46,9 +82,7 @@ impl Witness {
 
     pub(super) fn note(&mut self, refusal: Refusal) {
         self.of_step.push(refusal.clone());
-        if self.refusals.len() < REFUSALS_MAX && !self.refusals.contains(&refusal) {
-            self.refusals.push(refusal);
-        }
+        remember(&mut self.refusals, refusal);
     }
 
     pub(super) fn last_line(&self) -> &str {
@@ -72,7 +106,12 @@ impl Witness {
         let tail = self.tail();
         let named = self.refusals.iter().rev().find(|refusal| refusal.is_named_in(&tail));
         if let Some(refusal) = named.or_else(|| self.of_step.iter().find(|refusal| !refusal.is_routine())) {
-            self.give_up(server, &format!("{what} after Seedbed refused it {refusal}{}", remedy(refusal)));
+            let message = format!(
+                "{} {what} after Seedbed refused it {refusal}{}\n{tail}",
+                server.name,
+                remedy(refusal)
+            );
+            Panic::new(&message).at(AFTER_REFUSAL).violating(RunGuarantee::Machine).raise();
         }
     }
 
@@ -91,6 +130,7 @@ impl Witness {
                 &format!("{failure}. Virtual time passes only while all threads wait, so a loop that spins needs a `sleep`"),
             ),
             Failure::NotStarted(error) | Failure::System(error) => self.give_up(server, &format!("{failure}{}", advice(error))),
+            Failure::Starved(_) => self.give_up(server, &format!("{failure}. Repeat the command when the machine is idle")),
             _ => self.give_up(server, &failure.to_string()),
         };
         if status.success() {

@@ -8,7 +8,7 @@ use seedbed_contract::{Duration, NodeId, SystemInput, SystemOutput, Time};
 use seedbed_tracer::{Clocks, Machine, Network, Packet, Pinned};
 
 use super::cluster::Cluster;
-use super::ending::cannot_follow;
+use super::ending::{Outlived, cannot_follow};
 use super::server::Server;
 use crate::{folders, process};
 
@@ -89,6 +89,7 @@ pub(super) struct Host {
     wakes_at: Option<u64>,
     /// Whether a power failure has struck it in this run.
     pub(super) has_lost_power: bool,
+    pub(super) outlived: Outlived,
 }
 
 impl Host {
@@ -100,6 +101,7 @@ impl Host {
             has_power: false,
             wakes_at: None,
             has_lost_power: false,
+            outlived: Outlived::NONE,
         }
     }
 

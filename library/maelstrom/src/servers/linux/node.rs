@@ -127,6 +127,7 @@ impl Step<'_> {
     fn boot(&mut self, seed: u64) -> io::Result<()> {
         self.life.me = self.io.me;
         self.life.seed = seed;
+        self.host.outlived.begin_life();
         let is_first_life = self.host.boot(self.io.now, self.io.wall);
         self.host.advance(self.io.now, Some(self.io.wall))?;
         self.launch_after(if is_first_life { self.server.start } else { Duration::ZERO });
@@ -238,7 +239,10 @@ impl Step<'_> {
                 if !refusal.is_routine() {
                     warn(format!("Seedbed refuses {} {refusal}{}", subject(), remedy(&refusal)));
                 }
-                self.life.program.witness.note(refusal);
+                if !self.host.outlived.has(&refusal) {
+                    self.host.outlived.note(refusal.clone());
+                    self.life.program.witness.note(refusal);
+                }
             }
             tracer::Event::AmbiguousPort(port) => warn(format!(
                 "{} uses port {port} of 127.0.0.1, which several other nodes have. It reaches the one that has bound it last",
@@ -348,6 +352,7 @@ impl Step<'_> {
     fn end(&mut self, failure: &Failure) {
         let server = self.server;
         let Program { witness, .. } = std::mem::take(&mut self.life.program);
+        self.host.outlived.end_program();
         let status = witness.own_exit(server, failure);
         match server.restart {
             _ if server.is_script && status.code() == Some(SCRIPT_FAILED) => {

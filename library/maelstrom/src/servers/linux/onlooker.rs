@@ -56,8 +56,8 @@ pub(super) struct Watcher {
     /// The roles that some node has taken.
     seen: BTreeSet<&'static str>,
     is_ready: bool,
-    /// Whether a program with `never` has started.
-    has_started_with_never: bool,
+    /// How often a program with `never` has started.
+    starts_with_never: u64,
     has_unknown_outcomes: bool,
     leaders: usize,
     /// When the last leader has gone, while there is none.
@@ -90,7 +90,7 @@ impl Watcher {
             cluster,
             seen: BTreeSet::new(),
             is_ready: false,
-            has_started_with_never: false,
+            starts_with_never: 0,
             has_unknown_outcomes: false,
             leaders: 0,
             leaderless_since: None,
@@ -217,7 +217,7 @@ impl Onlooker for Watcher {
                 self.node(node).has_answered_init = true
             }
             Observation::Notice { node, notice: Notice::Event { name, .. } } if name.as_str() == STARTED => {
-                self.has_started_with_never |= !self.cluster.server(node).never.is_empty();
+                self.starts_with_never += u64::from(!self.cluster.server(node).never.is_empty());
             }
             Observation::Notice { node, notice: Notice::Event { name, .. } } if name.as_str() == EXITED => {
                 self.node(node).has_exited = true;
@@ -255,7 +255,7 @@ impl Onlooker for Watcher {
         } else if check == ONE_LEADER_PER_TERM.name {
             (!self.seen.contains(LEADER)).then(|| never_matched(LEADER))
         } else if check == NEVER_PRINTED.name {
-            (!self.has_started_with_never).then(|| "no program with `never` has started".into())
+            (self.starts_with_never == 0).then(|| "no program with `never` has started".into())
         } else if check == SCRIPTS_PASS.name {
             let servers = self.cluster.nodes().map(|node| self.cluster.server(node));
             let (script, _) =
@@ -263,6 +263,17 @@ impl Onlooker for Watcher {
             Some(format!("the script of {} has not ended", script.name))
         } else {
             None
+        }
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        if check == NEVER_PRINTED.name {
+            Some(self.starts_with_never)
+        } else if check == SCRIPTS_PASS.name {
+            Some(self.cluster.nodes().filter(|node| self.cluster.server(*node).is_script).count() as u64)
+        } else {
+            // It is false until a node leads, so each run can violate it.
+            (check == ONE_LEADER.name).then_some(1)
         }
     }
 

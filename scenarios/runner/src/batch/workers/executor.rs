@@ -92,7 +92,7 @@ impl<'a> Remote<'a> {
         }
         let guest_folder = experiment.workers.as_ref().map(|workers| workers.folder());
         let sent = SentExperiment {
-            text: experiment.text.to_string(),
+            text: crate::experiment::copy::for_workers(&experiment.text, experiment.copy_of.is_some()),
             path: experiment.path.clone().into(),
             folder: guest_folder.unwrap_or(Path::new("")).into(),
             files: BTreeMap::new(),

@@ -1,0 +1,35 @@
+//! The columns of `runs.csv` that list checks. They carry outcomes through journals, shards and folders that grow.
+
+use seedbed_contract::Metric;
+use seedbed_reports::Value;
+
+use super::runs::{FinishedRun, value_columns};
+use crate::experiment::Experiment;
+use crate::plan::metrics::free_name;
+
+/// One such column.
+pub(super) struct CheckList {
+    place: Option<usize>,
+}
+
+impl CheckList {
+    pub(super) fn of(experiment: &Experiment, column: Metric) -> Self {
+        let name = free_name(column, &experiment.columns);
+        Self { place: value_columns(experiment).iter().position(|other| other == name) }
+    }
+
+    pub(super) fn set(&self, run: &mut FinishedRun, labels: &[&str]) {
+        if let Some(value) = self.place.and_then(|place| run.run.values.get_mut(place)) {
+            *value = if labels.is_empty() { Value::Empty } else { Value::Text(labels.join(";")) };
+        }
+    }
+
+    pub(super) fn has(&self, run: &FinishedRun, label: &str) -> bool {
+        self.place.and_then(|place| run.run.values.get(place)).is_some_and(|list| is_listed(list, label))
+    }
+}
+
+/// A label may itself contain the separator.
+pub(super) fn is_listed(list: &Value, label: &str) -> bool {
+    *list != Value::Empty && format!(";{list};").contains(&format!(";{label};"))
+}

@@ -13,6 +13,8 @@ pub(super) struct Ledger {
     made: OrderedSet<(BlobId, NodeId)>,
     /// Those that their nodes can know to be destroyed.
     destroyed: OrderedMap<(BlobId, NodeId), Loss>,
+    /// The number of files of each catalogue whose furthest replica has lost its disk, by its identity.
+    abandoned: OrderedMap<u64, usize>,
 }
 
 /// Whether the catalogue knows that a copy is destroyed.
@@ -39,12 +41,12 @@ impl Ledger {
         self.latest.as_ref().filter(|latest| latest.applied >= index).map(|latest| &latest.catalogue)
     }
 
-    /// Takes the catalogue of a node, if it is later than all before.
-    pub(super) fn look(&mut self, node: NodeId, view: &dyn View<Files>) {
-        let Some(state) = view.state(node) else { return };
+    /// Takes the catalogue of a node, if it is later than all before. Returns whether it is.
+    pub(super) fn look(&mut self, node: NodeId, view: &dyn View<Files>) -> bool {
+        let Some(state) = view.state(node) else { return false };
         let (applied, catalogue) = (state.log.applied(), state.log.machine());
         if self.catalogue(applied).is_some() {
-            return;
+            return false;
         }
         self.destroyed.retain(|(id, holder), loss| {
             let Some(chunk) = catalogue.chunks.all.get(id) else { return false };
@@ -56,6 +58,13 @@ impl Ledger {
             true
         });
         self.latest = Some(Latest { node, applied, catalogue: catalogue.clone() });
+        true
+    }
+
+    /// The number of files that were lost with an earlier catalogue than this one.
+    pub(super) fn forgotten_files(&self, catalogue: &Catalogue) -> usize {
+        let earlier = self.abandoned.iter().filter(|(identity, _)| **identity != catalogue.identity);
+        earlier.map(|(_, files)| files).sum()
     }
 
     /// A node starts with an empty disk, or with an old copy.
@@ -65,7 +74,9 @@ impl Ledger {
                 self.destroyed.entry((id, holder)).or_default();
             }
         }
-        self.latest.take_if(|latest| latest.node == node);
+        if let Some(Latest { catalogue, .. }) = self.latest.take_if(|latest| latest.node == node) {
+            self.abandoned.insert(catalogue.identity, catalogue.files.len());
+        }
         for other in 0..view.nodes() {
             self.look(NodeId(other), view);
         }

@@ -34,6 +34,7 @@ mod placement;
 pub mod policy;
 mod probe;
 mod quorum;
+mod raw;
 mod reading;
 mod recorded;
 mod repair;
@@ -41,6 +42,7 @@ mod reporting;
 mod scrub;
 pub mod shared_metrics;
 mod subject;
+mod tally;
 mod transfers;
 mod writing;
 
@@ -60,6 +62,14 @@ pub use node::Files;
 pub use parameters::{Config, Flaw, Load, Parameters};
 pub use probe::FilesProbe;
 use seedbed_contract::rendezvous::distance;
+
+/// For the other crates of Seedbed. It may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::tally::{
+        DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS,
+    };
+}
 
 /// The name of the protocol.
 pub const NAME: &str = "files";

@@ -1,33 +1,40 @@
 //! Watches the store from outside. It judges by what the disks really hold, not by what the nodes believe.
 
+mod cases;
 mod outage;
 mod repaired;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    BlobId, BlobState, Check, CommandId, Findings, Metric, NodeId, Observation, Probe, Stopwatch, Time, View,
-    unknown_condition,
+    BlobId, BlobState, Check, CommandId, Findings, Metric, NodeId, Observation, Probe, RunEvent, Stopwatch,
+    Time, View, unknown_condition,
 };
 use seedbed_core_log::LogProbe;
 
+use self::cases::Cases;
 use self::outage::Outage;
 use self::repaired::Repaired;
 use super::content::Content;
 use super::ledger::Ledger;
 use super::shared_metrics::{FORBIDDEN_DOWNLOADS, READABLE_FILES, STORED_BYTES, reveals};
+use super::tally::{DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS};
 use super::{
     Answer, Catalogue, Command, Config, Entry, FileError, Files, Health, Message, NodeState, Notice,
     ObjectEntry, Query, Reply, Rules,
 };
 
 pub(super) const METRICS: &[Metric] = &[
-    Metric::number("uploads", "", "files stored"),
-    Metric::number("upload_failed", "", "uploads that failed"),
-    Metric::number("downloads", "", "files downloaded"),
-    Metric::number("download_failed", "", "downloads of stored files that failed"),
-    Metric::number("files_lost", "ratio", "share of files with a chunk that no disk has intact at the end"),
+    UPLOADS,
+    UPLOAD_FAILED,
+    DOWNLOADS,
+    DOWNLOAD_FAILED,
+    Metric::number(
+        "files_lost",
+        "ratio",
+        "share of files that have lost all copies of a chunk, or their catalogue",
+    ),
     Metric::number("orphans", "", "chunks that belong to no file, on nodes that are up at the end"),
-    Metric::number("imbalance", "", "chunks on the fullest node at the end, divided by the mean"),
+    Metric::number("imbalance", "", "chunks on the fullest storage node at the end, divided by the mean"),
     Metric::total("copied_bytes", "B", "bytes that repair and migration have copied"),
     Metric::total("views", "", "views of shared files that clients were granted"),
     Metric::total("damaged", "", "damaged copies that nodes have found"),
@@ -75,13 +82,8 @@ pub(super) const CONDITIONS: &[Check] = &[
     Check { name: "no-orphans", about: "all chunks on the nodes that are up belong to files" },
 ];
 
-/// The checks that compare with the disks, each with what can keep the probe from doing so.
-const OF_DISKS: [(&str, &str); 4] = [
-    ("acknowledged-is-stored", "each file was gone again before its upload was acknowledged"),
-    ("no-file-lost", "no node that is up has the catalogue"),
-    ("encrypted-at-rest", "no simulated file of 16 B to 16 KiB was stored"),
-    ("health-is-true", "the catalogue had changed before each report arrived"),
-];
+/// Why `no-file-lost` does not blame the store for a loss.
+const DESTROYED: &str = "files were lost, but to more faults than the store tolerates: see `files_lost`";
 
 /// A node that gives up the same chunk so often, while no node changes, shows that the placement is unstable.
 const RESTLESS_DELETIONS: u32 = 3;
@@ -106,11 +108,9 @@ pub struct FilesProbe {
     damaged: OrderedMap<(BlobId, NodeId), Time>,
     outage: Outage,
     repaired: Repaired,
-    /// For each check that had something to judge, whether the probe could do so at least once.
-    judged: OrderedMap<&'static str, bool>,
+    cases: Cases,
+    tally: Tally,
     shares: OrderedMap<u64, Granted>,
-    /// A real gateway reads a file by several commands, of which none tells that the download is complete.
-    has_real_reads: bool,
     /// Whether a file is lost by more faults than the store tolerates.
     has_destroyed_file: bool,
     /// How often each node has deleted each chunk since a node last changed, if the placement is a custom one.
@@ -131,9 +131,9 @@ impl Default for FilesProbe {
             damaged: OrderedMap::new(),
             outage: Outage::default(),
             repaired: Repaired::default(),
-            judged: OrderedMap::new(),
+            cases: Cases::default(),
+            tally: Tally::default(),
             shares: OrderedMap::new(),
-            has_real_reads: false,
             has_destroyed_file: false,
             deletions: None,
             is_restless: false,
@@ -158,12 +158,29 @@ fn sees_disks(view: World<'_>) -> bool {
     (0..view.nodes()).any(|node| view.blob(NodeId(node), BlobId([0; 32])).is_some())
 }
 
-/// The nodes whose disks have a chunk intact. If the engine cannot tell, those that believe so.
-fn intact(view: World<'_>, id: BlobId) -> impl Iterator<Item = NodeId> {
-    (0..view.nodes()).map(NodeId).filter(move |node| match view.blob(*node, id) {
+/// Whether the disk of a node has a chunk intact. If the engine cannot tell, whether the node believes so.
+fn is_intact(view: World<'_>, node: NodeId, id: BlobId) -> bool {
+    match view.blob(node, id) {
         Some(state) => state == BlobState::Intact,
-        None => view.state(*node).is_some_and(|state| state.inventory.chunks.contains_key(&id)),
-    })
+        None => view.state(node).is_some_and(|state| state.inventory.has(id)),
+    }
+}
+
+fn intact(view: World<'_>, id: BlobId) -> impl Iterator<Item = NodeId> {
+    (0..view.nodes()).map(NodeId).filter(move |node| is_intact(view, *node, id))
+}
+
+/// A node without weight is meant to be empty, so it counts only while it still has chunks.
+fn imbalance(catalogue: &Catalogue, view: World<'_>) -> Option<f64> {
+    let weight = |node, state: &Files| match catalogue.layout().nodes.get(&node) {
+        Some(known) => known.assignment.weight,
+        None => state.config.parameters.assignment(node).weight,
+    };
+    let storing =
+        live(view).filter(|(node, state)| state.inventory.holdings.chunks > 0 || weight(*node, state) > 0);
+    let held: Vec<u64> = storing.map(|(_, state)| state.inventory.holdings.chunks).collect();
+    let fullest = *held.iter().max()?;
+    (fullest > 0).then(|| (fullest * held.len() as u64) as f64 / held.iter().sum::<u64>() as f64)
 }
 
 /// A quick way to find most orphans: it looks only at nodes that hold other chunks than the catalogue says.
@@ -186,6 +203,8 @@ fn orphans(catalogue: &Catalogue, view: World<'_>) -> usize {
 }
 
 impl Probe<Files> for FilesProbe {
+    const SEES_REQUESTS: bool = true;
+
     fn new(config: &Config, _: u32) -> Self {
         let deletions = if config.log.policies().is_empty() { None } else { Some(OrderedMap::new()) };
         Self { rules: config.parameters.rules(), deletions, ..Self::default() }
@@ -202,7 +221,7 @@ impl Probe<Files> for FilesProbe {
             Observation::Sent { from: node, .. }
             | Observation::Notice { node, .. }
             | Observation::Reply { node, .. } => {
-                self.ledger.look(node, view);
+                self.follow_catalogue(node, view, findings);
                 // A store of one node lowers its quorum, and the chunks of that time stay.
                 if let Some(state) = view.state(node)
                     && state.log.members().voters.len() == 1
@@ -229,14 +248,19 @@ impl Probe<Files> for FilesProbe {
                 if let Some(Entry::Share(id, share)) = entry(command) {
                     self.shares.entry(*id).or_default().limit = share.views;
                 }
-                self.has_real_reads |= matches!(
+                self.cases.real_reads += u64::from(matches!(
                     command,
                     Command::Read(_) | Command::Log(seedbed_core_log::Command::Query(Query::Open(_)))
-                );
+                ));
                 self.asked.insert(id, (view.now(), command.clone()));
             }
             Observation::Reply { id, reply, .. } => {
                 if let Some((asked, command)) = self.asked.remove(&id) {
+                    if self.tally.counts_reply(id, asked)
+                        && let Some(transfer) = transfer(&command)
+                    {
+                        Tally::count(transfer, transfer_end(reply), findings);
+                    }
                     if let (Some(&Entry::View(share, id, _)), Reply::Answer(Answer::Viewed(_))) =
                         (entry(&command), reply)
                     {
@@ -261,56 +285,55 @@ impl Probe<Files> for FilesProbe {
                 }) {
                     self.detection.begin(node, view.now(), findings);
                 }
-                self.outage.on_down(catalogue, view, findings);
+                self.outage.on_down(view.now(), findings);
+                self.outage.survey(catalogue, self.rules.copies, view, findings);
             }
             Observation::Up { node, .. } => {
                 self.down.remove(&node);
                 self.detection.give_up(&node, view.now(), findings);
-                self.outage.on_up(self.ledger.catalogue(1), view, findings);
+                self.outage.survey(self.ledger.catalogue(1), self.rules.copies, view, findings);
             }
             Observation::End => self.finish(view, findings),
             _ => {}
         }
     }
 
-    fn not_judged(&self, check: &str, view: World<'_>) -> Option<String> {
+    fn on_event(&mut self, event: RunEvent<'_, Files>, view: World<'_>, findings: &mut Findings) {
+        match event {
+            RunEvent::Began { measured_from } => self.tally.begin(measured_from),
+            RunEvent::Stepped { node } => self.follow_catalogue(node, view, findings),
+            RunEvent::RequestEnded { request, command, reply } => {
+                if let Some(transfer) = transfer(command) {
+                    Tally::count_request(transfer, request, reply.map(transfer_end), findings);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        self.cases.of(check).map(|counted| counted.cases).or_else(|| self.log.cases(check))
+    }
+
+    fn not_judged(&self, check: &str, _: World<'_>) -> Option<String> {
         if CONDITIONS.iter().any(|own| own.name == check)
             && let Some(reason) = self.log.not_judged("has-leader")
         {
             return Some(reason);
         }
-        let needs_files = check != "views-are-limited" && PROMISES.iter().any(|own| own.name == check);
-        if needs_files && !self.judged.contains_key("acknowledged-is-stored") {
-            return Some("no upload was acknowledged".into());
-        }
-        let excuse = match check {
-            "downloads-are-right" if self.has_real_reads => {
-                Some("the probe cannot follow the downloads of a real gateway".into())
+        let Some(counted) = self.cases.of(check) else { return self.log.not_judged(check) };
+        let reason = match check {
+            "no-file-lost" if self.has_destroyed_file => DESTROYED,
+            _ if counted.cases == 0 => counted.missing,
+            "downloads-are-right" if self.cases.real_reads > 0 => {
+                "the probe cannot follow the downloads of a real gateway"
             }
-            "downloads-are-right" if !self.judged.contains_key(check) => {
-                Some("no download has succeeded".into())
-            }
-            "views-are-limited" if self.shares.values().all(|share| share.views.is_empty()) => {
-                Some("no view was granted".into())
-            }
-            "no-file-lost" if self.has_destroyed_file => {
-                Some("faults have destroyed all copies of a chunk".into())
-            }
+            "no-file-lost" if self.ledger.catalogue(1).is_none() => "no node that is up has the catalogue",
             // The check knows only the files that the catalogue still has.
-            "no-file-lost" => self.log.not_judged("nothing-lost"),
-            _ => None,
+            "no-file-lost" => return self.log.not_judged("nothing-lost"),
+            _ => return None,
         };
-        if excuse.is_some() {
-            return excuse;
-        }
-        let Some((_, reason)) = OF_DISKS.into_iter().find(|(name, _)| *name == check) else {
-            return self.log.not_judged(check);
-        };
-        let is_judged = *self.judged.get(check)?;
-        if !sees_disks(view) {
-            return Some("only the simulator shows what disks hold".into());
-        }
-        (!is_judged).then(|| reason.into())
+        Some(reason.into())
     }
 
     fn warnings(&self) -> Vec<String> {
@@ -379,9 +402,45 @@ fn completes_upload(command: &Command) -> bool {
     )
 }
 
+fn transfer(command: &Command) -> Option<Transfer> {
+    match command {
+        Command::Upload(..) | Command::UploadInParts { .. } => Some(Transfer::Upload),
+        Command::Download(_) => Some(Transfer::Download),
+        Command::DownloadAs(name, grant) => {
+            Some(Transfer::DownloadAs { is_allowed: name.starts_with(&grant.prefix) })
+        }
+        _ => completes_upload(command).then_some(Transfer::Upload),
+    }
+}
+
+const fn transfer_end(reply: &Reply) -> TransferEnd {
+    match reply {
+        Reply::Answer(Answer::Written(..)) | Reply::Downloaded(..) => TransferEnd::Done,
+        Reply::Refused(FileError::NoFile) | Reply::Forbidden => TransferEnd::Declined,
+        _ => TransferEnd::Failed,
+    }
+}
+
 impl FilesProbe {
+    /// Takes the catalogue of a node if it is the latest. A replica that catches up repeats old news, so its notices do not count.
+    fn follow_catalogue(&mut self, node: NodeId, view: World<'_>, findings: &mut Findings) {
+        if !self.ledger.look(node, view) {
+            return;
+        }
+        let Some(catalogue) = self.ledger.catalogue(1) else { return };
+        // With a short `repair_after`, a node goes straight from `up` to `out`.
+        let is_marked =
+            |node: &NodeId| catalogue.layout().count(&[*node], |known| known.state != NodeState::Up) > 0;
+        let detected: Vec<NodeId> = self.detection.open().copied().filter(is_marked).collect();
+        for node in detected {
+            self.detection.end(&node, view.now(), findings);
+        }
+        self.outage.look(Some(catalogue), view.now(), findings);
+    }
+
     fn viewed(&mut self, share: u64, id: u64, now: Time, findings: &mut Findings) {
         let Granted { limit, views } = self.shares.entry(share).or_default();
+        self.cases.views += 1;
         findings.add("views", views.insert(id).into());
         if views.len() > *limit as usize {
             findings.violation("views-are-limited", now, || {
@@ -398,10 +457,7 @@ impl FilesProbe {
         view: World<'_>,
         findings: &mut Findings,
     ) {
-        findings.add("uploads", 1.0);
-        for check in ["acknowledged-is-stored", "no-file-lost", "encrypted-at-rest"] {
-            self.judged.entry(check).or_default();
-        }
+        self.cases.acknowledged += 1;
         let Some(catalogue) = self.ledger.catalogue(version) else { return };
         let found = match known {
             Some((name, _)) => catalogue.files.get(name).map(|file| (name, file)),
@@ -413,11 +469,11 @@ impl FilesProbe {
         };
         // A late reply may be about a file that is gone again.
         let Some((name, file)) = found.filter(|(_, file)| file.version == version) else { return };
-        self.judged.insert("acknowledged-is-stored", true);
         let chunks: Vec<BlobId> = catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id).collect();
         // A real node may be killed between a write and its notice.
         let copies = |id: &BlobId| self.ledger.made(*id).max(intact(view, *id).count());
         let needed = known.map_or(chunks.len(), |(_, content)| content.chunks() as usize);
+        self.cases.with_chunks += u64::from(needed > 0);
         let least = (0..needed).map(|index| chunks.get(index).map_or(0, copies)).min();
         if let Some(copies) = least.filter(|copies| *copies < self.rules.write_quorum.into()) {
             findings.violation("acknowledged-is-stored", view.now(), || {
@@ -431,8 +487,8 @@ impl FilesProbe {
         let on_disks =
             chunks.iter().flat_map(|id| intact(view, *id).filter_map(|node| view.bytes(node, *id)));
         let Some(is_readable) = reveals(on_disks.chain([&file.inline[..]]), &plain) else { return };
-        self.judged.insert("encrypted-at-rest", true);
-        findings.add("readable_files", is_readable.into());
+        self.cases.searched += 1;
+        self.tally.count_search(is_readable, view.now(), findings);
         if is_readable {
             findings.violation("encrypted-at-rest", view.now(), || format!("a disk has {name} in the clear"));
         }
@@ -453,22 +509,11 @@ impl FilesProbe {
             ) => {
                 self.uploaded(Some((&name, Content { seed, size })), *version, view, findings);
             }
-            (Command::Upload(..) | Command::UploadInParts { .. }, _) => findings.add("upload_failed", 1.0),
-            (command, _) if completes_upload(&command) => match reply {
-                Reply::Answer(Answer::Written(version, _)) => self.uploaded(None, *version, view, findings),
-                _ => findings.add("upload_failed", 1.0),
-            },
-            (Command::DownloadAs(name, grant), _) => {
-                let is_served = matches!(reply, Reply::Downloaded(..));
-                let is_allowed = name.starts_with(&grant.prefix);
-                findings.add("forbidden_downloads", (is_served && !is_allowed).into());
-                if is_served || is_allowed {
-                    self.replied(asked, Command::Download(name), reply, view, findings);
-                }
+            (command, Reply::Answer(Answer::Written(version, _))) if completes_upload(&command) => {
+                self.uploaded(None, *version, view, findings);
             }
-            (Command::Download(name), &Reply::Downloaded(seed, digest)) => {
-                findings.add("downloads", 1.0);
-                self.judged.insert("downloads-are-right", true);
+            (Command::Download(name) | Command::DownloadAs(name, _), &Reply::Downloaded(seed, digest)) => {
+                self.cases.downloads += 1;
                 if self
                     .sizes
                     .get(&(name.clone(), seed))
@@ -479,12 +524,10 @@ impl FilesProbe {
                     });
                 }
             }
-            (Command::Download(_), Reply::Refused(FileError::NoFile)) => {}
-            (Command::Download(_), _) => findings.add("download_failed", 1.0),
             (_, Reply::Health(health)) => {
-                let degraded = health.census.chunks.iter().take(self.rules.copies.into());
-                findings.series("endangered", view.now(), degraded.clone().take(2).sum::<u64>() as f64);
-                findings.series("degraded", view.now(), degraded.sum::<u64>() as f64);
+                let below = |copies: u8| health.census.chunks.iter().take(copies.into()).sum::<u64>() as f64;
+                findings.series("endangered", view.now(), below(2));
+                findings.series("degraded", view.now(), below(self.rules.copies));
                 if let Some(message) = self.untruth(asked, health, view) {
                     findings.violation("health-is-true", view.now(), || message);
                 }
@@ -495,7 +538,6 @@ impl FilesProbe {
 
     /// What a health report claims beyond the truth.
     fn untruth(&mut self, asked: Time, health: &Health, view: World<'_>) -> Option<String> {
-        self.judged.entry("health-is-true").or_default();
         let census = &health.census;
         if let Some(node) =
             census.counted.iter().find(|node| self.down.get(*node).is_some_and(|since| *since < asked))
@@ -509,7 +551,7 @@ impl FilesProbe {
         if self.ledger.catalogue(census.index + 1).is_some() {
             return None;
         }
-        self.judged.insert("health-is-true", true);
+        self.cases.reports += u64::from(!log.machine().chunks.all.is_empty());
         let mut truth = vec![0; census.chunks.len()];
         for (id, _) in log.machine().chunks.all.iter() {
             let had_it = |node: &&NodeId| {
@@ -532,7 +574,8 @@ impl FilesProbe {
         match *notice {
             Notice::Stored(id) if view.blob(node, id) != Some(BlobState::Absent) => {
                 self.ledger.on_stored(id, node);
-                self.outage.look(self.ledger.catalogue(1), view);
+                self.cases.stored_copies += 1;
+                self.outage.on_stored(id, self.ledger.catalogue(1), view, findings);
             }
             Notice::Damaged(id) => {
                 findings.add("damaged", 1.0);
@@ -545,6 +588,7 @@ impl FilesProbe {
                     *count += 1;
                     self.is_restless |= *count >= RESTLESS_DELETIONS;
                 }
+                self.cases.deleted_copies += 1;
                 self.ledger.on_deleted(id, node);
                 for holder in intact(view, id) {
                     self.ledger.on_stored(id, holder);
@@ -562,41 +606,46 @@ impl FilesProbe {
             Notice::Copied(length) => {
                 findings.add("copied_bytes", length.into());
                 self.outage.on_copied(view.now(), findings);
-                self.outage.look(self.ledger.catalogue(1), view);
             }
-            Notice::Storage { node, state: NodeState::Down } => {
-                self.detection.end(&node, view.now(), findings);
+            // A real node shows its chunks only when it has listed its disk, which it does before it registers.
+            Notice::Storage { state: NodeState::Up, .. } if !sees_disks(view) => {
+                self.outage.recount(self.ledger.catalogue(1), view, findings);
             }
-            Notice::RepairEnded => self.outage.on_repair_ended(self.ledger.catalogue(1), view, findings),
             _ => {}
         }
     }
 
     fn finish(&mut self, view: World<'_>, findings: &mut Findings) {
         self.detection.give_up_all(view.now(), findings);
-        self.outage.finish(self.ledger.catalogue(1), view, findings);
-        for metric in ["uploads", "upload_failed", "copied_bytes", "damaged"] {
-            findings.add(metric, 0.0);
+        self.outage.finish(self.ledger.catalogue(1), self.rules.copies, view, findings);
+        findings.add("copied_bytes", 0.0);
+        findings.add("damaged", 0.0);
+        self.tally.finish(UPLOADS, UPLOAD_FAILED, findings);
+        if self.cases.real_reads == 0 {
+            self.tally.finish(DOWNLOADS, DOWNLOAD_FAILED, findings);
         }
-        if !self.has_real_reads {
-            findings.add("downloads", 0.0);
-            findings.add("download_failed", 0.0);
-        }
+        let sees_disks = sees_disks(view);
+        self.cases.is_blind = !sees_disks;
         let bytes = live(view).map(|(_, state)| state.inventory.holdings.bytes);
         let is_any_up = live(view).next().is_some();
         if is_any_up {
             findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
         }
         let Some(catalogue) = self.ledger.catalogue(1) else { return };
-        self.judged.insert("no-file-lost", true);
-        let sees_disks = sees_disks(view);
-        let mut lost = 0.0;
+        let forgotten = self.ledger.forgotten_files(catalogue);
+        self.has_destroyed_file = forgotten > 0;
+        self.cases.files = forgotten as u64;
+        let mut lost = forgotten as f64;
         for (name, file) in catalogue.files.iter() {
             let chunks = || catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id);
-            if chunks().count() < (Content { seed: 0, size: file.metadata.size }).chunks() as usize {
+            let needed = Content { seed: 0, size: file.metadata.size }.chunks() as usize;
+            self.cases.files += u64::from(needed > 0);
+            if chunks().count() < needed {
                 findings.violation("no-file-lost", view.now(), || {
                     format!("the catalogue has freed chunks of {name}")
                 });
+                lost += 1.0;
+                continue;
             }
             let gone = chunks().filter(|id| sees_disks && intact(view, *id).next().is_none());
             let Some(destroyed) = gone.map(|id| self.ledger.made(id)).min() else { continue };
@@ -609,17 +658,16 @@ impl FilesProbe {
                 self.has_destroyed_file = true;
             }
         }
-        if sees_disks {
-            findings.ratio("files_lost", lost, catalogue.files.len() as f64);
+        // These describe the end, so they are no `ratio`, from whose parts a warm-up would be subtracted.
+        let files = catalogue.files.len() + forgotten;
+        if sees_disks && files > 0 {
+            findings.number("files_lost", lost / files as f64);
         }
         if is_any_up {
             findings.number("orphans", orphans(catalogue, view) as f64);
         }
-        let held: Vec<u64> = live(view).map(|(_, state)| state.inventory.holdings.chunks).collect();
-        findings.ratio(
-            "imbalance",
-            (held.iter().max().unwrap_or(&0) * held.len() as u64) as f64,
-            held.iter().sum::<u64>() as f64,
-        );
+        if let Some(imbalance) = imbalance(catalogue, view) {
+            findings.number("imbalance", imbalance);
+        }
     }
 }

@@ -4,9 +4,9 @@ use seedbed_contract::Metric;
 
 /// Downloads that a grant should have prevented.
 pub const FORBIDDEN_DOWNLOADS: Metric =
-    Metric::number("forbidden_downloads", "", "files returned to a user whose grant does not cover them");
+    Metric::total("forbidden_downloads", "", "files returned to a user whose grant does not cover them");
 /// Files that a disk holds without encryption.
-pub const READABLE_FILES: Metric = Metric::number(
+pub const READABLE_FILES: Metric = Metric::total(
     "readable_files",
     "",
     "uploads of which a disk has content in the clear; the probe can tell for files of 48 B to 16 KiB at least",

@@ -2,14 +2,16 @@
 
 use seedbed_contract::history::{Action, Operation, Outcome, Value};
 use seedbed_contract::policy::{Decision, Meter, Policies, Scope};
+use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{Bytes, Probability};
 use seedbed_contract::users::{Grant, Level};
 use seedbed_contract::{
-    self as contract, Check, Dice, FaultKind, Gauge, Metric, NodeId, Store, Subject, Turn,
+    self as contract, Check, Dice, FaultKind, Gauge, Metric, NodeId, Store, Subject, Turn, UnusedKey,
 };
 use seedbed_core_log as replication;
 
 use super::policy::PlacementPolicy;
+use super::raw::FilesWriter;
 use super::{
     Answer, Assignment, CLUSTER_KEY, Command, Condition, Config, Entry, FileError, Files, FilesProbe, Job,
     JobOutcome, Load, NodeState, Notice, Parameters, Reply, probe, recorded,
@@ -61,6 +63,28 @@ impl Subject for Files {
         Config::new(parameters, nodes)
     }
 
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let mut keys = vec![
+            UnusedKey::new("params.cluster_key", "the files of a workload have a key of their own"),
+            UnusedKey::new("overlay", "the protocol never asks for its neighbours"),
+        ];
+        let of_jobs = ["cpu.cores", "cpu.speed", "cpu.node", "cpu.discipline"];
+        keys.extend(
+            of_jobs.map(|path| UnusedKey::new(path, "the store's jobs take no time: use `cpu.step`")),
+        );
+        if parameters.copies == 1 && parameters.write_quorum > 1 {
+            keys.push(UnusedKey::new(
+                "params.write_quorum",
+                "with `copies = 1`, each write waits for that copy",
+            ));
+        }
+        if parameters.flaw == super::Flaw::NoScrub {
+            let scrub = ["params.scrub_every", "params.scrub_rate"];
+            keys.extend(scrub.map(|path| UnusedKey::new(path, "`flaw = \"no-scrub\"` turns the scrub off")));
+        }
+        keys
+    }
+
     fn decisions() -> Vec<Decision> {
         let decision = Decision::new::<dyn PlacementPolicy>("where the copies of a chunk go");
         vec![decision.with_built_in(
@@ -90,6 +114,10 @@ impl Subject for Files {
 
     fn metrics() -> Vec<Metric> {
         probe::METRICS.to_vec()
+    }
+
+    fn raw_writer(config: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {
+        Some(Box::new(FilesWriter::new(config, nodes)))
     }
 
     fn checks() -> Vec<Check> {
@@ -236,6 +264,22 @@ impl Subject for Files {
         })
     }
 
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        Some(match command {
+            Command::Upload(..) | Command::UploadInParts { .. } => "upload",
+            Command::Download(_) | Command::DownloadAs(..) => "download",
+            Command::Health => "health",
+            Command::Log(replication::Command::Change { entry, .. }) => match **entry {
+                Entry::Delete(..) => "delete",
+                Entry::Assign(..) => "layout",
+                Entry::Share(..) => "share",
+                Entry::View(..) => "view",
+                _ => return None,
+            },
+            _ => return None,
+        })
+    }
+
     fn unreal(load: &Load) -> Option<(&'static str, String)> {
         let sizes = load.sizes.iter().map(|size| size.0);
         let first = sizes.clone().cycle().take(load.files as usize).fold(0, u64::saturating_add);
@@ -270,6 +314,10 @@ impl Subject for Files {
             Reply::Refused(error) if *error != FileError::NoFile => contract::Answer::Failed,
             _ => contract::Answer::Done,
         }
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        if let Reply::Refused(error) = reply { Some(error.reason()) } else { None }
     }
 
     fn operation(command: &Command, reply: Option<&Reply>) -> Option<Operation> {

@@ -64,3 +64,29 @@ pub enum FileError {
     #[error(transparent)]
     Object(super::ObjectError),
 }
+
+impl FileError {
+    /// The cause in a few words, without names, numbers, or advice for operators.
+    pub(crate) fn reason(&self) -> String {
+        let reason = match self {
+            Self::Name | Self::Folder => "the name is invalid",
+            Self::Absent | Self::Version(_) => "the condition does not hold",
+            Self::Invalid => "the request is invalid, or repeats an earlier one",
+            Self::Quota(..) => "the quota is used up",
+            Self::CatalogueFull => "the catalogue is full",
+            Self::Full => "the disks are full",
+            Self::TooFewNodes => "too few nodes stored a copy in time",
+            Self::Unreadable => "no good copy of a chunk can be reached",
+            Self::Foreign => "the node belongs to another catalogue",
+            Self::TooManyShares => "there are too many shares",
+            Self::Log(Refusal::NoLeader) => "the catalogue has no leader",
+            Self::Log(Refusal::Unknown) => "the catalogue did not answer in time",
+            Self::Log(Refusal::Busy) => "too many requests are under way",
+            Self::Log(Refusal::Contradicted | Refusal::OtherLog) => {
+                "the node has stopped, because the voters lost data"
+            }
+            other => return other.to_string(),
+        };
+        reason.into()
+    }
+}

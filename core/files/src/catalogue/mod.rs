@@ -61,7 +61,7 @@ pub struct Catalogue {
     #[serde(skip)]
     parameters: Arc<Parameters>,
     /// A random number. A node deletes no chunk at the word of another catalogue, such as an empty one.
-    identity: u64,
+    pub(super) identity: u64,
     /// The index and the time of the latest entry.
     index: u64,
     now: Time,

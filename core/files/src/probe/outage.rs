@@ -1,18 +1,21 @@
 //! Measures the time from a crash until its chunks have enough copies again.
 
-use seedbed_contract::{BlobId, Findings, Stopwatch, Time};
+use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::{BlobId, Findings, NodeId, Stopwatch, Time};
 
-use super::{Catalogue, World, intact};
+use super::{Catalogue, World, is_intact, live};
 
 /// The repair after the first crash since all was well. A crash that needs no repair gives no value.
 #[derive(Clone, Debug)]
 pub(super) struct Outage {
     first_copy: Stopwatch<()>,
     repair: Stopwatch<()>,
-    /// The chunks that may still lack copies.
-    degraded: Vec<BlobId>,
-    /// Since when none does.
-    restored: Option<Time>,
+    /// The identity of the catalogue at the crash. A new catalogue lists none of its chunks, which repairs nothing.
+    catalogue: Option<u64>,
+    /// The chunks that lacked copies at the latest crash or restart, and have not had enough since.
+    degraded: OrderedSet<BlobId>,
+    /// While fewer nodes are up than a chunk needs, new chunks lack copies, too.
+    has_too_few_nodes: bool,
 }
 
 impl Default for Outage {
@@ -20,101 +23,129 @@ impl Default for Outage {
         Self {
             first_copy: Stopwatch::new("first_copy_ms"),
             repair: Stopwatch::new("repair_ms"),
-            degraded: Vec::new(),
-            restored: None,
+            catalogue: None,
+            degraded: OrderedSet::new(),
+            has_too_few_nodes: false,
         }
     }
 }
 
 impl Outage {
-    /// A node has stopped.
-    pub(super) fn on_down(
+    /// A node has stopped. [`survey`](Self::survey) must follow.
+    pub(super) fn on_down(&mut self, now: Time, findings: &mut Findings) {
+        if !self.is_open() {
+            self.repair.begin((), now, findings);
+            self.first_copy.begin((), now, findings);
+            self.catalogue = None;
+        }
+    }
+
+    /// A node has stopped or started: begins to wait for all chunks that lack copies now.
+    pub(super) fn survey(
         &mut self,
         catalogue: Option<&Catalogue>,
+        copies: u8,
         view: World<'_>,
         findings: &mut Findings,
     ) {
-        self.conclude(findings);
-        if self.repair.began(&()).is_none() {
-            self.repair.begin((), view.now(), findings);
-            self.first_copy.begin((), view.now(), findings);
+        if !self.is_open() {
+            return;
         }
-        self.survey(catalogue, view);
+        self.has_too_few_nodes = live(view).take(copies.into()).count() < copies.into();
+        self.catalogue = self.catalogue.or(catalogue.map(|it| it.identity).filter(|identity| *identity != 0));
+        if let Some(catalogue) = self.own(catalogue) {
+            let listed = catalogue.chunks.all.iter().map(|(id, _)| *id);
+            self.degraded = listed.filter(|id| lacks_copies(*id, catalogue, view)).collect();
+        }
+        self.look(catalogue, view.now(), findings);
     }
 
-    /// A node has started, perhaps with its copies.
-    pub(super) fn on_up(&mut self, catalogue: Option<&Catalogue>, view: World<'_>, findings: &mut Findings) {
-        // Uploads may have had too few nodes meanwhile.
-        if self.first_copy.began(&()).is_some() {
-            self.survey(catalogue, view);
-        }
-        self.look(catalogue, view);
-        self.conclude(findings);
-    }
-
-    /// Repair or migration has copied a chunk.
+    /// Repair or migration has fetched a chunk.
     pub(super) fn on_copied(&mut self, now: Time, findings: &mut Findings) {
-        if self.restored.is_none() {
-            self.first_copy.end(&(), now, findings);
+        self.first_copy.end(&(), now, findings);
+    }
+
+    /// A disk has synced a chunk.
+    pub(super) fn on_stored(
+        &mut self,
+        id: BlobId,
+        catalogue: Option<&Catalogue>,
+        view: World<'_>,
+        findings: &mut Findings,
+    ) {
+        if self.degraded.contains(&id) && self.own(catalogue).is_some_and(|it| !lacks_copies(id, it, view)) {
+            self.degraded.remove(&id);
+            self.look(catalogue, view.now(), findings);
         }
     }
 
-    /// The store knows of nothing more to repair. It may be wrong, if it has not noticed a later crash yet.
-    pub(super) fn on_repair_ended(
+    /// Strikes off the chunks that have enough copies, although no notice has said so.
+    pub(super) fn recount(
         &mut self,
         catalogue: Option<&Catalogue>,
         view: World<'_>,
         findings: &mut Findings,
     ) {
-        self.look(catalogue, view);
-        if self.restored.is_some() {
-            self.restored = Some(view.now());
-            self.conclude(findings);
+        if let Some(catalogue) = self.own(catalogue) {
+            self.degraded.retain(|id| lacks_copies(*id, catalogue, view));
         }
+        self.look(catalogue, view.now(), findings);
     }
 
-    /// The run is over.
-    pub(super) fn finish(&mut self, catalogue: Option<&Catalogue>, view: World<'_>, findings: &mut Findings) {
-        // With too few nodes, the chunks of later uploads lack copies, too.
-        if catalogue.is_some_and(|it| super::live(view).count() < it.chunks.layout.copies.into()) {
-            self.survey(catalogue, view);
+    /// Ends the outage unless a degraded chunk is still listed.
+    pub(super) fn look(&mut self, catalogue: Option<&Catalogue>, now: Time, findings: &mut Findings) {
+        if let Some(catalogue) = self.own(catalogue) {
+            while self.degraded.last().is_some_and(|id| catalogue.chunks.all.get(id).is_none()) {
+                self.degraded.pop_last();
+            }
         }
-        self.look(catalogue, view);
-        self.conclude(findings);
-        self.first_copy.give_up_all(view.now(), findings);
-        self.repair.give_up_all(view.now(), findings);
-    }
-
-    /// Strikes off the chunks that have enough copies by now, up to the first one that has not.
-    pub(super) fn look(&mut self, catalogue: Option<&Catalogue>, view: World<'_>) {
-        while self.degraded.pop_if(|id| catalogue.is_some_and(|it| !lacks_copies(*id, it, view))).is_some() {}
-        if self.degraded.is_empty() {
-            self.restored.get_or_insert(view.now());
+        if !self.degraded.is_empty() || self.has_too_few_nodes {
+            return;
         }
-    }
-
-    /// Begins to wait for all chunks that there are now.
-    fn survey(&mut self, catalogue: Option<&Catalogue>, view: World<'_>) {
-        if let Some(catalogue) = catalogue {
-            self.degraded = catalogue.chunks.all.iter().map(|(id, _)| *id).collect();
-        }
-        self.restored = None;
-        self.look(catalogue, view);
-    }
-
-    /// Ends the outage if no chunk lacks copies. A new leader does not report the end of its predecessor's repair.
-    fn conclude(&mut self, findings: &mut Findings) {
-        let Some(restored) = self.restored else { return };
         if self.first_copy.began(&()).is_some() {
             self.first_copy.cancel(&(), findings);
             self.repair.cancel(&(), findings);
         } else {
-            self.repair.end(&(), restored, findings);
+            self.repair.end(&(), now, findings);
         }
+    }
+
+    /// The run is over.
+    pub(super) fn finish(
+        &mut self,
+        catalogue: Option<&Catalogue>,
+        copies: u8,
+        view: World<'_>,
+        findings: &mut Findings,
+    ) {
+        if self.has_too_few_nodes {
+            self.survey(catalogue, copies, view, findings);
+            self.has_too_few_nodes = false;
+        }
+        self.recount(catalogue, view, findings);
+        self.first_copy.give_up_all(view.now(), findings);
+        self.repair.give_up_all(view.now(), findings);
+    }
+
+    fn is_open(&self) -> bool {
+        self.repair.began(&()).is_some()
+    }
+
+    fn own<'a>(&self, catalogue: Option<&'a Catalogue>) -> Option<&'a Catalogue> {
+        catalogue.filter(|it| Some(it.identity) == self.catalogue)
     }
 }
 
 fn lacks_copies(id: BlobId, catalogue: &Catalogue, view: World<'_>) -> bool {
-    catalogue.chunks.all.get(&id).is_some()
-        && intact(view, id).filter(|node| view.is_up(*node)).count() < catalogue.chunks.layout.copies.into()
+    let Some(chunk) = catalogue.chunks.all.get(&id) else { return false };
+    // The listed holders nearly always suffice, which saves a look at every other disk.
+    let others = (0..view.nodes()).map(NodeId).filter(|node| !chunk.holders.contains(node));
+    let good = chunk
+        .holders
+        .iter()
+        .copied()
+        .chain(others)
+        .filter(|node| view.is_up(*node) && is_intact(view, *node, id));
+    let wanted = usize::from(catalogue.chunks.layout.copies);
+    good.take(wanted).count() < wanted
 }

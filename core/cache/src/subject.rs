@@ -4,8 +4,8 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::policy::{Decision, Meter, Policies, Scope};
 use seedbed_contract::{
-    Answer, Check, CommandId, Dice, FaultKind, Findings, Gauge, Metric, Observation, Probe, Stopwatch,
-    Subject, Time, Turn, View,
+    Answer, Check, CommandId, Dice, FaultKind, Findings, Gauge, Metric, Observation, Probe, RequestOutcome,
+    RunEvent, Stopwatch, Subject, Time, Turn, UnusedKey, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
@@ -26,6 +26,19 @@ impl Subject for Cache {
             log: replication::Config::new(&parameters.log, nodes.min(3), ())?.among(nodes).into(),
             eviction: None,
         })
+    }
+
+    fn unused_keys(_: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let of_http = [
+            "params.ttl",
+            "params.negative_ttl",
+            "params.store_cookies",
+            "params.public_url",
+            "params.listen",
+        ];
+        of_http
+            .map(|path| UnusedKey::new(path, "scenarios have no HTTP, and their objects never expire"))
+            .into()
     }
 
     fn decisions() -> Vec<Decision> {
@@ -81,7 +94,10 @@ impl Subject for Cache {
     }
 
     fn caveats() -> &'static [&'static str] {
-        &["A node that cannot reach a majority of the voters passes all requests to the origin."]
+        &[
+            "A node that cannot reach a majority of the voters passes all requests to the origin.",
+            "Without `workload.command.per_seed`, all seeds ask for the same objects in the same order.",
+        ]
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {
@@ -131,6 +147,23 @@ impl Subject for Cache {
         })
     }
 
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        match command {
+            Command::Get(_) => Some("get"),
+            Command::Purge(_) => Some("purge"),
+            _ => None,
+        }
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        let Reply::Log(replication::Outcome::Refused(refusal)) = reply else { return None };
+        Some(match refusal {
+            replication::Refusal::NoLeader => "the log of purges has no leader".into(),
+            replication::Refusal::Unknown => "the log of purges did not answer in time".into(),
+            other => other.to_string(),
+        })
+    }
+
     fn answer(reply: &Reply) -> Answer {
         if matches!(reply, Reply::Log(replication::Outcome::Refused(_))) {
             Answer::Failed
@@ -151,7 +184,7 @@ pub struct CacheProbe {
     open: OrderedMap<CommandId, Open>,
     purging: Stopwatch<CommandId>,
     answers: u64,
-    has_answer_after_purge: bool,
+    answers_after_purge: u64,
     log: LogProbe<Purges>,
 }
 
@@ -164,7 +197,7 @@ impl Default for CacheProbe {
             open: OrderedMap::new(),
             purging: Stopwatch::new("purge_ms"),
             answers: 0,
-            has_answer_after_purge: false,
+            answers_after_purge: 0,
             log: LogProbe::default(),
         }
     }
@@ -193,6 +226,8 @@ impl CacheProbe {
 }
 
 impl Probe<Cache> for CacheProbe {
+    const SEES_REQUESTS: bool = true;
+
     fn new(_: &Config, _: u32) -> Self {
         Self::default()
     }
@@ -227,7 +262,7 @@ impl Probe<Cache> for CacheProbe {
                 }
                 (Some(Open::Get { path, purged }), Reply::Content(number)) => {
                     self.answers += 1;
-                    self.has_answer_after_purge |= purged > Time::ZERO;
+                    self.answers_after_purge += u64::from(purged > Time::ZERO);
                     if let Some(at) = self.fetched.get(number).filter(|at| **at < purged) {
                         findings.violation("purged-is-gone", view.now(), || {
                             format!("{node} serves {path} of {at}, purged at {purged}")
@@ -246,8 +281,22 @@ impl Probe<Cache> for CacheProbe {
         }
     }
 
+    fn on_event(&mut self, event: RunEvent<'_, Cache>, _: &dyn View<Cache>, findings: &mut Findings) {
+        // Such a purge has reached no node, so the stopwatch does not know it.
+        if let RunEvent::RequestEnded { request, command: Command::Purge(_), .. } = event
+            && matches!(request.outcome, RequestOutcome::NodeDown | RequestOutcome::NoTarget)
+            && !self.open.contains_key(&request.id)
+        {
+            findings.unfinished("purge_ms", request.ended.since(request.began).as_millis_f64());
+        }
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        if check == "purged-is-gone" { Some(self.answers_after_purge) } else { self.log.cases(check) }
+    }
+
     fn not_judged(&self, check: &str, _: &dyn View<Cache>) -> Option<String> {
-        if check == "purged-is-gone" && !self.has_answer_after_purge {
+        if check == "purged-is-gone" && self.answers_after_purge == 0 {
             return Some("no request was answered after a purge of its path".into());
         }
         self.log.not_judged(check)

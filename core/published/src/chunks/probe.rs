@@ -2,8 +2,11 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    Blob, BlobId, BlobState, CommandId, Findings, NodeId, Observation, Probe, Stopwatch, View,
-    unknown_condition,
+    Blob, BlobId, BlobState, CommandId, Findings, NodeId, Observation, Probe, RunEvent, Stopwatch, Time,
+    View, unknown_condition,
+};
+use seedbed_core_files::__private::{
+    DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS,
 };
 use seedbed_core_files::shared_metrics::{STORED_BYTES, reveals};
 
@@ -16,18 +19,26 @@ use super::{
 #[derive(Clone, Debug)]
 pub struct ChunksProbe {
     uneven_split: bool,
-    asked: OrderedMap<CommandId, Command>,
+    asked: OrderedMap<CommandId, Asked>,
+    tally: Tally,
     /// The digests of the stored files, by name.
     digests: OrderedMap<String, BlobId>,
     /// Runs from the crash of a node until the gateway marks it offline.
     detection: Stopwatch<NodeId>,
     /// The nodes that are marked so.
     offline: OrderedSet<NodeId>,
-    has_download: bool,
+    downloads: u64,
     /// Whether a file was downloaded whose upload was never confirmed.
     has_unknown_download: bool,
     lost: OrderedSet<(NodeId, BlobId)>,
     samples: Samples,
+}
+
+/// A command that the gateway has not answered yet.
+#[derive(Clone, Debug)]
+struct Asked {
+    command: Command,
+    at: Time,
 }
 
 /// Samples taken at each download. If downloads arrive as a Poisson process, the samples give time averages.
@@ -43,14 +54,17 @@ struct Samples {
 type WorldView<'a> = &'a dyn View<Chunks>;
 
 impl Probe<Chunks> for ChunksProbe {
+    const SEES_REQUESTS: bool = true;
+
     fn new(config: &Config, _nodes: u32) -> Self {
         Self {
             uneven_split: config.parameters.uneven_split,
             asked: OrderedMap::new(),
+            tally: Tally::default(),
             digests: OrderedMap::new(),
             detection: Stopwatch::new("detection_ms"),
             offline: OrderedSet::new(),
-            has_download: false,
+            downloads: 0,
             has_unknown_download: false,
             lost: OrderedSet::new(),
             samples: Samples::default(),
@@ -60,13 +74,20 @@ impl Probe<Chunks> for ChunksProbe {
     fn observe(&mut self, what: Observation<'_, Chunks>, view: WorldView<'_>, findings: &mut Findings) {
         match what {
             Observation::Command { node: GATEWAY, id, command } => {
-                if let Command::Download { name } | Command::DownloadAs { name, .. } = command {
+                if let Command::Download { name } | Command::DownloadAs { name, .. } = command
+                    && self.tally.is_measured(view.now())
+                {
                     self.samples.take(name, view);
                 }
-                self.asked.insert(id, command.clone());
+                self.asked.insert(id, Asked { command: command.clone(), at: view.now() });
             }
             Observation::Reply { node: GATEWAY, id, reply } => {
-                if let Some(command) = self.asked.remove(&id) {
+                if let Some(Asked { command, at }) = self.asked.remove(&id) {
+                    if self.tally.counts_reply(id, at)
+                        && let Some(transfer) = transfer(&command)
+                    {
+                        Tally::count(transfer, transfer_end(reply), findings);
+                    }
                     self.answered(&command, reply, view, findings);
                 }
             }
@@ -83,13 +104,35 @@ impl Probe<Chunks> for ChunksProbe {
         }
     }
 
+    fn on_event(&mut self, event: RunEvent<'_, Chunks>, _: WorldView<'_>, findings: &mut Findings) {
+        match event {
+            RunEvent::Began { measured_from } => self.tally.begin(measured_from),
+            RunEvent::RequestEnded { request, command, reply } => {
+                if let Some(transfer) = transfer(command) {
+                    Tally::count_request(transfer, request, reply.map(transfer_end), findings);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        match check {
+            "no-silent-loss" | "all-files-whole" => Some(self.digests.len() as u64),
+            "downloads-are-right" => Some(self.downloads),
+            _ => None,
+        }
+    }
+
     fn not_judged(&self, check: &str, view: WorldView<'_>) -> Option<String> {
         match check {
             "no-silent-loss" if !sees_all_chunks(view) => {
                 Some("the gateway, or a node with chunks, is down at the end".into())
             }
-            "no-silent-loss" if self.digests.is_empty() => Some("no upload was acknowledged".into()),
-            "downloads-are-right" if !self.has_download => Some("no download has succeeded".into()),
+            "no-silent-loss" | "all-files-whole" if self.digests.is_empty() => {
+                Some("no upload was acknowledged".into())
+            }
+            "downloads-are-right" if self.downloads == 0 => Some("no file was downloaded".into()),
             "downloads-are-right" if self.has_unknown_download => {
                 Some("a file was downloaded whose upload was never confirmed".into())
             }
@@ -111,7 +154,6 @@ impl ChunksProbe {
     fn answered(&mut self, command: &Command, reply: &Reply, view: WorldView<'_>, findings: &mut Findings) {
         match (command, reply) {
             (Command::Upload { name, seed, length }, Reply::Uploaded { .. }) => {
-                findings.add("uploads", 1.0);
                 let blobs = blobs(*seed, *length, self.uneven_split);
                 self.digests.insert(name.clone(), digest(&blobs));
                 let first = gateway(view).and_then(|it| it.catalogue().file(name)?.file.chunks.first());
@@ -119,18 +161,14 @@ impl ChunksProbe {
                 if let Some((stored, content)) = stored.zip(blobs.first().and_then(Blob::bytes))
                     && let Some(is_readable) = reveals([stored].into_iter(), content)
                 {
-                    findings.add("readable_files", is_readable.into());
+                    self.tally.count_search(is_readable, view.now(), findings);
                 }
             }
-            (Command::DownloadAs { name, grant }, _) => {
-                let is_served = matches!(reply, Reply::Downloaded { .. });
-                findings.add("forbidden_downloads", (is_served && !name.starts_with(grant)).into());
-                self.answered(&Command::Download { name: name.clone() }, reply, view, findings);
-            }
-            (Command::Upload { .. }, Reply::Refused(_)) => findings.add("upload_failed", 1.0),
-            (Command::Download { name }, Reply::Downloaded { digest, .. }) => {
-                findings.add("downloads", 1.0);
-                self.has_download = true;
+            (
+                Command::Download { name } | Command::DownloadAs { name, .. },
+                Reply::Downloaded { digest, .. },
+            ) => {
+                self.downloads += 1;
                 // A file can exist although its upload was never confirmed.
                 self.has_unknown_download |= !self.digests.contains_key(name);
                 if self.digests.get(name).is_some_and(|stored| stored != digest) {
@@ -139,8 +177,6 @@ impl ChunksProbe {
                     });
                 }
             }
-            (Command::Download { .. }, Reply::Refused(Refusal::NotFound)) => {}
-            (Command::Download { .. }, Reply::Refused(_)) => findings.add("download_failed", 1.0),
             _ => {}
         }
     }
@@ -180,8 +216,9 @@ impl ChunksProbe {
 
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         self.look_for_losses(None, view, findings);
-        let counts = ["uploads", "upload_failed", "downloads", "download_failed", "ignored"];
-        counts.into_iter().for_each(|metric| findings.add(metric, 0.0));
+        self.tally.finish(UPLOADS, UPLOAD_FAILED, findings);
+        self.tally.finish(DOWNLOADS, DOWNLOAD_FAILED, findings);
+        findings.add("ignored", 0.0);
         self.detection.give_up_all(view.now(), findings);
         if sees_all_chunks(view) {
             findings.add("silent_losses", 0.0);
@@ -193,7 +230,10 @@ impl ChunksProbe {
         }
         let held = (1..view.nodes()).filter_map(|node| Some(storage(view, NodeId(node))?.chunks().len()));
         let fullest = held.clone().max().unwrap_or_default();
-        findings.ratio("imbalance", (fullest * held.clone().count()) as f64, held.sum::<usize>() as f64);
+        if fullest > 0 {
+            findings
+                .number("imbalance", (fullest * held.clone().count()) as f64 / held.sum::<usize>() as f64);
+        }
         let bytes = (1..view.nodes()).filter_map(|node| Some(storage(view, NodeId(node))?.bytes()));
         if let Some(bytes) = bytes.reduce(|sum, bytes| sum + bytes) {
             findings.number(STORED_BYTES.name, bytes as f64);
@@ -206,10 +246,13 @@ impl Samples {
     fn take(&mut self, name: &str, view: WorldView<'_>) {
         let Some(filed) = gateway(view).and_then(|gateway| gateway.catalogue().file(name)) else { return };
         let file = &filed.file;
-        self.whole += u64::from(is_whole(file, view));
+        let is_served = |chunk: &Placed| {
+            is_reachable(chunk.node, view) && view.blob(chunk.node, chunk.id) != Some(BlobState::Damaged)
+        };
+        self.whole += u64::from(is_whole(file, view) && file.chunks.iter().all(is_served));
         let storage = 1..view.nodes();
         self.nodes += storage.len() as u64;
-        self.nodes_up += storage.filter(|&node| view.is_up(NodeId(node))).count() as u64;
+        self.nodes_up += storage.filter(|&node| is_reachable(NodeId(node), view)).count() as u64;
         let spread = file.chunks.iter().map(|placed| placed.node).collect::<OrderedSet<_>>().len();
         *self.spread.entry(spread).or_default() += 1;
     }
@@ -226,6 +269,29 @@ impl Samples {
         findings.ratio("node_availability", self.nodes_up as f64, self.nodes as f64);
         findings.number("availability_formula", self.spread.iter().map(there).sum::<f64>() / taken as f64);
     }
+}
+
+fn transfer(command: &Command) -> Option<Transfer> {
+    match command {
+        Command::Upload { .. } => Some(Transfer::Upload),
+        Command::Download { .. } => Some(Transfer::Download),
+        Command::DownloadAs { name, grant } => {
+            Some(Transfer::DownloadAs { is_allowed: name.starts_with(grant) })
+        }
+        _ => None,
+    }
+}
+
+const fn transfer_end(reply: &Reply) -> TransferEnd {
+    match reply {
+        Reply::Refused(Refusal::NotFound) => TransferEnd::Declined,
+        Reply::Refused(_) => TransferEnd::Failed,
+        _ => TransferEnd::Done,
+    }
+}
+
+fn is_reachable(node: NodeId, view: WorldView<'_>) -> bool {
+    view.is_up(node) && view.delivers(GATEWAY, node) && view.delivers(node, GATEWAY)
 }
 
 fn gateway<'a>(view: WorldView<'a>) -> Option<&'a Gateway> {

@@ -1,10 +1,11 @@
 //! The store as a subject of experiments.
 
-use seedbed_contract::{Answer, BlobId, Check, Dice, Duration, Metric, Store, Subject, Turn};
+use seedbed_contract::{Answer, BlobId, Check, Dice, Duration, Metric, NodeId, Store, Subject, Turn};
+use seedbed_core_files::__private::{DOWNLOAD_FAILED, DOWNLOADS, UPLOAD_FAILED, UPLOADS};
 use seedbed_core_files::shared_metrics;
 
 use super::content::REAL_MAX;
-use super::{Chunks, ChunksProbe, Command, Config, Job, Load, Parameters, Reply};
+use super::{Chunks, ChunksProbe, Command, Config, GATEWAY, Job, Load, Parameters, Refusal, Reply};
 
 impl Subject for Chunks {
     type Settings = Parameters;
@@ -23,19 +24,19 @@ impl Subject for Chunks {
     fn metrics() -> Vec<Metric> {
         let metric = Metric::number;
         vec![
-            metric("uploads", "", "files stored"),
-            metric("upload_failed", "", "uploads that failed"),
-            metric("downloads", "", "files downloaded"),
-            metric("download_failed", "", "downloads of stored files that failed"),
+            UPLOADS,
+            UPLOAD_FAILED,
+            DOWNLOADS,
+            DOWNLOAD_FAILED,
             metric(
                 "available",
                 "ratio",
-                "share of downloads for which the nodes of all chunks were up and had them",
+                "share of downloads at the gateway for which it could reach all chunks intact",
             ),
             metric(
                 "node_availability",
                 "ratio",
-                "share of storage nodes that were up, sampled at each download",
+                "share of storage nodes that the gateway could reach, sampled at each download",
             ),
             metric(
                 "availability_formula",
@@ -45,7 +46,7 @@ impl Subject for Chunks {
             ),
             metric("silent_losses", "", "chunks that the gateway lists although their node has lost them"),
             metric("orphans", "", "chunks that belong to no file, on nodes that are up at the end"),
-            metric("imbalance", "", "chunks on the fullest node at the end, divided by the mean"),
+            metric("imbalance", "", "chunks on the fullest storage node at the end, divided by the mean"),
             Metric::samples(
                 "detection_ms",
                 "ms",
@@ -56,7 +57,7 @@ impl Subject for Chunks {
                 "ms",
                 "from the last heartbeat of a node until the gateway marks it offline",
             ),
-            metric("ignored", "", "messages from a wrong sender, and answers to no current request"),
+            Metric::total("ignored", "", "messages from a wrong sender, and answers to no current request"),
             shared_metrics::FORBIDDEN_DOWNLOADS,
             shared_metrics::READABLE_FILES,
             shared_metrics::STORED_BYTES,
@@ -119,6 +120,18 @@ impl Subject for Chunks {
         Some(Command::Upload { name: name(file), seed: number, length })
     }
 
+    fn serving_nodes(_: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {
+        Some(vec![GATEWAY])
+    }
+
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        match command {
+            Command::Upload { .. } => Some("upload"),
+            Command::Download { .. } | Command::DownloadAs { .. } => Some("download"),
+            _ => None,
+        }
+    }
+
     fn unreal(load: &Load) -> Option<(&'static str, String)> {
         let is_large = load.sizes.iter().any(|size| size.0 > REAL_MAX);
         let why = || {
@@ -132,6 +145,26 @@ impl Subject for Chunks {
             Reply::Refused(_) => Answer::Failed,
             _ => Answer::Done,
         }
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        let Reply::Refused(refusal) = reply else { return None };
+        let reason = match refusal {
+            Refusal::NotTheGateway => "the node is not the gateway",
+            Refusal::BadName => "the name is invalid",
+            Refusal::NameTaken => "the name is taken",
+            Refusal::EmptyFile => "the file is empty",
+            Refusal::TooLong => "the file is too long",
+            Refusal::Busy => "the gateway has too many files or requests",
+            Refusal::NoNodes => "no storage node is online",
+            Refusal::NotFound => "there is no such file",
+            Refusal::Offline => "the node of a chunk is offline",
+            Refusal::Gone => "a node has lost its chunk",
+            Refusal::Damaged => "a chunk is damaged",
+            Refusal::NoRoom => "a disk is full",
+            Refusal::TimedOut => "a storage node did not answer in time",
+        };
+        Some(reason.into())
     }
 
     fn cost(config: &Config, Job::Hash { length, .. }: &Job) -> Duration {
@@ -150,7 +183,7 @@ impl Subject for Chunks {
 mod tests {
     use super::*;
     use seedbed_contract::settings::{Bytes, Probability};
-    use seedbed_contract::{Keys, Life, NodeId};
+    use seedbed_contract::{Keys, Life};
 
     #[test]
     fn hashing_costs_time_by_length() {

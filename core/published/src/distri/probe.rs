@@ -2,7 +2,8 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    CommandId, Duration, Findings, NodeId, Observation, Probe, Stopwatch, Time, View, unknown_condition,
+    CommandId, Duration, Findings, NodeId, Observation, Probe, RunEvent, Stopwatch, Time, View,
+    unknown_condition,
 };
 
 use super::database::Database;
@@ -14,6 +15,8 @@ use super::{Config, Distri, Service};
 #[derive(Clone, Debug)]
 pub struct DistriProbe {
     servers: u32,
+    /// The end of the warm-up. Earlier requests add nothing to the times.
+    measured_from: Time,
     /// The client of each open request, and when it sent the request.
     waiting: OrderedMap<CommandId, (u32, Time)>,
     requests: Stopwatch<CommandId>,
@@ -50,6 +53,7 @@ impl Probe<Distri> for DistriProbe {
     fn new(config: &Config, _: u32) -> Self {
         Self {
             servers: config.servers().count() as u32,
+            measured_from: Time::ZERO,
             waiting: OrderedMap::new(),
             requests: Stopwatch::new("request_s"),
             waited: OrderedMap::new(),
@@ -63,7 +67,9 @@ impl Probe<Distri> for DistriProbe {
     fn observe(&mut self, what: Observation<'_, Distri>, view: WorldView<'_>, findings: &mut Findings) {
         match what {
             Observation::Notice { notice, .. } => self.noticed(notice, findings),
-            Observation::Command { id, command: Command { client, .. }, .. } => {
+            Observation::Command { id, command: Command { client, .. }, .. }
+                if view.now() >= self.measured_from =>
+            {
                 self.waiting.insert(id, (*client, view.now()));
                 if self.encrypts {
                     self.requests.begin(id, view.now(), findings);
@@ -86,7 +92,7 @@ impl Probe<Distri> for DistriProbe {
                 message: Message { to, body: Body::Final { content: Content::Image, .. }, .. },
                 ..
             } => {
-                if let Some(asked) = self.asked.remove(to) {
+                if let Some(asked) = self.asked.remove(to).filter(|asked| *asked >= self.measured_from) {
                     let (count, time) = self.served.entry(from).or_default();
                     (*count, *time) = (*count + 1, *time + view.now().since(asked));
                 }
@@ -103,9 +109,19 @@ impl Probe<Distri> for DistriProbe {
         }
     }
 
+    fn on_event(&mut self, event: RunEvent<'_, Distri>, _: WorldView<'_>, _: &mut Findings) {
+        if let RunEvent::Began { measured_from } = event {
+            self.measured_from = measured_from;
+        }
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        matches!(check, "nothing-acknowledged-is-lost" | "converged")
+            .then_some(self.acknowledged.len() as u64)
+    }
+
     fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
-        (check == "nothing-acknowledged-is-lost" && self.acknowledged.is_empty())
-            .then(|| "no write was acknowledged".into())
+        (self.cases(check) == Some(0)).then(|| "no write was acknowledged".into())
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {

@@ -1,8 +1,10 @@
 //! Distri's database as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, Store, Subject, Turn};
+use seedbed_contract::{
+    Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Store, Subject, Turn, UnusedKey,
+};
 
-use super::{Command, Config, Distri, DistriProbe, Load, Parameters, Reply};
+use super::{Command, Config, Distri, DistriProbe, Load, Parameters, Reply, RequestFailure};
 
 impl Subject for Distri {
     type Settings = Parameters;
@@ -18,11 +20,23 @@ impl Subject for Distri {
         Ok(Config { parameters: parameters.clone(), nodes })
     }
 
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let mut keys = vec![UnusedKey::new("cpu.cores", "a node of `distri` does one thing at a time")];
+        // `false` is what merging does anyway.
+        if !parameters.overwrite && parameters.equal_versions {
+            keys.push(UnusedKey::new(
+                "params.equal_versions",
+                "with `overwrite = false`, servers merge all states",
+            ));
+        }
+        keys
+    }
+
     fn metrics() -> Vec<Metric> {
         let metric = Metric::number;
         vec![
             metric("documents", "", "documents at the end, on the server with the highest version"),
-            metric("acknowledged", "", "requests whose clients were told that the document is saved"),
+            Metric::total("acknowledged", "", "requests whose clients were told that the document is saved"),
             metric(
                 "lost",
                 "",
@@ -30,24 +44,36 @@ impl Subject for Distri {
             ),
             metric("diverged", "", "documents that differ between servers at the end"),
             metric("converged", "", "1 if all servers hold the same documents at the end, else 0"),
-            metric("syncs", "", "states that servers adopted from others"),
-            metric(
+            Metric::total("syncs", "", "states that servers adopted from others"),
+            Metric::total(
                 "overwritten",
                 "",
                 "documents, or later revisions of them, that servers lost when they adopted another state",
             ),
-            metric("no_answer", "", "requests that failed because no server answered OK in time"),
-            metric("not_taken", "", "requests that failed because no server acknowledged the document"),
-            metric("no_result", "", "requests that failed because the result did not arrive completely"),
-            metric(
+            Metric::total("no_answer", "", "requests that failed because no server answered OK in time"),
+            Metric::total(
+                "not_taken",
+                "",
+                "requests that failed because no server acknowledged the document",
+            ),
+            Metric::total(
+                "no_result",
+                "",
+                "requests that failed because the result did not arrive completely",
+            ),
+            Metric::total(
                 "wrong_sender",
                 "",
                 "requests that failed because the result of another server arrived first",
             ),
-            metric("nameless", "", "requests that failed because the client's first request had failed"),
-            metric("overflowed", "", "datagrams lost because the buffer of a public socket was full"),
-            metric("expired", "", "requests that servers dropped because they were too old"),
-            metric("waited_in_vain", "", "how often a worker waited for data that never arrived"),
+            Metric::total(
+                "nameless",
+                "",
+                "requests that failed because the client's first request had failed",
+            ),
+            Metric::total("overflowed", "", "datagrams lost because the buffer of a public socket was full"),
+            Metric::total("expired", "", "requests that servers dropped because they were too old"),
+            Metric::total("waited_in_vain", "", "how often a worker waited for data that never arrived"),
             Metric::samples("response_ms", "ms", "time that all requests of a client took together"),
             Metric::samples("request_s", "s", "time until a request to `encrypt` was answered or failed"),
             metric(
@@ -55,9 +81,13 @@ impl Subject for Distri {
                 "s",
                 "its mean in the published run with as many servers and clients",
             ),
-            Metric::samples("server_received", "", "requests that have reached each server"),
-            Metric::samples("server_accepted", "", "requests whose data each server has got"),
-            Metric::samples("server_completed", "", "requests that each server has completed"),
+            Metric::samples("server_received", "", "requests that have reached each server since its start"),
+            Metric::samples("server_accepted", "", "requests whose data each server has got since its start"),
+            Metric::samples(
+                "server_completed",
+                "",
+                "requests that each server has completed since its start",
+            ),
             Metric::samples(
                 "server_time_s",
                 "s",
@@ -132,12 +162,33 @@ impl Subject for Distri {
         Some(Command { client: u32::try_from(turn.client).ok()?, service })
     }
 
+    fn serving_nodes(config: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {
+        Some(vec![config.clients()])
+    }
+
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        Some(command.service.name())
+    }
+
     fn cost(_: &Config, takes: &Duration) -> Duration {
         *takes
     }
 
     fn perform(_: &Config, _: &Duration, _: &dyn Store) -> Option<()> {
         Some(())
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        let Reply::Failed(failure) = reply else { return None };
+        let reason = match failure {
+            RequestFailure::NoAnswer => "no server answered in time",
+            RequestFailure::NotTaken => "no server acknowledged the data",
+            RequestFailure::NoResult => "the result did not arrive completely",
+            RequestFailure::WrongSender => "the result of another server arrived first",
+            RequestFailure::Nameless => "the client's first request had failed",
+            RequestFailure::NoClient => "the node runs no clients, or too many",
+        };
+        Some(reason.into())
     }
 
     fn answer(reply: &Reply) -> Answer {

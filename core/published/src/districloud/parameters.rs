@@ -1,15 +1,18 @@
 //! The parameters of hub and nodes, and the commands of clients.
 
 use seedbed_contract::choice;
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings;
 use seedbed_contract::settings::Probability;
-use seedbed_contract::{Duration, NodeId};
+use seedbed_contract::{Dice, Duration, Keys, Life, NodeId};
 use seedbed_core_tasks::trust::{self, Policy, Validation};
 
 use super::{HUB, OVERLAP_MAX};
 
 const SHORTEST: Duration = Duration::from_nanos(1);
 const LONGEST: Duration = Duration::from_secs(86_400);
+/// Not a node: the address of the dice that choose the malicious nodes.
+const LIARS: NodeId = NodeId(u32::MAX - 1);
 
 settings! {
     /// Parameters of hub and nodes. The defaults are those of the original's product. Its experiments set
@@ -40,7 +43,7 @@ settings! {
         /// Initial trust in nodes (5 in the product). If not set, it is drawn from 1 to 10, as in the
         /// original's experiments.
         pub trust: Option<f64> = None, in 1.0..=10.0;
-        /// Number of malicious nodes: the last ones. All of them give the same wrong answer.
+        /// Number of malicious nodes, which each seed draws. All of them give the same wrong answer.
         pub malicious: u32 = 0, in 0..=1_000_000;
         /// Initial trust in malicious nodes. If not set, as for other nodes.
         pub malicious_trust: Option<f64> = None, in 1.0..=10.0;
@@ -108,6 +111,8 @@ pub struct Config {
     pub nodes: u32,
     /// The policy that decides which answers the hub accepts.
     pub(super) policy: Policy,
+    /// The malicious nodes of one run. Without a seed, they are the last ones.
+    liars: Option<OrderedSet<NodeId>>,
 }
 
 impl Config {
@@ -121,7 +126,15 @@ impl Config {
             copies: OVERLAP_MAX,
             ..trust::Parameters::default()
         };
-        Self { parameters: parameters.clone(), nodes, policy: Policy::new(&trust) }
+        Self { parameters: parameters.clone(), nodes, policy: Policy::new(&trust), liars: None }
+    }
+
+    /// The rules break ties by the numbers of nodes, so liars in fixed places would get too few tasks in every run.
+    pub(super) fn with_drawn_liars(&self, seed: u64) -> Self {
+        let mut members: Vec<NodeId> = self.members().collect();
+        Dice::new(&Keys::from_seed(seed), LIARS, Life(0), 0).shuffle(&mut members);
+        let liars = members.into_iter().take(self.parameters.malicious as usize).collect();
+        Self { liars: Some(liars), ..self.clone() }
     }
 
     /// All nodes except the hub.
@@ -132,6 +145,9 @@ impl Config {
     /// Whether a node is malicious.
     #[must_use]
     pub fn is_malicious(&self, node: NodeId) -> bool {
-        node != HUB && node.0 >= self.nodes.saturating_sub(self.parameters.malicious)
+        match &self.liars {
+            Some(liars) => liars.contains(&node),
+            None => node != HUB && node.0 >= self.nodes.saturating_sub(self.parameters.malicious),
+        }
     }
 }

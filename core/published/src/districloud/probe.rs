@@ -2,7 +2,8 @@
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Bar, Duration, Ending, Findings, NodeId, Observation, Probe, Stopwatch, Time, View, unknown_condition,
+    Bar, Duration, Ending, Findings, NodeId, Observation, Probe, RunEvent, Stopwatch, Time, View,
+    unknown_condition,
 };
 
 use super::board::{Board, Member};
@@ -24,8 +25,15 @@ pub struct DistriCloudProbe {
     tasks: OrderedMap<TaskId, Time>,
     response: Stopwatch<TaskId>,
     submitted: u64,
-    has_accepted: bool,
-    /// The number of accepted answers of each node.
+    answered: u64,
+    accepted: u64,
+    /// Whether the hub has crashed with tasks on its board.
+    has_forgotten_tasks: bool,
+    /// The forgotten tasks whose numbers it has used again.
+    renumbered: u64,
+    /// The end of the warm-up.
+    measured_from: Time,
+    /// The number of accepted answers of each node since then.
     answers: OrderedMap<NodeId, u64>,
     /// The task that each node works on, and when it started.
     working: OrderedMap<NodeId, (TaskId, Time)>,
@@ -60,7 +68,11 @@ impl Probe<DistriCloud> for DistriCloudProbe {
             tasks: OrderedMap::new(),
             response: Stopwatch::new("response_s"),
             submitted: 0,
-            has_accepted: false,
+            answered: 0,
+            accepted: 0,
+            has_forgotten_tasks: false,
+            renumbered: 0,
+            measured_from: Time::ZERO,
             answers: config.members().map(|node| (node, 0)).collect(),
             working: OrderedMap::new(),
             first: None,
@@ -72,17 +84,35 @@ impl Probe<DistriCloud> for DistriCloudProbe {
         match what {
             Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
             Observation::Up { node, .. } if node != HUB => findings.lanes(node, 1),
+            Observation::Down { node: HUB } => self.has_forgotten_tasks |= !self.tasks.is_empty(),
             Observation::Down { node } => self.rest(node, Ending::Lost, view.now(), findings),
             Observation::End => self.finish(view, findings),
             _ => {}
         }
     }
 
+    fn on_event(&mut self, event: RunEvent<'_, DistriCloud>, _: WorldView<'_>, _: &mut Findings) {
+        if let RunEvent::Began { measured_from } = event {
+            self.measured_from = measured_from;
+        }
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        match check {
+            "no-stuck-task" => Some(self.answered),
+            "only-right-answers" => Some(self.accepted),
+            "board-empty" => Some(self.submitted),
+            _ => None,
+        }
+    }
+
     fn not_judged(&self, check: &str, view: WorldView<'_>) -> Option<String> {
         match check {
             "no-stuck-task" if board(view).is_none() => Some("the hub is down at the end".into()),
-            "no-stuck-task" if self.submitted == 0 => Some("no task was submitted".into()),
-            "only-right-answers" if !self.has_accepted => Some("no answer was accepted".into()),
+            "no-stuck-task" | "board-empty" if self.submitted == 0 => Some("no task was submitted".into()),
+            "no-stuck-task" if self.answered == 0 => Some("no node has answered".into()),
+            "board-empty" if self.has_forgotten_tasks => Some("the hub has lost tasks in a crash".into()),
+            "only-right-answers" if self.accepted == 0 => Some("no answer was accepted".into()),
             _ => None,
         }
     }
@@ -101,8 +131,8 @@ impl DistriCloudProbe {
         match *notice {
             Notice::Submitted(task) => {
                 self.submitted += 1;
-                self.tasks.insert(task, now);
                 // A hub that has started again may use a number twice.
+                self.renumbered += u64::from(self.tasks.insert(task, now).is_some());
                 self.response.give_up(&task, now, findings);
                 self.response.begin(task, now, findings);
             }
@@ -116,14 +146,15 @@ impl DistriCloudProbe {
             }
             Notice::Answered(task, by) => {
                 self.touch(task, now);
-                *self.answers.entry(by).or_default() += 1;
+                self.answered += 1;
+                *self.answers.entry(by).or_default() += u64::from(now >= self.measured_from);
                 self.first = self.first.or(Some(now));
                 findings.sample("wait_s", now.since(Time::ZERO).as_secs_f64());
             }
             Notice::Late(..) => findings.add("late", 1.0),
             Notice::Validated { task, output, support } => {
                 findings.add("validated", 1.0);
-                self.has_accepted = true;
+                self.accepted += 1;
                 findings.sample("support", support.value());
                 self.last = Some(now);
                 self.tasks.remove(&task);
@@ -173,7 +204,7 @@ impl DistriCloudProbe {
             self.rest(node, Ending::Running, view.now(), findings);
         }
         findings.number("submitted", self.submitted as f64);
-        findings.number("open", self.tasks.len() as f64);
+        findings.number("open", (self.tasks.len() as u64 + self.renumbered) as f64);
         if let Some(board) = board(view) {
             self.look_for_stuck(board, view, findings);
             self.trust(board, findings);
@@ -186,7 +217,7 @@ impl DistriCloudProbe {
     /// Censors all that depends on the open tasks.
     fn cut_off(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         self.response.give_up_all(view.now(), findings);
-        if self.tasks.is_empty() {
+        if self.tasks.is_empty() && self.renumbered == 0 {
             return;
         }
         let so_far = view.now().since(Time::ZERO).as_secs_f64();
@@ -265,10 +296,8 @@ impl DistriCloudProbe {
         if squares > 0.0 {
             findings.number("jain", sum * sum / (self.answers.len() as f64 * squares));
         }
-        let validated = self.submitted.saturating_sub(self.tasks.len() as u64);
-        if validated > 0 {
-            findings.number("jobs_per_task", sum / validated as f64);
-        }
+        let finished = self.submitted.saturating_sub(self.tasks.len() as u64 + self.renumbered);
+        findings.ratio("jobs_per_task", sum, finished as f64);
         if let Some(first) = self.first {
             findings.number("wait_min_s", first.since(Time::ZERO).as_secs_f64());
         }
@@ -276,7 +305,7 @@ impl DistriCloudProbe {
             findings.number("makespan_s", last.since(Time::ZERO).as_secs_f64());
         }
         if let Some(supports) = findings.samples.get("support") {
-            findings.number("score", 10.0 * supports.iter().sum::<f64>() / supports.len() as f64);
+            findings.ratio("score", 10.0 * supports.iter().sum::<f64>(), supports.len() as f64);
         }
     }
 

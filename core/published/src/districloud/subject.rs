@@ -1,8 +1,10 @@
 //! The cloud as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Metric, Subject, Turn};
+use seedbed_contract::{Answer, Check, Dice, Metric, NodeId, Subject, Turn, UnusedKey};
 
-use super::{Command, Config, DistriCloud, DistriCloudProbe, Load, Parameters, Reply, draw};
+use super::{
+    Command, Config, DistriCloud, DistriCloudProbe, HUB, Load, Parameters, Refusal, Reply, Rule, draw,
+};
 
 impl Subject for DistriCloud {
     type Settings = Parameters;
@@ -24,13 +26,38 @@ impl Subject for DistriCloud {
         Ok(Config::new(parameters, nodes))
     }
 
+    fn config_of_run(config: &Config, seed: u64) -> Option<Config> {
+        (config.parameters.malicious > 0).then(|| config.with_drawn_liars(seed))
+    }
+
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let mut keys = Vec::new();
+        let mut add = |paths: &[&'static str], reason: &str| {
+            keys.extend(paths.iter().map(|path| UnusedKey::new(path, reason)));
+        };
+        add(
+            &["cpu.cores", "cpu.speed", "cpu.node", "cpu.discipline"],
+            "a node does one task at a time, and needs its `work` for it",
+        );
+        if parameters.rule != Rule::Custom {
+            add(&["params.unread_capacity", "params.blind_fit"], "only `rule = \"custom\"` reads it");
+        }
+        if parameters.rule != Rule::Fifo {
+            add(&["params.oldest_heartbeat"], "only `rule = \"fifo\"` reads it");
+        }
+        if parameters.malicious == 0 {
+            add(&["params.malicious_trust", "params.lies"], "no node is `malicious`");
+        }
+        keys
+    }
+
     fn metrics() -> Vec<Metric> {
         let metric = Metric::number;
         let mut metrics = vec![
-            metric("submitted", "", "tasks that clients submitted"),
-            metric("validated", "", "tasks for which the hub accepted an answer"),
-            metric("failed_validations", "", "how often no answer to a task had enough trust"),
-            metric("purged", "", "tasks that the hub gave up because it found no node for them"),
+            Metric::total("submitted", "", "tasks that clients submitted"),
+            Metric::total("validated", "", "tasks for which the hub accepted an answer"),
+            Metric::total("failed_validations", "", "how often no answer to a task had enough trust"),
+            Metric::total("purged", "", "tasks that the hub gave up because it found no node for them"),
             metric("open", "", "tasks that are unfinished at the end"),
             metric(
                 "stuck",
@@ -38,7 +65,7 @@ impl Subject for DistriCloud {
                 "unfinished tasks whose nodes have all answered, but which the hub neither ends nor assigns \
                  to other nodes that could do them",
             ),
-            metric("accepted_wrong", "", "tasks for which the hub accepted a wrong answer"),
+            Metric::total("accepted_wrong", "", "tasks for which the hub accepted a wrong answer"),
             Metric::samples("support", "ratio", "share of the trust that supports the accepted answer"),
             metric("score", "", "trust in results: ten times the mean of `support`"),
             Metric::samples("wait_s", "s", "from the start of the run until each answer to an assignment"),
@@ -113,6 +140,24 @@ impl Subject for DistriCloud {
         (turn.nth < load.tasks).then(|| Command::Submit(draw::spec(load, dice)))
     }
 
+    fn serving_nodes(_: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {
+        Some(vec![HUB])
+    }
+
+    fn command_kind(_: &Command) -> Option<&'static str> {
+        Some("submit")
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        let Reply::Refused(refusal) = reply else { return None };
+        let reason = match refusal {
+            Refusal::NotTheHub => "the node is not the hub",
+            Refusal::Full => "the hub has too many tasks",
+            Refusal::Overlap => "the task asks for no node, or for too many",
+        };
+        Some(reason.into())
+    }
+
     fn answer(reply: &Reply) -> Answer {
         match reply {
             Reply::Submitted(_) => Answer::Done,
@@ -123,7 +168,7 @@ impl Subject for DistriCloud {
 
 /// The metrics of assignments.
 fn choices() -> [Metric; 7] {
-    let metric = Metric::number;
+    let metric = Metric::total;
     [
         metric("assigned", "", "assignments that the hub made"),
         metric("to_busy", "", "assignments to nodes that were busy with another task"),

@@ -1,9 +1,9 @@
 use seedbed_contract::distribution::Files;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::policy::{Decision, Key, Meter, Policies, Scope};
-use seedbed_contract::settings::{Problem, Span};
+use seedbed_contract::settings::{Probability, Problem, Span};
 use seedbed_contract::{
-    Answer, Dice, Findings, Metric, NodeId, Observation, Probe, Protocol, Subject, Turn, View,
+    Answer, Dice, Findings, Metric, NodeId, Observation, Probe, Protocol, Subject, Turn, UnusedKey, View,
 };
 use seedbed_core_cache::{Load, Policy, Request, policy};
 
@@ -20,6 +20,20 @@ impl Subject for Edges {
         let edges =
             nodes.checked_sub(3).ok_or("needs at least 3 nodes: an edge, the origin and the clients")? + 1;
         Ok(Config { parameters: parameters.clone(), edges, eviction: None })
+    }
+
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let mut keys = vec![UnusedKey::new("workload.command.purges", "`edges` cannot remove an image")];
+        if parameters.capacity.is_none() {
+            keys.push(UnusedKey::new("params.policy", "without `capacity`, edges keep all images"));
+        }
+        if parameters.origin_errors == Probability::NEVER {
+            keys.push(UnusedKey::new(
+                "params.cache_errors",
+                "without `origin_errors`, the origin never fails",
+            ));
+        }
+        keys
     }
 
     fn decisions() -> Vec<Decision> {
@@ -53,7 +67,11 @@ impl Subject for Edges {
 
     fn metrics() -> Vec<Metric> {
         vec![
-            Metric::number("hit_percent", "", "requests that an edge answered from its cache, in per cent"),
+            Metric::number(
+                "hit_percent",
+                "",
+                "of the requests that reached an edge, those in its cache, in per cent",
+            ),
             Metric::number("fetches_per_miss", "", "requests to the origin for each miss of a follower"),
             Metric::number("pulls_per_miss", "", "pulls from the leader for each miss of a follower"),
             Metric::total("errors_as_images", "", "errors of the origin that clients got as images"),
@@ -80,7 +98,8 @@ impl Subject for Edges {
 
     fn caveats() -> &'static [&'static str] {
         &[
-            "Commands must go to the node with the role `clients`.",
+            "Only the node with the role `clients` takes commands.",
+            "Without `workload.command.per_seed`, all seeds ask for the same images in the same order.",
             "Images never expire, and nobody can remove one.",
         ]
     }
@@ -100,6 +119,22 @@ impl Subject for Edges {
         load.request_of_run(turn.number, dice)
     }
 
+    fn serving_nodes(config: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {
+        Some(vec![config.clients()])
+    }
+
+    fn command_kind(_: &Request) -> Option<&'static str> {
+        Some("get")
+    }
+
+    fn failure_reason(reply: &Content) -> Option<String> {
+        match reply {
+            Content::Image => None,
+            Content::Error => Some("the origin failed, or no edge was asked".into()),
+            Content::ErrorAsImage => Some("an error of the origin came as the image".into()),
+        }
+    }
+
     fn answer(reply: &Content) -> Answer {
         if *reply == Content::Image { Answer::Done } else { Answer::Failed }
     }
@@ -112,6 +147,8 @@ pub struct EdgesProbe {
     grows: bool,
     requests: f64,
     hits: f64,
+    /// Hits and misses. A miss gets no answer while the origin is down.
+    lookups: f64,
     fetches: f64,
     /// The images whose latest miss was at a follower, the number of such misses, and the pulls and fetches that followed.
     missed: OrderedSet<u64>,
@@ -131,6 +168,9 @@ impl Probe<Edges> for EdgesProbe {
     }
 
     fn observe(&mut self, what: Observation<'_, Edges>, view: &dyn View<Edges>, findings: &mut Findings) {
+        if matches!(what, Observation::Notice { notice: Notice::Hit | Notice::Miss(_), .. }) {
+            self.lookups += 1.0;
+        }
         match what {
             Observation::Notice { node, notice } => match *notice {
                 Notice::Hit => self.hits += 1.0,
@@ -163,7 +203,7 @@ impl EdgesProbe {
         ["errors_as_images", "elections", "early_returns"]
             .into_iter()
             .for_each(|metric| findings.add(metric, 0.0));
-        findings.ratio("hit_percent", 100.0 * self.hits, self.requests);
+        findings.ratio("hit_percent", 100.0 * self.hits, self.lookups);
         findings.ratio("pulls_per_miss", self.costs[0], self.misses);
         findings.ratio("fetches_per_miss", self.costs[1], self.misses);
         findings.number("origin_fetches", self.fetches);
@@ -174,6 +214,9 @@ impl EdgesProbe {
         );
         let moves: Vec<bool> =
             self.routes.values().filter_map(|[before, after]| Some((*before)? != (*after)?)).collect();
-        findings.ratio("keys_moved", moves.iter().filter(|moved| **moved).count() as f64, moves.len() as f64);
+        if !moves.is_empty() {
+            let moved = moves.iter().filter(|moved| **moved).count();
+            findings.number("keys_moved", moved as f64 / moves.len() as f64);
+        }
     }
 }

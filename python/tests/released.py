@@ -1,7 +1,7 @@
 """Describes the names and parameters of the package, and finds the changes that would break a program.
 
 As a script, it writes `released.json` for a release: `python python/tests/released.py COMMIT`. That needs no build, because the
-stub `_native.pyi` stands in for the native module. The test then holds the real module to what the stub has promised.
+stubs stand in for the native module. The test then holds the real module to what they have promised.
 """
 
 import argparse
@@ -35,6 +35,9 @@ def describe_package():
     entries = {}
     for name in [*package.__all__, "__version__"]:
         entries |= describe(f"seedbed.{name}", getattr(package, name))
+    policy = importlib.import_module("seedbed.policy")
+    for name in policy.__all__:
+        entries |= describe(f"seedbed.policy.{name}", getattr(policy, name))
     for name, value in vars(native).items():
         # The stub also has the names that it imports for its annotations.
         if not name.startswith("_") and (name.isupper() or is_own(value) or inspect.isbuiltin(value)):
@@ -144,11 +147,12 @@ def successor(old, position, present):
     return next((new for new in candidates if new.kind in kinds and (new.name == old.name or not name_matters)), None)
 
 
-def make_stub_importable(package):
-    stub = (package / "_native.pyi").read_text(encoding="utf-8").replace("VERSION: str", 'VERSION = ""')
-    # The stub of release 8175fd0 gives `randrange` another default than its module has.
-    stub = stub.replace("step: int = 1) -> int:", "step: int | None = None) -> int:")
-    (package / "_native.py").write_text(stub, encoding="utf-8")
+def make_stubs_importable(package):
+    for stub in package.rglob("*.pyi"):
+        text = stub.read_text(encoding="utf-8").replace("VERSION: str", 'VERSION = ""')
+        # A stub may name a class before its definition, and its decorators have no body.
+        text = "from __future__ import annotations\n" + text.replace("@_record\n", "")
+        stub.with_suffix(".py").write_text(text, encoding="utf-8")
 
 
 def main():
@@ -158,7 +162,7 @@ def main():
     with tempfile.TemporaryDirectory() as scratch:
         archive = subprocess.check_output(["git", "archive", f"{commit}:python", "seedbed"], cwd=REPOSITORY)
         subprocess.run(["tar", "-x"], input=archive, cwd=scratch, check=True)
-        make_stub_importable(Path(scratch) / "seedbed")
+        make_stubs_importable(Path(scratch) / "seedbed")
         sys.path.insert(0, scratch)
         entries = describe_package()
     # One line for each name keeps the difference between two releases readable.

@@ -11,6 +11,8 @@ RustPath = tuple[str, ...]
 
 # The format is unstable. This is that of Rust 1.95.
 FORMAT_VERSION = 57
+# The module with a crate's plumbing, which no release promises.
+PLUMBING = "__private"
 # All other kinds of items are in the namespace of types.
 NAMESPACES = {"function": "value", "constant": "value", "static": "value", "macro": "macro"}
 
@@ -97,7 +99,8 @@ class Api:
         # A module that re-exports its ancestor has paths of any length.
         if item.kind == "module" and definition not in ancestors:
             for name, export in self._exports(item).items():
-                self._visit(export, (*path, name.text), (*ancestors, definition))
+                if name.text != PLUMBING:
+                    self._visit(export, (*path, name.text), (*ancestors, definition))
 
     def _exports(self, parent: Item) -> dict[Name, Definition]:
         from_globs: dict[Name, Definition] = {}

@@ -26,6 +26,7 @@ BREAKING = {
     "alias": ("Id = u64", "Id = u32"),
     "type of a constant": ("LIMIT: usize", "LIMIT: u32"),
     "removed function": ("pub fn unused() {}", ""),
+    "removed hidden function": ("pub fn hidden", "fn hidden"),
     "unsafe function": ("pub fn unused", "pub unsafe fn unused"),
     "function without const": ("const fn", "fn"),
     "new bound": ("T: Clone", "T: Copy"),
@@ -54,6 +55,8 @@ COMPATIBLE = {
     "new variant of an open enum": ("First", "First, Second(u8)"),
     "new field beside a private one": ("secret: i8", "secret: i8, pub more: u8"),
     "provided method": ("fn see(&self);", "fn see(&self); fn end(&self) {}"),
+    "removed plumbing": ("pub mod __private", "mod __private"),
+    "new field of plumbing": ("pub width: u8", "pub width: u8, pub length: u8"),
     "weaker bound": ("T: Clone", "T"),
 }
 LIBRARY = ["--edition=2024", "--crate-type=lib", "-Awarnings"]

@@ -10,4 +10,4 @@ mod checks;
 #[rustfmt::skip]
 #[allow(warnings, clippy::all, reason = "the code repeats released signatures, also deprecated ones")]
 mod generated;
-mod restored;
+mod inference;

@@ -6,13 +6,14 @@
 use crate::censored::{self, MARK};
 use crate::chart::{Measure, grouped};
 use crate::data::Data;
-use crate::figures::{ESTIMATES, estimate};
+use crate::figures::{ESTIMATES, estimate, never_seen};
 use crate::formula::{Formula, Relation, Unit};
+use crate::paired::Direction;
 use crate::quantity::Quantity;
 use crate::rows::{Answer, Role, Row, Run, Statistic};
 use crate::stats::Interval;
 use crate::terms::Terms;
-use crate::{Error, Result, tables};
+use crate::{Error, Result, ranking, tables};
 
 /// The most figures in a part of an answer.
 const FIGURES_MAX: usize = 50;
@@ -25,9 +26,11 @@ enum Reduction {
     Max,
     /// The runs in which the value is not zero.
     Count,
+    /// The name of the point whose mean lies furthest in a direction.
+    First(Direction),
 }
 
-const REDUCTIONS: [(&str, Reduction); 11] = [
+const REDUCTIONS: [(&str, Reduction); 13] = [
     ("mean", Reduction::Statistic(Statistic::Mean)),
     ("median", Reduction::Statistic(Statistic::Median)),
     ("p5", Reduction::Statistic(Statistic::P5)),
@@ -39,12 +42,16 @@ const REDUCTIONS: [(&str, Reduction); 11] = [
     ("min", Reduction::Min),
     ("max", Reduction::Max),
     ("count", Reduction::Count),
+    ("lowest", Reduction::First(Direction::Lower)),
+    ("highest", Reduction::First(Direction::Higher)),
 ];
 
 /// A figure as it is written.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Figure {
     reduction: Reduction,
+    /// Whether it names no statistic, and so takes that of the tables and charts.
+    is_bare: bool,
     formula: Formula,
     unit: Option<Unit>,
 }
@@ -159,7 +166,7 @@ fn part<'e>(answer: &Answer, data: &Data<'e>, terms: &Terms<'_, 'e>) -> std::res
         match piece {
             Piece::Prose(prose) => text += prose,
             Piece::Figure(figure) => {
-                let Some(computed) = figure.compute(data, terms) else { return left_out(NO_VALUE) };
+                let Some(computed) = figure.shown(data, terms) else { return left_out(NO_VALUE) };
                 text += &computed.text;
                 notes.extend(computed.notes);
             }
@@ -222,7 +229,7 @@ impl Figure {
         let (text, unit) = suffix.map_or((rest, None), |(text, unit)| (text, Some(unit)));
         let formula =
             Formula::parse(text).map_err(|problem| format!("cannot read the figure `{whole}`: {problem}"))?;
-        Ok(Figure { reduction, formula, unit })
+        Ok(Figure { reduction, is_bare: prefix.is_none(), formula, unit })
     }
 
     /// The unit in which it is shown, if its formula has this one.
@@ -240,6 +247,17 @@ impl Figure {
         }
     }
 
+    /// As it stands in a text.
+    fn shown<'e>(&self, data: &Data<'e>, terms: &Terms<'_, 'e>) -> Option<Computed> {
+        if !(self.is_bare && self.formula.only_name().is_some_and(|name| data.takes_median(name))) {
+            return self.compute(data, terms);
+        }
+        let median = Figure { reduction: Reduction::Statistic(Statistic::Median), ..self.clone() };
+        let mut computed = median.compute(data, terms)?;
+        computed.text += " (median)";
+        Some(computed)
+    }
+
     fn compute<'e>(&self, data: &Data<'e>, terms: &Terms<'_, 'e>) -> Option<Computed> {
         let is_there = |run: &&'e Run| {
             self.formula.first_places().iter().all(|place| data.key(run, &place.key) == place.value)
@@ -253,6 +271,10 @@ impl Figure {
         // A metric alone has all its values, and not only the mean of each run.
         let text = column.map_or(self.formula.text(), |column| &column.name);
         let measure = Measure::new(text, false, Statistic::Mean, data, terms).ok()?;
+        if let Reduction::First(direction) = self.reduction {
+            let text = ranking::first(direction, &measure, data, terms, &runs)?;
+            return Some(Computed { value: None, unit: Unit::default(), text, notes: Vec::new() });
+        }
         let unit = self.unit_from(&measure.unit).ok()?;
         let (value, text) = match self.reduce(&measure, &unit, data, terms, &runs) {
             Some((value, text)) => (Some(value), text),
@@ -260,7 +282,7 @@ impl Figure {
                 let share = match self.reduction {
                     Reduction::Statistic(statistic) => statistic.share(),
                     Reduction::Min => Some(0.0),
-                    Reduction::Max | Reduction::Count => return None,
+                    Reduction::Max | Reduction::Count | Reduction::First(_) => return None,
                 };
                 let bound = measure.pool(data, terms, &runs).lower_bound(share)?;
                 (
@@ -280,7 +302,14 @@ impl Figure {
             notes.push(format!(
                 "{MARK} Some values are censored: they timed out or had not ended when their run did."
             ));
-            notes.push("Means leave censored values out, and may be far too low.".into());
+        }
+        if self.reduction == Reduction::Statistic(Statistic::Mean) {
+            notes.extend(
+                is_censored.then(|| "Means leave censored values out, and may be far too low.".into()),
+            );
+            if column.is_some() && value == Some(0.0) {
+                notes.extend(never_seen(&measure.pool(data, terms, &runs)));
+            }
         }
         if self.reduction == Reduction::Min {
             let measured: f64 = self.figure_of_each_run("n", data, &runs).iter().sum();
@@ -326,6 +355,7 @@ impl Figure {
                 let text = format!("{} of {} {runs}", count(some), count(values.len()));
                 return (!values.is_empty()).then_some((some as f64, text));
             }
+            Reduction::First(_) => return None,
             Reduction::Min => (*pool.ascending().first()?, None),
             Reduction::Max => {
                 // A folder may keep only some of the values of a run, but it always keeps the largest as a figure.

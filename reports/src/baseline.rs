@@ -1,11 +1,12 @@
 //! A table of differences from one of its own columns or rows, each with its test.
 
+use crate::censored;
 use crate::chart::Measure;
 use crate::data::Data;
 use crate::figures::{measured, probability};
 use crate::grid::{Cell, Grid};
 use crate::rows::{Run, Table};
-use crate::stats::{Contrast, Test, contrast, holm};
+use crate::stats::{Contrast, Evidence, Test, contrast, holm};
 use crate::terms::Terms;
 
 /// The runs of each cell, row by row.
@@ -28,13 +29,25 @@ pub(crate) fn subtract<'e>(
         return;
     };
     let mut found: Vec<((usize, usize), Contrast)> = Vec::new();
+    let mut is_any_withheld = false;
     for (row, of_row) in cells.iter().enumerate() {
         for (column, runs) in of_row.iter().enumerate() {
             let first = if in_columns { &of_row[base] } else { &cells[base][column] };
-            let is_base = (if in_columns { column } else { row }) == base;
+            if (if in_columns { column } else { row }) == base {
+                continue;
+            }
+            let is_paired = is_one_point(first) && is_one_point(runs);
             let means = |runs: &[&'e Run]| measure.means(data, terms, runs);
-            let contrast = contrast(&means(first), &means(runs), is_one_point(first) && is_one_point(runs));
-            found.extend(contrast.filter(|_| !is_base).map(|contrast| ((row, column), contrast)));
+            let evidence =
+                Evidence::new(&measure.extents(terms, first), &measure.extents(terms, runs), is_paired);
+            match contrast(&means(first), &means(runs), is_paired) {
+                Some(contrast) if !evidence.could_reverse(&contrast) => found.push(((row, column), contrast)),
+                _ if evidence.is_censored() => {
+                    grid.rows[row][column + 1] = censored::withheld(evidence.bound()).into();
+                    is_any_withheld = true;
+                }
+                _ => {}
+            }
         }
     }
     let corrected = holm(&found.iter().map(|(_, found)| found.p_value).collect::<Vec<_>>());
@@ -48,7 +61,13 @@ pub(crate) fn subtract<'e>(
         let censored = measure.censored(data, terms, &[first.as_slice(), &cells[*row][*column]].concat());
         grid.rows[*row][column + 1] = Cell::from(censored.marked(difference) + &p);
     }
+    if is_any_withheld {
+        grid.note = format!("{} {}", grid.note, censored::WITHHELD);
+    }
     if found.is_empty() {
+        if is_any_withheld {
+            grid.note = format!("Differences from {}. {}", table.baseline, grid.note);
+        }
         return;
     }
     let seeds = found.iter().filter_map(|(_, found)| match found.test {

@@ -1,6 +1,7 @@
 //! Censored values, which are only lower bounds: how many a figure rests on, and the words under tables and charts.
 
 use crate::chart::grouped;
+use crate::figures::plain;
 
 /// What follows a figure in a table or a chart if some of its values are censored.
 pub(crate) const MARK: &str = "*";
@@ -38,6 +39,19 @@ impl Censored {
 /// A figure that censored values leave open, by its lower bound.
 pub(crate) fn at_least(bound: &str) -> String {
     format!("≥ {bound}")
+}
+
+/// Under a table that has a [`withheld`] difference.
+pub(crate) const WITHHELD: &str = "Where censored values could reverse a difference, it is open or only bounded, and has no p: let all work end before the run does.";
+
+/// What stands for a difference whose sign censored values could reverse: its bound if they prove one.
+pub(crate) fn withheld(bound: Option<f64>) -> String {
+    let text = match bound {
+        Some(bound) if bound > 0.0 => at_least(&plain(bound)),
+        Some(bound) => format!("≤ \u{2212}{}", plain(-bound)),
+        None => "open".into(),
+    };
+    text + MARK
 }
 
 /// Whether so many of all values are censored that their mean says too little.

@@ -1,5 +1,7 @@
 //! An experiment with an index over it: the questions that summaries, charts and tables ask.
 
+mod extent;
+
 use crate::censored::Censored;
 use crate::quantity::sort_naturally;
 use crate::rows::{Column, Role, Run, Value};
@@ -18,6 +20,8 @@ pub(crate) struct Data<'e> {
     columns: BTreeMap<&'e str, &'e Column>,
     /// The finished and the unfinished values of each run.
     samples: BTreeMap<&'e str, BTreeMap<RunId, [Vec<f64>; 2]>>,
+    /// By metric and point: see [`extent::remainders`].
+    remainders: BTreeMap<&'e str, BTreeMap<u32, f64>>,
 }
 
 impl<'e> Data<'e> {
@@ -39,6 +43,7 @@ impl<'e> Data<'e> {
                 .collect(),
             values: position(&[Role::Metric, Role::Text]),
             columns: experiment.columns.iter().map(|column| (column.name.as_str(), column)).collect(),
+            remainders: samples.iter().map(|(metric, runs)| (*metric, extent::remainders(runs))).collect(),
             samples,
         }
     }

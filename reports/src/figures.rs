@@ -1,7 +1,7 @@
 //! Numbers for people: as many digits as their uncertainty deserves.
 
 use crate::chart::grouped;
-use crate::stats::Interval;
+use crate::stats::{Interval, Pool, unseen_share};
 
 /// A number with about four significant digits.
 pub(crate) fn plain(value: f64) -> String {
@@ -44,6 +44,18 @@ pub(crate) fn estimate(value: f64, interval: Option<Interval>, is_mean: bool, un
     let interval = interval.filter(|ends| ends.high - ends.low > value.abs() * 1e-4);
     let figure = if is_mean { measured(value, interval) } else { ranged(value, interval) };
     if ["", "ratio"].contains(&unit) { figure } else { format!("{figure} {unit}") }
+}
+
+/// What it proves if several runs all have the value 0, since their interval has no width.
+pub(crate) fn never_seen(pool: &Pool) -> Option<String> {
+    let seeds = pool.means().len();
+    let is_zero =
+        seeds > 1 && pool.unfinished().is_empty() && pool.ascending().iter().all(|value| *value == 0.0);
+    is_zero.then(|| {
+        let percent = 100.0 * unseen_share(seeds);
+        let percent = with_decimals(percent, 1 - exponent(percent));
+        format!("A figure that is 0 with all {seeds} seeds may still differ from 0 in up to {percent} % of runs (95 % confidence).")
+    })
 }
 
 /// A probability to two digits.

@@ -116,7 +116,7 @@ impl Grid {
     pub(crate) fn is_numeric(&self, column: usize) -> bool {
         let starts_so = |text: &str| match column < self.keys {
             true => Quantity::parse(text).is_some(),
-            false => text.starts_with(|c: char| c.is_ascii_digit() || "\u{2212}–<".contains(c)),
+            false => text.starts_with(|c: char| c.is_ascii_digit() || "\u{2212}–<≥≤".contains(c)),
         };
         let mut cells =
             self.rows.iter().filter_map(|row| row.get(column)).filter(|cell| !cell.text.is_empty());
@@ -125,7 +125,7 @@ impl Grid {
 }
 
 /// Lines of at most so many characters, broken at spaces.
-fn wrapped(text: &str, width: usize) -> String {
+pub(crate) fn wrapped(text: &str, width: usize) -> String {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
         let last =

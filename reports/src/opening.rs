@@ -32,7 +32,13 @@ pub(crate) struct Opening {
 }
 
 impl Opening {
-    pub(crate) fn new(data: &Data<'_>, verdicts: &Verdicts, figures: &[Figure]) -> Result<Opening> {
+    /// `winners` says how each comparison has come out.
+    pub(crate) fn new(
+        data: &Data<'_>,
+        verdicts: &Verdicts,
+        figures: &[Figure],
+        winners: Vec<String>,
+    ) -> Result<Opening> {
         let experiment = data.experiment;
         let head = |key: &str| {
             let is_it =
@@ -51,6 +57,13 @@ impl Opening {
                     caveats.splice(..0, notes);
                 }
             }
+        }
+        if !winners.is_empty() {
+            caveats.push(
+                "Comparisons pair the runs by seed, so they can show a difference where intervals overlap."
+                    .into(),
+            );
+            answer.splice(..0, winners);
         }
         if !answer.iter().any(|part| part.contains(['±', '['])) {
             caveats.retain(|caveat| caveat != crate::figures::ESTIMATES);

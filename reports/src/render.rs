@@ -140,10 +140,8 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     write("tables.tex", latex::tables(&experiment, &grids, &paired::labels(&differences)))?;
     write("figures.tex", latex::figures(&experiment, &rows, &figures))?;
     write("tables.md", grids.iter().map(Grid::markdown).collect::<Vec<_>>().join("\n"))?;
-    let mut opening = Opening::new(&data, &verdicts, &figures)?;
-    if !differences.is_empty() {
-        opening.caveats.push(paired::CAVEAT.into());
-    }
+    let winners = differences.iter().filter_map(|table| table.answer(&data)).collect();
+    let opening = Opening::new(&data, &verdicts, &figures, winners)?;
     let overlay = overlay::table(&data).map(|grid| grid.limited(RESULT_ROWS_MAX, "summary.csv"));
     let report = Report {
         data: &data,

@@ -65,6 +65,8 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
         }
     }
     let mut rows = Vec::new();
+    let medians: Vec<&str> =
+        headlines.iter().map(|column| column.name.as_str()).filter(|name| data.takes_median(name)).collect();
     let by_point = summary.chunk_by(|a, b| a.point == b.point);
     for (runs, summary) in data.points().into_values().zip(by_point) {
         let mut row: Vec<Cell> = runs[0].keys.iter().cloned().map(Cell::from).collect();
@@ -77,7 +79,10 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
             let found = summary.iter().find(|row| row.metric == column.name);
             let (_, censored) = data.censored(&column.name, &runs);
             let bound = |statistic| lower_bound(&data.pool(&column.name, &runs), statistic);
-            let center = found.map(|found| center(found, runs.len(), censored, || bound(Statistic::Median)));
+            let center = found.map(|found| match medians.contains(&column.name.as_str()) {
+                true => median(&data.pool(&column.name, &runs), censored),
+                false => mean(found, runs.len(), censored),
+            });
             row.push(center.unwrap_or_else(|| "–".into()).into());
             if column.role == Role::Sample {
                 let p95 = found
@@ -89,29 +94,30 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
     }
     let is_sampled = headlines.iter().any(|column| column.role == Role::Sample);
     let mut note = intervals(data.points().values().map(Vec::len).max().unwrap_or(0), is_sampled);
-    let is_shown = |row: &Summary| headlines.iter().any(|column| column.name == row.metric);
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
     if let Some(censored) = censored::note(headlines.iter().map(|column| data.censored(&column.name, &all))) {
         note += &format!(" {MARK} {censored}");
     }
-    if summary.iter().any(|row| is_censored(row) && is_shown(row)) {
-        note +=
-            " Where 1 % or more are censored, a cell shows the median, which allows for them (Kaplan-Meier).";
+    if !medians.is_empty() {
+        note += " Medians allow for them (Kaplan-Meier).";
     }
     let keys = data.experiment.columns_of(&[Role::Key]).count();
     Grid { title: "Results".into(), header, rows, note, keys }
 }
 
-/// Where a metric lies at a point with so many runs: the mean, or the median if many values are censored.
-fn center(row: &Summary, runs: usize, censored: Censored, least_median: impl Fn() -> String) -> String {
-    if is_censored(row) {
-        let share = format!("{} censored{MARK}", censored.share());
-        let interval = row.quantile_intervals.map(|intervals| intervals[0]);
-        return match row.quantiles[1] {
-            Some(median) => format!("{} median, {share}", ranged(median, interval)),
-            None => format!("{} median, {share}", least_median()),
-        };
-    }
+/// A cell of a metric that has many censored values, here or at another point.
+fn median(pool: &Pool, censored: Censored) -> String {
+    let figure = match pool.quantile(0.5) {
+        Some(median) => ranged(median, pool.quantile_interval(0.5)),
+        None if pool.is_empty() => return "–".into(),
+        None => lower_bound(pool, Statistic::Median),
+    };
+    let share = if censored.is_any() { format!(", {} censored", censored.share()) } else { String::new() };
+    censored.marked(format!("{figure} median{share}"))
+}
+
+/// A cell of any other metric, at a point with so many runs.
+fn mean(row: &Summary, runs: usize, censored: Censored) -> String {
     let Some(mean) = row.mean else { return censored.marked("–".into()) };
     // A metric that is undefined in some runs describes the others.
     let of_some = if row.n < runs { format!(" ({} runs)", row.n) } else { String::new() };
@@ -122,10 +128,6 @@ fn center(row: &Summary, runs: usize, censored: Censored, least_median: impl Fn(
 fn lower_bound(pool: &Pool, statistic: Statistic) -> String {
     pool.lower_bound(statistic.share())
         .map_or_else(|| "–".into(), |bound| censored::at_least(&measured(bound, None)))
-}
-
-fn is_censored(row: &Summary) -> bool {
-    censored::is_much(row.censored, row.samples)
 }
 
 /// What the intervals of a table are with so many runs per point.
@@ -150,7 +152,13 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
     let is_word = data.column(&table.cell).is_some_and(|column| column.role == Role::Text);
     let measure =
         (!is_word).then(|| Measure::new(&table.cell, false, Statistic::Mean, data, &terms)).transpose();
-    let measure = measure.map_err(|problem| wrong(format!("cell: {problem}")))?;
+    let mut measure = measure.map_err(|problem| wrong(format!("cell: {problem}")))?;
+    // Differences and expected values are those of means.
+    let needs_means =
+        !table.baseline.is_empty() || data.experiment.expected.iter().any(|row| row.table == table.name);
+    if !needs_means && let Some(measure) = &mut measure {
+        measure.allow_for_censoring(data);
+    }
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
     let columns = data.by_key(&table.columns, &all);
     let sides = data.by_key(&table.rows, &all);
@@ -222,6 +230,9 @@ fn outcome<'e>(
             Some((value, text)) => (text, expected.map(|expected| expected == value)),
             None => ("–".into(), expected.map(|_| false)),
         },
+        Some(measure) if measure.statistic == Statistic::Median => {
+            (median(&measure.pool(data, terms, runs), measure.censored(data, terms, runs)), None)
+        }
         Some(measure) => {
             let pool = measure.pool(data, terms, runs);
             let (mean, interval) = (pool.mean(), pool.mean_interval());

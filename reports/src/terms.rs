@@ -2,9 +2,9 @@
 //! another point.
 
 use crate::data::Data;
-use crate::formula::{Formula, Place, Unit};
+use crate::formula::{Extent, Formula, Place, Unit};
 use crate::quantity::Quantity;
-use crate::rows::{Role, Run, Value, Verdict};
+use crate::rows::{Column, Role, Run, Value, Verdict};
 use crate::stats::Pool;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,6 +38,24 @@ impl<'d, 'e> Terms<'d, 'e> {
     /// What a formula gives for one run, in this unit.
     pub(crate) fn of_run(&self, formula: &Formula, unit: &Unit, run: &'e Run) -> Option<f64> {
         formula.value(&|name, places| self.value(run, name, places)).map(|base| unit.shown(base))
+    }
+
+    /// The values that a formula can have for one run, in the base unit.
+    pub(crate) fn extent(&self, formula: &Formula, run: &'e Run) -> Option<Extent> {
+        let extent = formula.extent(&|name, places| match self.data.metric(name) {
+            Some(column) => {
+                self.extent_of(column, if places.is_empty() { run } else { self.other(run, places)? })
+            }
+            None => self.value(run, name, places).map(Extent::exactly),
+        });
+        // A division by zero has no value.
+        extent.filter(|extent| !extent.is_exact() || extent.low.is_finite())
+    }
+
+    /// The same for a metric.
+    pub(crate) fn extent_of(&self, column: &Column, run: &'e Run) -> Option<Extent> {
+        let unit = Unit::named(&column.unit);
+        Some(self.data.extent(run, &column.name)?.map(|value| unit.in_base(value)))
     }
 
     /// The runs from which a formula takes a name when it is computed for these runs, each once.
@@ -138,7 +156,7 @@ impl<'d, 'e> Terms<'d, 'e> {
 mod tests {
     use super::*;
     use crate::Experiment;
-    use crate::rows::{Column, Parameter};
+    use crate::rows::Parameter;
 
     /// Two sizes with two seeds each: 10 and 20 nodes send `nodes * (seed + 1)` messages in 500 ms.
     fn experiment() -> Experiment {

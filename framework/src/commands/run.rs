@@ -248,6 +248,9 @@ impl Run {
         let seeds = experiment.seeds.end - experiment.seeds.start;
         let next = Precision::next(seeds);
         let points = experiment.points.len();
+        for remark in seedbed_runner::__private::precision_remarks(precision, &filling.runs, experiment) {
+            let _ = writeln!(stderr(), "{}: {remark}", experiment.name());
+        }
         if open == 0 {
             return Ok(false);
         }

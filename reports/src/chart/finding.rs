@@ -5,7 +5,7 @@ use super::sheet::Sheet;
 use super::{Plot, TIME};
 use crate::censored::{self, MARK};
 use crate::data::Data;
-use crate::figures::{ESTIMATES, estimate};
+use crate::figures::{ESTIMATES, estimate, never_seen};
 use crate::rows::{Chart, ChartKind, Run, Statistic};
 use crate::stats::Interval;
 
@@ -40,20 +40,16 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
     let mut plot = Plot::new(chart, data, Sheet::FILE).ok()?;
     let is_distribution = matches!(chart.kind, ChartKind::Cdf | ChartKind::Histogram);
     let own = if is_distribution { &chart.x_label } else { &chart.y_label };
-    let name = if own.is_empty() { plot.measure.name() } else { own.clone() };
+    if !matches!(chart.kind, ChartKind::Line | ChartKind::Bars) {
+        plot.measure.allow_for_censoring(data);
+    }
+    let subject = if own.is_empty() { plot.measure.name() } else { plot.measure.qualified(own.clone()) };
     let pooled = if plot.along.is_some() { Vec::new() } else { plot.pooled() };
     let mut keys = data.varying(&plot.selected);
     keys.retain(|key| !pooled.contains(key));
     let cells = data.by_keys(&keys, &plot.selected);
-    let is_censored =
-        |runs: &Vec<&'e Run>| censored::is_much(plot.pool(runs).unfinished().len(), plot.pool(runs).len());
-    let takes_medians = plot.measure.statistic == Statistic::Mean && cells.iter().any(is_censored);
     let mut notes = vec![ESTIMATES.to_owned()];
-    let mut subject = name.clone();
-    if takes_medians {
-        plot.measure.statistic = Statistic::Median;
-        subject += ", median";
-    }
+    notes.extend(cells.iter().find_map(|runs| never_seen(&plot.pool(runs))));
     let series = data.by_key(&chart.group, &plot.selected);
     let sentences: Vec<String> = match keys.len() > 1 && (2..=SERIES_SPOKEN_MAX).contains(&series.len()) {
         true => {
@@ -77,8 +73,8 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
     let metrics = plot.measure.censored_by_metric(data, &plot.terms, &plot.selected);
     notes.extend(censored::note(metrics).map(|note| format!("{MARK} {note}")));
     let question = match keys.is_empty() {
-        true => format!("What do the runs give for {name}?"),
-        false => format!("What is the effect of {} on {name}?", keys.join(" and ")),
+        true => format!("What do the runs give for {subject}?"),
+        false => format!("What is the effect of {} on {subject}?", keys.join(" and ")),
     };
     (!sentences.is_empty()).then_some(Finding { question, sentences, notes })
 }

@@ -3,7 +3,7 @@
 use super::spoken;
 use crate::censored::Censored;
 use crate::data::Data;
-use crate::formula::{Formula, Unit};
+use crate::formula::{Extent, Formula, Unit};
 use crate::rows::{Column, Role, Run, Statistic};
 use crate::stats::{Interval, Pool, mean_interval};
 use crate::terms::{BROKEN, Terms};
@@ -69,6 +69,33 @@ impl<'e> Measure<'e> {
         }
     }
 
+    /// The same with censored values: between which limits the figure of each run lies.
+    pub(crate) fn extents(&self, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> Vec<(u64, Extent)> {
+        let of_run = |run: &'e Run| match &self.source {
+            Source::Named(_) => None,
+            Source::Column(column) => terms.extent_of(column, run),
+            Source::Formula(formula) => terms.extent(formula, run),
+        };
+        runs.iter()
+            .filter_map(|run| Some((run.seed, of_run(run)?.map(|base| self.unit.shown(base)))))
+            .collect()
+    }
+
+    /// Takes the median instead of the mean if the whole report does so for its metric.
+    pub(crate) fn allow_for_censoring(&mut self, data: &Data<'e>) {
+        if self.statistic == Statistic::Mean
+            && matches!(self.source, Source::Column(column) if data.takes_median(&column.name))
+        {
+            self.statistic = Statistic::Median;
+        }
+    }
+
+    /// A name that the scenario has given it. Its author may have expected a mean.
+    pub(crate) fn qualified(&self, own: String) -> String {
+        let is_unsaid = self.statistic == Statistic::Median && !own.to_lowercase().contains("median");
+        if is_unsaid { own + ", median" } else { own }
+    }
+
     /// How many of the values that it is computed from are censored in some runs.
     pub(crate) fn censored(&self, data: &Data<'e>, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> Censored {
         let all = self.censored_by_metric(data, terms, runs).into_iter().map(|(_, censored)| censored);
@@ -77,7 +104,7 @@ impl<'e> Measure<'e> {
 
     /// The label of its axis: the one that a chart has, or else its name, and the unit.
     pub(crate) fn label(&self, own: &str) -> String {
-        let name = if own.is_empty() { self.name() } else { spoken(own, self.unit.name()) };
+        let name = if own.is_empty() { self.name() } else { self.qualified(spoken(own, self.unit.name())) };
         match self.unit.name() {
             "" => name,
             unit => format!("{name} ({unit})"),

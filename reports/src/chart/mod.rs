@@ -233,13 +233,17 @@ impl<'d, 'e> Plot<'d, 'e> {
         }
         let is_series = is_over_time && data.experiment.series.iter().any(|row| row.name == chart.y);
         let terms = Terms::new(data);
-        let measure = match chart.kind {
+        let mut measure = match chart.kind {
             ChartKind::Timeline | ChartKind::Gantt => Measure::named(""),
             _ if is_series && data.column(&chart.y).is_none() => Measure::named(&chart.y),
             _ => Measure::new(&chart.y, is_over_time, chart.statistic, data, &terms)
                 .map_err(|problem| format!("y: {problem}"))?,
         };
         let references = Reference::all(chart, &measure.unit, data, &terms)?;
+        // A reference, such as the result of a queueing model, is one for the statistic that the chart names.
+        if matches!(chart.kind, ChartKind::Line | ChartKind::Bars) && !is_over_time && references.is_empty() {
+            measure.allow_for_censoring(data);
+        }
         let along = along(chart, data, &terms).map_err(|problem| format!("x: {problem}"))?;
         let category = if chart.x.is_empty() { &chart.group } else { &chart.x };
         let selected = data.select(&chart.filter)?;

@@ -1,13 +1,13 @@
 //! A comparison as people see it: a terminal's table, `diff.csv`, charts, `tables.md`, and a page.
 
 use super::{Center, Comparison, Difference, Row, Side};
-use crate::censored::MARK;
+use crate::censored::{self, MARK};
 use crate::chart::{self, with_unit};
 use crate::data::Data;
 use crate::figures::{measured, plain, probability, ranged};
 use crate::folder::write_records;
-use crate::grid::{Cell, Grid, terminal_line};
-use crate::stats::{Estimate, Interval, Test};
+use crate::grid::{Cell, Grid, terminal_line, wrapped};
+use crate::stats::{Estimate, Evidence, Interval, Test};
 use crate::{Error, Result};
 use std::path::{Path, PathBuf};
 
@@ -53,6 +53,19 @@ impl Comparison {
         let mut text = String::new();
         for side in &self.sides {
             text += &format!("{}  {}\n", side.letter(), terminal_line(&side.line()));
+        }
+        for (key, values) in self.settings(false) {
+            let values: Vec<String> = self
+                .sides
+                .iter()
+                .zip(values)
+                .map(|(side, value)| format!("{} {value}", side.letter()))
+                .collect();
+            text += &wrapped(&terminal_line(&format!("{key}: {}", values.join(" | "))), width);
+        }
+        text += "\n";
+        for verdict in self.verdicts() {
+            text += &wrapped(&terminal_line(&verdict), width);
         }
         text += "\n";
         text += &self.brief().limited(TERMINAL_ROWS_MAX, "diff.csv").columns(width);
@@ -155,7 +168,11 @@ impl Comparison {
         let count = rows().flat_map(|row| &row.differences).filter(|found| found.corrected.is_some()).count();
         let corrected =
             if count > 1 { format!(", corrected for {count} comparisons (Holm)") } else { String::new() };
-        let censored = self.censored.as_ref().map_or_else(String::new, |note| format!(" {MARK} {note}"));
+        let mut censored = self.censored.as_ref().map_or_else(String::new, |note| format!(" {MARK} {note}"));
+        let mut all = rows().flat_map(|row| row.differences.iter().zip(&row.evidence));
+        if all.any(|(found, evidence)| evidence.could_reverse(&found.contrast)) {
+            censored += &format!(" {}", censored::WITHHELD);
+        }
         format!(
             "Means over runs with 95 % intervals. p: {test}{corrected}. Distance: the largest gap between the \
              distribution functions (Kolmogorov-Smirnov).{censored}"
@@ -172,15 +189,19 @@ impl Comparison {
 
     /// The lines of `diff.csv` for a row: one for each side but the first.
     fn records(&self, row: &Row) -> Vec<Vec<String>> {
-        let others = row.sides.iter().zip(&self.sides).skip(1).zip(&row.differences);
+        let others = row.sides.iter().zip(&self.sides).skip(1).zip(row.differences.iter().zip(&row.evidence));
         others
-            .map(|((center, side), found)| {
+            .map(|((center, side), (found, evidence))| {
+                let is_sound = !evidence.could_reverse(&found.contrast);
                 let mut record = row.keys.clone();
                 record.extend([row.metric.clone(), row.unit.clone()]);
                 record.extend(medians(&row.sides[0]).into_iter().chain(medians(center)));
-                record.extend(estimate(Some(found.contrast.difference)));
+                record.extend(estimate(is_sound.then_some(found.contrast.difference)));
                 record.extend(estimate(found.contrast.ratio));
-                record.extend([text(found.distance.distance), text(found.distance.p_value)]);
+                record.extend([
+                    text(found.distance.distance),
+                    number(is_sound.then_some(found.distance.p_value)),
+                ]);
                 record.extend(means(&row.sides[0]).into_iter().chain(means(center)));
                 record.push(found.contrast.test.name().into());
                 record.extend([number(found.contrast.p_value), number(found.corrected)]);
@@ -212,10 +233,13 @@ fn cells(row: &Row, is_whole: bool) -> Vec<Cell> {
     let missing = || "–".to_owned();
     let mean =
         |side: &Center| side.mean.map_or_else(missing, |mean| signed(measured(mean, side.mean_interval)));
-    let difference = |found: &Difference| {
+    let difference = |(found, evidence): (&Difference, &Evidence)| {
         let Estimate { value, interval } = found.contrast.difference;
         [
-            signed(measured(value, interval)),
+            match evidence.could_reverse(&found.contrast) {
+                true => censored::withheld(evidence.bound()),
+                false => signed(measured(value, interval)),
+            },
             found.contrast.ratio.map_or_else(missing, |ratio| signed(ranged(ratio.value, ratio.interval))),
             found.corrected.map_or_else(missing, probability),
             plain(found.distance.distance),
@@ -223,7 +247,7 @@ fn cells(row: &Row, is_whole: bool) -> Vec<Cell> {
     };
     let mut figures = vec![with_unit(&row.metric, &row.unit)];
     figures.extend(row.sides.iter().zip(&row.censored).map(|(side, censored)| censored.marked(mean(side))));
-    figures.extend(row.differences.iter().flat_map(difference));
+    figures.extend(row.differences.iter().zip(&row.evidence).flat_map(difference));
     if is_whole {
         let median =
             |side: &Center| side.median.map_or_else(missing, |median| signed(ranged(median, side.interval)));

@@ -3,15 +3,18 @@
 mod draw;
 mod joined;
 mod page;
+mod verdict;
 
 use crate::broken;
 use crate::censored::{self, Censored};
 use crate::data::Data;
 use crate::rows::{About, Column, Parameter, Role, Run, Verdict};
-use crate::stats::{Contrast, Interval, KolmogorovSmirnov, Pool, contrast, holm, kolmogorov_smirnov};
+use crate::stats::{
+    Contrast, Evidence, Interval, KolmogorovSmirnov, Pool, contrast, holm, kolmogorov_smirnov,
+};
 use crate::{Error, Experiment, Result};
 use seedbed_sort::ColdSort;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// The most folders that are compared at once: each is a column of the tables and a letter.
@@ -52,6 +55,8 @@ pub struct Row {
     is_derived: bool,
     /// The censored values of each side.
     censored: Vec<Censored>,
+    /// For each difference, what holds whatever becomes of them.
+    evidence: Vec<Evidence>,
 }
 
 /// Where one side lies.
@@ -74,7 +79,7 @@ pub struct Center {
 /// How far one side is from the first.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Difference {
-    /// The means, and the test of their difference.
+    /// The means, and the test of their difference. If censored values could reverse its sign, it has no interval, ratio or p-value.
     pub contrast: Contrast,
     /// Its p-value, corrected for the number of comparisons.
     pub corrected: Option<f64>,
@@ -125,12 +130,20 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     let (keys, matches) = matched(&data, &mut notes);
     let mut rows = Vec::new();
     let mut is_single = false;
+    let mut unfinished = Vec::new();
     for metric in &metrics {
         for (place, at) in matches.iter().enumerate() {
             let pools: Vec<Pool> =
                 data.iter().zip(&at.runs).map(|(data, runs)| data.pool(&metric.name, runs)).collect();
             is_single |= pools.iter().any(|pool| pool.runs() == 1 && !pool.is_one_per_run());
-            rows.extend(row(metric, place, at, pools, &data));
+            let has_values = pools.iter().all(|pool| !pool.is_empty());
+            match row(metric, place, at, pools, &data) {
+                Some(row) => rows.push(row),
+                None if has_values && !is_derived(&experiments[0], metric) => {
+                    unfinished.push(metric.name.as_str())
+                }
+                None => {}
+            }
         }
     }
     if rows.is_empty() {
@@ -140,6 +153,13 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     }
     if is_single {
         notes.push("If a side has only one run, its values are treated as independent.".into());
+    }
+    unfinished.dedup();
+    if !unfinished.is_empty() {
+        notes.push(format!(
+            "Not compared where all values of a side are censored: {}.",
+            unfinished.join(", ")
+        ));
     }
     correct(&mut rows);
     let labels = labels(dirs);
@@ -232,38 +252,43 @@ fn matched<'e>(data: &[Data<'e>], notes: &mut Vec<String>) -> (Vec<String>, Vec<
     let names = |data: &Data<'e>| -> Vec<String> {
         data.experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect()
     };
-    let keys = names(&data[0]);
-    let is_alike = data
-        .iter()
-        .map(names)
-        .all(|others| keys.len() == others.len() && keys.iter().all(|key| others.contains(key)));
-    let by_values = |data: &Data<'e>| -> Vec<(Vec<String>, Vec<&'e Run>)> {
-        let values = |runs: &[&'e Run]| keys.iter().map(|key| data.key(runs[0], key).to_owned()).collect();
-        data.points().into_values().map(|runs| (values(&runs), runs)).collect()
+    let all: Vec<Vec<&Run>> = data.iter().map(|data| data.experiment.runs.iter().collect()).collect();
+    let sides = || data.iter().zip(&all);
+    let varying: BTreeSet<&str> = sides().flat_map(|(data, runs)| data.varying(runs)).collect();
+    // A key with one value on each side, as after `--set protocol=ring`, may be the very thing that is compared.
+    let tells_sides_apart = |key: &str| {
+        let values: BTreeSet<&str> =
+            sides().filter_map(|(data, runs)| Some(data.key(runs.first()?, key))).collect();
+        values.len() > 1 && !varying.contains(key)
     };
-    let points: Vec<Vec<(Vec<String>, Vec<&Run>)>> = data.iter().map(by_values).collect();
-    let mut matches = Vec::new();
-    if is_alike {
-        let places: Vec<BTreeMap<&[String], &Vec<&Run>>> = points
-            .iter()
-            .map(|points| points.iter().map(|(values, runs)| (values.as_slice(), runs)).collect())
-            .collect();
-        for (values, _) in &points[0] {
-            let runs: Option<Vec<Vec<&Run>>> = places
-                .iter()
-                .map(|places| places.get(values.as_slice()).map(|runs| (*runs).clone()))
-                .collect();
-            matches.extend(runs.map(|runs| Match { keys: values.clone(), runs }));
+    let mut keys = names(&data[0]);
+    keys.retain(|key| data.iter().all(|data| data.has_key(key)) && !tells_sides_apart(key));
+    let values = |data: &Data<'e>, run: &'e Run| -> Vec<String> {
+        keys.iter().map(|key| data.key(run, key).to_owned()).collect()
+    };
+    let mut points: Vec<BTreeMap<Vec<String>, Vec<&Run>>> = vec![BTreeMap::new(); data.len()];
+    for (data, points) in data.iter().zip(&mut points) {
+        for runs in data.points().into_values() {
+            points.entry(values(data, runs[0])).or_default().extend(runs);
         }
     }
-    if matches.is_empty() {
-        if data.iter().any(|data| !names(data).is_empty()) {
+    let count: usize = points.iter().map(BTreeMap::len).sum();
+    let mut matches = Vec::new();
+    for first in data[0].points().into_values() {
+        let keys = values(&data[0], first[0]);
+        let runs: Option<Vec<Vec<&Run>>> = points.iter_mut().map(|points| points.remove(&keys)).collect();
+        matches.extend(runs.map(|runs| Match { keys, runs }));
+    }
+    if matches.is_empty() || keys.is_empty() {
+        if !varying.is_empty() {
             notes.push("The sides have swept different values, so all runs of each side are pooled.".into());
         }
-        let all = data.iter().map(|data| data.experiment.runs.iter().collect()).collect();
         return (Vec::new(), vec![Match { keys: Vec::new(), runs: all }]);
     }
-    let alone = points.iter().map(Vec::len).sum::<usize>().saturating_sub(data.len() * matches.len());
+    for key in varying.iter().filter(|key| !keys.iter().any(|matched| matched == *key)) {
+        notes.push(format!("Not all sides sweep {key}, so the runs of all its values are pooled."));
+    }
+    let alone = count - data.len() * matches.len();
     if alone > 0 {
         notes.push(format!("Points that not all sides have, not compared: {alone}."));
     }
@@ -279,9 +304,22 @@ fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[
     };
     let first = means(0);
     let is_paired = !is_single && at.has_one_point();
+    let extents = |side: usize| -> Vec<_> {
+        at.runs[side]
+            .iter()
+            .filter_map(|run| Some((run.seed, data[side].extent(run, &metric.name)?)))
+            .collect()
+    };
+    let evidence: Vec<Evidence> =
+        (1..pools.len()).map(|side| Evidence::new(&extents(0), &extents(side), is_paired)).collect();
     let differences: Option<Vec<Difference>> = (1..pools.len())
         .map(|side| {
-            let found = contrast(&first, &means(side), is_paired)?;
+            let mut found = contrast(&first, &means(side), is_paired)?;
+            if evidence[side - 1].could_reverse(&found) {
+                found.difference.interval = None;
+                found.ratio = None;
+                found.p_value = None;
+            }
             Some(Difference {
                 // The values of one run depend on each other, so a test would find too much.
                 contrast: Contrast { p_value: found.p_value.filter(|_| !is_single), ..found },
@@ -307,6 +345,7 @@ fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[
         unit: metric.unit.clone(),
         sides: pools.iter().map(center).collect(),
         differences: differences?,
+        evidence,
         place,
         is_derived: is_derived(data[0].experiment, metric),
         censored: data.iter().zip(&at.runs).map(|(data, runs)| data.censored(&metric.name, runs).1).collect(),

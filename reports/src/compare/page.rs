@@ -16,6 +16,9 @@ impl Comparison {
         if let Some(experiment) = self.title() {
             put!(head, "<p class=\"question\">{}</p>\n", experiment);
         }
+        for verdict in self.verdicts() {
+            put!(head, "<p>{}</p>\n", verdict);
+        }
         let limited = |grid: &Grid| grid.clone().limited(ROWS_MAX, "diff.csv");
         let mut results = table(&limited(grid));
         for note in &self.notes {
@@ -52,18 +55,23 @@ impl Comparison {
         add("folder", &self.sides.iter().map(|side| side.path.as_str()).collect::<Vec<_>>());
         let sizes: Vec<String> = self.sides.iter().map(Side::size).collect();
         add("size", &sizes.iter().map(String::as_str).collect::<Vec<_>>());
-        for (key, values) in self.settings() {
+        for (key, values) in self.settings(true) {
             add(&key, &values);
         }
         put!(list, "</dl>\n<p class=\"small\">Only settings that differ are shown.</p>\n");
         list
     }
 
-    /// What of the set-up is not the same: each key with the value of each side.
-    fn settings(&self) -> Vec<(String, Vec<&str>)> {
+    /// What of the set-up is not the same: each key with the value of each side. Unless `is_whole`, without the parameters of
+    /// protocols that some side does not run.
+    pub(super) fn settings(&self, is_whole: bool) -> Vec<(String, Vec<&str>)> {
         // A folder of an earlier version has no table of parameters, only a line for each protocol.
         let is_split = self.sides.iter().all(|side| !side.parameters.is_empty());
-        let facts: Vec<_> = self.sides.iter().map(|side| side.facts(is_split)).collect();
+        let is_shown = |protocol: &str| {
+            is_whole
+                || self.sides.iter().all(|side| side.parameters.iter().any(|row| row.protocol == protocol))
+        };
+        let facts: Vec<_> = self.sides.iter().map(|side| side.facts(is_split, &is_shown)).collect();
         let mut all: Vec<(String, Vec<&str>)> = Vec::new();
         for (key, _) in facts.iter().flatten() {
             let value = |facts: &Vec<(String, &'_ str)>| facts.iter().position(|fact| fact.0 == *key);
@@ -79,12 +87,12 @@ impl Comparison {
 
 impl Side {
     /// The set-up by key; with `is_split`, each parameter by itself.
-    fn facts(&self, is_split: bool) -> Vec<(String, &str)> {
+    fn facts(&self, is_split: bool, shows_protocol: &dyn Fn(&str) -> bool) -> Vec<(String, &str)> {
         let is_whole = |row: &&About| !(is_split && row.key.starts_with(PARAMETERS_OF));
         let shown = |row: &&About| [Section::Head, Section::Setup].contains(&row.section);
         let rows = self.about.iter().filter(shown).filter(is_whole);
         let rows = rows.map(|row| (row.key.clone(), row.value.as_str()));
-        let parameters = self.parameters.iter().filter(|_| is_split);
+        let parameters = self.parameters.iter().filter(|row| is_split && shows_protocol(&row.protocol));
         rows.chain(parameters.map(|row| (format!("{}: {}", row.protocol, row.name), row.value.as_str())))
             .collect()
     }

@@ -4,6 +4,7 @@
 
 mod output;
 mod pairs;
+mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -15,16 +16,13 @@ use crate::censored::Censored;
 use crate::chart::Measure;
 use crate::data::Data;
 use crate::folder::{read_rows, write_rows};
+use crate::formula::Extent;
 use crate::rows::{Role, Row, Run, Statistic, Verdict, row};
-use crate::stats::holm;
+use crate::stats::{Contrast, Evidence, Standing, holm};
 use crate::terms::Terms;
 use crate::{Error, Result, RunResult, Verdicts};
 
 pub(crate) use output::{labels, write};
-
-/// For the opening of a report, which judges by the intervals of single points.
-pub(crate) const CAVEAT: &str =
-    "The tables of differences pair the runs by seed, so they can show a difference where intervals overlap.";
 
 /// The checks whose violation ends a run early. Its counts and samples cover less time than those of its partner.
 const ABORTS: [&str; 4] = ["no-panic", "no-hang", "bounded-run", "machine"];
@@ -41,9 +39,23 @@ pub struct PairedComparison {
     pub candidate: String,
     /// A metric, or a formula for each run.
     pub metric: String,
+    /// Which values of the metric are better, if that is known.
+    #[serde(default)]
+    pub better: Option<Direction>,
 }
 
-row!(PairedComparison, "comparisons.csv", "name", "axis", "candidate", "metric");
+/// Towards one end of a metric's values.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Direction {
+    /// Towards small values.
+    Lower,
+    /// Towards large values.
+    Higher,
+}
+
+row!(PairedComparison, "comparisons.csv", "name", "axis", "candidate", "metric"; later "better");
 
 impl PairedComparison {
     /// Writes the table into a folder that exists. Without rows, it removes that of an earlier experiment.
@@ -57,6 +69,8 @@ pub(crate) struct Differences<'e> {
     asked: PairedComparison,
     /// The metric in words, with its unit.
     heading: String,
+    /// The same without the unit.
+    subject: String,
     unit: String,
     rows: Vec<Difference<'e>>,
 }
@@ -73,6 +87,8 @@ struct Difference<'e> {
     compared: Option<Compared>,
     corrected_p: Option<f64>,
     censored: Censored,
+    evidence: Evidence,
+    standing: Standing,
 }
 
 /// The runs of one point.
@@ -135,15 +151,41 @@ impl<'e> Differences<'e> {
             for baseline in baselines.iter().filter(|it| is_comparable(candidate.side.run, it.side.run, axis))
             {
                 let both = [candidate.complete.as_slice(), baseline.complete.as_slice()].concat();
-                rows.push(Difference::new(candidate, baseline, measure.censored(data, &terms, &both)));
+                let extents = |point: &Measured<'e>| measure.extents(&terms, &point.complete);
+                let evidence = evidence_of_pairs(extents(baseline), extents(candidate));
+                rows.push(Difference::new(
+                    candidate,
+                    baseline,
+                    measure.censored(data, &terms, &both),
+                    evidence,
+                ));
             }
         }
-        let p_values: Vec<Option<f64>> = rows.iter().map(|row| row.compared?.contrast.p_value).collect();
+        let p_values: Vec<Option<f64>> = rows.iter().map(|row| row.contrast()?.p_value).collect();
         for (row, corrected) in rows.iter_mut().zip(holm(&p_values)) {
             row.corrected_p = corrected;
         }
-        Ok(Self { heading: measure.label(""), unit: measure.unit.name().into(), asked, rows })
+        let standings = Evidence::standings(&rows.iter().map(|row| row.evidence).collect::<Vec<_>>());
+        for (row, standing) in rows.iter_mut().zip(standings) {
+            row.standing = standing;
+        }
+        Ok(Self {
+            subject: measure.name(),
+            heading: measure.label(""),
+            unit: measure.unit.name().into(),
+            asked,
+            rows,
+        })
     }
+}
+
+/// Only seeds with a value on both sides count, though that value may be a mere bound.
+fn evidence_of_pairs(mut baseline: Vec<(u64, Extent)>, mut candidate: Vec<(u64, Extent)>) -> Evidence {
+    let seeds = |side: &[(u64, Extent)]| side.iter().map(|(seed, _)| *seed).collect::<BTreeSet<u64>>();
+    let common = &seeds(&baseline) & &seeds(&candidate);
+    baseline.retain(|(seed, _)| common.contains(seed));
+    candidate.retain(|(seed, _)| common.contains(seed));
+    Evidence::new(&baseline, &candidate, true)
 }
 
 /// Whether two runs agree on all other axes.
@@ -168,7 +210,12 @@ impl<'e> Measured<'e> {
 }
 
 impl<'e> Difference<'e> {
-    fn new(candidate: &Measured<'e>, baseline: &Measured<'e>, censored: Censored) -> Self {
+    fn new(
+        candidate: &Measured<'e>,
+        baseline: &Measured<'e>,
+        censored: Censored,
+        evidence: Evidence,
+    ) -> Self {
         let seeds: BTreeSet<u64> = candidate.values.keys().chain(baseline.values.keys()).copied().collect();
         let pair = |&seed: &u64| {
             let value = |point: &Measured<'e>| point.values.get(&seed).copied().flatten();
@@ -183,7 +230,18 @@ impl<'e> Difference<'e> {
             compared: Compared::of(&pairs),
             corrected_p: None,
             censored,
+            evidence,
+            standing: Standing::Untested,
         }
+    }
+
+    /// The difference of the finished values, unless the censored ones could reverse it.
+    fn contrast(&self) -> Option<Contrast> {
+        self.compared.map(|it| it.contrast).filter(|found| !self.evidence.could_reverse(found))
+    }
+
+    fn is_withheld(&self) -> bool {
+        self.evidence.is_censored() && self.contrast().is_none()
     }
 }
 

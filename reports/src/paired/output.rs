@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Difference, Differences, Side, remove};
 use crate::Result;
-use crate::censored::MARK;
+use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{measured, plain, probability};
 use crate::folder::write_records;
@@ -87,7 +87,7 @@ impl<'e> Differences<'e> {
             title: format!("{} minus each baseline: {}", self.asked.candidate, self.heading),
             header: header.map(|name| (*name).to_owned()).collect(),
             rows: self.rows.iter().map(cells).collect(),
-            note: self.note(data),
+            note: self.verdict(data).into_iter().chain([self.note(data)]).collect::<Vec<_>>().join(" "),
             keys: other_axes.len() + 1,
         };
         grid.limited(ROWS_MAX, FILE)
@@ -98,7 +98,7 @@ impl<'e> Differences<'e> {
     }
 
     /// The values of the axis that have such a point, each once. `None` if there is none.
-    fn sides_with(&self, data: &Data<'e>, is_meant: fn(&Side<'e>) -> bool) -> Option<String> {
+    pub(super) fn sides_with(&self, data: &Data<'e>, is_meant: fn(&Side<'e>) -> bool) -> Option<String> {
         let mut names = Vec::new();
         for side in self.rows.iter().flat_map(|row| [row.candidate, row.baseline]).filter(is_meant) {
             let name = data.key(side.run, &self.asked.axis);
@@ -126,7 +126,7 @@ impl<'e> Differences<'e> {
             1 => note += " p: paired t-test.",
             tests => note += &format!(" p: paired t-test, corrected for {tests} comparisons (Holm)."),
         }
-        if self.rows.iter().any(|row| row.pairs > 1 && row.corrected_p.is_none()) {
+        if self.rows.iter().any(|row| row.pairs > 1 && !row.is_withheld() && row.corrected_p.is_none()) {
             note += " ± 0: all pairs differ by the same amount, perhaps because the seed changes nothing that matters.";
         }
         if let Some(names) = self.sides_with(data, |side| side.aborted > 0) {
@@ -139,6 +139,9 @@ impl<'e> Differences<'e> {
             note += &format!(
                 " {MARK} Means leave out values that timed out or had not ended when their run did, which favours the side with more of them."
             );
+        }
+        if self.rows.iter().any(Difference::is_withheld) {
+            note += &format!(" {}", censored::WITHHELD);
         }
         if let Some(names) = self.sides_with(data, |side| side.violated > side.aborted) {
             note += &format!(" Some runs of {names} violate a check, and are included.");
@@ -160,7 +163,7 @@ impl<'e> Differences<'e> {
         record.extend([row.pairs.to_string(), row.left_out.to_string()]);
         record.push(number(row.compared.map(|it| it.candidate_mean)));
         record.push(number(row.compared.map(|it| it.baseline_mean)));
-        let contrast = row.compared.map(|it| it.contrast);
+        let contrast = row.contrast();
         record.extend(with_interval(contrast.map(|it| it.difference)));
         record.extend(with_interval(contrast.and_then(|it| it.ratio)));
         record.extend([contrast.and_then(|it| it.p_value), row.corrected_p].map(number));
@@ -173,7 +176,7 @@ impl<'e> Differences<'e> {
 impl Difference<'_> {
     /// The baseline's mean, the difference, the change and the p-value.
     fn figures(&self, most_pairs: Option<usize>) -> [String; 4] {
-        let contrast = self.compared.map(|it| it.contrast);
+        let contrast = self.contrast();
         let difference = contrast.map(|it| {
             let figure = self.censored.marked(measured(it.difference.value, it.difference.interval));
             let has_all = self.left_out == 0 && Some(self.pairs) == most_pairs;
@@ -183,7 +186,7 @@ impl Difference<'_> {
             contrast.and_then(|it| it.ratio).map(|ratio| format!("{:.1}", (ratio.value - 1.0) * 100.0));
         [
             self.compared.map(|it| plain(it.baseline_mean)),
-            difference,
+            if self.is_withheld() { Some(censored::withheld(self.evidence.bound())) } else { difference },
             change,
             self.corrected_p.map(probability),
         ]

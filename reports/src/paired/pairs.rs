@@ -1,9 +1,6 @@
 //! The statistics of runs that were paired by their seeds.
 
-use crate::stats::{CONFIDENCE, Contrast, Interval, contrast, mean, student_quantile};
-
-/// An interval that is narrower than this share of the means comes from rounding alone.
-const ROUNDING: f64 = 1e-12;
+use crate::stats::{CONFIDENCE, Contrast, Interval, ROUNDING, contrast, mean, student_quantile};
 
 /// The values of two runs with the same seed.
 #[derive(Clone, Copy, Debug)]

@@ -5,12 +5,14 @@
 
 mod beta;
 mod contrast;
+mod evidence;
 mod pool;
 mod ranks;
 mod smirnov;
 mod student;
 
 pub use contrast::{Contrast, Estimate, Test, contrast, holm};
+pub(crate) use evidence::{Evidence, ROUNDING, Standing};
 pub use pool::Pool;
 pub use smirnov::{KolmogorovSmirnov, kolmogorov_smirnov};
 pub use student::student_quantile;
@@ -54,6 +56,12 @@ pub fn mean_interval(values: &[f64]) -> Option<Interval> {
     let error = standard_deviation(values)? / (values.len() as f64).sqrt();
     let reach = student_quantile(0.5 + CONFIDENCE / 2.0, (values.len() - 1) as f64) * error;
     Some(Interval { low: mean - reach, high: mean + reach })
+}
+
+/// The greatest share of runs in which something happens, with 95 % confidence, if it has happened in none of `runs`: about
+/// 3 / `runs` (Hanley and Lippman-Hand, JAMA 249, 1983).
+pub fn unseen_share(runs: usize) -> f64 {
+    1.0 - libm::pow(1.0 - CONFIDENCE, 1.0 / runs as f64)
 }
 
 /// The `p`-quantile of values in ascending order, interpolated between the two nearest ranks: type 7 of

@@ -6,3 +6,4 @@ mod compute;
 mod fixture;
 mod opening;
 mod render;
+mod winners;

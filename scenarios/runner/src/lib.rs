@@ -36,6 +36,7 @@ pub mod run;
 /// For the other crates of this workspace only.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::batch::precision::precision_remarks;
     pub use crate::batch::verdicts::note_on_finding;
     pub use crate::common::remarks::note_uncounted;
     pub use crate::hunt::failure::AFTER_REFUSAL;

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use seedbed_reports::stats::{Interval, Pool};
+use seedbed_reports::stats::{Interval, Pool, unseen_share};
 
 use super::runs::Runs;
 use crate::experiment::Experiment;
@@ -34,6 +34,8 @@ enum Width {
 
 /// The fewest seeds: with fewer, an interval can be narrow by chance.
 const SEEDS_FIRST: u64 = 30;
+/// A metric that has had one value with so many seeds is taken for constant. Without a limit, a true constant would never end.
+const SEEDS_CONSTANT: usize = 1_000;
 
 impl FromStr for Precision {
     type Err = String;
@@ -76,19 +78,35 @@ impl Precision {
         seeds + seeds.div_ceil(2)
     }
 
-    /// Whether the interval of these values is narrow enough.
+    /// Whether the interval of these values is narrow enough. A mean of equal values needs up to 1,000 runs.
     #[must_use]
     pub fn is_met(&self, pool: &Pool) -> bool {
+        if let Some(value) = self.constant(pool) {
+            // The interval has no width, but a rare event may be missing. It is taken to change the value by its own size, as a
+            // failure changes an availability of 1. A value of 0 gives no such scale.
+            let runs = pool.means().len();
+            return runs >= SEEDS_CONSTANT
+                || (value != 0.0 && unseen_share(runs) * value.abs() <= self.width.around(value));
+        }
+        self.excess(pool).is_some_and(|excess| excess <= 1.0)
+    }
+
+    /// The value of all runs, if a mean is asked for and they do not differ. The interval of a quantile is right for equal values, too.
+    fn constant(&self, pool: &Pool) -> Option<f64> {
+        let (first, others) = pool.means().split_first()?;
+        (self.figure == Figure::Mean && !others.is_empty() && others.iter().all(|other| other == first))
+            .then_some(*first)
+    }
+
+    /// The width of the interval, as a multiple of the width that is asked for.
+    fn excess(&self, pool: &Pool) -> Option<f64> {
         let (value, interval) = match self.figure {
             Figure::Mean => (pool.mean(), pool.mean_interval()),
             Figure::Quantile(p) => (pool.quantile(p), pool.quantile_interval(p)),
         };
-        let (Some(value), Some(Interval { low, high })) = (value, interval) else { return false };
-        let most = match self.width {
-            Width::Share(share) => share * value.abs(),
-            Width::Absolute(width) => width,
-        };
-        (high - low) / 2.0 <= most
+        let Interval { low, high } = interval?;
+        let most = self.width.around(value?);
+        Some(if high == low { 0.0 } else { (high - low) / 2.0 / most })
     }
 
     /// The number of seeds of the first round that is not over, if there are runs of so many.
@@ -128,6 +146,45 @@ impl Precision {
     }
 }
 
+impl Width {
+    fn around(self, value: f64) -> f64 {
+        match self {
+            Self::Share(share) => share * value.abs(),
+            Self::Absolute(width) => width,
+        }
+    }
+}
+
+/// What to tell after a round of `--until`: what equal values prove, and how far the end is if it is far.
+#[must_use]
+pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experiment) -> Vec<String> {
+    /// An interval that is so many times too wide takes many more rounds.
+    const EXCESS_FAR: f64 = 3.0;
+
+    let points = runs.values(experiment, &precision.metric);
+    let mut remarks = Vec::new();
+    let constants: Vec<(f64, usize)> =
+        points.iter().filter_map(|pool| Some((precision.constant(pool)?, pool.means().len()))).collect();
+    if let Some((value, runs)) = constants.iter().min_by_key(|(_, runs)| *runs) {
+        let what = match points.len() {
+            1 => format!("{value} in all {runs} runs"),
+            all => format!("the same in all {runs} runs at {} of {all} points", constants.len()),
+        };
+        let percent = 100.0 * unseen_share(*runs);
+        remarks.push(format!(
+            "`{}` is {what}; up to {percent:.2} % of runs may still differ (95 % confidence)",
+            precision.metric
+        ));
+    }
+    let excess = points.iter().filter_map(|pool| precision.excess(pool)).fold(0.0, f64::max);
+    if excess.is_finite() && excess > EXCESS_FAR {
+        // An interval shrinks with the root of the number of runs.
+        let seeds = (experiment.seeds.end - experiment.seeds.start) as f64 * excess * excess;
+        remarks.push(format!("this width may take about {:.0} seeds", (seeds / 100.0).ceil() * 100.0));
+    }
+    remarks
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -144,6 +201,19 @@ mod tests {
         for wrong in ["unavailable_ms", "=5%", "a.p42 = 5%", "a = -5%", "a = many"] {
             assert!(is_met(wrong).is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn equal_values_are_no_narrow_interval() {
+        let is_met = |text: &str, value: f64, runs: usize| {
+            text.parse::<Precision>().unwrap().is_met(&Pool::new(vec![&[value][..]; runs]))
+        };
+        for text in ["lost = 5%", "lost = 2"] {
+            assert_eq!([30, 999, 1_000].map(|runs| is_met(text, 0.0, runs)), [false, false, true], "{text}");
+        }
+        // 0.95 ^ 59 is the first power below 0.05.
+        assert_eq!([58, 59].map(|runs| is_met("available = 5%", 1.0, runs)), [false, true]);
+        assert!(is_met("lost.p50 = 5%", 0.0, 30));
     }
 
     #[test]

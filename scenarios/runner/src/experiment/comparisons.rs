@@ -22,6 +22,7 @@ impl Experiment {
                 row.axis.clone_from(axis);
                 row.candidate.clone_from(spec.candidate.as_ref().map_or(first, |label| &label.value));
                 row.metric.clone_from(&metric.value);
+                row.better = spec.better(&metric.value);
                 rows.push(row);
             }
         }

@@ -1,0 +1,45 @@
+//! In which metrics each side is lower or higher than the first, in words. Folders do not say which of the two is better.
+
+use super::{Comparison, Row};
+use crate::ranking::listed;
+use crate::stats::{Evidence, Standing};
+
+impl Comparison {
+    /// One or two sentences for each side but the first.
+    pub(super) fn verdicts(&self) -> Vec<String> {
+        let rows: Vec<&Row> = self.rows.iter().filter(|row| !row.is_derived).collect();
+        let standings =
+            Evidence::standings(&rows.iter().flat_map(|row| row.evidence.clone()).collect::<Vec<_>>());
+        let rows: Vec<_> = rows.into_iter().zip(standings.chunks(self.sides.len() - 1)).collect();
+        let first = self.sides[0].letter();
+        let mut sentences = Vec::new();
+        for (at, side) in self.sides[1..].iter().enumerate() {
+            let before = sentences.len();
+            for (wanted, word) in [(Standing::Lower, "lower"), (Standing::Higher, "higher")] {
+                let mut metrics = Vec::new();
+                for points in rows.chunk_by(|(a, _), (b, _)| a.metric == b.metric) {
+                    let (row, _) = points[0];
+                    match points.iter().filter(|(_, standings)| standings[at] == wanted).count() {
+                        0 => {}
+                        all if all == points.len() => metrics.push(row.metric.clone()),
+                        some => metrics.push(format!("{} ({some} of {} points)", row.metric, points.len())),
+                    }
+                }
+                if !metrics.is_empty() {
+                    sentences.push(format!(
+                        "{} is {word} than {first} in {}.",
+                        side.letter(),
+                        listed(&metrics, "and")
+                    ));
+                }
+            }
+            if sentences.len() == before {
+                sentences.push(format!(
+                    "These runs show no clear difference between {} and {first}.",
+                    side.letter()
+                ));
+            }
+        }
+        sentences
+    }
+}

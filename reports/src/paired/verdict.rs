@@ -1,0 +1,86 @@
+//! Which side of a comparison has won, in words.
+
+use std::collections::BTreeMap;
+
+use super::{Difference, Differences, Direction};
+use crate::data::Data;
+use crate::ranking::listed;
+use crate::stats::Standing;
+
+/// How the candidate has come out against a baseline.
+#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+enum Outcome {
+    Wins,
+    Loses,
+    /// Nobody has won, or it is not known who.
+    Stands(Standing),
+}
+
+impl<'e> Differences<'e> {
+    /// A paragraph for the answer of the report. `None` if nothing is compared.
+    pub(crate) fn answer(&self, data: &Data<'e>) -> Option<String> {
+        let mut text = format!("By the mean of {}, {}", self.subject, self.verdict(data)?);
+        if let Some(names) = self.sides_with(data, |side| side.violated > 0) {
+            text += &format!(" Some runs of {names} violate a check.");
+        }
+        Some(text)
+    }
+
+    /// A sentence that begins with the candidate.
+    pub(super) fn verdict(&self, data: &Data<'e>) -> Option<String> {
+        let name = |row: &Difference<'e>| data.key(row.baseline.run, &self.asked.axis);
+        let runs: Vec<_> = self.rows.iter().map(|row| row.baseline.run).collect();
+        let mut baselines: BTreeMap<Outcome, Vec<String>> = BTreeMap::new();
+        for (baseline, points) in data.by_key(&self.asked.axis, &runs) {
+            let mut rows: BTreeMap<Outcome, Vec<&Difference<'e>>> = BTreeMap::new();
+            for row in self.rows.iter().filter(|row| name(row) == baseline) {
+                rows.entry(self.outcome(row)).or_default().push(row);
+            }
+            for (outcome, rows) in rows {
+                let place = match rows.as_slice() {
+                    all if all.len() == points.len() => String::new(),
+                    [only] => format!(" (at {})", data.labels(&data.varying(&points), only.baseline.run)),
+                    some => format!(" (at {} of {} points)", some.len(), points.len()),
+                };
+                baselines.entry(outcome).or_default().push(self.named(baseline) + &place);
+            }
+        }
+        let clauses: Vec<String> =
+            baselines.iter().map(|(outcome, names)| outcome.clause(&listed(names, "and"))).collect();
+        (!clauses.is_empty())
+            .then(|| format!("{} {}.", self.named(&self.asked.candidate), clauses.join("; it ")))
+    }
+
+    fn named(&self, level: &str) -> String {
+        crate::chart::named(&self.asked.axis, level)
+    }
+
+    fn outcome(&self, row: &Difference<'e>) -> Outcome {
+        let (outcome, winner) = match (row.standing, self.asked.better) {
+            (Standing::Lower, Some(Direction::Lower)) | (Standing::Higher, Some(Direction::Higher)) => {
+                (Outcome::Wins, row.candidate)
+            }
+            (Standing::Lower | Standing::Higher, Some(_)) => (Outcome::Loses, row.baseline),
+            (standing, _) => return Outcome::Stands(standing),
+        };
+        // A side may owe its figure to the very thing that it does wrong.
+        if winner.violated > 0 { Outcome::Stands(row.standing) } else { outcome }
+    }
+}
+
+impl Outcome {
+    fn clause(self, baselines: &str) -> String {
+        match self {
+            Self::Wins => format!("wins against {baselines}"),
+            Self::Loses => format!("loses to {baselines}"),
+            Self::Stands(Standing::Lower) => format!("is lower than {baselines}"),
+            Self::Stands(Standing::Higher) => format!("is higher than {baselines}"),
+            Self::Stands(Standing::Equal) => format!("ties with {baselines}"),
+            Self::Stands(Standing::Unclear) => format!("does not clearly differ from {baselines}"),
+            Self::Stands(Standing::Open) => {
+                format!("cannot be ranked against {baselines}, because values are censored")
+            }
+            Self::Stands(Standing::Untested) => format!("has too few runs to be ranked against {baselines}"),
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The point of a sweep at which a figure is lowest or highest, with all others that the runs cannot tell from it.
+
+use crate::chart::{Measure, named};
+use crate::data::Data;
+use crate::paired::Direction;
+use crate::rows::Run;
+use crate::stats::{Evidence, Standing, mean};
+use crate::terms::Terms;
+
+/// The most names in a sentence.
+const NAMES_MAX: usize = 6;
+
+/// `raft`, or `bully or raft (too close to call)`. `None` unless two points have a value.
+pub(crate) fn first<'e>(
+    direction: Direction,
+    measure: &Measure<'e>,
+    data: &Data<'e>,
+    terms: &Terms<'_, 'e>,
+    runs: &[&'e Run],
+) -> Option<String> {
+    let keys = data.varying(runs);
+    let (sign, beaten) = match direction {
+        Direction::Lower => (1.0, Standing::Higher),
+        Direction::Higher => (-1.0, Standing::Lower),
+    };
+    let points = data.by_keys(&keys, runs);
+    let extents: Vec<_> = points.iter().map(|runs| measure.extents(terms, runs)).collect();
+    let center =
+        |at: usize| mean(&extents[at].iter().map(|(_, extent)| sign * extent.low).collect::<Vec<f64>>());
+    let centers: Vec<(usize, f64)> = (0..points.len()).filter_map(|at| Some((at, center(at)?))).collect();
+    if centers.len() < 2 {
+        return None;
+    }
+    let (best, _) = centers.into_iter().min_by(|a, b| a.1.total_cmp(&b.1))?;
+    let others = || (0..points.len()).filter(|at| *at != best);
+    let evidence: Vec<Evidence> =
+        others().map(|at| Evidence::new(&extents[best], &extents[at], true)).collect();
+    let (rivals, standings): (Vec<usize>, Vec<Standing>) =
+        others().zip(Evidence::standings(&evidence)).filter(|(_, standing)| *standing != beaten).unzip();
+    let name = |at: usize| {
+        keys.iter().map(|key| named(key, data.key(points[at][0], key))).collect::<Vec<_>>().join(" / ")
+    };
+    let names: Vec<String> = [best].into_iter().chain(rivals).map(name).collect();
+    let reason = match standings.into_iter().max() {
+        None => "",
+        Some(Standing::Equal) => " (a tie)",
+        Some(Standing::Open) => " (censored values leave it open)",
+        Some(Standing::Untested) => " (too few runs to tell)",
+        Some(_) => " (too close to call)",
+    };
+    Some(listed(&names, "or") + reason)
+}
+
+/// `a, b and c`; of many names only the first.
+pub(crate) fn listed(names: &[String], conjunction: &str) -> String {
+    match names {
+        [] | [_] => names.concat(),
+        [first @ .., last] if names.len() <= NAMES_MAX => {
+            format!("{} {conjunction} {last}", first.join(", "))
+        }
+        _ => {
+            let (named, rest) = names.split_at(NAMES_MAX - 1);
+            format!("{} {conjunction} {} others", named.join(", "), rest.len())
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Which side a comparison names, and what it withholds where values are censored.
+
+use std::path::{Path, PathBuf};
+
+use seedbed_reports::*;
+
+const SEEDS: u64 = 4;
+
+/// The tasks of each run: so many finished ones that take `time` on average, and the ages of those that are open at the end.
+struct Policy {
+    name: &'static str,
+    finished: usize,
+    time: f64,
+    open: &'static [f64],
+}
+
+const FAIR: Policy = Policy { name: "fair", finished: 10, time: 3.0, open: &[] };
+const QUICK: Policy = Policy { name: "quick", time: 1.0, ..FAIR };
+/// Its mean is at least (9 · 1 + 91) / 10 = 10.
+const STARVES: Policy = Policy { name: "starves", finished: 9, time: 1.0, open: &[91.0] };
+
+fn experiment(policies: &[Policy]) -> Experiment {
+    let column = |name: &str, role, unit: &str| Column { name: name.into(), role, unit: unit.into(), about: String::new() };
+    let response = column("response_s", Role::Sample, "s");
+    let mut columns = vec![column("policy", Role::Key, ""), response.clone()];
+    columns.extend(sample_columns(&response));
+    let mut experiment = Experiment { columns, ..Experiment::default() };
+    for (point, policy) in (0..).zip(policies) {
+        for (seed, factor) in (0..SEEDS).zip([0.9, 1.0, 1.0, 1.1]) {
+            let finished = vec![policy.time * factor; policy.finished];
+            for (values, censored) in [(finished.as_slice(), false), (policy.open, true)] {
+                let sample = |&value: &f64| Sample { point, seed, metric: response.name.clone(), value, censored };
+                experiment.samples.extend(values.iter().map(sample));
+            }
+            experiment.runs.push(Run {
+                point,
+                keys: vec![policy.name.into()],
+                seed,
+                digest: String::new(),
+                verdict: Verdict::Holds,
+                violated: Vec::new(),
+                values: sample_values(&finished, policy.open).into(),
+            });
+        }
+    }
+    experiment
+}
+
+fn written(name: &str, experiment: &Experiment) -> PathBuf {
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("winners-{name}"));
+    experiment.write(&dir).unwrap();
+    dir
+}
+
+fn read(dir: &Path, file: &str) -> String {
+    std::fs::read_to_string(dir.join(file)).unwrap()
+}
+
+/// A field of the first record.
+fn field(dir: &Path, file: &str, column: &str) -> String {
+    let text = read(dir, file);
+    let mut lines = text.lines().map(|line| line.split(','));
+    let at = lines.next().unwrap().position(|name| name == column).unwrap();
+    lines.next().unwrap().nth(at).unwrap().into()
+}
+
+/// Asks for the first policy against the others.
+fn paired(name: &str, experiment: &Experiment, metric: &str, better: &str) -> PathBuf {
+    let dir = written(name, experiment);
+    let candidate = &experiment.runs[0].keys[0];
+    let table = format!("name,axis,candidate,metric,better\nc,policy,{candidate},{metric},{better}\n");
+    std::fs::write(dir.join("comparisons.csv"), table).unwrap();
+    dir
+}
+
+#[test]
+fn a_difference_has_a_p_value_only_if_censored_values_cannot_reverse_it() {
+    let many = |open| Policy { finished: 199, open, ..QUICK };
+    for (candidate, metric, has_p, said) in [
+        (QUICK, "response_s", true, "quick wins against fair"),
+        (STARVES, "response_s", false, "starves loses to fair"),
+        (STARVES, "response_s.mean", false, "≥ 7*"),
+        (STARVES, "2 * response_s", false, "≥ 14*"),
+        (STARVES, "response_s.max", false, "≥ 88*"),
+        (STARVES, "response_s.p50", true, "starves wins against fair"),
+        (Policy { finished: 0, ..STARVES }, "response_s", false, "≥ 88*"),
+        (Policy { time: 5.0, ..STARVES }, "response_s", true, "starves loses to fair"),
+        (Policy { open: &[0.5], ..QUICK }, "response_s", false, "cannot be ranked"),
+        // One task of 200 has just begun; or it has outlasted all others, and may never end.
+        (many(&[0.5]), "response_s", true, "quick wins against fair"),
+        (many(&[2.0]), "response_s", false, "open*"),
+    ] {
+        let dir = paired("sign", &experiment(&[candidate, FAIR]), metric, "lower");
+        let terminal = render_csv(&dir).unwrap().terminal(300);
+        assert!(terminal.contains(said), "{metric}, {said}: {terminal}");
+        for column in ["difference", "ratio", "p", "p_holm"] {
+            assert_eq!(!field(&dir, "differences.csv", column).is_empty(), has_p, "{column}: {terminal}");
+        }
+    }
+}
+
+#[test]
+fn a_winner_needs_a_direction_a_difference_and_sound_runs() {
+    let says = |experiment: &Experiment, better, said: &str| {
+        let terminal = render_csv(&paired("winner", experiment, "response_s", better)).unwrap().terminal(300);
+        assert!(terminal.contains(said), "{said}: {terminal}");
+    };
+    let mut experiment = experiment(&[QUICK, FAIR, Policy { name: "twin", ..QUICK }]);
+    says(&experiment, "", "quick is lower than fair; it ties with twin.");
+    says(&experiment, "higher", "quick loses to fair");
+    experiment.runs[0].verdict = Verdict::Violated;
+    experiment.runs[0].violated = vec!["agreement".into()];
+    says(&experiment, "lower", "quick is lower than fair");
+    // One pair of four differs, so t = 1.
+    experiment.runs[8].values = sample_values(&[2.0], &[]).into();
+    says(&experiment, "lower", "does not clearly differ from twin");
+    experiment.runs.retain(|run| run.seed == 1);
+    experiment.samples.retain(|sample| sample.seed == 1);
+    says(&experiment, "lower", "too few runs");
+}
+
+#[test]
+fn answer_tables_and_chart_take_the_median_together() {
+    let mut experiment = experiment(&[STARVES, FAIR, Policy { name: "twin", ..FAIR }]);
+    let text = "A {response_s[policy = fair]}. B {mean: response_s[policy = fair]}. C {lowest: response_s}. D {highest: response_s}.";
+    experiment.answers = vec![Answer { text: text.into(), when: String::new() }];
+    let table = |name: &str, baseline: &str| Table {
+        name: name.into(),
+        rows: "policy".into(),
+        cell: "response_s".into(),
+        baseline: baseline.into(),
+        ..Table::default()
+    };
+    experiment.tables = vec![table("plain", ""), table("relative", "fair")];
+    let dir = paired("median", &experiment, "response_s", "lower");
+    render(&dir).unwrap();
+    let report = read(&dir, "report.md");
+    for part in ["By the mean of response, starves loses to fair and twin.", "s (median). B 3.00 ± 0.39 s. C fair or twin (a tie). D starves."] {
+        assert!(report.contains(part), "{part}: {report}");
+    }
+    let tables = read(&dir, "tables.md");
+    let medians = tables.lines().filter(|line| line.starts_with("| fair") && line.contains("median"));
+    assert_eq!(medians.count(), 2, "{tables}");
+    assert!(tables.contains("| starves | ≥ 7\\* |"), "{tables}");
+    assert!(read(&dir, "charts/overview.svg").contains("are medians"));
+}
+
+#[test]
+fn folders_are_compared_by_the_same_rule() {
+    let fair = written("fair", &experiment(&[FAIR]));
+    let starves = written("starves", &experiment(&[STARVES]));
+    let compared = compare(&[&starves, &fair]).unwrap();
+    let terminal = compared.terminal(300);
+    assert!(terminal.contains("≤ \u{2212}7*") && terminal.contains("B is lower than A in response_s."), "{terminal}");
+    let dir = fair.join("diff");
+    compared.write(&dir).unwrap();
+    for column in ["difference", "ratio", "p", "p_corrected", "ks_p"] {
+        assert_eq!(field(&dir, "diff.csv", column), "", "{column}");
+    }
+}
+
+#[test]
+fn no_event_bounds_the_share_of_runs_with_one() {
+    let dir = written("zero", &experiment(&[Policy { time: 0.0, ..FAIR }]));
+    render(&dir).unwrap();
+    // (1 - 0.527) ^ 4 = 0.05.
+    assert!(read(&dir, "report.md").contains("up to 53 % of runs"));
+}

@@ -1,4 +1,4 @@
-"""A result folder: its tables as DataFrames, and its charts in a notebook. Nothing here runs any code of the experiment."""
+"""A result folder: its tables as DataFrames, and its charts in a notebook. Only `raw` runs any code of the experiment."""
 
 import base64
 import csv
@@ -8,9 +8,9 @@ import os
 import sys
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from . import _tables, _verdicts
+from . import _frames, _raw, _tables, _verdicts
 from ._subprocess import SeedbedError
 from ._verdicts import Verdict
 
@@ -57,25 +57,31 @@ class Results:
 
     def table(self, name: str) -> "pandas.DataFrame":
         """Any CSV file of the folder, such as "faults". Rows that belong to a point also get the values of its axes."""
-        try:
-            import pandas
-        except ImportError:
-            raise ImportError("DataFrames need pandas: install it, or use `Results.rows`") from None
-        path = self.folder / f"{name}.csv"
-        if not path.is_file():
-            return pandas.DataFrame()
-        # A label such as "None" is not a missing value.
-        texts = dict.fromkeys(_TEXTS if name == "verdicts" else _TEXTS + _OUTCOMES, "str")
-        # Before version 3.1, pandas rounds the last digits unless it is told not to.
-        is_exact = tuple(map(int, pandas.__version__.split(".")[:2])) >= (3, 1)
-        options: dict[str, Any] = {} if is_exact else {"float_precision": "round_trip"}
-        frame: pandas.DataFrame = pandas.read_csv(path, dtype=texts, keep_default_na=False, na_values=[""], **options)
+        frame = _frames.read_csv(self.folder / f"{name}.csv", _TEXTS if name == "verdicts" else _TEXTS + _OUTCOMES)
         if name == "runs" or "point" not in frame:
             return frame
-        axes = [axis for axis in self.axes if axis not in frame]
+        return self._with_axes(frame, {axis: axis for axis in self.axes if axis not in frame})
+
+    def raw(self, table: str, *, point: _raw.Choice = None, seed: _raw.Choice = None) -> "pandas.DataFrame":
+        """A raw table, such as "requests" or "tasks". This replays each chosen run, and so runs the code that the scenario names.
+
+        Args:
+            table: Its name. Each run has "run", "requests", "nodes", "links" and "messages".
+            point: One or several numbers from the column `point` of `runs`. Default: all.
+            seed: One or several seeds. Default: all.
+
+        Raises:
+            SeedbedError: A run has no such table, or its replay does not have the digest in `runs`.
+            ValueError: There is no such point or seed.
+        """
+        runs = _raw.choose(_raw.choose(self.rows("runs"), "point", point), "seed", seed)
+        frame = _frames.concat([_raw.read(self.folder, run, table) for run in runs])
+        return self._with_axes(frame, {axis: f"{axis}_axis" if axis in frame else axis for axis in self.axes})
+
+    def _with_axes(self, frame: "pandas.DataFrame", column_of_axis: dict[str, str]) -> "pandas.DataFrame":
         points = self.runs.drop_duplicates("point").set_index("point")
-        for place, axis in enumerate(axes, 1):
-            frame.insert(place, axis, frame["point"].map(points[axis]))
+        for place, (axis, column) in enumerate(column_of_axis.items(), 1):
+            frame.insert(place, column, frame["point"].map(points[axis]))
         return frame
 
     @cached_property

@@ -4,6 +4,8 @@
 //! describes what goes wrong and when, [`distribution`] draws random durations, [`topology`] reads
 //! latencies between regions, and [`overlay`] makes graphs of neighbours.
 
+#[doc(hidden)]
+pub mod __private;
 mod class;
 pub mod clock;
 mod cpu;

@@ -5,11 +5,12 @@ use std::io::{BufWriter, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use clap::Args;
+use clap::{ArgGroup, Args};
 use seedbed_reports::Drawing;
+use seedbed_runner::__private::{RawFolder, replay_with_tables};
 use seedbed_runner::run::{
     ARBITRARY, Engine, Experiment, Point, Registry, Replay as Repeat, Request, RunGuarantee, RunOutcome,
-    Seeds, panics, read_faults, replay,
+    Scratch, Seeds, panics, read_faults, replay,
 };
 use seedbed_sim::fault::Timed;
 
@@ -20,11 +21,13 @@ use super::{Done, Verdict, assignment, marked, print, program};
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed replay quickstart --seed 3 --set protocol=raft --log - | less
+  seedbed replay quickstart --seed 3 --set protocol=raft --raw tables/
   seedbed replay quickstart --seed 3 --set protocol=raft --save-faults faults.jsonl
   seedbed replay quickstart --seed 3 --set protocol=raft --faults faults.jsonl
   seedbed replay quickstart --seed 3 --set protocol=raft --record recordings/
   seedbed replay recordings/ --node 0
   seedbed replay .seedbed/elections")]
+#[command(group = ArgGroup::new("on_any_engine").args(["record", "raw"]))]
 pub(super) struct Replay {
     /// A scenario file, the name of a built-in scenario, `-` for standard input, or a folder of recordings.
     #[arg(value_name = "FILE|FOLDER")]
@@ -42,6 +45,9 @@ pub(super) struct Replay {
     /// Set a key of the scenario, or choose the value of an axis of its sweep.
     #[arg(long, value_name = "KEY=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
+    /// Choose a point of the sweep by its number in runs.csv.
+    #[arg(long, value_name = "N", requires = "seed", conflicts_with = "record")]
+    point: Option<usize>,
     /// Apply the file's [quick] table, which makes runs shorter or fewer.
     #[arg(long)]
     quick: bool,
@@ -69,8 +75,14 @@ pub(super) struct Replay {
     /// Record the inputs of all nodes in this new folder, for `whatif` and `diverge`.
     #[arg(long, value_name = "FOLDER", requires = "seed", conflicts_with_all = ["faults", "log", "audit"])]
     record: Option<PathBuf>,
-    /// The engine of the run that is recorded.
-    #[arg(long, value_enum, requires = "record")]
+    /// Write raw tables to this new folder: CSV files with one row for each request, message, task, role, write or copy.
+    #[arg(long, value_name = "FOLDER", requires = "seed")]
+    raw: Option<PathBuf>,
+    /// Write only these raw tables.
+    #[arg(long, value_name = "NAME,...", requires = "raw", value_delimiter = ',')]
+    tables: Vec<String>,
+    /// The engine of the run, for --record and --raw.
+    #[arg(long, value_enum, requires = "on_any_engine")]
     engine: Option<super::run::Chosen>,
 }
 
@@ -107,6 +119,16 @@ impl Replay {
         super::results::write_copy(experiment, folder).map(|()| Some(outcome))
     }
 
+    fn point<'e>(&self, experiment: &'e Experiment) -> anyhow::Result<&'e Point> {
+        match (self.point, experiment.points.as_slice()) {
+            (Some(number), all) => all
+                .get(number)
+                .with_context(|| format!("there is no point {number}: the last one is {}", all.len() - 1)),
+            (None, [only]) => Ok(only),
+            (None, _) => bail!("{}", choose(experiment)),
+        }
+    }
+
     fn run(&self, seed: u64, registry: &Registry) -> Done {
         let seeds = Some(Seeds(seed..seed.saturating_add(1)));
         let sets = super::with_strict(&self.set, self.strict);
@@ -114,14 +136,20 @@ impl Replay {
         let request = Request { sets, is_quick: self.quick, seeds, engine, program: program(), file: None };
         let experiment = Experiment::load(&self.file, registry, request)?;
         super::check::warn(&experiment);
-        let [point] = experiment.points.as_slice() else {
-            bail!("{}", choose(&experiment));
-        };
+        let point = self.point(&experiment)?;
+        if self.raw.is_some() && point.ready.past().is_some() {
+            bail!("--raw needs a run from its start, but this one continues the recordings of `[past]`");
+        }
+        // The copy of a scenario among results names its engine itself.
+        let is_real = self.raw.is_some() && experiment.request.engine == Engine::Real;
+        if is_real && (self.faults.is_some() || self.log.is_some() || self.audit || self.pdb) {
+            bail!("--faults, --log, --audit and --pdb need the simulator");
+        }
         self.gantt.as_deref().map(check_gantt).transpose()?;
         let nodes = point.scenario.cluster.nodes;
         let faults = self.faults.as_deref().map(|path| read_faults(path, nodes)).transpose()?;
         let log = self.log.as_deref().map(open_log).transpose()?;
-        let is_same_run = faults.is_none() && !self.audit && engine == Engine::Sim;
+        let is_same_run = faults.is_none() && !self.audit && engine == Engine::Sim && !is_real;
         let is_guest = point.has_guests();
         if self.pdb {
             let loader =
@@ -137,14 +165,29 @@ impl Replay {
         if !is_guest {
             panics::keep_backtrace();
         }
-        let (outcome, written) = match self.record(&experiment, seed)? {
-            Some(outcome) => (outcome, Ok(())),
-            None => replay(point, seed, Repeat { faults, audit: self.audit, log }),
+        let create =
+            |path: &Path| RawFolder::create(path, self.tables.clone()).with_context(|| no_tables(path));
+        let raw = self.raw.as_deref().map(create).transpose()?;
+        let (outcome, written) = match (self.record(&experiment, seed)?, &raw) {
+            (Some(outcome), _) => (outcome, Ok(())),
+            (None, Some(raw)) if is_real => (run_real(point, seed, raw)?, Ok(())),
+            (None, _) => {
+                replay_with_tables(point, seed, Repeat { faults, audit: self.audit, log }, raw.clone())
+            }
         };
         match written {
             // Its reader has seen enough.
             Err(error) if error.kind() == ErrorKind::BrokenPipe => {}
             written => written.context("cannot write the log")?,
+        }
+        if let (Some(raw), Some(path)) = (raw, &self.raw) {
+            let written = raw.finish(seed, &outcome).with_context(|| no_tables(path))?;
+            print(&format!("raw tables in {}: {}\n", path.display(), written.tables.join(", ")))?;
+            if !written.is_complete {
+                eprintln!(
+                    "warning: the run with seed {seed} broke off, so its raw tables lack the unfinished rows"
+                );
+            }
         }
         if let Some(path) = &self.save_faults {
             save_faults(path, &outcome.faults)?;
@@ -166,6 +209,17 @@ impl Replay {
         let is_repeated = !is_same_run || is_repeated(&experiment, point, seed, &outcome)?;
         Ok(if judged.holds() && is_repeated { Verdict::Holds } else { Verdict::Violated })
     }
+}
+
+fn run_real(point: &Point, seed: u64, raw: &RawFolder) -> anyhow::Result<RunOutcome> {
+    let scratch = Scratch::new().context("cannot make a folder for the stores of the nodes")?;
+    scratch.remove_on_interrupt().context("cannot handle interrupts")?;
+    raw.offer_to_next_run();
+    Ok(point.ready.run_real(seed, &scratch))
+}
+
+fn no_tables(path: &Path) -> String {
+    format!("cannot write raw tables to {}", path.display())
 }
 
 /// Compares a replay with the run that it repeats, where there is one among the results. False if the

@@ -8,11 +8,13 @@ use seedbed_contract::{
     ActiveFault, BlobId, BlobState, CommandId, Keys, Life, NodeId, Observation, Protocol, Purpose, Subject,
     Time, View,
 };
+use seedbed_runner::__private::note_fault;
 use seedbed_runner::run::driver::ClientTarget;
 use seedbed_runner::run::driver::Observer;
 use seedbed_runtime::clock::Skew;
 use seedbed_runtime::host::{ExitReason, Handle};
 use seedbed_runtime::store;
+use seedbed_sim::__private::carries_messages;
 use seedbed_sim::fault::{self, Action, Heal, Lasting, Scene, Timed};
 use seedbed_sim::network::{NodeSet, Traffic};
 use seedbed_sim::{Loss, Tally};
@@ -328,6 +330,7 @@ impl<P: Subject> Cluster<P> {
             | Action::Misbehave { .. }
             | Action::Behave { .. } => {}
         }
+        note_fault(observer, &action, self);
     }
 
     /// Changes how a node's disk behaves, in this life and later ones.
@@ -402,6 +405,14 @@ impl<P: Subject> View<P> for Cluster<P> {
     }
     fn linked(&self, from: NodeId, to: NodeId) -> bool {
         self.network.with(|network| network.is_linked(from, to))
+    }
+    fn delivers(&self, from: NodeId, to: NodeId) -> bool {
+        !self.is_frozen(from)
+            && !self.is_frozen(to)
+            && self.network.with(|network| carries_messages(network, from, to))
+    }
+    fn is_frozen(&self, node: NodeId) -> bool {
+        self.members.get(node.0 as usize).is_some_and(|member| member.is_paused)
     }
     fn lost_data(&self, node: NodeId) -> bool {
         self.members.get(node.0 as usize).is_some_and(|member| member.disk_view.is_replaced)

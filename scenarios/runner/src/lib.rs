@@ -37,8 +37,11 @@ pub mod run;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::batch::precision::precision_remarks;
+    pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
     pub use crate::common::remarks::note_uncounted;
+    pub use crate::execution::observer::events::{note_fault, pass_on_requests};
+    pub use crate::execution::raw::folder::{RawFolder, Written};
     pub use crate::hunt::failure::AFTER_REFUSAL;
     pub use crate::hunt::search::doubtful_run;
     pub use crate::hunt::tally::checks_without_cases;

@@ -3,6 +3,7 @@
 use seedbed_contract::{Duration, NodeId, Roll};
 use serde::{Deserialize, Serialize};
 
+use crate::__private::TOTAL_LOSS;
 use crate::watch::Drop;
 
 /// A set of nodes, stored as bits.
@@ -113,6 +114,11 @@ impl Disturbances {
     pub(super) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.cuts > 0
             && self.active.iter().any(|active| active.how == Disturbance::Cut && active.concerns(from, to))
+    }
+
+    pub(super) fn stops_all(&self, from: NodeId, to: NodeId) -> bool {
+        let is_total = |how| matches!(how, Disturbance::Cut | Disturbance::Loss(TOTAL_LOSS));
+        self.active.iter().any(|active| is_total(active.how) && active.concerns(from, to))
     }
 
     /// Returns the additional delay of a message, or the reason why it does not pass.

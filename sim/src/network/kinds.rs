@@ -15,7 +15,7 @@ pub fn kinds<Message: DeserializeOwned>() -> &'static [&'static str] {
 }
 
 /// The name of a message's variant, if it is an enum.
-pub(super) fn kind_of(message: &impl Serialize) -> Option<&'static str> {
+pub(crate) fn kind_of(message: &impl Serialize) -> Option<&'static str> {
     message.serialize(Ask).err()?.0
 }
 

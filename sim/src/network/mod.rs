@@ -16,11 +16,13 @@ use serde::{Deserialize, Serialize};
 pub use access::{Access, Sharing};
 pub(crate) use access::{Ticket, Transfer, Transfers};
 pub use cuts::{Disturbance, NodeSet};
+pub(crate) use kinds::kind_of;
 pub use kinds::kinds;
 pub use link::{Burst, Link, Passage, Reorder};
 pub use meter::{Meter, Volume};
 pub use scripted::{MessageRule, names};
 
+use crate::__private::TOTAL_LOSS;
 use crate::class::Classes;
 use crate::distribution::Distribution;
 use crate::topology::Matrix;
@@ -387,6 +389,16 @@ impl Network {
     #[must_use]
     pub fn is_linked(&self, from: NodeId, to: NodeId) -> bool {
         self.disturbances.is_empty() || !self.disturbances.is_cut(from, to)
+    }
+
+    /// Returns true if the link is not cut, and neither it nor a fault loses all messages.
+    pub(crate) fn carries_messages(&self, from: NodeId, to: NodeId) -> bool {
+        let is_dead = self.link(self.identity(from), self.identity(to)).loss == TOTAL_LOSS;
+        from == to || !(is_dead || self.disturbances.stops_all(from, to))
+    }
+
+    pub(crate) fn has_dead_links(&self) -> bool {
+        self.links.iter().any(|link| link.loss == TOTAL_LOSS)
     }
 
     /// Begins a fault of all links from `from` to `to`. It lasts until you call [`heal`](Self::heal) with the

@@ -30,7 +30,7 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    fn cpu_model(&self, node: NodeId) -> CpuModel {
+    pub(super) fn cpu_model(&self, node: NodeId) -> CpuModel {
         let cpus = &self.setup.cpus;
         (self.identity(node).0 as usize)
             .checked_rem(cpus.len())

@@ -1,6 +1,6 @@
 //! The world as probes and selectors see it.
 
-use seedbed_contract::{ActiveFault, BlobId, BlobState, NodeId, Protocol, Time, View};
+use seedbed_contract::{ActiveFault, BlobId, BlobState, NodeCpu, NodeId, Protocol, Speed, Time, View};
 
 use super::World;
 use crate::fault::Scene;
@@ -20,6 +20,16 @@ impl<P: Protocol> View<P> for World<P> {
     }
     fn linked(&self, from: NodeId, to: NodeId) -> bool {
         self.network.is_linked(from, to)
+    }
+    fn delivers(&self, from: NodeId, to: NodeId) -> bool {
+        !self.is_frozen(from) && !self.is_frozen(to) && self.network.carries_messages(from, to)
+    }
+    fn is_frozen(&self, node: NodeId) -> bool {
+        self.state(node).is_some() && self.rare_of(node).is_some_and(|rare| rare.held.paused)
+    }
+    fn node_cpu(&self, node: NodeId) -> Option<NodeCpu> {
+        let model = self.cpu_model(node);
+        Some(NodeCpu::new(model.cores, model.speed.0 as f64 / Speed::ONE.0 as f64))
     }
     fn faults(&self) -> Vec<ActiveFault> {
         self.lasting.active(self, Time(self.now))

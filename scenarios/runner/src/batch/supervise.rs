@@ -16,6 +16,7 @@ use crate::common::monitor::{FirstPart, Monitor};
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::execution::prepared_run::Options;
+use crate::execution::raw::folder::RawFolder;
 use crate::execution::ready::Ready;
 use crate::execution::trial::{Examined, Listener, Trial};
 use crate::experiment::Point;
@@ -242,12 +243,23 @@ impl std::fmt::Debug for Replay {
 /// Runs one point with one seed, and says whether the log could be written. It is whole up to a step that
 /// does not return.
 pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<()>) {
+    replay_with_tables(point, seed, how, None)
+}
+
+/// Does what [`replay`] does, and writes the raw tables of the run.
+pub fn replay_with_tables(
+    point: &Point,
+    seed: u64,
+    how: Replay,
+    raw: Option<RawFolder>,
+) -> (RunOutcome, io::Result<()>) {
     let monitor = Arc::new(Monitor::default());
     let (ready, seen) = (Arc::clone(&point.ready), Arc::clone(&monitor));
     let Replay { faults, audit, log } = how;
     let log = log.map(|log| Shared { out: Arc::new(Mutex::new(log)), monitor: Arc::clone(&monitor) });
     let (there, struck) = (log.clone(), faults.clone());
     let ran = apart(&monitor, Limit::EachStep, move || {
+        raw.iter().for_each(RawFolder::offer_to_next_run);
         let mut log = there.map(|log| EventLog::new(Box::new(log)));
         let outcome = ready.run_watched(seed, Options { faults: struck, log: log.as_mut(), audit }, &seen);
         (outcome, log.map_or(Ok(()), |log| log.finish().map(drop)))

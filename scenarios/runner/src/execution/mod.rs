@@ -12,6 +12,7 @@ pub(crate) mod past;
 mod policy_meters;
 pub(crate) mod prepared_run;
 pub(crate) mod probes;
+pub(crate) mod raw;
 pub(crate) mod ready;
 pub(crate) mod run;
 pub mod trial;

@@ -1,11 +1,13 @@
 //! Observes a running world, and passes its events to the probes and the workload.
 
+pub(crate) mod events;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use seedbed_contract::{
     CommandId, Declared, EffectOf, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe,
-    Subject, Time, View, expect_role,
+    RunEvent, Subject, Time, View, expect_role,
 };
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::Traffic;
@@ -14,6 +16,9 @@ use seedbed_sim::{Down, Tally, Watch, World};
 use super::policy_meters::PolicyMeters;
 use super::prepared_run::PreparedRun;
 use super::probes::Probes;
+use super::raw::folder::RawFolder;
+use super::raw::run_tables::RunTables;
+use super::raw::{OnlyInOriginal, ProtocolTables};
 use crate::common::monitor::Monitor;
 use crate::common::remarks::add_warning;
 use crate::common::run_failure::RunFailure;
@@ -53,6 +58,13 @@ pub struct Observer<P: Subject> {
     /// The commands of `[[command]]` that have reached their nodes.
     pub(crate) delivered: BTreeSet<CommandId>,
     policies: Option<Box<PolicyMeters>>,
+    raw: OnlyInOriginal<RunTables>,
+    /// The nodes of whose pause the probe has heard.
+    paused: BTreeSet<NodeId>,
+    /// The end of the warm-up.
+    measured_from: Time,
+    has_begun: bool,
+    has_ended: bool,
 }
 
 /// What was known when the warm-up ended.
@@ -79,13 +91,25 @@ impl<P: Subject> Observer<P> {
         let description = &*prepared.description;
         let checks = prepared.plan.workload.spec().checks(description.checks());
         let conditions = description.conditions();
+        let nodes = prepared.plan.setup.nodes;
+        let mut probe = Probes::new(config, nodes, &conditions);
+        let mut raw = OnlyInOriginal(None);
+        if let Some(folder) = RawFolder::take_offered() {
+            raw.0 = Some(RunTables::new(&prepared.plan, folder.clone()).into());
+            probe.raw.0 =
+                P::raw_writer(config, nodes).map(|writer| ProtocolTables::new(writer, folder).into());
+        }
+        let mut workload = Workload::new(&prepared.plan.workload, keys, description.nature(config));
+        if P::Probe::SEES_REQUESTS || probe.raw.0.is_some() {
+            workload.keep_exchanges();
+        }
         Self {
-            probe: Probes::new(config, prepared.plan.setup.nodes, &conditions),
+            probe,
             checks_and_conditions: checks.iter().chain(&conditions).map(|check| check.name).collect(),
             roles: description.roles(),
             recorder: prepared.plan.is_recorded(&checks).then(|| Recorder::new(&prepared.plan, &checks)),
             findings: Findings::of(Declared { metrics: description.metrics(), checks }),
-            workload: Workload::new(&prepared.plan.workload, keys, description.nature(config)),
+            workload,
             clients: Some(&prepared.plan.clients)
                 .filter(|plans| !plans.is_empty())
                 .map(|plans| Clients::new(plans, keys)),
@@ -96,11 +120,17 @@ impl<P: Subject> Observer<P> {
             is_in_past: false,
             delivered: BTreeSet::new(),
             policies: PolicyMeters::of(description.policies()),
+            raw,
+            paused: BTreeSet::new(),
+            measured_from: Time::ZERO + prepared.plan.warmup,
+            has_begun: false,
+            has_ended: false,
         }
     }
 
     /// The warm-up is over: what was measured so far is left out.
     pub fn warm_up(&mut self, view: &dyn View<P>, traffic: Traffic, tally: Tally) {
+        self.begin(view);
         let counts = |all: &BTreeMap<&'static str, Vec<f64>>| -> BTreeMap<&'static str, usize> {
             all.iter().map(|(name, values)| (*name, values.len())).collect()
         };
@@ -115,7 +145,8 @@ impl<P: Subject> Observer<P> {
     }
 
     /// What was found, with what every run counts; and what could not be found out.
-    pub fn finish(self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
+    pub fn finish(mut self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
+        self.close_requests(end, None);
         let Self {
             mut findings,
             mut clients,
@@ -200,24 +231,36 @@ impl<P: Subject> Observer<P> {
         if let Some(policies) = &mut self.policies {
             policies.read(node, view, &mut self.findings);
         }
+        self.probe.on_event(RunEvent::Stepped { node }, view, &mut self.findings);
     }
 
     /// Shows an event to the probe.
     pub fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>) {
+        self.begin(view);
         if matches!(what, Observation::Healed | Observation::End) {
             let states = (0..view.nodes()).filter_map(|node| view.state(NodeId(node)));
             states.for_each(|state| expect_role(state.role(), self.roles));
         }
-        if let Observation::Down { node } = what
-            && let Some(policies) = &mut self.policies
-        {
-            policies.reader.end_life(node);
+        if let Observation::Down { node } = what {
+            self.paused.remove(&node);
+            if let Some(policies) = &mut self.policies {
+                policies.reader.end_life(node);
+            }
         }
         self.workload.observe(&what, view);
         let is_end = matches!(what, Observation::End);
+        if is_end {
+            self.close_requests(view.now(), Some(view));
+        }
+        if let Some(raw) = &mut self.raw.0 {
+            raw.observe(&what, view);
+        }
         self.probe.observe(what, view, &mut self.findings);
         if is_end {
             self.probe.note_gaps(&self.checks_and_conditions, view, &mut self.findings);
+            if let Some(raw) = &self.raw.0 {
+                raw.note_end(view.now());
+            }
             if let Some(policies) = &self.policies {
                 policies.warn_of_unasked(&mut self.findings);
             }
@@ -277,6 +320,10 @@ impl WarmUp {
 impl<P: Subject> Watch<P> for Observer<P> {
     fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
         self.monitor.step(|| (world.now(), format!("{node} with the input {input:?}")));
+        // A node that resumes handles its waiting inputs before the world reports the action.
+        if !self.paused.is_empty() {
+            self.follow_pause(node, world);
+        }
     }
     #[inline]
     fn stepped(&mut self, world: &World<P>, node: NodeId, _: &VecDeque<EffectOf<P>>) {
@@ -312,12 +359,14 @@ impl<P: Subject> Watch<P> for Observer<P> {
             workload.distrust(id, cx);
         }
         self.replied(world.keys(), id, reply, world.now());
+        self.pass_on_requests(Some(world));
     }
     fn refused(&mut self, world: &World<P>, node: NodeId, id: CommandId) {
         if let Some(later) = &mut self.later {
             later.ended(node, id, None);
         }
         Self::refused(self, world.keys(), id, world.now());
+        self.pass_on_requests(Some(world));
     }
     fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
         self.observe(Observation::Up { node, life }, world);
@@ -326,6 +375,7 @@ impl<P: Subject> Watch<P> for Observer<P> {
         self.observe(Observation::Down { node }, world);
     }
     fn fault(&mut self, world: &World<P>, action: &Action) {
+        self.note_fault(action, world);
         match *action {
             Action::Disturb { .. } | Action::Calm { .. } => self.observe(Observation::Links, world),
             Action::Byzantine { node } => self.probe.mark(node, world, &mut self.findings),

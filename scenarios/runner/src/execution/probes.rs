@@ -4,8 +4,9 @@ use std::hash::Hasher;
 use std::sync::Arc;
 
 use seedbed_contract::ready::Judge;
-use seedbed_contract::{Check, Declared, Findings, NodeId, Observation, Probe, Subject, View};
+use seedbed_contract::{Check, Declared, Findings, NodeId, Observation, Probe, RunEvent, Subject, View};
 
+use super::raw::{OnlyInOriginal, ProtocolTables};
 use crate::plan::byzantine::WithoutLiars;
 
 /// All that judges one run.
@@ -13,6 +14,8 @@ use crate::plan::byzantine::WithoutLiars;
 pub struct Probes<P: Subject> {
     pub(crate) own: P::Probe,
     pub(crate) ready: Judge,
+    /// They get the same events as `own`.
+    pub(super) raw: OnlyInOriginal<ProtocolTables<P>>,
     has_liars: bool,
     /// Known from the end of the run on. It tells a built-in check from one of the probe with the same name.
     pub(crate) declared: Option<Arc<Declared>>,
@@ -24,6 +27,7 @@ impl<P: Subject> Probes<P> {
         Self {
             own: P::Probe::new(config, nodes),
             ready: Judge::new(conditions),
+            raw: OnlyInOriginal(None),
             has_liars: false,
             declared: None,
         }
@@ -36,7 +40,35 @@ impl<P: Subject> Probes<P> {
             return self.observe_among_liars(what, view, findings);
         }
         self.judge(&what, view, findings);
+        self.show(what, view, findings);
+    }
+
+    #[inline]
+    fn show(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        if let Some(raw) = &mut self.raw.0 {
+            raw.observe(&what, view);
+        }
         self.own.observe(what, view, findings);
+    }
+
+    /// See [`Probe::on_event`]. Byzantine nodes and their twins are hidden as in observations.
+    #[inline]
+    pub(crate) fn on_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        let hides_liars = self.has_liars && !P::Probe::SEES_LIARS;
+        if self.has_liars
+            && let RunEvent::Stepped { node } | RunEvent::Paused { node } | RunEvent::Resumed { node } = event
+            && (node.0 >= view.nodes() || (hides_liars && view.is_byzantine(node)))
+        {
+            return;
+        }
+        let without_liars = WithoutLiars(view);
+        let view = if hides_liars { &without_liars } else { view };
+        if let Some(raw) = &mut self.raw.0 {
+            raw.on_event(event, view);
+        }
+        if P::Probe::SEES_REQUESTS || !matches!(event, RunEvent::RequestEnded { .. }) {
+            self.own.on_event(event, view, findings);
+        }
     }
 
     /// See [`Probe::note_step`]. Probes know only identities, so the steps of a second twin are not for them.
@@ -52,7 +84,7 @@ impl<P: Subject> Probes<P> {
         self.has_liars = true;
         self.ready.down(node);
         if view.is_up(node) && !P::Probe::SEES_LIARS {
-            self.own.observe(Observation::Down { node }, &WithoutLiars(view), findings);
+            self.show(Observation::Down { node }, &WithoutLiars(view), findings);
         }
     }
 
@@ -68,7 +100,7 @@ impl<P: Subject> Probes<P> {
         let is_of_life = matches!(what, Observation::Up { .. } | Observation::Down { .. });
         let Some(node) = actor(&mut what).filter(|node| view.is_byzantine(**node)) else {
             self.judge(&what, view, findings);
-            return self.own.observe(what, shown, findings);
+            return self.show(what, shown, findings);
         };
         // Probes know only identities, and the life of an identity is that of its first twin.
         let is_second_twin = node.0 >= view.nodes();
@@ -78,7 +110,7 @@ impl<P: Subject> Probes<P> {
             || matches!(what, Observation::Command { .. })
             || matches!(what, Observation::Notice { notice, .. } if P::Probe::is_measurement(notice));
         if is_seen && !(is_second_twin && is_of_life) {
-            self.own.observe(what, shown, findings);
+            self.show(what, shown, findings);
         }
     }
 

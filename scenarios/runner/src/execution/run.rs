@@ -163,6 +163,7 @@ impl<P: Subject> Run<'_, P> {
             // Clients act before events of the same moment.
             if next < limit && next <= self.world.now() {
                 self.observer.let_clients_act(&self.prepared.loads, &mut self.world);
+                self.observer.pass_on_requests(Some(&self.world));
                 continue;
             }
             if self.healed.is_some() && self.is_over() {

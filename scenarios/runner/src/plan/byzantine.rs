@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use seedbed_contract::settings::{Problem, Spanned};
-use seedbed_contract::{ActiveFault, BlobId, BlobState, NodeId, Protocol, Time, View};
+use seedbed_contract::{ActiveFault, BlobId, BlobState, NodeCpu, NodeId, Protocol, Time, View};
 
 use super::layout::fixed_without_map;
 use crate::scenario::{Behaviour, Scenario, What};
@@ -85,6 +85,15 @@ impl<P: Protocol> View<P> for WithoutLiars<'_, P> {
     }
     fn linked(&self, from: NodeId, to: NodeId) -> bool {
         self.0.linked(from, to)
+    }
+    fn delivers(&self, from: NodeId, to: NodeId) -> bool {
+        self.0.delivers(from, to)
+    }
+    fn is_frozen(&self, node: NodeId) -> bool {
+        self.0.is_frozen(node) && self.is_up(node)
+    }
+    fn node_cpu(&self, node: NodeId) -> Option<NodeCpu> {
+        self.0.node_cpu(node)
     }
     fn lost_data(&self, node: NodeId) -> bool {
         self.0.lost_data(node)

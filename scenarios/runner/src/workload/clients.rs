@@ -3,14 +3,17 @@
 //! A client is not a node: its commands reach a node after a delay, and may get lost. Where clients speak a protocol of
 //! their own, a node is their machine, as in `distri`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use seedbed_contract::{
-    Answer, CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Purpose, Subject, Time, Turn,
+    Answer, CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Purpose, Request, RequestOutcome,
+    Subject, Time, Turn,
 };
 use seedbed_sim::fault::{Impact, Scene, identities};
 
 use super::client_target::ClientTarget;
+use super::ended::{Ended, Exchange, command_kind};
 use super::persistent::Persistent;
 use super::recorder::Recorder;
 use super::sessions::Sessions;
@@ -51,8 +54,8 @@ struct Group {
     base: u64,
     /// Who sends a command when.
     arrivals: BTreeSet<(Time, u64)>,
-    /// Commands that wait for an answer.
-    waiting: BTreeMap<u64, PendingCommand>,
+    /// Commands that wait for an answer, each as it would end if its client gave up now.
+    waiting: BTreeMap<u64, Ended>,
     /// When their clients give up.
     deadlines: BTreeSet<(Time, u64)>,
     /// How often each client that waits for its answers has asked; of the others, each asks once.
@@ -63,6 +66,8 @@ struct Group {
     /// Whether its commands have found nodes to go to.
     impact: Impact,
     measured: Measured,
+    /// The requests that have ended, until the observer takes them.
+    ended: VecDeque<Ended>,
 }
 
 /// What became of the commands that were sent since the warm-up.
@@ -74,14 +79,6 @@ struct Measured {
     /// Of the failed commands, those whose clients gave up.
     timed_out: u64,
     latencies: Vec<f64>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct PendingCommand {
-    client: u64,
-    since: Time,
-    /// False if it was sent in the warm-up, whenever it ends.
-    is_measured: bool,
 }
 
 /// In which draws of a command's address: arrivals, delays and losses are apart.
@@ -147,8 +144,13 @@ impl Clients {
         self.groups[Self::group_of(id)].targets(ATTEMPT | serial, scene, keys)
     }
 
-    pub(super) fn next_attempt(&mut self, id: u64) -> CommandId {
+    pub(super) fn next_attempt(&mut self, id: u64, node: NodeId) -> CommandId {
         let group = &mut self.groups[Self::group_of(id)];
+        if let Some(Ended { request, .. }) = group.waiting.get_mut(&id) {
+            request.node = Some(node);
+            // What kept an earlier attempt from its node says nothing of this one.
+            request.outcome = RequestOutcome::Failed;
+        }
         group.attempts += 1;
         CommandId(group.base | ATTEMPT | group.attempts)
     }
@@ -167,6 +169,21 @@ impl Clients {
             id.0,
             if matches!(way, Way::There) { THERE } else { BACK },
         )
+    }
+
+    /// Says why the latest attempt of a request has failed. The request still waits, or has just ended.
+    pub(super) fn note_failure(
+        &mut self,
+        id: u64,
+        outcome: RequestOutcome,
+        reason: Option<Cow<'static, str>>,
+    ) {
+        let group = &mut self.groups[Self::group_of(id)];
+        let just_ended = group.ended.back_mut().filter(|last| last.request.id.0 == id);
+        if let Some(failed) = group.waiting.get_mut(&id).or(just_ended) {
+            failed.request.outcome = outcome;
+            failed.reason = reason;
+        }
     }
 
     /// An operation has its result.
@@ -222,8 +239,21 @@ impl Clients {
     pub fn refused(&mut self, keys: &Keys, id: CommandId, now: Time) -> Option<Time> {
         let group = self.groups.get_mut((id.0 >> GROUP) as usize)?;
         let at = now + group.access(keys, id.0, BACK);
-        group.fail(keys, id.0, at);
+        group.settle(keys, id.0, RequestOutcome::NodeDown, at);
         Some(at)
+    }
+
+    pub(super) fn pop_ended(&mut self) -> Option<Ended> {
+        self.groups.iter_mut().find_map(|group| group.ended.pop_front())
+    }
+
+    /// Reports the requests that still wait as open. They stay, for [`finish`](Self::finish) to count.
+    pub(super) fn close_requests(&mut self, end: Time) {
+        for group in &mut self.groups {
+            group
+                .ended
+                .extend(group.waiting.values().map(|open| open.clone().conclude(RequestOutcome::Open, end)));
+        }
     }
 
     /// No client sends anything from this time on.
@@ -248,7 +278,7 @@ impl Clients {
     pub fn warm_up(&mut self) {
         for group in &mut self.groups {
             group.measured = Measured::default();
-            group.waiting.values_mut().for_each(|command| command.is_measured = false);
+            group.waiting.values_mut().for_each(|command| command.request.is_measured = false);
         }
     }
 
@@ -283,6 +313,7 @@ impl Group {
             attempts: 0,
             impact: Impact::NotDue,
             measured: Measured::default(),
+            ended: VecDeque::new(),
         };
         let start = Time::ZERO + plan.start;
         match &plan.arrivals {
@@ -312,15 +343,15 @@ impl Group {
     }
 
     /// The measured commands whose clients still wait.
-    fn open(&self) -> impl Iterator<Item = &PendingCommand> {
-        self.waiting.values().filter(|command| command.is_measured)
+    fn open(&self) -> impl Iterator<Item = &Request> {
+        self.waiting.values().map(|command| &command.request).filter(|request| request.is_measured)
     }
 
     /// How long clients have waited for the replies that they never got, in milliseconds.
     fn censored(&self, end: Time) -> impl Iterator<Item = f64> {
         let timeout = self.plan.timeout;
         let timed_out = std::iter::repeat_n(timeout, self.measured.timed_out as usize);
-        let open = self.open().map(move |command| end.since(command.since).min(timeout));
+        let open = self.open().map(move |command| end.since(command.began).min(timeout));
         timed_out.chain(open).map(|waited| waited.as_millis_f64())
     }
 
@@ -342,14 +373,12 @@ impl Group {
             && at <= now
         {
             self.deadlines.pop_first();
-            if let Some(waiting) = self.waiting.remove(&id) {
+            if self.waiting.contains_key(&id) {
                 if let Some(recorder) = recorder {
                     recorder.gave_up(CommandId(id));
                 }
                 sessions.close(id, Answer::Failed, !self.asked.is_empty());
-                self.measured.failed += u64::from(waiting.is_measured);
-                self.measured.timed_out += u64::from(waiting.is_measured);
-                self.think(system.keys(), waiting.client, id, now, PAUSE_FAILED);
+                self.settle(system.keys(), id, RequestOutcome::TimedOut, now);
             }
         }
         while let Some(&(at, client)) = self.arrivals.first()
@@ -386,27 +415,42 @@ impl Group {
             *asked += 1;
         }
         self.next_arrival(&keys, now, id);
-        self.waiting.insert(id, PendingCommand { client, since: now, is_measured: true });
+        if let Some(exchanges) = &mut sessions.exchanges {
+            exchanges.insert(id, Exchange { command: command.clone(), reply: None });
+        }
+        let kind = command_kind::<P>(&command);
         let persistence = self.plan.persistence;
         let with_memory = sessions
             .take_idle(Clients::group_of(id), client)
             .or_else(|| P::client(load))
             .or_else(|| persistence.needs_memory().then(|| Box::new(Persistent::new(persistence)) as _));
         if let Some(with_memory) = with_memory {
-            self.deadlines.insert((now + self.plan.timeout, id));
+            self.wait(id, turn, kind, None, now);
             return sessions.begin(id, with_memory, turn, command, now);
         }
-        let Some(&target) = self.targets(id, &*system, &keys).first() else {
-            return self.fail(&keys, id, now);
+        let target = self.targets(id, &*system, &keys).first().copied();
+        self.wait(id, turn, kind, target, now);
+        let Some(target) = target else {
+            return self.settle(&keys, id, RequestOutcome::NoTarget, now);
         };
         if let Some(recorder) = recorder {
             recorder.sent(Clients::name(id, turn), CommandId(id), now, &command);
         }
-        self.deadlines.insert((now + self.plan.timeout, id));
         if keys.roll(Purpose::Workload).at(id, LOST_THERE) >= self.plan.loss {
             let delay = self.access(&keys, id, THERE);
             system.command(now + delay, target, CommandId(id), command);
         }
+    }
+
+    /// A client begins to wait for the outcome of a request.
+    fn wait(&mut self, id: u64, turn: Turn, kind: &'static str, node: Option<NodeId>, now: Time) {
+        let mut request = Request::new(CommandId(id), now);
+        request.workload = Clients::group_of(id) as u32;
+        request.client = turn.client;
+        request.node = node;
+        request.outcome = RequestOutcome::Failed;
+        self.waiting.insert(id, Ended { request, kind, reason: None });
+        self.deadlines.insert((now + self.plan.timeout, id));
     }
 
     /// The nodes that `to` selects now, with the draws at this address.
@@ -428,9 +472,9 @@ impl Group {
         if keys.roll(Purpose::Workload).at(id.0, LOST_BACK) < self.plan.loss {
             return None;
         }
-        let waiting = self.waiting.get(&id.0).copied()?;
+        let began = self.waiting.get(&id.0)?.request.began;
         let at = now + self.access(keys, id.0, BACK);
-        if at >= waiting.since + self.plan.timeout {
+        if at >= began + self.plan.timeout {
             return None;
         }
         self.conclude(keys, id.0, answer, at);
@@ -439,27 +483,27 @@ impl Group {
 
     /// The result of a command reaches its client at this time.
     fn conclude(&mut self, keys: &Keys, id: u64, answer: Answer, at: Time) {
-        if answer == Answer::Failed {
-            return self.fail(keys, id, at);
-        }
-        if let Some(command) = self.settle(keys, id, at, PAUSE).filter(|command| command.is_measured) {
+        let outcome = match answer {
+            Answer::Done => RequestOutcome::Succeeded,
+            Answer::Failed => self.waiting.get(&id).map_or(RequestOutcome::Failed, |it| it.request.outcome),
+        };
+        self.settle(keys, id, outcome, at);
+    }
+
+    /// Ends a request and measures it, unless its client has given up before.
+    fn settle(&mut self, keys: &Keys, id: u64, outcome: RequestOutcome, at: Time) {
+        let Some(waiting) = self.waiting.remove(&id) else { return };
+        let Request { client, began, is_measured, .. } = waiting.request;
+        self.deadlines.remove(&(began + self.plan.timeout, id));
+        self.think(keys, client, id, at, if outcome.is_failure() { PAUSE_FAILED } else { PAUSE });
+        if is_measured && outcome.is_failure() {
+            self.measured.failed += 1;
+            self.measured.timed_out += u64::from(outcome == RequestOutcome::TimedOut);
+        } else if is_measured {
             self.measured.answered += 1;
-            self.measured.latencies.push(at.since(command.since).as_millis_f64());
+            self.measured.latencies.push(at.since(began).as_millis_f64());
         }
-    }
-
-    /// A command has failed, unless its client has given up before.
-    fn fail(&mut self, keys: &Keys, id: u64, at: Time) {
-        let settled = self.settle(keys, id, at, PAUSE_FAILED);
-        self.measured.failed += u64::from(settled.is_some_and(|command| command.is_measured));
-    }
-
-    /// Its client waits no longer for a command. Returns the command, if the client did wait.
-    fn settle(&mut self, keys: &Keys, id: u64, at: Time, least: Duration) -> Option<PendingCommand> {
-        let waiting = self.waiting.remove(&id)?;
-        self.deadlines.remove(&(waiting.since + self.plan.timeout, id));
-        self.think(keys, waiting.client, id, at, least);
-        Some(waiting)
+        self.ended.push_back(waiting.conclude(outcome, at));
     }
 
     /// A client that waited for its answer thinks, and asks again.

@@ -7,6 +7,7 @@ pub(crate) mod agenda;
 pub(crate) mod anomalies;
 pub(crate) mod client_target;
 pub(crate) mod clients;
+pub(crate) mod ended;
 pub(crate) mod later_commands;
 pub(crate) mod maelstrom;
 pub(crate) mod persistent;
@@ -21,6 +22,7 @@ use seedbed_contract::{CommandId, Findings, Keys, NodeId, Observation, Subject, 
 use self::agenda::FIRST_ID;
 use self::client_target::ClientTarget;
 use self::clients::Clients;
+use self::ended::{Ended, Exchange, note_reply};
 use self::maelstrom::{MaelstromRun, Purpose, RequestId};
 use self::recorder::Recorder;
 use self::sessions::{News, Sessions};
@@ -134,9 +136,12 @@ impl<P: Subject> Workload<P> {
                 }
                 sessions.replied(clients, keys, id, reply, now);
             }
-            (Self::Clients(_), clients) => {
-                let arrival =
-                    clients.as_mut().and_then(|clients| clients.replied(keys, id, P::answer(reply), now));
+            (Self::Clients(sessions), clients) => {
+                let arrival = clients.as_mut().and_then(|clients| {
+                    let arrival = clients.replied(keys, id, P::answer(reply), now)?;
+                    note_reply(clients, &mut sessions.exchanges, id.0, reply);
+                    Some(arrival)
+                });
                 if let (Some(at), Some(recorder)) = (end_in_history(id, arrival, now), cx.recorder) {
                     recorder.answered(id, at, reply);
                 }
@@ -186,6 +191,38 @@ impl<P: Subject> Workload<P> {
         match self {
             Self::Clients(_) => {}
             Self::Maelstrom(run) => run.observe(what, view.now()),
+        }
+    }
+
+    /// From now on, it keeps the command and the reply of each request of `[workload]` until these are taken.
+    pub(crate) fn keep_exchanges(&mut self) {
+        if let Self::Clients(sessions) = self {
+            sessions.exchanges.get_or_insert_default();
+        }
+    }
+
+    pub(crate) fn take_exchange(&mut self, request: CommandId) -> Option<Exchange<P>> {
+        match self {
+            Self::Clients(sessions) => sessions.exchanges.as_mut()?.remove(&request.0),
+            Self::Maelstrom(_) => None,
+        }
+    }
+
+    /// The next request whose outcome is certain. Maelstrom's workload keeps its history anyway, and has all of them at the end.
+    #[inline]
+    pub(crate) fn pop_ended(&mut self, clients: Option<&mut Clients>) -> Option<Ended> {
+        match self {
+            Self::Clients(_) => clients?.pop_ended(),
+            Self::Maelstrom(run) => run.ended.pop_front(),
+        }
+    }
+
+    /// The run is over, so the requests that are still open end as such.
+    pub(crate) fn close_requests(&mut self, clients: Option<&mut Clients>, end: Time) {
+        match (self, clients) {
+            (Self::Clients(_), Some(clients)) => clients.close_requests(end),
+            (Self::Clients(_), None) => {}
+            (Self::Maelstrom(run), _) => run.close_requests(end),
         }
     }
 

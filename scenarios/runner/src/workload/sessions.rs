@@ -7,12 +7,13 @@ use std::collections::BTreeMap;
 use seedbed_contract::history::Outcome;
 use seedbed_contract::ready::Claim;
 use seedbed_contract::{
-    Answer, Client, ClientContext, ClientEffect, ClientInput, CommandId, Duration, Keys, NodeId, Subject,
-    Time, Turn,
+    Answer, Client, ClientContext, ClientEffect, ClientInput, CommandId, Duration, Keys, NodeId,
+    RequestOutcome, Subject, Time, Turn,
 };
 
 use super::client_target::ClientTarget;
 use super::clients::{Clients, Way};
+use super::ended::{Exchanges, note_reply};
 use super::recorder::Recorder;
 
 /// All stateful clients of a run.
@@ -23,6 +24,8 @@ pub(crate) struct Sessions<P: Subject> {
     /// The clients of closed workloads between their operations, by the number of the group and of the client.
     idle: Vec<Vec<Option<Box<dyn Client<P>>>>>,
     book: Book,
+    /// Those of all requests, also of clients without a state, if an observer asks for them.
+    pub(super) exchanges: Option<Exchanges<P>>,
 }
 
 /// What does not depend on the protocol, and so is compiled once.
@@ -122,7 +125,7 @@ impl Book {
 
 impl<P: Subject> Sessions<P> {
     pub(crate) fn new() -> Self {
-        Self { places: Vec::new(), idle: Vec::new(), book: Book::default() }
+        Self { places: Vec::new(), idle: Vec::new(), book: Book::default(), exchanges: None }
     }
 
     /// When something reaches a client next.
@@ -213,12 +216,16 @@ impl<P: Subject> Sessions<P> {
             Arrival::Begin => ClientInput::Begin,
             Arrival::Timer if operation.timer == Some(serial) => ClientInput::Timer,
             Arrival::Timer => return,
-            Arrival::Refusal(command) => ClientInput::Refused { by: self.book.learn(command, true) },
+            Arrival::Refusal(command) => {
+                clients.note_failure(id, RequestOutcome::NodeDown, None);
+                ClientInput::Refused { by: self.book.learn(command, true) }
+            }
             Arrival::Reply(command) => {
                 let Some(nth) = operation.replies.iter().position(|(other, _)| *other == serial) else {
                     return;
                 };
                 let (_, reply) = operation.replies.remove(nth);
+                note_reply(clients, &mut self.exchanges, id, &reply);
                 // A failure may also say that nobody knows what has become of the command.
                 let has_failed = P::answer(&reply) == Answer::Failed
                     && P::operation(&operation.command, Some(&reply))
@@ -228,6 +235,9 @@ impl<P: Subject> Sessions<P> {
         };
         let keys = system.keys().of_clients();
         let targets = clients.targets(id, serial, &*system, &keys);
+        if targets.is_empty() && operation.sent.is_empty() {
+            clients.note_failure(id, RequestOutcome::NoTarget, None);
+        }
         let dice = Clients::dice_of_step(&keys, serial);
         let mut cx =
             ClientContext::new(now, system.nodes(), &targets, &operation.command, operation.turn, dice);
@@ -238,7 +248,7 @@ impl<P: Subject> Sessions<P> {
                     if let Some(recorder) = recorder.as_mut().filter(|_| operation.sent.is_empty()) {
                         recorder.sent(Clients::name(id, operation.turn), CommandId(id), now, &command);
                     }
-                    let attempt = clients.next_attempt(id);
+                    let attempt = clients.next_attempt(id, node);
                     operation.sent.push(attempt);
                     recorder.iter_mut().for_each(|recorder| recorder.attempted(CommandId(id), attempt));
                     self.book.attempts.insert(attempt, Attempt { operation: id, node, has_failed: false });
@@ -276,6 +286,9 @@ impl<P: Subject> Sessions<P> {
     ) {
         let (now, answer) = (system.now(), result.map_or(Answer::Failed, P::answer));
         let all_have_failed = self.close(id, answer, clients.has_lasting_clients(id));
+        if let Some(reply) = result {
+            note_reply(clients, &mut self.exchanges, id, reply);
+        }
         clients.conclude(system.keys(), id, answer, now);
         let Some(recorder) = recorder else { return };
         match result {

@@ -1,6 +1,6 @@
 //! The clients and services of one run: a value, like the world.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use seedbed_contract::{CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Time};
 use serde_json::Value;
@@ -17,6 +17,7 @@ use crate::common::description::Nature;
 use crate::common::run_failure::RunFailure;
 use crate::plan::maelstrom::{MaelstromPlan, WORKLOAD};
 use crate::scenario::MaelstromWorkload as Workload;
+use crate::workload::ended::Ended;
 
 /// Keep the draws of clients and of services apart.
 const OF_CLIENTS: Life = Life(2);
@@ -85,6 +86,8 @@ pub(crate) struct MaelstromRun {
     serial: u64,
     /// Counts the draws of clients.
     turns: u64,
+    /// All requests, from the end of the run until the observer takes them.
+    pub(crate) ended: VecDeque<Ended>,
 }
 
 impl MaelstromRun {
@@ -105,6 +108,7 @@ impl MaelstromRun {
             paused: BTreeSet::new(),
             serial: 0,
             turns: 0,
+            ended: VecDeque::new(),
         };
         run.plan_request(Time::ZERO, &mut Dice::new(&keys.of_clients(), WORKLOAD, OF_CLIENTS, 0));
         run
@@ -258,6 +262,7 @@ impl MaelstromRun {
             outcome: Outcome::Unanswered,
             is_follow_up,
             is_excused,
+            has_found_node_down: false,
         };
         self.open.insert(id.command(), self.judge.add(operation)?);
         Some(())
@@ -301,6 +306,7 @@ impl MaelstromRun {
     pub(crate) fn refused(&mut self, id: CommandId, now: Time, findings: &mut Findings) {
         if let Some(place) = self.open.get(&id) {
             self.judge.operations[*place].is_excused = true;
+            self.judge.operations[*place].has_found_node_down = true;
             self.end(id, now, Outcome::Failed { code: TEMPORARILY_UNAVAILABLE }, findings);
         }
     }
@@ -369,6 +375,13 @@ impl MaelstromRun {
     pub(super) fn close(&mut self) {
         self.judge.has_unread_logs = self.requests.has_unread_logs();
         self.judge.is_complete = self.phase == Phase::Last || !self.plan.spec.workload.has_final_reads();
+    }
+
+    pub(crate) fn close_requests(&mut self, end: Time) {
+        let workload = self.plan.spec.workload.value;
+        let as_request =
+            |operation: &Operation| operation.as_request(workload, self.judge.measured_from, end);
+        self.ended = self.judge.requests().map(as_request).collect();
     }
 
     /// Measures and judges the run. `open` names the metric that counts open requests. A failure says why there is no verdict.

@@ -3,6 +3,7 @@
 //! All of it speaks JSON, so it is compiled once for all protocols, and `json` translates. The names of the messages and the codes
 //! of the errors are those of Maelstrom's `doc/workloads.md` and `doc/protocol.md`.
 
+mod ended;
 mod export;
 mod final_polls;
 mod json;

@@ -44,6 +44,7 @@ pub(super) struct Operation {
     pub(super) is_follow_up: bool,
     /// Whether its node was down or paused while it was open.
     pub(super) is_excused: bool,
+    pub(super) has_found_node_down: bool,
 }
 
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -207,7 +207,7 @@ impl Judge {
     }
 
     /// The operations of clients, without the topologies.
-    fn requests(&self) -> impl Iterator<Item = &Operation> + Clone {
+    pub(super) fn requests(&self) -> impl Iterator<Item = &Operation> + Clone {
         self.operations.iter().filter(|operation| operation.id.purpose != Purpose::Setup)
     }
 

@@ -1,0 +1,42 @@
+//! The raw tables of one run, for `seedbed replay --raw`.
+
+pub(crate) mod folder;
+pub(super) mod run_tables;
+
+use seedbed_contract::raw::RawWriter;
+use seedbed_contract::{Observation, RunEvent, Subject, View};
+
+use self::folder::RawFolder;
+
+/// Something that writes rows, if the run has raw tables. A copy has none, because only the run itself may write: the warm-up, for
+/// example, ends a copy of the probe.
+pub(super) struct OnlyInOriginal<T>(pub(super) Option<Box<T>>);
+
+impl<T> Clone for OnlyInOriginal<T> {
+    fn clone(&self) -> Self {
+        Self(None)
+    }
+}
+
+/// The tables that the protocol writes itself.
+pub(super) struct ProtocolTables<P: Subject> {
+    writer: Box<dyn RawWriter<P>>,
+    folder: RawFolder,
+}
+
+impl<P: Subject> ProtocolTables<P> {
+    pub(super) fn new(writer: Box<dyn RawWriter<P>>, folder: RawFolder) -> Self {
+        writer.tables().iter().for_each(|table| folder.declare(table));
+        Self { writer, folder }
+    }
+
+    #[cold]
+    pub(super) fn observe(&mut self, what: &Observation<'_, P>, view: &dyn View<P>) {
+        self.writer.observe(what, view, &mut self.folder);
+    }
+
+    #[cold]
+    pub(super) fn on_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>) {
+        self.writer.on_event(event, view, &mut self.folder);
+    }
+}

@@ -1,0 +1,176 @@
+//! The raw tables that each run has, whatever its protocol: requests, nodes, links and messages.
+
+use seedbed_contract::raw::{RawTable, Rows};
+use seedbed_contract::{NodeCpu, NodeId, Observation, RequestOutcome, Subject, Time, View, Wire};
+use seedbed_sim::__private::{TOTAL_LOSS, carries_messages, has_dead_links, variant_name};
+use seedbed_sim::fault::Action;
+use seedbed_sim::network::Disturbance;
+
+use super::folder::RawFolder;
+use crate::plan::Plan;
+use crate::workload::ended::Ended;
+
+const REQUESTS: RawTable = RawTable::new(
+    "requests",
+    &["request", "workload", "client", "node", "kind", "began_ns", "ended_ns", "outcome", "reason"],
+);
+const NODES: RawTable = RawTable::new("nodes", &["node", "state", "from_ns", "to_ns", "cores", "speed"]);
+const LINKS: RawTable = RawTable::new("links", &["from", "to", "state", "from_ns", "to_ns"]);
+const MESSAGES: RawTable = RawTable::new("messages", &["at_ns", "from", "to", "kind", "bytes"]);
+
+const UP: &str = "up";
+const PAUSED: &str = "paused";
+const DOWN: &str = "down";
+const CUT: &str = "cut";
+const LOST: &str = "lost";
+const DEGRADED: &str = "degraded";
+
+pub(crate) struct RunTables {
+    folder: RawFolder,
+    nodes: Vec<NodeInterval>,
+    link_faults: Vec<LinkFault>,
+}
+
+#[derive(Clone, Copy)]
+struct NodeInterval {
+    state: &'static str,
+    since: Time,
+}
+
+/// A fault that lasts. Its pairs of nodes are listed only in its rows, because they may be millions.
+struct LinkFault {
+    number: u64,
+    from: Vec<NodeId>,
+    to: Vec<NodeId>,
+    state: &'static str,
+    since: Time,
+}
+
+impl RunTables {
+    pub(crate) fn new(plan: &Plan, mut folder: RawFolder) -> Self {
+        [REQUESTS, NODES, LINKS, MESSAGES].iter().for_each(|table| folder.declare(table));
+        folder.note_warm_up(Time::ZERO + plan.warmup);
+        let network = &plan.setup.network;
+        let nodes = || (0..plan.setup.nodes).map(NodeId);
+        if has_dead_links(network) {
+            for from in nodes() {
+                for to in nodes().filter(|to| !carries_messages(network, from, *to)) {
+                    folder.write(
+                        &LINKS,
+                        &[from.into(), to.into(), LOST.into(), Time::ZERO.into(), None::<Time>.into()],
+                    );
+                }
+            }
+        }
+        let before_start = NodeInterval { state: DOWN, since: Time::ZERO };
+        Self { folder, nodes: nodes().map(|_| before_start).collect(), link_faults: Vec::new() }
+    }
+
+    #[cold]
+    pub(crate) fn observe<P: Subject>(&mut self, what: &Observation<'_, P>, view: &dyn View<P>) {
+        let now = view.now();
+        match *what {
+            Observation::Sent { from, to, message } => {
+                let row =
+                    [now.into(), from.into(), to.into(), variant_name(message).into(), message.size().into()];
+                self.folder.write(&MESSAGES, &row);
+            }
+            Observation::Up { node, .. } => self.change_node(node, UP, now, view.node_cpu(node)),
+            Observation::Down { node } => self.change_node(node, DOWN, now, view.node_cpu(node)),
+            Observation::Healed => self.end_link_faults(&|_| true, Some(now)),
+            Observation::End => {
+                for node in (0..view.nodes()).map(NodeId) {
+                    self.write_node(node, None, view.node_cpu(node));
+                }
+                self.end_link_faults(&|_| true, None);
+            }
+            _ => {}
+        }
+    }
+
+    /// All writers have seen the end of the run.
+    pub(crate) fn note_end(&self, end: Time) {
+        self.folder.note_end(end);
+    }
+
+    pub(crate) fn set_paused(&mut self, node: NodeId, is_paused: bool, now: Time, cpu: Option<NodeCpu>) {
+        self.change_node(node, if is_paused { PAUSED } else { UP }, now, cpu);
+    }
+
+    pub(crate) fn note_fault(&mut self, action: &Action, now: Time) {
+        match action {
+            Action::Disturb { number, from, to, how } => {
+                let state = match how {
+                    Disturbance::Cut => CUT,
+                    Disturbance::Loss(TOTAL_LOSS) => LOST,
+                    Disturbance::Loss(_) | Disturbance::Delay(_) => DEGRADED,
+                };
+                self.link_faults.push(LinkFault {
+                    number: *number,
+                    from: from.to_vec(),
+                    to: to.to_vec(),
+                    state,
+                    since: now,
+                });
+            }
+            Action::Calm { number } => self.end_link_faults(&|fault| fault.number == *number, Some(now)),
+            _ => {}
+        }
+    }
+
+    pub(crate) fn write_request(&mut self, Ended { request, kind, reason }: &Ended) {
+        let outcome = match request.outcome {
+            RequestOutcome::Succeeded => "succeeded",
+            RequestOutcome::TimedOut => "timed-out",
+            RequestOutcome::Open => "open",
+            _ => "failed",
+        };
+        let row = [
+            request.id.0.into(),
+            request.workload.into(),
+            request.client.into(),
+            request.node.into(),
+            (*kind).into(),
+            request.began.into(),
+            (request.outcome != RequestOutcome::Open).then_some(request.ended).into(),
+            outcome.into(),
+            reason.as_deref().into(),
+        ];
+        self.folder.write(&REQUESTS, &row);
+    }
+
+    fn change_node(&mut self, node: NodeId, state: &'static str, now: Time, cpu: Option<NodeCpu>) {
+        // The second twin of a Byzantine node has no rows. A node with a damaged log goes down without having been up.
+        if self.nodes.get(node.0 as usize).is_none_or(|interval| interval.state == state) {
+            return;
+        }
+        let is_start_at_zero = now == Time::ZERO && self.nodes[node.0 as usize].state == DOWN;
+        if !is_start_at_zero {
+            self.write_node(node, Some(now), cpu);
+        }
+        self.nodes[node.0 as usize] = NodeInterval { state, since: now };
+    }
+
+    fn write_node(&mut self, node: NodeId, end: Option<Time>, cpu: Option<NodeCpu>) {
+        let NodeInterval { state, since } = self.nodes[node.0 as usize];
+        let cores = cpu.map(|cpu| cpu.cores);
+        let speed = cpu.map(|cpu| cpu.speed);
+        self.folder.write(
+            &NODES,
+            &[node.into(), state.into(), since.into(), end.into(), cores.into(), speed.into()],
+        );
+    }
+
+    fn end_link_faults(&mut self, is_over: &dyn Fn(&LinkFault) -> bool, end: Option<Time>) {
+        for fault in self.link_faults.extract_if(.., |fault| is_over(fault)) {
+            for &from in &fault.from {
+                for &to in fault.to.iter().filter(|to| **to != from) {
+                    self.folder.write(
+                        &LINKS,
+                        &[from.into(), to.into(), fault.state.into(), fault.since.into(), end.into()],
+                    );
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! The operations of Maelstrom's clients as the requests of any workload.
+
+use seedbed_contract::{Request, RequestOutcome, Time};
+
+use super::operation::{Operation, Outcome};
+use crate::scenario::MaelstromWorkload as Workload;
+use crate::workload::ended::Ended;
+
+/// The types of requests that the workloads send. A `[[command]]` may have any other.
+const KINDS: [&str; 12] = [
+    "add",
+    "broadcast",
+    "cas",
+    "commit_offsets",
+    "echo",
+    "generate",
+    "list_committed_offsets",
+    "poll",
+    "read",
+    "send",
+    "txn",
+    "write",
+];
+
+impl Operation {
+    /// For a run that is measured from `measured_from` until `end`.
+    pub(super) fn as_request(&self, workload: Workload, measured_from: Time, end: Time) -> Ended {
+        let mut request = Request::new(self.id.command(), self.call.time);
+        request.client = self.id.client.into();
+        request.node = Some(self.node);
+        request.is_measured = self.call.time >= measured_from;
+        let outcome = match self.outcome {
+            _ if self.end.is_none() => RequestOutcome::Open,
+            _ if self.is_served(workload) => RequestOutcome::Succeeded,
+            _ if self.has_found_node_down => RequestOutcome::NodeDown,
+            Outcome::Unanswered => RequestOutcome::TimedOut,
+            _ => RequestOutcome::Failed,
+        };
+        let reason = match self.outcome {
+            Outcome::Failed { code } => Some(format!("error {code}").into()),
+            Outcome::Unknown => Some("an indefinite error".into()),
+            Outcome::Unanswered | Outcome::Ok(_) => None,
+        };
+        let kind = KINDS.into_iter().find(|kind| *kind == self.kind()).unwrap_or("other");
+        Ended { request, kind, reason }.conclude(outcome, self.end.map_or(end, |end| end.time))
+    }
+}

@@ -1,10 +1,12 @@
 //! A world of replicas with clients at every door, and the probe.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use seedbed_contract::settings::Probability;
 use seedbed_contract::{
-    CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Observation, Probe, Subject, Turn,
+    CommandId, Dice, Duration, EffectOf, Findings, Keys, Life, NodeId, Observation, Probe, RunEvent, Subject,
+    Time, Turn,
 };
 use seedbed_core_documents::replica::{Command, Load, Notice, Parameters, Replica, ReplicaProbe, Reply};
 use seedbed_sim::fault::Action;
@@ -36,6 +38,7 @@ impl Bench {
         let probe = ReplicaProbe::new(&config, setup.nodes);
         let mut world = World::new(config, setup, JobRunner::registered());
         let mut eyes = Eyes { probe, findings: Findings::default(), refused: Vec::new() };
+        eyes.probe.on_event(RunEvent::Began { measured_from: Time::ZERO }, &world, &mut eyes.findings);
         world.start(&mut eyes);
         Self { world, eyes, asked: 0 }
     }
@@ -100,6 +103,9 @@ impl Eyes {
 }
 
 impl Watch<Replica> for Eyes {
+    fn stepped(&mut self, world: &World<Replica>, node: NodeId, _: &VecDeque<EffectOf<Replica>>) {
+        self.probe.on_event(RunEvent::Stepped { node }, world, &mut self.findings);
+    }
     fn notice(&mut self, world: &World<Replica>, node: NodeId, notice: &Notice) {
         if let Notice::Refused { why, .. } = notice {
             self.refused.push(why.clone());

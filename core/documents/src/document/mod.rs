@@ -265,6 +265,15 @@ impl DocumentState {
         paths
     }
 
+    /// The path and the stamp of each register.
+    pub(crate) fn stamps(&self) -> Vec<(Pointer, Stamp)> {
+        self.parts()
+            .registers
+            .iter()
+            .map(|register| (Pointer::from_path(&register.path), register.stamp))
+            .collect()
+    }
+
     /// The latest write of a value at a path or above it.
     #[must_use]
     pub fn written_last(&self, path: &Pointer) -> Stamp {

@@ -269,6 +269,11 @@ pub enum Command {
 }
 
 impl Command {
+    /// The command inside [`WriteCopies`](Self::WriteCopies), or else this one.
+    pub(super) fn without_copies(&self) -> &Self {
+        if let Self::WriteCopies { command, .. } = self { command } else { self }
+    }
+
     /// Whether the command only removes documents. There is always memory for it.
     pub(super) const fn is_deletion(&self) -> bool {
         matches!(

@@ -43,6 +43,7 @@ mod partners;
 mod preload;
 mod probe;
 mod pushing;
+mod raw;
 mod readiness;
 mod sessions;
 mod subject;

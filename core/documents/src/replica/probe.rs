@@ -1,23 +1,32 @@
 //! The probe of replicas: it tracks acknowledged writes, finds lost ones, and measures convergence.
 
+mod acknowledged;
+mod agreement;
+mod shown;
+mod spreading;
 mod witnesses;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    CommandId, Findings, Life, NodeId, Observation, Probe, Stopwatch, Time, View, unknown_condition,
+    CommandId, Findings, Life, NodeId, Observation, Probe, RunEvent, View, unknown_condition,
 };
 
+use self::acknowledged::{Acknowledged, Content};
+use self::agreement::{Agreement, is_converged};
+use self::shown::{MONOTONE_READS, Shown, WRITES_EXCEED_READS};
+use self::spreading::{Spreading, WriteStep, collection_epoch};
 use self::witnesses::Witnesses;
 use super::messages::{Command, Notice, Reply};
-use super::{Config, Flaw, Replica};
+use super::{Config, Replica};
 use crate::reconcile::SessionOutcome;
 use crate::store::{Receipt, Store};
-use crate::{Deletes, DocumentId, DocumentState, Name, Stamp, VersionVector, Writer};
+use crate::{Deletes, DocumentId, Name, Refusal, Stamp};
 
 type WorldView<'a> = &'a dyn View<Replica>;
 
 const NOTHING_LOST: &str = "nothing-acknowledged-is-lost";
 const NO_RESURRECTION: &str = "no-resurrection";
+const CONVERGED: &str = "converged";
 
 /// The maximum number of acknowledged writes that are checked at the end.
 const RECEIPTS_MAX: usize = 200_000;
@@ -28,7 +37,7 @@ const COUNTS: [&str; 15] = [
     "deletions",
     "reads",
     "refused",
-    "buried",
+    "absent",
     "collected",
     "sessions",
     "given_up",
@@ -40,13 +49,6 @@ const COUNTS: [&str; 15] = [
     "sent",
     "unchecked",
 ];
-
-/// An open command, and the writes of the document that the replica had when it arrived.
-#[derive(Clone, Debug)]
-struct PendingCommand {
-    command: Command,
-    seen: VersionVector,
-}
 
 /// A collection, its epoch, and a document.
 type DocumentLife = (Name, Stamp, DocumentId);
@@ -72,17 +74,16 @@ struct Doubt {
 /// Measures and checks a system of replicas.
 #[derive(Clone, Debug)]
 pub struct ReplicaProbe {
-    pending: OrderedMap<(NodeId, CommandId), PendingCommand>,
+    pending: OrderedMap<(NodeId, CommandId), Command>,
     /// The acknowledged writes, which are checked at the end.
     receipts: Vec<Receipt>,
-    /// For each write and deletion, the writes that its writer had seen.
-    writes: OrderedMap<(DocumentId, Stamp), VersionVector>,
     /// The documents that a client asked to delete. They may be missing at the end, unless they were written again.
     deleting: OrderedMap<(Name, DocumentId), Deleting>,
     /// The acknowledged deletions, by collection, its epoch, and document.
     deleted: OrderedMap<DocumentLife, Stamp>,
-    /// For each node, the latest write of each document that its clients have read.
-    read: OrderedMap<(NodeId, Name, DocumentId), Stamp>,
+    /// For each collection, the number of deletions by content that have no answer. They may concern any document.
+    deleting_matches: OrderedMap<Name, u32>,
+    shown: Shown,
     /// The nodes whose disks a fault has replaced.
     replaced: OrderedSet<NodeId>,
     doubts: Vec<Doubt>,
@@ -95,21 +96,24 @@ pub struct ReplicaProbe {
     has_written: bool,
     /// The checks that could not be judged, each with the reason.
     unjudged: OrderedMap<&'static str, &'static str>,
-    /// Runs from the last write, or change of links or nodes, until all replicas have converged.
-    settling: Stopwatch<()>,
-    /// From healing until convergence: the time of healing, and the bytes of sessions since then.
-    reuniting: Option<(Time, f64)>,
+    /// The number of acknowledged puts and updates.
+    acknowledged: u64,
+    /// What could have kept replicas apart: documents that differ from the start, writes, and stops of nodes.
+    divergences: u64,
+    /// None if the probe sees no steps. The metrics that need them then have no value.
+    spreading: Option<Spreading>,
+    agreement: Agreement,
 }
 
 impl Probe<Replica> for ReplicaProbe {
-    fn new(_: &Config, _: u32) -> Self {
+    fn new(config: &Config, _: u32) -> Self {
         Self {
             pending: OrderedMap::new(),
             receipts: Vec::new(),
-            writes: OrderedMap::new(),
             deleting: OrderedMap::new(),
             deleted: OrderedMap::new(),
-            read: OrderedMap::new(),
+            deleting_matches: OrderedMap::new(),
+            shown: Shown::default(),
             replaced: OrderedSet::new(),
             doubts: Vec::new(),
             destroyed: Vec::new(),
@@ -117,8 +121,10 @@ impl Probe<Replica> for ReplicaProbe {
             witnesses: Witnesses::default(),
             has_written: false,
             unjudged: OrderedMap::new(),
-            settling: Stopwatch::new("settle_ms"),
-            reuniting: None,
+            acknowledged: 0,
+            divergences: config.parameters.differ,
+            spreading: None,
+            agreement: Agreement::default(),
         }
     }
 
@@ -127,145 +133,215 @@ impl Probe<Replica> for ReplicaProbe {
             self.settle_doubts(node, view);
         }
         match what {
-            Observation::Command { node, id, command } => {
-                if let Command::DeleteDocument { collection, id, .. } = command {
-                    self.deleting.entry((collection.clone(), *id)).or_default().unanswered += 1;
-                }
-                let seen = view.state(node).map(|replica| seen(replica.store(), command)).unwrap_or_default();
-                self.pending.insert((node, id), PendingCommand { command: command.clone(), seen });
-            }
-            Observation::Reply { node, id, reply } => {
-                if let Some(asked) = self.pending.remove(&(node, id)) {
-                    self.answered(node, asked, reply, view, findings);
-                }
-            }
+            Observation::Command { node, id, command } => self.asked(node, id, command),
+            Observation::Reply { node, id, reply } => self.answered(node, id, reply, view, findings),
             Observation::Notice { notice, .. } => {
                 noticed(notice, findings);
-                if let (Some((_, spent)), Notice::Reconciled { cost, bytes, .. }) =
-                    (&mut self.reuniting, notice)
-                {
-                    *spent += (cost.bytes + bytes) as f64;
-                }
+                // The removal of a tombstone is not among the changes of a store.
                 self.look_for_agreement(view, findings);
             }
             Observation::Healed => {
-                self.reuniting = Some((view.now(), 0.0));
-                self.stir(view, findings);
+                self.agreement.on_healed(view.now());
+                self.look_for_agreement(view, findings);
             }
             // Nodes that start for the first time have nothing to agree on.
-            Observation::Up { life: Life(0), .. } if self.writes.is_empty() => {}
+            Observation::Up { life: Life(0), .. } if !self.has_written => {}
             Observation::Up { node, .. } => {
                 if view.lost_data(node) {
                     self.forget_lost(node, view);
                 }
                 self.starting = Some(node);
-                self.stir(view, findings);
+                self.agreement.on_change(view.now());
             }
-            Observation::Links | Observation::Down { .. } => self.stir(view, findings),
-            Observation::Sent { from, to, .. } => {
+            Observation::Down { node } => {
+                self.divergences += 1;
+                if let Some(spreading) = &mut self.spreading {
+                    spreading.on_down(node);
+                }
+                self.on_fault(view, findings);
+            }
+            Observation::Links => self.on_fault(view, findings),
+            Observation::Sent { from, to, message } => {
                 findings.add("sent", 1.0);
+                self.agreement.on_sent(message);
                 self.witnesses.on_sent(from, to, view);
             }
             Observation::End => self.finish(view, findings),
         }
     }
 
-    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
-        if check != "converged" && !self.has_written {
-            return Some("no write was acknowledged".into());
+    fn on_event(&mut self, event: RunEvent<'_, Replica>, view: WorldView<'_>, findings: &mut Findings) {
+        match event {
+            RunEvent::Began { measured_from } => {
+                self.spreading = Some(Spreading::new(view.nodes(), measured_from))
+            }
+            RunEvent::Stepped { node } => {
+                if let (Some(spreading), Some(replica)) = (&mut self.spreading, view.state(node))
+                    && spreading.on_step(node, replica, view.now(), findings)
+                {
+                    self.agreement.look(view, findings);
+                }
+            }
+            RunEvent::Paused { .. } | RunEvent::Resumed { .. } => self.on_fault(view, findings),
+            _ => {}
         }
-        self.unjudged.get(check).map(|reason| (*reason).into())
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        match check {
+            NOTHING_LOST => Some(self.acknowledged),
+            NO_RESURRECTION => Some(self.deleted.len() as u64),
+            WRITES_EXCEED_READS => Some(self.shown.compared_writes),
+            MONOTONE_READS => Some(self.shown.compared_reads),
+            CONVERGED => Some(self.divergences),
+            _ => None,
+        }
+    }
+
+    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        let reason = match check {
+            _ if self.cases(check) != Some(0) => self.unjudged.get(check)?,
+            NOTHING_LOST => "no write was acknowledged",
+            NO_RESURRECTION if self.replaced.is_empty() => "no deletion was acknowledged",
+            NO_RESURRECTION => "no deletion was acknowledged, or faults have destroyed all copies of each",
+            WRITES_EXCEED_READS => "no replica wrote a document that it had shown before",
+            MONOTONE_READS => "no client read a document that its replica had shown before",
+            _ => "nothing was written, and the replicas were equal from the start",
+        };
+        Some(reason.into())
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
         match condition {
-            "converged" => is_converged(view),
+            CONVERGED => is_converged(view),
             other => unknown_condition(other),
         }
     }
 }
 
 impl ReplicaProbe {
+    fn asked(&mut self, node: NodeId, id: CommandId, command: &Command) {
+        self.pending.insert((node, id), command.clone());
+        let command = command.without_copies();
+        if command.is_read() {
+            return;
+        }
+        self.divergences += 1;
+        if let Some(unanswered) = self.unanswered_deletions(command) {
+            *unanswered += 1;
+        }
+        if let Some(spreading) = &mut self.spreading {
+            spreading.on_command(node, id, command);
+        }
+    }
+
     fn answered(
         &mut self,
         node: NodeId,
-        PendingCommand { command, seen }: PendingCommand,
+        id: CommandId,
         reply: &Reply,
         view: WorldView<'_>,
         findings: &mut Findings,
     ) {
-        if let Command::DeleteDocument { collection, id, .. } = &command
-            && let Some(deleting) = self.deleting.get_mut(&(collection.clone(), *id))
-        {
-            deleting.unanswered -= 1;
-            if let Reply::Deleted { stamp, .. } = reply {
-                deleting.latest = deleting.latest.max(Some(*stamp));
-            }
-        }
-        self.has_written |= matches!(reply, Reply::Written { .. } | Reply::Deleted { .. });
-        match (&command, reply) {
-            (
-                Command::PutDocument { collection, .. }
-                | Command::UpdateDocument { collection, .. }
-                | Command::AddDocument { collection, .. },
-                Reply::Written { id, stamp, .. },
-            ) => {
-                findings.add("writes", 1.0);
-                self.stir(view, findings);
-                let key = (node, collection.clone(), *id);
-                let before = self.read.insert(key, *stamp).unwrap_or_default();
-                if before >= *stamp {
-                    findings.add("buried", 1.0);
-                    findings.violation("writes-exceed-reads", view.now(), || {
-                        format!(
-                            "{node} wrote {id} with the stamp {stamp}, after it had already shown {before}"
-                        )
-                    });
-                }
-                let has_room = self.receipts.len() < RECEIPTS_MAX;
-                if !has_room {
-                    self.unjudged.insert(NOTHING_LOST, "there are too many writes to look for all of them");
-                }
-                let receipt = view.state(node).and_then(|replica| receipt(replica, collection, *id, *stamp));
-                match receipt.filter(|_| has_room) {
-                    Some(receipt) => {
-                        self.writes.insert((*id, *stamp), seen);
-                        self.receipts.push(receipt);
-                    }
-                    None => findings.add("unchecked", 1.0),
-                }
-            }
-            (Command::DeleteDocument { collection, id, .. }, Reply::Deleted { stamp, .. }) => {
-                findings.add("deletions", 1.0);
-                self.stir(view, findings);
-                if self.writes.len() < 2 * RECEIPTS_MAX {
-                    self.writes.insert((*id, *stamp), seen);
-                }
-                let life = view
-                    .state(node)
-                    .and_then(|replica| life_without(replica.store(), collection, *id, *stamp));
-                if let Some(life) = life {
-                    let life = (collection.clone(), life, *id);
-                    self.witnesses.on_deleted(node, &life, *stamp, view);
-                    let latest = self.deleted.entry(life).or_default();
-                    *latest = (*stamp).max(*latest);
-                }
-            }
-            (Command::GetDocument { collection, id }, Reply::Document(found)) => {
+        let Some(asked) = self.pending.remove(&(node, id)) else { return };
+        let command = asked.without_copies();
+        match (command, reply) {
+            (Command::GetDocument { collection, .. }, Reply::Document(found)) => {
                 findings.add("reads", 1.0);
-                let key = (node, collection.clone(), *id);
-                let before = self.read.insert(key, found.stamp).unwrap_or_default();
-                if before > found.stamp {
-                    findings.violation("monotone-reads", view.now(), || {
-                        format!(
-                            "{node} returned {id} with the write {before}, and later with {}",
-                            found.stamp
-                        )
-                    });
-                }
+                self.shown.on_read(node, collection, found, view.now(), findings);
             }
+            (_, Reply::Documents { documents, .. } | Reply::Changes { documents, .. }) => {
+                findings.add("reads", documents.len() as f64)
+            }
+            (_, Reply::Refused(Refusal::NoSuchDocument)) => findings.add("absent", 1.0),
             (_, Reply::Refused(_)) => findings.add("refused", 1.0),
             _ => {}
+        }
+        if command.is_read() {
+            return;
+        }
+        self.divergences -= u64::from(matches!(reply, Reply::Refused(_)));
+        // A deletion with too few copies stays, and its stamp remains unknown.
+        if !matches!(reply, Reply::FewerCopies { .. })
+            && let Some(unanswered) = self.unanswered_deletions(command)
+        {
+            *unanswered -= 1;
+        }
+        let steps =
+            self.spreading.as_mut().map(|spreading| spreading.take_steps(node, id)).unwrap_or_default();
+        for write in Acknowledged::all(command, reply) {
+            self.has_written = true;
+            let key = (write.id, write.collection.clone());
+            let receipt_of = |step: &WriteStep| step.receipt(key.clone(), write.stamp.unwrap_or(step.last));
+            let receipt = if let (Some(spreading), Some(step)) = (&mut self.spreading, steps.get(&key)) {
+                let receipt = receipt_of(step);
+                spreading.on_acknowledged(receipt.clone(), write.content, step, view, findings);
+                Some(receipt)
+            } else {
+                let step = view
+                    .state(node)
+                    .and_then(|replica| WriteStep::at_reply(replica.store(), &key, view.now()));
+                step.as_ref().map(receipt_of)
+            };
+            let stamp = write.stamp.or(receipt.as_ref().map(|receipt| receipt.stamp));
+            if matches!(write.content, Content::Deletion) {
+                self.on_deleted(node, &Acknowledged { stamp, ..write }, view, findings);
+                continue;
+            }
+            // A reply that waits for other replicas may leave after those to later commands.
+            let is_in_order = !matches!(asked, Command::WriteCopies { .. });
+            self.shown.on_written(node, &write, is_in_order, view.now(), findings);
+            self.on_written(receipt, findings);
+        }
+    }
+
+    fn unanswered_deletions(&mut self, command: &Command) -> Option<&mut u32> {
+        match command {
+            Command::DeleteDocument { collection, id, .. } => {
+                Some(&mut self.deleting.entry((collection.clone(), *id)).or_default().unanswered)
+            }
+            Command::DeleteMatching { collection, .. } => {
+                Some(self.deleting_matches.entry(collection.clone()).or_default())
+            }
+            _ => None,
+        }
+    }
+
+    fn on_written(&mut self, receipt: Option<Receipt>, findings: &mut Findings) {
+        findings.add("writes", 1.0);
+        self.acknowledged += 1;
+        let has_room = self.acknowledged <= RECEIPTS_MAX as u64;
+        if !has_room {
+            self.unjudged.insert(NOTHING_LOST, "there are too many writes to look for all of them");
+        }
+        match receipt {
+            Some(receipt) if has_room => self.receipts.push(receipt),
+            _ => findings.add("unchecked", 1.0),
+        }
+    }
+
+    fn on_deleted(
+        &mut self,
+        node: NodeId,
+        deletion: &Acknowledged<'_>,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        findings.add("deletions", 1.0);
+        let &Acknowledged { collection, id, stamp, .. } = deletion;
+        let deleting = self.deleting.entry((collection.clone(), id)).or_default();
+        let Some(stamp) = stamp else {
+            deleting.unanswered += 1;
+            return;
+        };
+        deleting.latest = deleting.latest.max(Some(stamp));
+        if let Some(life) =
+            view.state(node).and_then(|replica| life_without(replica.store(), collection, id, stamp))
+        {
+            let life = (collection.clone(), life, id);
+            self.witnesses.on_deleted(node, &life, stamp, view);
+            let latest = self.deleted.entry(life).or_default();
+            *latest = stamp.max(*latest);
         }
     }
 
@@ -303,7 +379,10 @@ impl ReplicaProbe {
         });
         let unseen = nodes(view).filter(|other| *other == node || !view.is_up(*other)).collect();
         self.doubts.push(Doubt { unseen, receipts: doubted_receipts, deleted: doubted_deletions });
-        self.read.retain(|(reader, ..), _| *reader != node);
+        self.shown.forget(node);
+        if let Some(spreading) = &mut self.spreading {
+            spreading.on_disk_replaced(node);
+        }
     }
 
     /// A node has read its disk. What it has there must survive, although another disk was replaced meanwhile.
@@ -325,76 +404,46 @@ impl ReplicaProbe {
         self.destroyed.extend(settled.flat_map(|doubt| doubt.receipts));
     }
 
-    /// Begins a new wait for agreement. Nobody can tell any more how long the one before would have taken.
-    fn stir(&mut self, view: WorldView<'_>, findings: &mut Findings) {
-        if self.settling.began(&()) != Some(view.now()) {
-            self.settling.give_up(&(), view.now(), findings);
-            self.settling.begin((), view.now(), findings);
-        }
+    /// A fault of links or nodes has begun or ended.
+    fn on_fault(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        self.agreement.on_change(view.now());
+        self.look_for_agreement(view, findings);
     }
 
     fn look_for_agreement(&mut self, view: WorldView<'_>, findings: &mut Findings) {
-        if self.settling.began(&()).is_none() || !is_converged(view) {
-            return;
-        }
-        self.settling.end(&(), view.now(), findings);
-        if let Some((healed, spent)) = self.reuniting.take() {
-            findings.number("reunion_ms", view.now().since(healed).as_millis_f64());
-            findings.number("reunion_bytes", spent);
+        if self.spreading.is_some() {
+            self.agreement.look(view, findings);
         }
     }
 
-    /// Whether one of these replicas has a write, or what has replaced it.
-    fn is_held(&self, receipt: &Receipt, replicas: &[&Replica]) -> bool {
-        // A deletion from before the epoch of a write cannot remove it.
+    /// Whether a client may have deleted a write. A deletion from before its epoch cannot remove it.
+    fn may_be_deleted(&self, receipt: &Receipt) -> bool {
         let deleting = self.deleting.get(&(receipt.collection.clone(), receipt.id));
-        let may_be_gone = deleting.is_some_and(|it| it.unanswered > 0 || it.latest >= Some(receipt.epoch));
-        replicas.iter().any(|replica| replica.store().holds(receipt).unwrap_or(may_be_gone))
+        deleting.is_some_and(|it| it.unanswered > 0 || it.latest >= Some(receipt.epoch))
+            || self.deleting_matches.get(&receipt.collection).is_some_and(|unanswered| *unanswered > 0)
+    }
+
+    /// Whether a store has a write, or what has replaced it.
+    fn is_held_by(&self, store: &Store, receipt: &Receipt) -> bool {
+        store.holds(receipt).unwrap_or_else(|| self.may_be_deleted(receipt))
     }
 
     /// Checks all acknowledged writes.
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         // Metrics of events that never happened are 0.
         COUNTS.iter().for_each(|count| findings.add(count, 0.0));
-        self.settling.give_up_all(view.now(), findings);
-        if let Some((healed, spent)) = self.reuniting {
-            findings.unfinished("reunion_bytes", spent);
-            findings.unfinished("reunion_ms", view.now().since(healed).as_millis_f64());
-        }
         let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
-        let all_up = replicas.len() == view.nodes() as usize;
-        let mut lost = 0.0;
-        for receipt in &self.receipts {
-            let is_held = self.is_held(receipt, &replicas);
-            if !is_held && !all_up {
-                self.unjudged
-                    .insert(NOTHING_LOST, "only replicas that are down at the end may hold some writes");
-            } else if !is_held {
-                lost += 1.0;
-                findings.violation(NOTHING_LOST, view.now(), || {
-                    format!("no replica holds the write {} of {}", receipt.stamp, receipt.id)
-                });
-            }
-        }
-        if !self.unjudged.contains_key(NOTHING_LOST) {
-            findings.number("lost", lost);
-        } else if lost > 0.0 {
-            findings.unfinished("lost", lost);
-        }
-        let mut excused = self.destroyed.iter().chain(self.doubts.iter().flat_map(|doubt| &doubt.receipts));
-        if excused.any(|receipt| !self.is_held(receipt, &replicas)) {
-            self.unjudged.insert(
-                NOTHING_LOST,
-                "faults have destroyed all copies of some writes, which `lost` does not count",
-            );
+        let lost = self.look_for_losses(&replicas, view, findings);
+        if let Some(spreading) = &self.spreading {
+            self.agreement.censor(view.now(), findings);
+            spreading.censor(view.now(), findings);
+            spreading.count_replaced(|store, receipt| self.is_held_by(store, receipt), view, findings);
+            spreading.count_destroyed(&lost, view, findings);
         }
         let converged = is_converged(view);
         findings.number("converged", f64::from(u8::from(converged)));
         self.look_for_resurrections(&replicas, converged, view, findings);
         if let Some(replica) = replicas.first() {
-            let (superseded, outdated) = self.later(replica.store());
-            findings.number("superseded", superseded);
-            findings.number("outdated", outdated);
             let counts = replica.store().collections().map(|(name, _)| replica.store().count(name.as_str()));
             let (entries, tombstones) = counts.fold((0, 0), |sum, count| (sum.0 + count.0, sum.1 + count.1));
             findings.number("documents", (entries - tombstones) as f64);
@@ -402,67 +451,43 @@ impl ReplicaProbe {
         }
     }
 
-    /// Counts the writes that lost a path to a concurrent write, and those that lost paths only to later
-    /// writes that had seen them.
-    fn later(&self, store: &Store) -> (f64, f64) {
-        let (mut superseded, mut outdated) = (0.0, 0.0);
-        let deletions = self.deletions();
-        for receipt in &self.receipts {
-            // A later write without an acknowledgement counts as if it had seen nothing.
-            let has_seen = |later: Stamp| {
-                self.writes.get(&(receipt.id, later)).is_some_and(|seen| seen.covers(receipt.stamp))
-            };
-            match self.winners(store, &deletions, receipt).map(has_seen).reduce(|one, other| one && other) {
-                Some(true) => outdated += 1.0,
-                Some(false) => superseded += 1.0,
-                None => {}
-            }
+    /// Counts and returns the writes that are gone through the fault of the replicas.
+    fn look_for_losses(
+        &mut self,
+        replicas: &[&Replica],
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) -> OrderedSet<Stamp> {
+        let is_missing =
+            |receipt: &&Receipt| !replicas.iter().any(|replica| self.is_held_by(replica.store(), receipt));
+        let doubted = self.destroyed.iter().chain(self.doubts.iter().flat_map(|doubt| &doubt.receipts));
+        // The loss of another disk does not excuse a writer that has kept its own.
+        let (excused, mut missing): (Vec<&Receipt>, Vec<&Receipt>) =
+            doubted.filter(is_missing).partition(|receipt| {
+                self.replaced.contains(&receipt.stamp.writer.node()) || self.may_be_deleted(receipt)
+            });
+        missing.extend(self.receipts.iter().filter(is_missing));
+        if replicas.len() < view.nodes() as usize && !missing.is_empty() {
+            self.unjudged.insert(NOTHING_LOST, "only replicas that are down at the end may hold some writes");
+            missing.clear();
         }
-        (superseded, outdated)
-    }
-
-    /// For each path that a write has lost, the stamp of the write that replaced it.
-    fn winners<'a>(
-        &'a self,
-        store: &'a Store,
-        deletions: &OrderedMap<(&Name, DocumentId), Stamp>,
-        receipt: &'a Receipt,
-    ) -> impl Iterator<Item = Stamp> + 'a {
-        let Receipt { collection, id, epoch, stamp, paths, .. } = receipt;
-        let deletion = deletions.get(&(collection, *id)).copied().unwrap_or_default();
-        let state = store.state(collection.as_str(), *id);
-        let shown = state.map(|state| state.written_at(*stamp)).unwrap_or_default();
-        let lost = paths.iter().filter(move |path| !shown.contains(path));
-        lost.map(move |path| {
-            let Some(state) = state else { return deletion };
-            let later = state.written_last(path);
-            match () {
-                // A deletion, or a put after one.
-                () if state.epoch() > *epoch => state.epoch(),
-                () if !state.is_alive() => deletion,
-                // If a value disappeared without a later value, the write that removed it had seen it.
-                () if later < *stamp => self.taker(*id, *stamp),
-                () => later,
-            }
-        })
-    }
-
-    /// The latest acknowledged deletion of each document.
-    fn deletions(&self) -> OrderedMap<(&Name, DocumentId), Stamp> {
-        let mut latest = OrderedMap::<_, Stamp>::new();
-        for ((collection, _, id), stamp) in &self.deleted {
-            let deletion = latest.entry((collection, *id)).or_default();
-            *deletion = (*stamp).max(*deletion);
+        for receipt in &missing {
+            findings.violation(NOTHING_LOST, view.now(), || {
+                format!("no replica holds the write {} of {}", receipt.stamp, receipt.id)
+            });
         }
-        latest
-    }
-
-    /// A write of the document that had seen this one.
-    fn taker(&self, id: DocumentId, stamp: Stamp) -> Stamp {
-        let of = self.writes.range(
-            (id, Stamp::ZERO)..=(id, Stamp { time: u64::MAX, writer: Writer::unlisted(NodeId(u32::MAX)) }),
-        );
-        of.filter(|(_, seen)| seen.covers(stamp)).map(|((_, taker), _)| *taker).next().unwrap_or_default()
+        if !self.unjudged.contains_key(NOTHING_LOST) {
+            findings.number("lost", missing.len() as f64);
+        } else if !missing.is_empty() {
+            findings.unfinished("lost", missing.len() as f64);
+        }
+        if !excused.is_empty() {
+            self.unjudged.insert(
+                NOTHING_LOST,
+                "faults have destroyed all copies of some writes, which count as `destroyed`, not as `lost`",
+            );
+        }
+        missing.iter().map(|receipt| receipt.stamp).collect()
     }
 
     /// Counts the documents that exist although they were deleted, and not written again since.
@@ -480,13 +505,22 @@ impl ReplicaProbe {
         }
         let mut count = 0.0;
         for ((collection, life, id), stamp) in &self.deleted {
+            let seen = self
+                .spreading
+                .as_ref()
+                .and_then(|spreading| spreading.seen_by(&(*id, collection.clone()), *stamp));
             let has_document = |store: &Store| {
                 let schema = store
                     .collections()
                     .find(|(name, _)| *name == collection)
                     .map(|(_, schema)| schema.deletes());
                 let is_same = life_without(store, collection, *id, Stamp::ZERO) == Some(*life);
-                schema == Some(Deletes::Win) && is_same && is_from_before(store, collection, *id, *stamp)
+                // If updates win, a write that the deletion had not seen rightly keeps the document.
+                let state = store.state(collection.as_str(), *id);
+                let has_seen_all = seen.zip(state).is_some_and(|(seen, state)| seen.includes(&state.seen()));
+                (schema == Some(Deletes::Win) || has_seen_all)
+                    && is_same
+                    && is_from_before(store, collection, *id, *stamp)
             };
             if !replicas.iter().any(|replica| has_document(replica.store())) {
                 continue;
@@ -508,7 +542,7 @@ impl ReplicaProbe {
 /// The epoch of the collection to which a deletion belongs; none if its node has adopted another epoch in the
 /// meantime, in which the document never existed.
 fn life_without(store: &Store, name: &Name, id: DocumentId, deleted: Stamp) -> Option<Stamp> {
-    let life = store.collection_states().find(|(known, _)| *known == name)?.1.epoch;
+    let life = collection_epoch(store, name)?;
     (!is_from_before(store, name, id, deleted)).then_some(life)
 }
 
@@ -523,26 +557,6 @@ fn is_from_before(store: &Store, name: &Name, id: DocumentId, deleted: Stamp) ->
     state.is_some_and(|state| state.is_alive() && state.epoch() < deleted && state.put_at() < deleted)
 }
 
-/// The data needed to check an acknowledged write at the end, if the replica still has it.
-fn receipt(replica: &Replica, name: &Name, id: DocumentId, stamp: Stamp) -> Option<Receipt> {
-    let (name, collection) = replica.store().collection_states().find(|(known, _)| *known == name)?;
-    let document = replica.store().state(name.as_str(), id)?;
-    let (collection, collection_epoch) = (name.clone(), collection.epoch);
-    let (epoch, paths) = (document.epoch(), document.written_at(stamp));
-    Some(Receipt { collection, collection_epoch, id, epoch, stamp, paths })
-}
-
-/// The writes of a command's document that a store has merged.
-fn seen(store: &Store, command: &Command) -> VersionVector {
-    let (Command::PutDocument { collection, id, .. }
-    | Command::UpdateDocument { collection, id, .. }
-    | Command::DeleteDocument { collection, id, .. }) = command
-    else {
-        return VersionVector::default();
-    };
-    store.state(collection.as_str(), *id).map(DocumentState::seen).unwrap_or_default()
-}
-
 fn noticed(notice: &Notice, findings: &mut Findings) {
     match notice {
         Notice::Reconciled { outcome, cost, documents, bytes, .. } => {
@@ -551,10 +565,19 @@ fn noticed(notice: &Notice, findings: &mut Findings) {
             findings.add("document_bytes", *bytes as f64);
             findings.add("documents_moved", *documents as f64);
             findings.add("items_touched", cost.items as f64);
-            if *outcome != Some(SessionOutcome::Equal) {
-                findings.sample("sync_bytes", cost.bytes as f64);
-                findings.sample("sync_all_bytes", (cost.bytes + bytes) as f64);
-                findings.sample("sync_round_trips", cost.round_trips as f64);
+            let costs = [
+                ("sync_bytes", cost.bytes),
+                ("sync_all_bytes", cost.bytes + bytes),
+                ("sync_round_trips", cost.round_trips),
+            ];
+            for (metric, value) in costs {
+                match outcome {
+                    Some(SessionOutcome::Equal) => {}
+                    Some(_) => findings.sample(metric, value as f64),
+                    // Between equal replicas, the first answer ends the session. So this one had found a difference.
+                    None if cost.round_trips > 0 => findings.unfinished(metric, value as f64),
+                    None => {}
+                }
             }
             if outcome.is_none() {
                 findings.add("given_up", 1.0);
@@ -568,42 +591,4 @@ fn noticed(notice: &Notice, findings: &mut Findings) {
 
 fn nodes(view: WorldView<'_>) -> impl Iterator<Item = NodeId> {
     (0..view.nodes()).map(NodeId)
-}
-
-/// Whether all nodes that are not left down are up and hold the same documents.
-fn is_converged(view: WorldView<'_>) -> bool {
-    let mut all = nodes(view).filter(|node| !view.is_left_down(*node)).map(|node| view.state(node));
-    let Some(first) = all.next() else { return true };
-    let Some(first) = first else { return false };
-    // One replica may have removed a tombstone that another one must keep until the absent member confirms it.
-    let ignores_tombstones = nodes(view).any(|node| view.is_left_down(node));
-    let agrees = |other: &Replica| {
-        has_same_fingerprints(first, other) && is_same(first, other)
-            || ignores_tombstones && has_same_live_documents(first.store(), other.store())
-    };
-    all.all(|other| other.is_some_and(agrees))
-}
-
-fn has_same_fingerprints(one: &Replica, other: &Replica) -> bool {
-    let total = |replica: &Replica, name: &Name| replica.entries(name).map(|set| set.total());
-    one.store().collection_states().all(|(name, _)| total(one, name) == total(other, name))
-        && one.store().collection_states().eq(other.store().collection_states())
-}
-
-fn has_same_live_documents(one: &Store, other: &Store) -> bool {
-    one.collection_states().eq(other.collection_states())
-        && one.collections().all(|(name, _)| {
-            let own = one.entries(name.as_str()).filter(|(_, state)| state.is_alive());
-            own.eq(other.entries(name.as_str()).filter(|(_, state)| state.is_alive()))
-        })
-}
-
-/// Whether two replicas with equal fingerprints hold the same documents. Compares the documents themselves if
-/// fingerprints can be forged.
-fn is_same(one: &Replica, other: &Replica) -> bool {
-    one.config.parameters.flaw != Flaw::XorFingerprints
-        || one
-            .store()
-            .collections()
-            .all(|(name, _)| one.store().entries(name.as_str()).eq(other.store().entries(name.as_str())))
 }

@@ -1,19 +1,21 @@
 //! Replicas as a subject of experiments.
 
 use seedbed_contract::policy::{Decision, Key, Meter, Policies, Scope};
+use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{Probability, Problem, Span};
 use seedbed_contract::{
-    Answer, Check, Dice, FaultKind, Gauge, Json, Metric, NodeId, Place, Subject, Time, Turn,
+    Answer, Check, Dice, FaultKind, Gauge, Json, Metric, NodeId, Place, Subject, Time, Turn, UnusedKey,
 };
 
 use super::forge::ENOUGH;
 use super::messages::{Command, Notice, Reply};
 use super::parameters::{Ask, Load};
-use super::{Config, Parameters, Peers, Replica, ReplicaProbe};
+use super::raw::ReplicaTables;
+use super::{Config, Parameters, Peers, Replica, ReplicaProbe, Tombstones};
 use crate::policy::PeerPolicy;
-use crate::reconcile::SessionOutcome;
+use crate::reconcile::{Method, SessionOutcome};
 use crate::store::Query;
-use crate::{DocumentId, Name};
+use crate::{DocumentId, Name, Refusal};
 
 /// The number of documents on a page that clients read.
 const PAGE: u32 = 100;
@@ -36,6 +38,33 @@ impl Subject for Replica {
             ));
         }
         Ok(Config { parameters: parameters.clone(), nodes })
+    }
+
+    /// The cost of `riblt` and other methods depends on the hashes of the documents. Those of clients differ from seed to seed, but
+    /// preloaded ones do not, so the seed must draw the key of their hashes.
+    fn config_of_run(config: &Config, seed: u64) -> Option<Config> {
+        if config.parameters.preload + config.parameters.differ == 0 {
+            return None;
+        }
+        let mut config = config.clone();
+        config.parameters.secret += &format!("/{seed}");
+        Some(config)
+    }
+
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let &Parameters { method, push, tombstones, preload, differ, .. } = parameters;
+        let mut unused = vec![UnusedKey::new("overlay", "each replica syncs with all members")];
+        let mut add_if = |is_unused: bool, path, reason: &str| {
+            if is_unused {
+                unused.push(UnusedKey::new(path, reason));
+            }
+        };
+        add_if(push == 0, "params.linger", "with `push = 0`, replicas push nothing");
+        add_if(tombstones != Tombstones::Ttl, "params.ttl", "only `tombstones = \"ttl\"` reads it");
+        add_if(method != Method::Overwrite, "params.break_ties", "only `method = \"overwrite\"` reads it");
+        add_if(preload + differ == 0, "params.preload_bytes", "`preload` and `differ` are 0");
+        add_if(preload == 0 || differ == 0, "params.recent", "it needs both `preload` and `differ`");
+        unused
     }
 
     fn decisions() -> Vec<Decision> {
@@ -67,17 +96,27 @@ impl Subject for Replica {
         vec![
             total("writes", "", "acknowledged puts and updates"),
             total("deletions", "", "acknowledged deletions"),
-            total("reads", "", "documents that clients read"),
-            total("refused", "", "commands that replicas refused"),
+            total("reads", "", "documents that clients read, singly or on pages"),
+            total(
+                "absent",
+                "",
+                "commands that were answered with \"no such document\"; they have not failed",
+            ),
+            total("refused", "", "commands that replicas refused, without those for absent documents"),
             metric(
                 "lost",
                 "",
                 "acknowledged writes that no replica holds at the end, unless a later write replaced them or faults destroyed all their disks",
             ),
             metric(
+                "destroyed",
+                "",
+                "acknowledged writes that no replica has at the end, because faults destroyed all their disks",
+            ),
+            metric(
                 "superseded",
                 "",
-                "acknowledged writes that lost at least one path to a concurrent write by the end",
+                "acknowledged writes that lost at least one path to a concurrent write when they reached a replica",
             ),
             metric(
                 "outdated",
@@ -89,11 +128,10 @@ impl Subject for Replica {
                 "",
                 "acknowledged writes that are not checked at the end, because there are too many",
             ),
-            metric(
+            total(
                 "buried",
                 "",
-                "acknowledged writes with an older stamp than a value that their replica had already shown, \
-                 so that they were lost at once",
+                "acknowledged writes that lost a path at once, because their replica had a later stamp there",
             ),
             metric(
                 "resurrected",
@@ -104,19 +142,15 @@ impl Subject for Replica {
             metric("documents", "", "documents at the end, on the first replica that is up"),
             metric("tombstones", "", "tombstones at the end, on the first replica that is up"),
             total("collected", "", "tombstones removed, summed over all replicas"),
-            total("sessions", "", "finished sessions, counted by the replica that opened them"),
+            total("sessions", "", "sessions that were completed or given up, counted by their openers"),
             total("given_up", "", "sessions that replicas gave up"),
             total("session_bytes", "B", "bytes of all sessions, with frames but without documents"),
             total("document_bytes", "B", "bytes of documents that sessions transferred"),
             total("documents_moved", "", "documents that sessions transferred"),
-            total("items_touched", "", "entries, ranges and cells that sessions examined"),
+            total("items_touched", "", "entries, ranges and cells that the openers of sessions examined"),
             total("refused_from_peers", "", "messages and documents of peers that replicas refused"),
             total("sent", "", "messages sent between replicas"),
-            metric(
-                "reunion_ms",
-                "ms",
-                "from healing until all replicas hold the same documents, checked when sessions end",
-            ),
+            metric("reunion_ms", "ms", "from healing until all replicas hold the same documents"),
             metric(
                 "reunion_bytes",
                 "B",
@@ -125,8 +159,18 @@ impl Subject for Replica {
             Metric::samples(
                 "settle_ms",
                 "ms",
-                "from a write, or a change of links or nodes, until all replicas hold the same documents; \
-                 censored if another write or change comes first",
+                "from each write until all replicas have it, and from each change of links or nodes until all hold \
+                 the same documents",
+            ),
+            Metric::samples(
+                "visibility_ms",
+                "ms",
+                "from an acknowledged write or deletion until another replica has it, for each replica",
+            ),
+            Metric::samples(
+                "spread_ms",
+                "ms",
+                "from an acknowledged write or deletion until all replicas have it",
             ),
             Metric::samples(
                 "sync_bytes",
@@ -140,6 +184,10 @@ impl Subject for Replica {
             ),
             Metric::samples("sync_round_trips", "", "round trips of each session that found a difference"),
         ]
+    }
+
+    fn raw_writer(_: &Config, _: u32) -> Option<Box<dyn RawWriter<Self>>> {
+        Some(Box::<ReplicaTables>::default())
     }
 
     fn checks() -> Vec<Check> {
@@ -273,11 +321,56 @@ impl Subject for Replica {
         (!is_known).then(|| ("collection", problem()))
     }
 
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        match command.without_copies() {
+            Command::PutDocument { .. } | Command::AddDocument { .. } | Command::WriteDocuments { .. } => {
+                Some("put")
+            }
+            Command::UpdateDocument { .. } => Some("update"),
+            Command::DeleteDocument { .. } | Command::DeleteMatching { .. } => Some("delete"),
+            Command::GetDocument { .. } => Some("get"),
+            Command::ReadCollection { .. } => Some("page"),
+            _ => None,
+        }
+    }
+
     fn answer(reply: &Reply) -> Answer {
         match reply {
-            Reply::Refused(_) => Answer::Failed,
+            Reply::Refused(Refusal::NoSuchDocument) => Answer::Done,
+            Reply::Refused(_) | Reply::FewerCopies { .. } => Answer::Failed,
+            Reply::WrittenEach(results) if results.iter().any(Result::is_err) => Answer::Failed,
             _ => Answer::Done,
         }
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        match reply {
+            Reply::Refused(refusal) => Some(reason_of(refusal)),
+            Reply::WrittenEach(results) => {
+                results.iter().find_map(|result| result.as_ref().err()).map(reason_of)
+            }
+            Reply::FewerCopies { .. } => Some("too few replicas confirmed the write".into()),
+            _ => None,
+        }
+    }
+
+    /// An absent document is an answer, but another one than the document.
+    fn is_same_result(recorded: &Reply, reply: &Reply) -> bool {
+        matches!(recorded, Reply::Refused(_)) == matches!(reply, Reply::Refused(_))
+    }
+}
+
+/// The text of a refusal, without what differs from command to command.
+fn reason_of(refusal: &Refusal) -> String {
+    match refusal {
+        Refusal::Clock(_) | Refusal::OwnClock(_) => "a clock is too far ahead".into(),
+        Refusal::NoMemory { .. } => "the replica has no memory for more documents".into(),
+        Refusal::TooLarge { .. }
+        | Refusal::StateTooLarge { .. }
+        | Refusal::TooManyFields { .. }
+        | Refusal::TooDeep { .. } => "the document is too large".into(),
+        Refusal::WrongKind { .. } | Refusal::CounterOverflow(_) => "a value does not fit its field".into(),
+        other => other.to_string(),
     }
 }
 

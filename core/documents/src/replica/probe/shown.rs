@@ -1,0 +1,68 @@
+//! The checks that compare each reply with what its replica has shown of the document before.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Findings, NodeId, Time};
+
+use super::acknowledged::Acknowledged;
+use crate::replica::DocumentView;
+use crate::{DocumentId, Name, Stamp};
+
+pub(super) const WRITES_EXCEED_READS: &str = "writes-exceed-reads";
+pub(super) const MONOTONE_READS: &str = "monotone-reads";
+
+/// The write of each document that each replica has last shown to a client.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Shown {
+    last: OrderedMap<(NodeId, Name, DocumentId), Stamp>,
+    pub(super) compared_writes: u64,
+    pub(super) compared_reads: u64,
+}
+
+impl Shown {
+    pub(super) fn on_read(
+        &mut self,
+        node: NodeId,
+        collection: &Name,
+        found: &DocumentView,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        let &DocumentView { id, stamp, .. } = found;
+        let Some(before) = self.last.insert((node, collection.clone(), id), stamp) else { return };
+        self.compared_reads += 1;
+        if before > stamp {
+            findings.violation(MONOTONE_READS, now, || {
+                format!("{node} returned {id} with the write {before}, and later with {stamp}")
+            });
+        }
+    }
+
+    /// If the reply is not in the order of the commands, what was shown before it may be from after the write.
+    pub(super) fn on_written(
+        &mut self,
+        node: NodeId,
+        write: &Acknowledged<'_>,
+        is_in_order: bool,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        let &Acknowledged { collection, id, stamp: Some(stamp), .. } = write else { return };
+        let key = (node, collection.clone(), id);
+        if !is_in_order {
+            let last = self.last.entry(key).or_default();
+            *last = stamp.max(*last);
+            return;
+        }
+        let Some(before) = self.last.insert(key, stamp) else { return };
+        self.compared_writes += 1;
+        if before >= stamp {
+            findings.violation(WRITES_EXCEED_READS, now, || {
+                format!("{node} wrote {id} with the stamp {stamp}, after it had already shown {before}")
+            });
+        }
+    }
+
+    pub(super) fn forget(&mut self, node: NodeId) {
+        self.last.retain(|(other, ..), _| *other != node);
+    }
+}

@@ -1,0 +1,488 @@
+//! Follows each acknowledged write from its step to all other replicas.
+//!
+//! A write has reached a replica when the replica's state of the document has merged it, even if it loses that merge.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{CommandId, Findings, NodeId, Time};
+
+use super::acknowledged::Content;
+use super::{RECEIPTS_MAX, WorldView, nodes};
+use crate::replica::{Command, Replica};
+use crate::store::{Change, Receipt, Store};
+use crate::{DocumentId, DocumentState, Name, Stamp, VersionVector, Writer};
+
+/// A document and its collection.
+pub(super) type DocumentKey = (DocumentId, Name);
+
+/// Measures how long writes take to spread, and which of them lose to others. It must see every step.
+#[derive(Clone, Debug)]
+pub(super) struct Spreading {
+    measured_from: Time,
+    nodes: Vec<NodeProgress>,
+    /// Until a client writes, no change matters. That spares a look at each preloaded document.
+    has_writers: bool,
+    documents: OrderedMap<DocumentKey, History>,
+    /// The documents that each unanswered command may have written.
+    unanswered: OrderedMap<(NodeId, CommandId), Vec<DocumentKey>>,
+    /// The writes that some replica lacks or that are judged at the end, numbered in the order of their replies.
+    writes: OrderedMap<u64, Write>,
+    next_number: u64,
+    /// The number of puts and updates among them, those that have left `writes` included.
+    puts_and_updates: usize,
+}
+
+#[derive(Clone, Debug, Default)]
+struct NodeProgress {
+    /// [`Store::arrivals`] after its last step; none before the first step of a life.
+    arrivals: Option<u64>,
+    /// The writes that it has not carried out yet, each with its document if the command names one.
+    waiting: OrderedMap<CommandId, Option<DocumentId>>,
+    /// The writes with lower numbers were acknowledged before a fault last replaced its disk.
+    first_on_disk: u64,
+}
+
+/// What is known of one document.
+#[derive(Clone, Debug, Default)]
+struct History {
+    /// What each step that wrote it had seen, by the writer and time of the step's last write.
+    seen: OrderedMap<(Writer, u64), VersionVector>,
+    unanswered: OrderedMap<(NodeId, CommandId), WriteStep>,
+    awaited: OrderedSet<Awaited>,
+    /// The writes that any tombstone has merged.
+    deleted: VersionVector,
+}
+
+/// A write that a node lacks. In this order, one entry of a version vector covers a range.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+struct Awaited {
+    node: NodeId,
+    writer: Writer,
+    time: u64,
+    number: u64,
+}
+
+/// The step that wrote a document. Its reply waits for the disk or for other replicas, and the document may change meanwhile.
+#[derive(Clone, Debug)]
+pub(super) struct WriteStep {
+    at: Time,
+    collection_epoch: Stamp,
+    state: DocumentState,
+    /// The last write of the step. A replica that has held writes back carries them out in one step.
+    pub(super) last: Stamp,
+    /// The first states of other nodes before the reply, by the time up to which they had the writes of this writer.
+    early_arrivals: OrderedMap<(NodeId, u64), (Time, DocumentState)>,
+}
+
+#[derive(Clone, Debug)]
+struct Write {
+    receipt: Receipt,
+    at: Time,
+    last_arrival: Time,
+    /// The number of replicas that lack it.
+    lacking: usize,
+    /// Whether it was acknowledged after the warm-up.
+    is_measured: bool,
+    fate: Fate,
+}
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Fate {
+    /// A deletion, or a write beyond [`RECEIPTS_MAX`]: only its times count.
+    NotJudged,
+    Open,
+    Buried,
+    Superseded,
+}
+
+impl Spreading {
+    pub(super) fn new(nodes: u32, measured_from: Time) -> Self {
+        Self {
+            measured_from,
+            nodes: vec![NodeProgress::default(); nodes as usize],
+            has_writers: false,
+            documents: OrderedMap::new(),
+            unanswered: OrderedMap::new(),
+            writes: OrderedMap::new(),
+            next_number: 0,
+            puts_and_updates: 0,
+        }
+    }
+
+    /// A command that writes has reached a node.
+    pub(super) fn on_command(&mut self, node: NodeId, id: CommandId, command: &Command) {
+        let document = match command {
+            Command::PutDocument { id, .. }
+            | Command::UpdateDocument { id, .. }
+            | Command::DeleteDocument { id, .. } => Some(*id),
+            _ => None,
+        };
+        self.has_writers = true;
+        self.nodes[node.0 as usize].waiting.insert(id, document);
+    }
+
+    /// Looks at the documents that a step has changed. Returns whether the store has changed.
+    pub(super) fn on_step(
+        &mut self,
+        node: NodeId,
+        replica: &Replica,
+        now: Time,
+        findings: &mut Findings,
+    ) -> bool {
+        let store = replica.store();
+        let progress = &mut self.nodes[node.0 as usize];
+        let before = progress.arrivals.replace(store.arrivals());
+        let has_changed = before != Some(store.arrivals());
+        if !has_changed || !self.has_writers {
+            return has_changed;
+        }
+        let mut carried_out = std::mem::take(&mut progress.waiting);
+        for (held, _) in replica.held.iter().flatten() {
+            if let Some(document) = carried_out.remove(held) {
+                progress.waiting.insert(*held, document);
+            }
+        }
+        for change in store.changed_since(before.unwrap_or(0)) {
+            let Change::Document { collection, epoch, id, state } = change else { continue };
+            let key = (id, collection);
+            let seen = state.seen();
+            if let Some(last) = seen.writes().find(|stamp| stamp.writer == store.writer()) {
+                let history = self.documents.entry(key.clone()).or_default();
+                if self.puts_and_updates <= RECEIPTS_MAX {
+                    history.seen.entry((last.writer, last.time)).or_insert_with(|| seen.clone());
+                }
+                for (command, _) in
+                    carried_out.iter().filter(|(_, named)| named.is_none_or(|named| named == id))
+                {
+                    history.unanswered.insert((node, *command), WriteStep::new(now, epoch, &state, last));
+                    self.unanswered.entry((node, *command)).or_default().push(key.clone());
+                }
+            }
+            let Some(history) = self.documents.get_mut(&key) else { continue };
+            for number in history.on_change(node, &state, &seen, now) {
+                self.arrive(number, &key, &state, now, findings);
+            }
+        }
+        true
+    }
+
+    /// A command has ended. Returns its step for each document that it may have written.
+    pub(super) fn take_steps(&mut self, node: NodeId, id: CommandId) -> OrderedMap<DocumentKey, WriteStep> {
+        self.nodes[node.0 as usize].waiting.remove(&id);
+        let keys = self.unanswered.remove(&(node, id)).unwrap_or_default();
+        let take = |key: DocumentKey| {
+            let step = self.documents.get_mut(&key)?.unanswered.remove(&(node, id))?;
+            Some((key, step))
+        };
+        keys.into_iter().filter_map(take).collect()
+    }
+
+    /// Begins to follow a write. One without an acknowledgement may have vanished in a crash, so nobody waits for it.
+    pub(super) fn on_acknowledged(
+        &mut self,
+        mut receipt: Receipt,
+        content: Content<'_>,
+        step: &WriteStep,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        let key = (receipt.id, receipt.collection.clone());
+        let Stamp { time, writer } = receipt.stamp;
+        let is_buried = step.add_hidden_paths(&mut receipt, content);
+        if is_buried {
+            findings.add("buried", 1.0);
+        }
+        let is_deletion = matches!(content, Content::Deletion);
+        self.puts_and_updates += usize::from(!is_deletion);
+        let fate = match () {
+            () if is_deletion || self.puts_and_updates > RECEIPTS_MAX => Fate::NotJudged,
+            () if is_buried => Fate::Buried,
+            () => Fate::Open,
+        };
+        let others: Vec<NodeId> =
+            nodes(view).filter(|node| *node != writer.node() && !view.is_left_down(*node)).collect();
+        let number = self.next_number;
+        self.next_number += 1;
+        let is_measured = view.now() >= self.measured_from;
+        self.writes.insert(
+            number,
+            Write { receipt, at: step.at, last_arrival: step.at, lacking: others.len(), is_measured, fate },
+        );
+        if others.is_empty() {
+            self.complete(number, findings);
+        }
+        for node in others {
+            if let Some((_, (at, state))) = step.early_arrivals.range((node, time)..=(node, u64::MAX)).next()
+            {
+                self.arrive(number, &key, state, *at, findings);
+            } else {
+                self.documents.entry(key.clone()).or_default().awaited.insert(Awaited {
+                    node,
+                    writer,
+                    time,
+                    number,
+                });
+            }
+        }
+    }
+
+    /// A node has stopped, and will answer none of its commands.
+    pub(super) fn on_down(&mut self, node: NodeId) {
+        let open = self.unanswered.range((node, CommandId(0))..=(node, CommandId(u64::MAX)));
+        for id in open.map(|((_, id), _)| *id).collect::<Vec<_>>() {
+            self.take_steps(node, id);
+        }
+        let progress = &mut self.nodes[node.0 as usize];
+        progress.waiting.clear();
+        progress.arrivals = None;
+    }
+
+    pub(super) fn on_disk_replaced(&mut self, node: NodeId) {
+        self.nodes[node.0 as usize].first_on_disk = self.next_number;
+    }
+
+    /// What the writer of `stamp` had seen of a document.
+    pub(super) fn seen_by(&self, key: &DocumentKey, stamp: Stamp) -> Option<&VersionVector> {
+        self.documents.get(key)?.seen_by(stamp)
+    }
+
+    /// Censors the writes that some replica still lacks.
+    pub(super) fn censor(&self, end: Time, findings: &mut Findings) {
+        for write in self.writes.values().filter(|write| write.lacking > 0) {
+            let waited = end.since(write.at).as_millis_f64();
+            (0..write.lacking).for_each(|_| findings.unfinished("visibility_ms", waited));
+            findings.unfinished("spread_ms", waited);
+            findings.unfinished("settle_ms", waited);
+        }
+    }
+
+    /// Counts the writes that lost paths to others. `holds` says whether a store has a write, or what replaced it.
+    pub(super) fn count_replaced(
+        &self,
+        holds: impl Fn(&Store, &Receipt) -> bool,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        let stores = stores(view);
+        let mut superseded = 0;
+        let mut outdated = 0;
+        for (&number, write) in self.writes.iter().filter(|(_, write)| write.is_measured) {
+            if write.fate != Fate::Open {
+                superseded += u32::from(write.fate == Fate::Superseded);
+                continue;
+            }
+            let receipt = &write.receipt;
+            let history = self.history_of(receipt);
+            let Stamp { time, writer } = receipt.stamp;
+            let reached = || {
+                let has_reached = |node| !history.awaited.contains(&Awaited { node, writer, time, number });
+                stores.iter().filter(move |(node, _)| has_reached(*node)).map(|(_, store)| *store)
+            };
+            // The winner may have reached the loser's replica, although the loser never reached the winner's.
+            let mut states = reached().filter_map(|store| state_of(store, receipt));
+            if write.lacking > 0 && states.any(|state| history.is_superseded(receipt, state)) {
+                superseded += 1;
+            } else if let Some(store) = reached().find(|store| holds(store, receipt)) {
+                let state = state_of(store, receipt).filter(|state| state.is_alive());
+                let shown = state.map(|state| state.written_at(receipt.stamp)).unwrap_or_default();
+                outdated += u32::from(receipt.paths.iter().any(|path| !shown.contains(path)));
+            }
+        }
+        findings.add("buried", 0.0);
+        self.report("superseded", superseded, findings);
+        self.report("outdated", outdated, findings);
+    }
+
+    /// Counts the writes that vanished with disks, apart from those in `lost`. To write the document anew brings none back.
+    pub(super) fn count_destroyed(
+        &self,
+        lost: &OrderedSet<Stamp>,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        let stores = stores(view);
+        let mut destroyed = 0;
+        for (&number, Write { receipt, fate, .. }) in &self.writes {
+            let stamp = receipt.stamp;
+            let is_accounted_for = |store: &Store| {
+                let is_collection_deleted =
+                    collection_epoch(store, &receipt.collection) > Some(receipt.collection_epoch);
+                is_collection_deleted
+                    || state_of(store, receipt).is_some_and(|state| state.seen().covers(stamp))
+            };
+            if *fate == Fate::NotJudged
+                || self.history_of(receipt).deleted.covers(stamp)
+                || stores.iter().any(|(_, store)| is_accounted_for(store))
+            {
+                continue;
+            }
+            if stores.len() < self.nodes.len() {
+                // A replica that is down may have it, so the metric has no value.
+                return;
+            }
+            let is_disk_replaced = number < self.nodes[stamp.writer.node().0 as usize].first_on_disk;
+            destroyed += u32::from(is_disk_replaced && !lost.contains(&stamp));
+        }
+        self.report("destroyed", destroyed, findings);
+    }
+
+    fn arrive(
+        &mut self,
+        number: u64,
+        key: &DocumentKey,
+        state: &DocumentState,
+        at: Time,
+        findings: &mut Findings,
+    ) {
+        let write = self.writes.get_mut(&number).expect("a write is kept while a replica lacks it");
+        // Judged now, because the next write of the path would hide the conflict.
+        let is_superseded = |history: &History| history.is_superseded(&write.receipt, state);
+        if write.fate == Fate::Open && self.documents.get(key).is_some_and(is_superseded) {
+            write.fate = Fate::Superseded;
+        }
+        if at >= self.measured_from {
+            findings.sample("visibility_ms", at.since(write.at).as_millis_f64());
+        }
+        write.last_arrival = write.last_arrival.max(at);
+        write.lacking -= 1;
+        if write.lacking == 0 {
+            self.complete(number, findings);
+        }
+    }
+
+    /// All replicas have a write.
+    fn complete(&mut self, number: u64, findings: &mut Findings) {
+        let write = self.writes.get(&number).expect("a write is completed once");
+        if write.last_arrival >= self.measured_from {
+            let took = write.last_arrival.since(write.at).as_millis_f64();
+            findings.sample("spread_ms", took);
+            findings.sample("settle_ms", took);
+        }
+        if write.fate == Fate::NotJudged {
+            self.writes.remove(&number);
+        }
+    }
+
+    fn history_of(&self, receipt: &Receipt) -> &History {
+        self.documents
+            .get(&(receipt.id, receipt.collection.clone()))
+            .expect("the step of a write begins its history")
+    }
+
+    /// Sets a count, which is only a lower bound if there were too many writes to judge all.
+    fn report(&self, metric: &'static str, count: u32, findings: &mut Findings) {
+        findings.number(metric, count.into());
+        if self.puts_and_updates > RECEIPTS_MAX {
+            findings.unfinished(metric, count.into());
+        }
+    }
+}
+
+impl History {
+    /// A node has a new state of the document. Returns the numbers of the acknowledged writes that have reached it with that.
+    fn on_change(
+        &mut self,
+        node: NodeId,
+        state: &DocumentState,
+        seen: &VersionVector,
+        now: Time,
+    ) -> Vec<u64> {
+        if !state.is_alive() {
+            self.deleted.join(seen);
+        }
+        for step in self.unanswered.values_mut().filter(|step| step.last.writer.node() != node) {
+            let upto = seen.time(step.last.writer).min(step.last.time);
+            step.early_arrivals.entry((node, upto)).or_insert_with(|| (now, state.clone()));
+        }
+        let mut numbers = Vec::new();
+        for Stamp { time, writer } in seen.iter() {
+            let first = if writer.is_unlisted() { Writer::first(writer.node()) } else { writer };
+            let covered = Awaited { node, writer: first, time: 0, number: 0 }..=Awaited {
+                node,
+                writer,
+                time,
+                number: u64::MAX,
+            };
+            let arrived: Vec<Awaited> =
+                self.awaited.range(covered).filter(|write| write.time <= time).copied().collect();
+            for write in arrived {
+                self.awaited.remove(&write);
+                numbers.push(write.number);
+            }
+        }
+        numbers
+    }
+
+    fn seen_by(&self, Stamp { time, writer }: Stamp) -> Option<&VersionVector> {
+        self.seen.range((writer, time)..=(writer, u64::MAX)).next().map(|(_, seen)| seen)
+    }
+
+    /// Whether a state has merged a write, and gave one of its paths to a write that had not seen it.
+    fn is_superseded(&self, receipt: &Receipt, state: &DocumentState) -> bool {
+        let is_concurrent = |winner| self.seen_by(winner).is_some_and(|seen| !seen.covers(receipt.stamp));
+        let merged = state.seen();
+        if !merged.covers(receipt.stamp) {
+            return false;
+        }
+        if state.epoch() > receipt.epoch {
+            // A deletion, or another creation of the document.
+            return is_concurrent(state.epoch());
+        }
+        let mut winners = receipt.paths.iter().map(|path| state.written_last(path));
+        merged.latest() > receipt.stamp
+            && winners.any(|winner| winner > receipt.stamp && is_concurrent(winner))
+    }
+}
+
+impl WriteStep {
+    fn new(at: Time, collection_epoch: Stamp, state: &DocumentState, last: Stamp) -> Self {
+        Self { at, collection_epoch, state: state.clone(), last, early_arrivals: OrderedMap::new() }
+    }
+
+    /// Stands in for a step that the probe has not seen.
+    pub(super) fn at_reply(store: &Store, (id, collection): &DocumentKey, now: Time) -> Option<Self> {
+        let state = store.state(collection.as_str(), *id)?;
+        let last = Stamp { time: state.seen().time(store.writer()), writer: store.writer() };
+        Some(Self::new(now, collection_epoch(store, collection)?, state, last))
+    }
+
+    /// What is needed to look for one of its writes later.
+    pub(super) fn receipt(&self, (id, collection): DocumentKey, stamp: Stamp) -> Receipt {
+        let paths = self.state.written_at(stamp);
+        Receipt {
+            collection,
+            collection_epoch: self.collection_epoch,
+            id,
+            epoch: self.state.epoch(),
+            stamp,
+            paths,
+        }
+    }
+
+    /// Adds the paths that a write had lost by the end of its step. Returns whether it lost one to a value that was there before.
+    fn add_hidden_paths(&self, receipt: &mut Receipt, content: Content<'_>) -> bool {
+        if self.state.version() == receipt.stamp {
+            return false;
+        }
+        let mut is_buried = false;
+        for path in content.paths() {
+            let winner = self.state.written_last(&path);
+            is_buried |= winner > receipt.stamp && winner.writer != receipt.stamp.writer;
+            if winner > receipt.stamp || !self.state.is_alive() {
+                receipt.paths.push(path);
+            }
+        }
+        is_buried
+    }
+}
+
+pub(super) fn collection_epoch(store: &Store, name: &Name) -> Option<Stamp> {
+    store.collection_states().find(|(known, _)| *known == name).map(|(_, state)| state.epoch)
+}
+
+fn stores(view: WorldView<'_>) -> Vec<(NodeId, &Store)> {
+    nodes(view).filter_map(|node| Some((node, view.state(node)?.store()))).collect()
+}
+
+fn state_of<'s>(store: &'s Store, receipt: &Receipt) -> Option<&'s DocumentState> {
+    store.state(receipt.collection.as_str(), receipt.id)
+}

@@ -245,14 +245,19 @@ fn add_tables(scenario: &mut Scenario, key: Key, span: Span) {
     };
     match key {
         Key::Param(_) => add(&mut scenario.params),
-        _ => scenario.workload.0.iter_mut().for_each(|workload| add(&mut workload.command)),
+        _ => scenario.workload.groups.iter_mut().for_each(|workload| add(&mut workload.command)),
     }
 }
 
 /// The tables of a scenario from which the protocol would read this key.
 fn tables_with<'s>(scenario: &'s mut Scenario, key: Key, aliases: &Aliases) -> Vec<&'s mut Node> {
     let Key::Param(path) = key else {
-        return scenario.workload.0.iter_mut().filter_map(|workload| workload.command.as_mut()).collect();
+        return scenario
+            .workload
+            .groups
+            .iter_mut()
+            .filter_map(|workload| workload.command.as_mut())
+            .collect();
     };
     // The table of a protocol or a class replaces a shared parameter as a whole.
     let parameter = path.split('.').next().unwrap_or(path);

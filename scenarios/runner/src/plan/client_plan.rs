@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::Duration;
+use seedbed_contract::{Duration, NodeId};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Selector;
 
@@ -18,6 +18,30 @@ pub struct ClientPlan {
     pub stop: Duration,
     pub count: u64,
     pub persistence: Persistence,
+}
+
+impl ClientPlan {
+    /// Sends each command to a random one of these nodes of a cluster.
+    pub(crate) fn send_to_any_of(&mut self, serving: &[NodeId], nodes: u32) {
+        let mut serving: Vec<u32> = serving.iter().map(|node| node.0).filter(|node| *node < nodes).collect();
+        serving.sort_unstable();
+        serving.dedup();
+        // The default selects the same nodes, and keeps its draws.
+        if serving.len() == nodes as usize {
+            return;
+        }
+        // Ranges keep each draw cheap in a large cluster.
+        let ranges = serving.chunk_by(|node, next| node + 1 == *next);
+        let mut ranges: Vec<Selector> =
+            ranges.map(|range| Selector::Range(range[0], range[range.len() - 1])).collect();
+        self.to = match serving[..] {
+            // The replies will say why nobody serves.
+            [] => return,
+            [only] => Selector::Index(only),
+            _ if ranges.len() == 1 => Selector::RandomOf(1, ranges.remove(0).into()),
+            _ => Selector::RandomOf(1, Selector::Union(ranges).into()),
+        };
+    }
 }
 
 #[derive(Clone, Debug)]

@@ -70,11 +70,11 @@ impl WorkloadSpec for Workloads {
     }
 
     fn remove_clients(&mut self) {
-        self.0.clear();
+        *self = Self::default();
     }
 
     fn limit_requests(&mut self, next_limit: &mut dyn FnMut() -> u64) {
-        for group in &mut self.0 {
+        for group in &mut self.groups {
             group.count = group.count.min(next_limit());
         }
     }

@@ -52,6 +52,13 @@ impl<P: Subject> Registration<P> {
         let declared = declarations(self);
         let mut plan = prepare(scenario, &declared, files)?;
         plan.workload.fits::<P>(self.description.nature(&config), scenario.protocol.span)?;
+        for ((clients, load), names_target) in
+            plan.clients.iter_mut().zip(&loads).zip(&scenario.workload.names_target)
+        {
+            if !names_target && let Some(serving) = P::serving_nodes(&config, load, scenario.cluster.nodes) {
+                clients.send_to_any_of(&serving, scenario.cluster.nodes);
+            }
+        }
         for spec in &scenario.script.command {
             let accepted = self.description.accepts(&crate::workload::agenda::command::<P>(spec)?);
             accepted.map_err(|why| crate::workload::agenda::unknown_command(spec, &why))?;

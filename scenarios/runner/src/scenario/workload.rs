@@ -15,7 +15,7 @@ settings! {
         pub name: Option<Spanned<String>> = None, in 1..=100;
         /// The times at which clients send commands.
         pub arrivals: Arrivals, flat;
-        /// The node that each command goes to.
+        /// The node that each command goes to. Without this key, only nodes that can serve the command are drawn.
         pub to: Spanned<Selector> = Selector::Random(1).into();
         /// How long a command or reply takes between client and node.
         pub access: Option<Spanned<DistributionSpec>> = None;
@@ -48,12 +48,18 @@ const WORKLOADS_MAX: usize = 16;
 
 /// One workload, or several.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Workloads(pub(crate) Vec<Workload>);
+pub struct Workloads {
+    pub(crate) groups: Vec<Workload>,
+    /// For each, whether the scenario writes `to`. The frozen [`Workload`] cannot tell its default from `to = "random(1)"`.
+    pub(crate) names_target: Vec<bool>,
+}
+
+const TARGET_KEY: &str = "to";
 
 impl std::ops::Deref for Workloads {
     type Target = [Workload];
     fn deref(&self) -> &[Workload] {
-        &self.0
+        &self.groups
     }
 }
 
@@ -62,21 +68,36 @@ impl Setting for Workloads {
         Shape::Either(vec![Workload::shape(), Vec::<Workload>::shape()])
     }
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
+        let names_target = |node: &Node| node.table().is_some_and(|table| table.find(TARGET_KEY).is_some());
         let Value::List(all) = &node.value else {
-            return Workload::read(node, problems).map(|workload| Self(vec![workload]));
+            return Some(Self {
+                groups: vec![Workload::read(node, problems)?],
+                names_target: vec![names_target(node)],
+            });
         };
         if all.len() > WORKLOADS_MAX {
             let problem = Problem::new(node.span, format!("there are {} workloads", all.len()));
             problems.push(problem.expected(format!("at most {WORKLOADS_MAX}")));
             return None;
         }
-        Vec::read(node, problems).map(Self)
+        Some(Self {
+            groups: Vec::read(node, problems)?,
+            names_target: all.iter().map(names_target).collect(),
+        })
     }
     fn write(&self) -> Option<Value> {
-        match self.0.as_slice() {
-            [] => None,
-            [only] => only.write(),
-            _ => self.0.write(),
+        let mut written =
+            self.groups.iter().zip(&self.names_target).filter_map(|(workload, names_target)| {
+                let mut value = workload.write()?;
+                if let (Value::Table(table), false) = (&mut value, names_target) {
+                    table.remove(TARGET_KEY);
+                }
+                Some(value)
+            });
+        if self.len() > 1 {
+            Some(Value::List(written.map(Node::unwritten).collect()))
+        } else {
+            written.next()
         }
     }
 }

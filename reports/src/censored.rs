@@ -1,9 +1,10 @@
 //! Censored values, which are only lower bounds: how many a figure rests on, and the words under tables and charts.
 
 use crate::chart::grouped;
+use crate::failures::Failed;
 use crate::figures::plain;
 
-/// What follows a figure in a table or a chart if some of its values are censored.
+/// What follows a figure in a table or a chart if some of its values are censored, or missing because commands failed.
 pub(crate) const MARK: &str = "*";
 
 /// What censored values are, after their number.
@@ -18,6 +19,8 @@ pub(crate) struct Censored {
     pub(crate) count: usize,
     /// The number of all values.
     pub(crate) all: usize,
+    /// The failed commands, if they are many and the metric may lack their durations.
+    pub(crate) failed: Option<Failed>,
 }
 
 impl Censored {
@@ -25,9 +28,13 @@ impl Censored {
         self.count > 0
     }
 
+    pub(crate) fn is_marked(self) -> bool {
+        self.is_any() || self.failed.is_some()
+    }
+
     /// A figure, with the mark if it needs one.
     pub(crate) fn marked(self, figure: String) -> String {
-        if self.is_any() { figure + MARK } else { figure }
+        if self.is_marked() { figure + MARK } else { figure }
     }
 
     /// `12 of 300`.
@@ -59,8 +66,15 @@ pub(crate) fn is_much(censored: usize, all: usize) -> bool {
     censored > 0 && censored * MUCH_ONE_IN >= all
 }
 
-/// The sentences that say which of these metrics have censored values, if any has.
+/// The sentences that say which of these metrics have censored values, and how many commands failed. `None` if nothing is marked.
 pub(crate) fn note<N: AsRef<str>>(metrics: impl IntoIterator<Item = (N, Censored)>) -> Option<String> {
+    let metrics: Vec<(N, Censored)> = metrics.into_iter().collect();
+    let failed = Failed::worst(metrics.iter().filter_map(|(_, censored)| censored.failed));
+    let sentences: Vec<String> = counted(metrics).into_iter().chain(failed.map(Failed::note)).collect();
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+fn counted<N: AsRef<str>>(metrics: Vec<(N, Censored)>) -> Option<String> {
     let mut counts: Vec<String> = Vec::new();
     for (name, censored) in metrics.into_iter().filter(|(_, censored)| censored.is_any()) {
         let count = format!("{} values of {}", censored.share(), name.as_ref());

@@ -3,6 +3,7 @@
 mod extent;
 
 use crate::censored::Censored;
+use crate::failures::Failed;
 use crate::quantity::sort_naturally;
 use crate::rows::{Column, Role, Run, Value};
 use crate::stats::{self, Pool};
@@ -126,7 +127,8 @@ impl<'e> Data<'e> {
             Some((stem, figure)) if figure != "n" && self.is_sampled(stem) => stem,
             _ => column,
         };
-        let mut censored = Censored::default();
+        let failed = self.column(metric).and_then(|metric| Failed::behind(metric, self, runs));
+        let mut censored = Censored { failed, ..Censored::default() };
         let Some(samples) = self.samples.get(metric) else { return (metric, censored) };
         let own = self.values.get(metric);
         for run in runs {

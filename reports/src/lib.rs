@@ -14,6 +14,7 @@ mod checks;
 mod compare;
 mod data;
 mod error;
+mod failures;
 mod figures;
 mod folder;
 mod formula;

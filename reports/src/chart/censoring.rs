@@ -14,7 +14,7 @@ const GAP: f64 = 4.0;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Censoring {
     None,
-    /// There are some, and the statistic exists.
+    /// There are some, or many commands have failed. The statistic exists.
     Partial,
     /// They leave the statistic open, so the chart shows its lower bound.
     LowerBound,
@@ -26,7 +26,7 @@ impl Censoring {
         let mut measures = plot.along.iter().chain([&plot.measure]);
         if !pool.unfinished().is_empty() && plot.measure.center(pool).is_none() {
             Censoring::LowerBound
-        } else if measures.any(|measure| measure.censored(plot.data, &plot.terms, runs).is_any()) {
+        } else if measures.any(|measure| measure.censored(plot.data, &plot.terms, runs).is_marked()) {
             Censoring::Partial
         } else {
             Censoring::None

@@ -3,6 +3,7 @@
 use super::spoken;
 use crate::censored::Censored;
 use crate::data::Data;
+use crate::failures::Failed;
 use crate::formula::{Extent, Formula, Unit};
 use crate::rows::{Column, Role, Run, Statistic};
 use crate::stats::{Interval, Pool, mean_interval};
@@ -99,7 +100,8 @@ impl<'e> Measure<'e> {
     /// How many of the values that it is computed from are censored in some runs.
     pub(crate) fn censored(&self, data: &Data<'e>, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> Censored {
         let all = self.censored_by_metric(data, terms, runs).into_iter().map(|(_, censored)| censored);
-        all.max_by_key(|censored| censored.count).unwrap_or_default()
+        let failed = Failed::worst(all.clone().filter_map(|censored| censored.failed));
+        Censored { failed, ..all.max_by_key(|censored| censored.count).unwrap_or_default() }
     }
 
     /// The label of its axis: the one that a chart has, or else its name, and the unit.

@@ -43,6 +43,8 @@ pub(super) struct ReplicaTables {
     commands: OrderedMap<(NodeId, CommandId), OpenCommand>,
     /// The acknowledged writes that each node lacks.
     lacking: OrderedMap<(NodeId, Key), Vec<Stamp>>,
+    /// The event of each node that has not read its disk yet. It belongs to the same moment as the states from there.
+    starting: OrderedMap<NodeId, &'static str>,
     left_down: OrderedSet<NodeId>,
 }
 
@@ -103,7 +105,7 @@ impl RawWriter<Replica> for ReplicaTables {
                 if view.lost_data(node) {
                     now.event(Some(node), "disk-replaced", rows);
                 }
-                now.event(Some(node), if life.0 == 0 { "start" } else { "restart" }, rows);
+                self.starting.insert(node, if life.0 == 0 { "start" } else { "restart" });
             }
             Observation::Down { node } => {
                 now.event(Some(node), "down", rows);
@@ -124,6 +126,9 @@ impl RawWriter<Replica> for ReplicaTables {
         let now = self.next_moment(view);
         match event {
             RunEvent::Stepped { node } => {
+                if let Some(kind) = self.starting.remove(&node) {
+                    now.event(Some(node), kind, rows);
+                }
                 if let Some(replica) = view.state(node) {
                     self.write_changes(now, node, replica.store(), rows);
                 }

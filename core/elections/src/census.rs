@@ -3,7 +3,7 @@
 //! Each node reports its new leader. If the probe looked at all nodes each time, an election would take quadratic time. So a census
 //! looks only at the nodes that may have changed.
 
-use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{NodeId, View};
 
 use super::Elector;
@@ -30,6 +30,8 @@ pub(super) struct Census {
     terms: OrderedMap<NodeId, u64>,
     /// How many nodes each leader reaches.
     reached: OrderedMap<Leader, usize>,
+    /// The nodes that some node has named as its leader.
+    followed: OrderedSet<NodeId>,
     /// The ends of one link that was found to be cut.
     cut: Option<[NodeId; 2]>,
 }
@@ -49,6 +51,7 @@ impl Census {
             outdated: (0..).map(NodeId).take(nodes).collect(),
             terms: OrderedMap::new(),
             reached: OrderedMap::new(),
+            followed: OrderedSet::new(),
             cut: None,
         }
     }
@@ -61,6 +64,14 @@ impl Census {
         {
             self.outdated.push(node);
         }
+    }
+
+    /// A node is paused or has resumed, which also decides whether it reaches its followers.
+    pub(super) fn outdate_with_followers(&mut self, node: NodeId) {
+        if self.followed.contains(&node) {
+            *self = Self::new(self.nodes.len());
+        }
+        self.outdate(node);
     }
 
     /// The present claimants, in ascending order. The links must be those of all earlier calls, or all be healed.
@@ -88,7 +99,12 @@ impl Census {
         let mut leader = state
             .and_then(|state| Some((state.leader()?, state.term())))
             .filter(|(leader, _)| leader.0 < view.nodes());
-        if let Some((unreachable, _)) = leader.take_if(|(leader, _)| !is_linked(view, *leader, node)) {
+        if let Some((leader, _)) = leader {
+            self.followed.insert(leader);
+        }
+        if let Some((unreachable, _)) = leader.take_if(|(leader, _)| !is_linked(view, *leader, node))
+            && !view.is_frozen(node)
+        {
             self.cut = Some([unreachable, node]);
         }
         let before =

@@ -16,7 +16,9 @@ mod census;
 mod detection;
 mod probe;
 pub mod raft;
+mod raw;
 pub mod ring;
+mod stretches;
 pub mod swim;
 #[cfg(test)]
 pub(crate) mod testing;
@@ -25,7 +27,7 @@ mod voters;
 
 use seedbed_contract::choice;
 use seedbed_contract::settings;
-use seedbed_contract::{Answer, Duration, Metric, NodeId, Protocol, Time};
+use seedbed_contract::{Answer, Duration, Metric, NodeId, Protocol, Time, UnusedKey};
 use serde::{Deserialize, Serialize};
 
 pub use probe::{CONDITIONS, ElectionProbe, METRICS, PROMISES, TERM_PROMISES};
@@ -93,6 +95,14 @@ impl Reply {
         match self {
             Self::Leader(Some(_)) | Self::Campaigning(true) => Answer::Done,
             Self::Leader(None) | Self::Campaigning(false) => Answer::Failed,
+        }
+    }
+
+    fn failure_reason(self) -> Option<String> {
+        match self {
+            Self::Leader(None) => Some("the node knows no leader".into()),
+            Self::Campaigning(false) => Some("the node may not campaign now".into()),
+            Self::Leader(Some(_)) | Self::Campaigning(true) => None,
         }
     }
 }
@@ -179,6 +189,11 @@ fn leader_fact(elector: &impl Elector) -> (&'static str, String) {
 /// The metrics of all elections, and one for each kind of message of this one.
 fn metrics_of<E: Elector>() -> Vec<Metric> {
     METRICS.iter().copied().chain(E::KINDS.iter().map(|kind| kind.metric)).collect()
+}
+
+/// No protocol of this crate uses an overlay.
+fn unused_overlay() -> UnusedKey {
+    UnusedKey::new("overlay", "the protocol never asks for its neighbours")
 }
 
 /// A kind of message, with the metric that counts it.

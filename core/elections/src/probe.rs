@@ -1,22 +1,23 @@
 //! The probe for all elections. It measures time without a leader and the cost in messages, and checks the
 //! safety properties.
 //!
-//! A leader *reaches* a node that follows it in the same term, if the links between them are open both ways.
-//! The *effective leader* is a live leader that reaches a majority of all nodes, itself included. Any time
-//! without one counts as unavailable, from the start of the run on. Such an interval is a *failover* if a crash
-//! or a link failure begins it. Time in which two nodes believe that they lead counts as split-brain, whatever
-//! their terms.
+//! A leader *reaches* a node that follows it in the same term, if messages pass between them both ways: neither is paused, and
+//! no link is cut or loses everything. Partial loss and slow links do not count. The *effective leader* is a live leader that
+//! reaches a majority of all nodes, itself included. Any time without one counts as unavailable, from the start of the run on.
+//! Such an interval is a *failover* if a crash, a pause or a link failure begins it. Time in which two nodes believe that they
+//! lead counts as split-brain, whatever their terms.
 
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    ActiveFault, Check, Duration, FaultKind, Findings, Metric, NodeId, Observation, Probe, Stopwatch, Time,
-    View, all_follow_one_liar, unknown_condition,
+    ActiveFault, Check, Duration, FaultKind, Findings, Metric, NodeId, Observation, Probe, RunEvent,
+    Stopwatch, Time, View, all_follow_one_liar, unknown_condition,
 };
 
 use super::census::{self, Census, Claimant};
+use super::stretches::Stretches;
 use super::trial::{Leader, Trial};
 use super::{Class, Command, Elector, Notice};
 
@@ -29,19 +30,25 @@ pub const METRICS: &[Metric] = &[
     Metric::samples(
         "unavailable_ms",
         "ms",
-        "each interval without a leader that reaches a majority, the one before the first leader included",
+        "each interval without a leader that reaches a majority, the one before the first leader included; partial loss \
+         and slow links do not count",
     ),
     Metric::total(
         "unavailable_total_ms",
         "ms",
-        "total time without a leader that reaches a majority, the time before the first leader included",
+        "total time without a leader that reaches a majority, the time before the first leader included; partial loss \
+         and slow links do not count",
     ),
     Metric::samples(
         "failover_ms",
         "ms",
-        "each interval without a leader that reaches a majority, if a crash or a link failure began it",
+        "each interval without a leader that reaches a majority, if a crash, a pause, a cut or total loss began it",
     ),
-    Metric::samples("election_ms", "ms", "from the crash of a leader until the next node becomes leader"),
+    Metric::samples(
+        "election_ms",
+        "ms",
+        "from the crash of a leader until the next node becomes leader, unless another leader takes its place",
+    ),
     Metric::number("first_leader_ms", "ms", "time until the first leader reaches a majority"),
     Metric::samples(
         "split_brain_ms",
@@ -104,6 +111,10 @@ pub const CONDITIONS: &[Check] = &[
     ),
 ];
 
+/// The metrics that are wrong if a pause goes unseen.
+const METRICS_OF_REACH: [&str; 6] =
+    ["unavailable_ms", "unavailable_total_ms", "failover_ms", "first_leader_ms", "outcome", "settled_ms"];
+
 /// The new leaders that one fault can explain.
 const SUCCESSORS_MAX: u32 = 5;
 
@@ -126,9 +137,14 @@ pub struct ElectionProbe<P> {
     successors: u32,
     /// Those of them that no lasting fault explains. A slow link or a hanging disk may depose any number of leaders.
     unexplained: u32,
-    /// The node that last became leader.
-    newest: Option<NodeId>,
-    /// Runs since that node crashed while it led.
+    leases: u64,
+    /// The messages with a term whose sender had sent a term before.
+    repeated_terms: u64,
+    /// Whether the probe gets [`RunEvent`]s.
+    sees_pauses: bool,
+    /// Whether followers have left an effective leader that had a slow or lossy link.
+    has_lost_degraded_leader: bool,
+    /// Runs since a leader crashed, while no other one is effective.
     election: Stopwatch<()>,
     leader_of: OrderedMap<u64, NodeId>,
     vote_of: OrderedMap<(NodeId, u64), NodeId>,
@@ -157,13 +173,6 @@ struct NodeRecord {
     campaigned: Option<Time>,
 }
 
-/// The intervals in which a condition holds.
-#[derive(Clone, Debug)]
-struct Stretches {
-    stopwatch: Stopwatch<()>,
-    total_ms: f64,
-}
-
 impl<P: Elector> Probe<P> for ElectionProbe<P> {
     fn memory(&self, mut hasher: &mut dyn Hasher) {
         (&self.leader_of, &self.vote_of).hash(&mut hasher);
@@ -182,7 +191,10 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             leaderships: 0,
             successors: 0,
             unexplained: 0,
-            newest: None,
+            leases: 0,
+            repeated_terms: 0,
+            sees_pauses: false,
+            has_lost_degraded_leader: false,
             election: Stopwatch::new("election_ms"),
             leader_of: OrderedMap::new(),
             vote_of: OrderedMap::new(),
@@ -217,8 +229,6 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
         if matches!(what, Observation::Up { .. } | Observation::Down { .. } | Observation::Links) {
             (self.successors, self.unexplained) = (0, 0);
         }
-        let may_depose =
-            self.effective.is_some() && matches!(what, Observation::Down { .. } | Observation::Links);
         match what {
             Observation::Sent { from, to, message } if from != to => {
                 self.count(from, to, message, view, findings);
@@ -228,37 +238,82 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
                 if self.unexplained > 0 && !view.faults().iter().all(is_crash_or_cut) {
                     self.unexplained = 0;
                 }
+                let before = self.effective;
                 self.look(node, view, findings);
+                if let Some((leader, _)) = before
+                    && self.effective != before
+                    && !self.has_lost_degraded_leader
+                {
+                    self.has_lost_degraded_leader = has_degraded_link(leader, view);
+                }
             }
             Observation::Up { node, .. } => {
                 self.told(node);
                 self.look(node, view, findings);
             }
             Observation::Down { node } => {
+                // A crash also ends a pause.
+                if let Some(census) = &mut self.census {
+                    census.outdate_with_followers(node);
+                }
                 let led = self.nodes.get(node.0 as usize).is_some_and(|watched| watched.state == LEADER);
-                if led && self.newest == Some(node) {
+                if led {
                     self.election.begin((), view.now(), findings);
                 }
                 self.look(node, view, findings);
+                self.note_failure(view.now(), findings);
             }
             Observation::Command { node, command: Command::Campaign, .. } => self.told(node),
             Observation::Links => {
                 let (cut, before) = (view.now(), self.effective);
                 self.trial.get_or_insert(Trial { cut, before, changes: Vec::new(), is_over: false });
                 self.find_leader(view, findings);
+                self.note_failure(cut, findings);
             }
-            Observation::Healed => self.judge(view.now(), findings),
+            Observation::Healed => {
+                self.judge(view.now(), findings);
+                // Healing opens the links without an event of its own.
+                self.find_leader(view, findings);
+            }
             Observation::End => self.finish(view, findings),
             Observation::Sent { .. } | Observation::Command { .. } | Observation::Reply { .. } => {}
         }
-        if may_depose && self.effective.is_none() {
-            self.failover.mark(true, view.now(), findings);
+    }
+
+    #[inline]
+    fn on_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        match event {
+            RunEvent::Began { .. } => self.sees_pauses = true,
+            RunEvent::Paused { node } | RunEvent::Resumed { node } => {
+                self.paused_or_resumed(node, view, findings)
+            }
+            _ => {}
         }
     }
 
     fn not_judged(&self, check: &str, _: &dyn View<P>) -> Option<String> {
-        let needs_leader = matches!(check, "one-leader-per-term" | "no-two-leases");
-        (needs_leader && self.leaderships == 0).then(|| "no node became leader".into())
+        let (cases, missing) = self.cases_and_reason(check)?;
+        (cases == 0).then(|| missing.into())
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        match check {
+            // Both fail without a leader, so each run is a case.
+            "one-leader" | "majority-led" => Some(1),
+            _ => self.cases_and_reason(check).map(|(cases, _)| cases),
+        }
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let warning = if !self.sees_pauses {
+            "the time without a leader was not measured: the probe around `ElectionProbe` must pass on `on_event`"
+        } else if self.has_lost_degraded_leader {
+            "a leader with slow or partly lossy links was deposed: `unavailable_ms` and `failover_ms` do not count \
+             the time until its followers gave it up"
+        } else {
+            return Vec::new();
+        };
+        vec![warning.into()]
     }
 
     fn holds(&self, condition: &str, view: &dyn View<P>) -> bool {
@@ -303,6 +358,38 @@ impl<P: Elector> ElectionProbe<P> {
         self.effective
     }
 
+    /// How often a check could have failed, and what was missing if it never could.
+    fn cases_and_reason(&self, check: &str) -> Option<(u64, &'static str)> {
+        const NO_LEADER: &str = "no node became leader";
+        Some(match check {
+            "bounded-messages" => (self.campaigns + self.polls + self.asks, "no node has campaigned"),
+            "one-leader-per-term" | "settles" | "steady" => (self.leaderships, NO_LEADER),
+            "one-vote-per-term" => (self.vote_of.len() as u64, "no node has sent a vote or asked for one"),
+            "terms-never-go-back" => (self.repeated_terms, "no node has sent its term twice"),
+            "no-two-leases" if self.leaderships == 0 => (self.leases, NO_LEADER),
+            "no-two-leases" => (self.leases, "no leader got a lease, which needs `lease = true`"),
+            _ => return None,
+        })
+    }
+
+    #[cold]
+    fn paused_or_resumed(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
+        if let Some(census) = &mut self.census {
+            census.outdate_with_followers(node);
+        }
+        self.find_leader(view, findings);
+        if view.is_frozen(node) {
+            self.note_failure(view.now(), findings);
+        }
+    }
+
+    /// A node or a link has failed. If that has cost the effective leader, a failover begins.
+    fn note_failure(&mut self, now: Time, findings: &mut Findings) {
+        if self.first_leader.is_some() && self.unavailable.began() == Some(now) {
+            self.failover.mark(true, now, findings);
+        }
+    }
+
     fn count(
         &mut self,
         from: NodeId,
@@ -316,6 +403,7 @@ impl<P: Elector> ElectionProbe<P> {
         if let Some(term) = P::spoken_term(message)
             && let Some(watched) = self.nodes.get_mut(from.0 as usize)
         {
+            self.repeated_terms += u64::from(watched.term > 0);
             if term < watched.term {
                 let before = watched.term;
                 let text = || format!("{from} sends term {term} after term {before}");
@@ -359,7 +447,6 @@ impl<P: Elector> ElectionProbe<P> {
                 self.leaderships += 1;
                 self.successors += 1;
                 self.unexplained += 1;
-                self.newest = Some(node);
                 self.election.end(&(), view.now(), findings);
                 if term > 0
                     && let Some(first) = self.leader_of.insert(term, node)
@@ -368,7 +455,10 @@ impl<P: Elector> ElectionProbe<P> {
                     findings.violation("one-leader-per-term", view.now(), text);
                 }
             }
-            Notice::Leased { .. } => check_leases(node, view, findings),
+            Notice::Leased { .. } => {
+                self.leases += 1;
+                check_leases(node, view, findings);
+            }
             Notice::Following { .. } | Notice::SteppedDown { .. } => {}
         }
     }
@@ -429,12 +519,16 @@ impl<P: Elector> ElectionProbe<P> {
         if effective.is_some() {
             self.first_leader.get_or_insert(now);
             self.failover.mark(false, now, findings);
+            // After a split brain, the other leader continues, and nobody waits for an election.
+            self.election.cancel(&(), findings);
+        } else {
+            self.failover.continue_last(now, findings);
         }
         self.unavailable.mark(effective.is_none(), now, findings);
         if effective != self.effective {
             self.effective = effective;
             if let Some(trial) = self.trial.as_mut().filter(|trial| !trial.is_over) {
-                trial.changes.push((now, effective));
+                trial.change(now, effective);
             }
         }
     }
@@ -442,10 +536,10 @@ impl<P: Elector> ElectionProbe<P> {
     /// Reports how the first link failure ended. Does so once, at healing or at the end of the run.
     fn judge(&mut self, now: Time, findings: &mut Findings) {
         if let Some(trial) = self.trial.as_mut().filter(|trial| !trial.is_over) {
-            trial.is_over = true;
+            trial.end(now);
             findings.word("outcome", trial.outcome(now));
             let last = trial.changes.last().map_or(trial.cut, |&(at, _)| at);
-            match self.effective {
+            match trial.leader() {
                 Some(_) if trial.is_settled(now) => {
                     findings.number("settled_ms", last.since(trial.cut).as_millis_f64())
                 }
@@ -464,10 +558,6 @@ impl<P: Elector> ElectionProbe<P> {
         }
         self.unavailable.cut_off(now, findings);
         self.failover.cut_off(now, findings);
-        // After a split brain, the other leader continues, and nobody waits for an election.
-        if self.effective.is_some() {
-            self.election.cancel(&(), findings);
-        }
         self.election.give_up_all(now, findings);
         self.split_brain.cut_off(now, findings);
         findings.number("unavailable_total_ms", self.unavailable.total_ms);
@@ -483,31 +573,27 @@ impl<P: Elector> ElectionProbe<P> {
         for (kind, &count) in P::KINDS.iter().zip(&self.sent) {
             findings.number(kind.metric.name, count as f64);
         }
+        if !self.sees_pauses {
+            for metric in METRICS_OF_REACH {
+                findings.numbers.remove(metric);
+                findings.words.remove(metric);
+                findings.samples.remove(metric);
+                findings.unfinished.remove(metric);
+            }
+        }
     }
 }
 
-impl Stretches {
-    fn new(metric: &'static str) -> Self {
-        Self { stopwatch: Stopwatch::new(metric), total_ms: 0.0 }
-    }
-
-    fn mark(&mut self, holds: bool, now: Time, findings: &mut Findings) {
-        if holds {
-            self.stopwatch.begin((), now, findings);
-        } else if self.stopwatch.began(&()) == Some(now) {
-            self.stopwatch.cancel(&(), findings);
-        } else if let Some(length) = self.stopwatch.end(&(), now, findings) {
-            self.total_ms += length.as_millis_f64();
+/// Whether the node has a link that is slow or lossy, but still delivers.
+fn has_degraded_link<P: Elector>(node: NodeId, view: &dyn View<P>) -> bool {
+    let reaches_any =
+        |others: &[NodeId]| others.iter().any(|other| *other != node && is_linked(view, node, *other));
+    view.faults().iter().any(|fault| match fault {
+        ActiveFault::Links { kind: FaultKind::Lossy | FaultKind::Slow, from, to } => {
+            from.contains(&node) && reaches_any(to) || to.contains(&node) && reaches_any(from)
         }
-    }
-
-    /// The run is over, and nobody knows how long the interval would have been.
-    fn cut_off(&mut self, now: Time, findings: &mut Findings) {
-        if let Some(since) = self.stopwatch.began(&()) {
-            self.total_ms += now.since(since).as_millis_f64();
-            self.stopwatch.give_up(&(), now, findings);
-        }
-    }
+        _ => false,
+    })
 }
 
 fn live<P: Elector>(view: &dyn View<P>) -> impl Iterator<Item = (NodeId, &P)> {
@@ -533,15 +619,17 @@ fn follows<P: Elector>((leader, leading): (NodeId, &P), (_, following): (NodeId,
     following.leader() == Some(leader) && following.term() == leading.term()
 }
 
+/// Whether two nodes can exchange messages. A paused node does not even reach itself.
 pub(super) fn is_linked<P: Elector>(view: &dyn View<P>, one: NodeId, other: NodeId) -> bool {
-    one == other || view.linked(one, other) && view.linked(other, one)
+    if one == other { !view.is_frozen(one) } else { view.delivers(one, other) && view.delivers(other, one) }
 }
 
 fn has_one_leader<P: Elector>(view: &dyn View<P>) -> bool {
     let mut leaders = live(view).filter(|(_, state)| state.leads());
     match (leaders.next(), leaders.next()) {
         (Some(leader), None) => {
-            live(view).all(|other| !is_linked(view, leader.0, other.0) || follows(leader, other))
+            !view.is_frozen(leader.0)
+                && live(view).all(|other| !is_linked(view, leader.0, other.0) || follows(leader, other))
         }
         (None, _) => all_follow_one_liar(view, P::leader),
         (Some(_), Some(_)) => false,

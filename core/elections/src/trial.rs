@@ -15,6 +15,25 @@ pub(super) struct Trial {
 }
 
 impl Trial {
+    /// Notes the effective leader. Of several in one instant, only the last one counts.
+    pub(super) fn change(&mut self, now: Time, leader: Option<Leader>) {
+        self.changes.pop_if(|(at, _)| *at == now);
+        if self.leader() != leader {
+            self.changes.push((now, leader));
+        }
+    }
+
+    /// Healing restarts and resumes nodes before the probe hears of it. What that changes is no part of the trial.
+    pub(super) fn end(&mut self, now: Time) {
+        self.changes.pop_if(|(at, _)| *at == now);
+        self.is_over = true;
+    }
+
+    /// The effective leader after the last change.
+    pub(super) fn leader(&self) -> Option<Leader> {
+        self.changes.last().map_or(self.before, |&(_, leader)| leader)
+    }
+
     /// Whether nothing has changed in the second half of the time.
     pub(super) fn is_settled(&self, end: Time) -> bool {
         self.changes.last().is_none_or(|(at, _)| at.0 <= self.cut.0.midpoint(end.0))

@@ -5,7 +5,7 @@ use seedbed_contract::settings;
 use seedbed_contract::{Dice, Turn};
 use seedbed_core_log::{self as replication, Command, MachineSubject, Outcome};
 
-use super::{Answer, Directory, Entry, Query, load};
+use super::{AccessError, Answer, Directory, Entry, Query, load};
 
 settings! {
     /// Parameters of the service that keeps users.
@@ -53,7 +53,8 @@ impl MachineSubject for Directory {
         Some(error.to_string())
     }
 
+    /// That a user exists, or does not, is an answer, like a conflict or an absent key in `kv`.
     fn is_failure(answer: &Answer) -> bool {
-        matches!(answer, Answer::Refused(_))
+        matches!(answer, Answer::Refused(error) if !matches!(error, AccessError::Exists | AccessError::NoUser))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use seedbed_contract::{
-    CommandId, Duration, EffectOf, Findings, Life, NodeId, Observation, Probe, Subject, View,
+    CommandId, Duration, EffectOf, Findings, Life, NodeId, Observation, Probe, RunEvent, Subject, View,
 };
 use seedbed_core_elections::{Command, ElectionProbe, Elector};
 use seedbed_sim::fault::Action;
@@ -38,6 +38,7 @@ impl<P: Subjected> Bench<P> {
         let probe = P::Probe::new(&*config, setup.nodes);
         let mut world = World::new(config, setup, JobRunner::registered());
         let mut eyes = Eyes { probe, findings: Findings::default(), reports_steps: false };
+        eyes.tell(&world, RunEvent::Began { measured_from: world.now() });
         world.start(&mut eyes);
         Self { world, eyes }
     }
@@ -95,6 +96,10 @@ impl<P: Subjected> Bench<P> {
 }
 
 impl<P: Subjected> Eyes<P> {
+    fn tell(&mut self, world: &World<P>, event: RunEvent<'_, P>) {
+        self.probe.on_event(event, world, &mut self.findings);
+    }
+
     fn show(&mut self, world: &World<P>, what: Observation<'_, P>) {
         self.probe.observe(what, world, &mut self.findings);
     }
@@ -122,8 +127,13 @@ impl<P: Subjected> Watch<P> for Eyes<P> {
         self.show(world, Observation::Down { node });
     }
     fn fault(&mut self, world: &World<P>, action: &Action) {
-        if matches!(action, Action::Disturb { how: Disturbance::Cut, .. } | Action::Calm { .. }) {
-            self.show(world, Observation::Links);
+        match *action {
+            Action::Disturb { how: Disturbance::Cut, .. } | Action::Calm { .. } => {
+                self.show(world, Observation::Links)
+            }
+            Action::Pause { node } => self.tell(world, RunEvent::Paused { node }),
+            Action::Resume { node } => self.tell(world, RunEvent::Resumed { node }),
+            _ => {}
         }
     }
 }

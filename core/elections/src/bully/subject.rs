@@ -1,11 +1,13 @@
 //! The bully algorithm as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn};
+use seedbed_contract::raw::RawWriter;
+use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey};
 
 use super::{Bully, Config, Message, Parameters, Phase};
+use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, leader_fact,
-    metrics_of,
+    metrics_of, unused_overlay,
 };
 
 impl Subject for Bully {
@@ -19,8 +21,16 @@ impl Subject for Bully {
         Config::new(parameters, nodes)
     }
 
+    fn unused_keys(_: &Parameters, _: u32) -> Vec<UnusedKey> {
+        vec![unused_overlay()]
+    }
+
     fn metrics() -> Vec<Metric> {
         metrics_of::<Self>()
+    }
+
+    fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {
+        Some(Box::new(ElectionWriter::new(nodes)))
     }
 
     fn checks() -> Vec<Check> {
@@ -58,6 +68,10 @@ impl Subject for Bully {
 
     fn command(load: &Load, _: Turn, _: &mut Dice<'_>) -> Option<Command> {
         Some(load.command())
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        reply.failure_reason()
     }
 
     fn answer(reply: &Reply) -> Answer {

@@ -1,11 +1,15 @@
 //! Raft's election as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Time, Turn};
+use seedbed_contract::raw::RawWriter;
+use seedbed_contract::{
+    Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Time, Turn, UnusedKey,
+};
 
 use super::{Config, Message, Parameters, Raft, Role};
+use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, TERM_PROMISES,
-    leader_fact, metrics_of,
+    leader_fact, metrics_of, unused_overlay,
 };
 
 impl Subject for Raft {
@@ -19,8 +23,20 @@ impl Subject for Raft {
         Config::new(parameters, nodes)
     }
 
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let mut keys = vec![unused_overlay()];
+        if !parameters.lease {
+            keys.push(UnusedKey::new("params.drift_ppm", "only `lease = true` reads it"));
+        }
+        keys
+    }
+
     fn metrics() -> Vec<Metric> {
         metrics_of::<Self>()
+    }
+
+    fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {
+        Some(Box::new(ElectionWriter::new(nodes)))
     }
 
     fn checks() -> Vec<Check> {
@@ -57,6 +73,10 @@ impl Subject for Raft {
 
     fn command(load: &Load, _: Turn, _: &mut Dice<'_>) -> Option<Command> {
         Some(load.command())
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        reply.failure_reason()
     }
 
     fn answer(reply: &Reply) -> Answer {

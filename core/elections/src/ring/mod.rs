@@ -22,6 +22,7 @@
 //! counts as down.
 
 mod parameters;
+mod raw;
 mod subject;
 #[cfg(test)]
 mod tests;

@@ -1,11 +1,14 @@
 //! The ring election as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn};
+use seedbed_contract::raw::RawWriter;
+use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey};
 
-use super::{Config, Leg, Message, Parameters, Phase, Ring};
+use super::raw::RingWriter;
+use super::{Config, Leg, Message, Order, Parameters, Phase, Ring};
+use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, leader_fact,
-    metrics_of,
+    metrics_of, unused_overlay,
 };
 
 impl Subject for Ring {
@@ -23,8 +26,20 @@ impl Subject for Ring {
         config.of_run(seed)
     }
 
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let mut keys = vec![unused_overlay()];
+        if parameters.order != Order::Random {
+            keys.push(UnusedKey::new("params.ring_seed", "only `order = \"random\"` reads it"));
+        }
+        keys
+    }
+
     fn metrics() -> Vec<Metric> {
         metrics_of::<Self>()
+    }
+
+    fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {
+        Some(Box::new(RingWriter(ElectionWriter::new(nodes))))
     }
 
     fn checks() -> Vec<Check> {
@@ -61,6 +76,10 @@ impl Subject for Ring {
 
     fn command(load: &Load, _: Turn, _: &mut Dice<'_>) -> Option<Command> {
         Some(load.command())
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        reply.failure_reason()
     }
 
     fn answer(reply: &Reply) -> Answer {

@@ -16,19 +16,19 @@ pub(super) const METRICS: &[Metric] = &[
         "ms",
         "from the crash of a node until all that have been up since then take it for dead",
     ),
-    Metric::number(
+    Metric::total(
         "false_positives",
         "",
         "how often a node took another one for dead that was up and answered pings in time",
     ),
-    Metric::number(
+    Metric::total(
         "slow_positives",
         "",
         "how often a node took another one for dead that was up, but was paused, slow or out of reach",
     ),
-    Metric::number("refutations", "", "how often a node refuted that it was suspected or dead"),
-    Metric::number("node_messages", "1/s", "messages that each node sends per second"),
-    Metric::number("node_bytes", "B/s", "bytes that each node sends per second"),
+    Metric::total("refutations", "", "how often a node refuted that it was suspected or dead"),
+    Metric::number("node_messages", "1/s", "messages that each node sends per second in which it is up"),
+    Metric::number("node_bytes", "B/s", "bytes that each node sends per second in which it is up"),
 ];
 
 pub(super) const CHECKS: &[Check] = &[
@@ -63,6 +63,10 @@ pub struct SwimProbe {
     /// The receiver and time of each ping that has no answer yet, by its sender and number.
     pings: OrderedMap<(NodeId, u32), (NodeId, Time)>,
     sent: (u64, u64),
+    /// The pieces of news in all messages.
+    news: u64,
+    /// The time that nodes have been down, without that of those that still are.
+    downtime_s: f64,
 }
 
 /// A node as the others see it.
@@ -96,8 +100,8 @@ struct Waits {
     dissemination: Stopwatch<NodeId>,
     /// Whether there was a crash to be found.
     has_begun: bool,
-    /// Whether all nodes have found some crash.
-    has_ended: bool,
+    /// The crashes that all nodes have found.
+    found: u64,
 }
 
 const DOWN: &str = "down";
@@ -117,10 +121,12 @@ impl Probe<Swim> for SwimProbe {
                 detection: Stopwatch::new("detection_ms"),
                 dissemination: Stopwatch::new("dissemination_ms"),
                 has_begun: false,
-                has_ended: false,
+                found: 0,
             },
             pings: OrderedMap::new(),
             sent: (0, 0),
+            news: 0,
+            downtime_s: 0.0,
         }
     }
 
@@ -155,8 +161,24 @@ impl Probe<Swim> for SwimProbe {
     }
 
     fn not_judged(&self, check: &str, _: &dyn View<Swim>) -> Option<String> {
-        (check == "crashes-are-found" && self.waits.has_begun && !self.waits.has_ended)
-            .then(|| "no crash lasted until all nodes had found it, or had to".into())
+        let reason = match check {
+            "crashes-are-found" if self.waits.has_begun => {
+                "no crash lasted until all nodes had found it, or had to"
+            }
+            "crashes-are-found" => "there was no crash to find",
+            _ => "no message has carried news",
+        };
+        (self.cases(check) == Some(0)).then(|| reason.into())
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        match check {
+            "crashes-are-found" => Some(self.waits.found),
+            "incarnations-are-own" => Some(self.news),
+            // A node can suspect another one in any run.
+            "members-known" => Some(1),
+            _ => None,
+        }
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Swim>) -> bool {
@@ -210,6 +232,7 @@ impl SwimProbe {
             }
             Body::PingFor { .. } | Body::Nack { .. } | Body::Gossip => {}
         }
+        self.news += message.news.len() as u64;
         for News { about, incarnation, .. } in &message.news {
             if self.nodes.get(about.0 as usize).is_some_and(|about| about.incarnation < *incarnation)
                 && !view.is_byzantine(*about)
@@ -274,7 +297,9 @@ impl SwimProbe {
         {
             // Somebody pings it about once an interval: a longer silence is its own.
             let is_silent = watched.asked.is_some_and(|asked| now.since(asked) > self.interval * 2);
-            let is_slow = watched.was_late || is_silent;
+            // It may answer each ping at once, over a link that loses the answers.
+            let is_in_reach = view.delivers(node, about) && view.delivers(about, node);
+            let is_slow = watched.was_late || is_silent || !is_in_reach;
             findings.add(if is_slow { "slow_positives" } else { "false_positives" }, 1.0);
         }
     }
@@ -341,6 +366,9 @@ impl SwimProbe {
             && watched.state != state
         {
             findings.span(node, watched.state, watched.since, view.now());
+            if watched.state == DOWN {
+                self.downtime_s += view.now().since(watched.since).as_secs_f64();
+            }
             (watched.state, watched.since) = (state, view.now());
         }
     }
@@ -354,11 +382,11 @@ impl SwimProbe {
         ["false_positives", "slow_positives", "refutations"]
             .into_iter()
             .for_each(|name| findings.add(name, 0.0));
-        let node_seconds = now.since(Time::ZERO).as_secs_f64() * self.nodes.len() as f64;
-        if node_seconds > 0.0 {
-            findings.number("node_messages", self.sent.0 as f64 / node_seconds);
-            findings.number("node_bytes", self.sent.1 as f64 / node_seconds);
-        }
+        let counted_until = |watched: &Watched| if watched.state == DOWN { watched.since } else { now };
+        let seconds = self.nodes.iter().map(|watched| counted_until(watched).since(Time::ZERO).as_secs_f64());
+        let node_seconds = seconds.sum::<f64>() - self.downtime_s;
+        findings.ratio("node_messages", self.sent.0 as f64, node_seconds);
+        findings.ratio("node_bytes", self.sent.1 as f64, node_seconds);
     }
 }
 
@@ -377,7 +405,7 @@ impl Waits {
             self.dissemination.give_up(&crashed, now, findings);
         } else {
             self.dissemination.end(&crashed, now, findings);
-            self.has_ended = true;
+            self.found += 1;
         }
     }
 }

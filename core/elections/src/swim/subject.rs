@@ -1,9 +1,10 @@
 //! SWIM as a subject of experiments.
 
-use seedbed_contract::{Check, Dice, FaultKind, Metric, Subject, Turn};
+use seedbed_contract::{Check, Dice, FaultKind, Metric, Subject, Turn, UnusedKey};
 
 use super::probe::{CHECKS, CONDITIONS, METRICS};
 use super::{Command, Config, Parameters, Standing, Swim, SwimProbe};
+use crate::unused_overlay;
 
 impl Subject for Swim {
     type Settings = Parameters;
@@ -14,6 +15,21 @@ impl Subject for Swim {
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         Config::new(parameters, nodes)
+    }
+
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        let mut keys = vec![unused_overlay()];
+        if !parameters.awareness {
+            keys.push(UnusedKey::new("params.awareness_max", "only `awareness = true` reads it"));
+        }
+        if !parameters.dogpile {
+            keys.push(UnusedKey::new("params.suspicion_max", "only `dogpile = true` reads it"));
+            keys.push(UnusedKey::new("params.confirmations", "only `dogpile = true` reads it"));
+        }
+        if parameters.fanout == 0 {
+            keys.push(UnusedKey::new("params.gossip", "with `fanout = 0`, news travel only with probes"));
+        }
+        keys
     }
 
     fn metrics() -> Vec<Metric> {

@@ -37,8 +37,10 @@ impl Subject for Cache {
             "params.listen",
         ];
         of_http
+            .into_iter()
             .map(|path| UnusedKey::new(path, "scenarios have no HTTP, and their objects never expire"))
-            .into()
+            .chain([UnusedKey::new("overlay", "the protocol never asks for its neighbours")])
+            .collect()
     }
 
     fn decisions() -> Vec<Decision> {

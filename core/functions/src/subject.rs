@@ -3,7 +3,7 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
     Answer, Blob, BlobId, Check, CommandId, Dice, Duration, FaultKind, Findings, Gauge, Metric, NodeId,
-    Observation, Probe, Store, Subject, Time, Turn, View,
+    Observation, Probe, Store, Subject, Time, Turn, UnusedKey, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
@@ -26,6 +26,10 @@ impl Subject for FunctionNode {
         "functions that run on the less loaded of two nodes; their directory is on Raft";
     const TELLS_RECORDS: bool = false;
     const HAS_SHORT_STEPS: bool = true;
+
+    fn unused_keys(_: &Parameters, _: u32) -> Vec<UnusedKey> {
+        vec![UnusedKey::new("overlay", "the protocol never asks for its neighbours")]
+    }
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         Ok(Config {

@@ -109,10 +109,11 @@ impl<M: MachineSubject> Subject for Group<M> {
 
     fn unused_keys(settings: &M::Settings, _: u32) -> Vec<UnusedKey> {
         let (parameters, _) = M::rules(settings);
-        match parameters.lease {
-            true => Vec::new(),
-            false => vec![UnusedKey::new("params.drift_ppm", "only `lease = true` reads it")],
+        let mut keys = vec![UnusedKey::new("overlay", "the protocol never asks for its neighbours")];
+        if !parameters.lease {
+            keys.push(UnusedKey::new("params.drift_ppm", "only `lease = true` reads it"));
         }
+        keys
     }
 
     fn metrics() -> Vec<Metric> {

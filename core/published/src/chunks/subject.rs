@@ -1,6 +1,8 @@
 //! The store as a subject of experiments.
 
-use seedbed_contract::{Answer, BlobId, Check, Dice, Duration, Metric, NodeId, Store, Subject, Turn};
+use seedbed_contract::{
+    Answer, BlobId, Check, Dice, Duration, Metric, NodeId, Store, Subject, Turn, UnusedKey,
+};
 use seedbed_core_files::__private::{DOWNLOAD_FAILED, DOWNLOADS, UPLOAD_FAILED, UPLOADS};
 use seedbed_core_files::shared_metrics;
 
@@ -13,6 +15,10 @@ impl Subject for Chunks {
     type Probe = ChunksProbe;
     const ABOUT: &'static str =
         "cloud store with one gateway: files split into chunks, with one copy of each chunk";
+
+    fn unused_keys(_: &Parameters, _: u32) -> Vec<UnusedKey> {
+        vec![UnusedKey::new("overlay", "the protocol never asks for its neighbours")]
+    }
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         if nodes < 2 {

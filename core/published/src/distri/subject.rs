@@ -21,7 +21,10 @@ impl Subject for Distri {
     }
 
     fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
-        let mut keys = vec![UnusedKey::new("cpu.cores", "a node of `distri` does one thing at a time")];
+        let mut keys = vec![
+            UnusedKey::new("overlay", "the protocol never asks for its neighbours"),
+            UnusedKey::new("cpu.cores", "a node of `distri` does one thing at a time"),
+        ];
         // `false` is what merging does anyway.
         if !parameters.overwrite && parameters.equal_versions {
             keys.push(UnusedKey::new(

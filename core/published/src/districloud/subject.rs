@@ -31,7 +31,7 @@ impl Subject for DistriCloud {
     }
 
     fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
-        let mut keys = Vec::new();
+        let mut keys = vec![UnusedKey::new("overlay", "the protocol never asks for its neighbours")];
         let mut add = |paths: &[&'static str], reason: &str| {
             keys.extend(paths.iter().map(|path| UnusedKey::new(path, reason)));
         };

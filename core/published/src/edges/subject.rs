@@ -23,7 +23,10 @@ impl Subject for Edges {
     }
 
     fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
-        let mut keys = vec![UnusedKey::new("workload.command.purges", "`edges` cannot remove an image")];
+        let mut keys = vec![
+            UnusedKey::new("overlay", "the protocol never asks for its neighbours"),
+            UnusedKey::new("workload.command.purges", "`edges` cannot remove an image"),
+        ];
         if parameters.capacity.is_none() {
             keys.push(UnusedKey::new("params.policy", "without `capacity`, edges keep all images"));
         }

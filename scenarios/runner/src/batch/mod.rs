@@ -4,6 +4,7 @@ pub(crate) mod bounds;
 mod check_lists;
 pub(crate) mod delegated;
 pub(crate) mod graphs;
+mod idle_axes;
 pub(crate) mod inputs;
 pub(crate) mod journal;
 pub(crate) mod judgement;

@@ -1,13 +1,15 @@
 //! Warnings about the parts of a scenario that had no effect in any run.
 //!
 //! Each run lists its own such parts: see [`crate::execution::no_effect`]. A part is the same at all points at which it is written
-//! the same. So a fault that strikes at one point gives no warning, but a swept time that lies after the end does.
+//! the same. A disk that only one protocol of a sweep uses gives no warning. A fault that spares one point does, because
+//! that point then looks better than it is.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::settings::Spanned;
 use seedbed_reports::Value;
 
+use super::idle_axes;
 use super::runs::{FinishedRun, value_columns};
 use super::setup::written;
 use crate::execution::no_effect::{Part, Reason, Unused};
@@ -25,9 +27,18 @@ pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<Str
     let mut warnings = experiment.warnings().to_vec();
     let points = unused_at_points(experiment, runs);
     let parts: BTreeSet<Part> = points.values().flat_map(|unused| unused.keys().copied()).collect();
-    for part in parts {
-        warnings.extend(of_part(experiment, part, &points));
+    // A protocol that runs no jobs may have said so itself.
+    let is_cpu_named =
+        experiment.unused_keys.iter().any(|key| has_key(Part::Cpu, key, experiment.scenario()));
+    for part in parts.iter().filter(|part| **part != Part::Cpu || !is_cpu_named) {
+        warnings.extend(of_part(experiment, *part, &points));
     }
+    let is_never_used = |part: &&Part| points.values().all(|unused| unused.contains_key(*part));
+    let has_warning = |key: &str| {
+        experiment.ignored_swept_keys.contains(key)
+            || parts.iter().filter(is_never_used).any(|part| has_key(*part, key, experiment.scenario()))
+    };
+    warnings.extend(idle_axes::warnings(experiment, runs, &has_warning));
     if warnings.len() > WARNINGS_MAX {
         let more = warnings.split_off(WARNINGS_MAX).len();
         warnings.push(format!("{more} more parts had no effect: see the column `no_effect` of runs.csv"));
@@ -61,8 +72,8 @@ fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> BTreeMap<u
 /// A part as it is written at some points, and what their runs say of it.
 struct Version<'e> {
     text: String,
-    points: Vec<&'e Point>,
-    reasons: BTreeSet<Reason>,
+    /// The points at which it had no effect, each with the reasons.
+    idle: Vec<(&'e Point, &'e BTreeSet<Reason>)>,
     has_effect: bool,
 }
 
@@ -73,30 +84,54 @@ fn of_part(experiment: &Experiment, part: Part, points: &BTreeMap<usize, UnusedP
         let point = &experiment.points[*index];
         let Some(text) = text(part, point) else { continue };
         let place = versions.iter().position(|version| version.text == text).unwrap_or_else(|| {
-            versions.push(Version { text, points: Vec::new(), reasons: BTreeSet::new(), has_effect: false });
+            versions.push(Version { text, idle: Vec::new(), has_effect: false });
             versions.len() - 1
         });
         let version = &mut versions[place];
-        version.points.push(point);
-        version.reasons.extend(unused.get(&part).into_iter().flatten());
-        version.has_effect |= !unused.contains_key(&part);
+        match unused.get(&part) {
+            Some(reasons) => version.idle.push((point, reasons)),
+            None => version.has_effect = true,
+        }
+    }
+    for version in versions.iter_mut().filter(|version| version.has_effect) {
+        version.idle.retain(|(_, reasons)| spares_point(part, reasons));
     }
     let warning = |version: &Version<'_>| {
-        let scenario = &version.points[0].scenario;
-        let at = if version.points.len() < experiment.points.len() {
-            places(&version.points)
-        } else {
-            String::new()
-        };
-        let reasons: Vec<String> =
-            version.reasons.iter().map(|reason| why(part, *reason, scenario)).collect();
+        let points: Vec<&Point> = version.idle.iter().map(|(point, _)| *point).collect();
+        let reasons: BTreeSet<&Reason> = version.idle.iter().flat_map(|(_, reasons)| *reasons).collect();
+        let scenario = &points[0].scenario;
+        let at = if points.len() < experiment.points.len() { places(&points) } else { String::new() };
+        let reasons: Vec<String> = reasons.into_iter().map(|reason| why(part, *reason, scenario)).collect();
         format!(
             "{} had no effect in any run{at}: {}",
             name(part, scenario, &version.text),
             reasons.join(", or ")
         )
     };
-    versions.iter().filter(|version| !version.has_effect).map(warning).collect()
+    versions.iter().filter(|version| !version.idle.is_empty()).map(warning).collect()
+}
+
+/// Whether a point has missed an event that others got. A point that needs no disk, or lacks a link, has missed nothing.
+fn spares_point(part: Part, reasons: &BTreeSet<Reason>) -> bool {
+    !matches!(part, Part::Link(_)) && !reasons.contains(&Reason::NotUsed)
+}
+
+/// Whether a key of the sweep sets this part or something in it. A key may call an element of a list by its index or its name.
+fn has_key(part: Part, key: &str, scenario: &Scenario) -> bool {
+    let named = |list: &str, name: &Option<Spanned<String>>| Some(format!("{list}.{}", name.as_ref()?.value));
+    let other_path = match part {
+        Part::Fault(_) if scenario.fault.len() == 1 => Some("fault".into()),
+        Part::Workload(_) if scenario.workload.len() == 1 => Some("workload".into()),
+        Part::Fault(index) => scenario.fault.get(index).and_then(|fault| named("fault", &fault.name)),
+        Part::Workload(index) => {
+            scenario.workload.get(index).and_then(|workload| named("workload", &workload.name))
+        }
+        _ => None,
+    };
+    other_path
+        .into_iter()
+        .chain([part.to_string()])
+        .any(|path| key == path || key.starts_with(&format!("{path}.")))
 }
 
 /// The part as it is written at a point, unless the point lacks it.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::Subject;
+use seedbed_contract::{Subject, UnusedKey};
 use seedbed_sim::fault::{Schedule, Timed};
 use seedbed_sim::network::Meter;
 use seedbed_sim::{JobRunner, Setup, Watch, World};
@@ -64,6 +64,8 @@ pub struct PreparedRun<P: Subject> {
     pub description: Arc<dyn Description<P>>,
     /// For each class, the configuration of its nodes, if they have one of their own.
     pub(crate) class_configs: Vec<Option<Arc<P::Config>>>,
+    /// See [`Ready::unused_keys`].
+    pub(crate) unused_keys: Vec<UnusedKey>,
     /// The real engine, if the program has it.
     pub(crate) driver: Option<Arc<dyn Driver<P>>>,
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_contract::policy::Policies;
-use seedbed_contract::{FaultKind, NodeId, Subject};
+use seedbed_contract::{FaultKind, NodeId, Subject, UnusedKey};
 use seedbed_sim::Watch;
 use seedbed_sim::fault::{Generator, Kind};
 
@@ -54,6 +54,10 @@ pub trait Ready: Send + Sync {
     }
     /// The protocol's parameters as they are in force, those left to their defaults included.
     fn parameters(&self) -> &str;
+    /// The keys that the protocol does not use with these parameters, nor with those of any class.
+    fn unused_keys(&self) -> Vec<UnusedKey> {
+        Vec::new()
+    }
     /// The custom policies, with all their parameters.
     fn policies(&self) -> Policies {
         Policies::default()
@@ -153,6 +157,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn policies(&self) -> Policies {
         self.description.policies()
+    }
+
+    fn unused_keys(&self) -> Vec<UnusedKey> {
+        self.unused_keys.clone()
     }
 
     fn parameters(&self) -> &str {

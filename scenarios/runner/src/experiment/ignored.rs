@@ -2,7 +2,7 @@
 //!
 //! A key gives a warning only if it is ignored at every point of the sweep that has it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::MetricKind;
 use seedbed_contract::settings::{Node, Setting, Shape, Span};
@@ -11,6 +11,8 @@ use seedbed_sim::topology::MapKeys;
 
 use super::Point;
 use super::sets::{Assigned, is_within};
+use super::unused_keys::UnusedKeys;
+use crate::common::engine::Engine;
 use crate::format::{self, Document};
 use crate::plan::layout::fixed_without_map;
 use crate::registry::Registry;
@@ -23,6 +25,9 @@ pub(crate) struct Ignored {
     keys: BTreeMap<(Span, String), Fate>,
     /// Whether `--set` or `--quick` leaves out points of the file. What is meant for other points is then no mistake.
     is_narrowed: bool,
+    unused: UnusedKeys,
+    /// For each key of the sweep, the places of the key, of its values, and of the tables around them.
+    swept: BTreeMap<String, BTreeSet<Span>>,
 }
 
 enum Fate {
@@ -46,7 +51,8 @@ impl Ignored {
     }
 
     /// Looks at one point, which was read from this document.
-    pub(crate) fn look(&mut self, point: &Point, document: &Document, registry: &Registry) {
+    pub(crate) fn look(&mut self, point: &Point, document: &Document, registry: &Registry, engine: Engine) {
+        self.unused.look(point, document, registry, engine);
         let mut keys = Keys { ignored: self, document, scenario: &point.scenario };
         keys.parameters(registry);
         keys.network();
@@ -82,6 +88,9 @@ impl Ignored {
             );
         }
         for (key, node) in &point.overlay {
+            let tables = key.value.match_indices('.').filter_map(|(end, _)| document.find(&key.value[..end]));
+            let places = tables.map(|table| table.span).chain([key.span, node.span]);
+            self.swept.entry(key.value.clone()).or_default().extend(places);
             // A value that `--set` has chosen for an axis must not be lost at any point.
             if is_argument(node) && is_kept(key, node) {
                 continue;
@@ -89,6 +98,33 @@ impl Ignored {
             let why = if is_set(key) { "`--set` replaces it" } else { "a later axis or case replaces it" };
             self.note(key.span, format!("`{}` of the sweep", key.value), !is_kept(key, node), why);
         }
+    }
+
+    /// After the last point, adds the keys that no point's protocol uses, unless they are ignored for another reason. Returns them.
+    pub(super) fn add_unused_keys(&mut self) -> Vec<String> {
+        let mut added = Vec::new();
+        for (key, found) in std::mem::take(&mut self.unused).finish() {
+            let is_for_others = self.is_narrowed && found.may_serve_others;
+            if !is_for_others && !self.ignored_places().any(|place| place == found.place) {
+                self.keys.insert((found.place, format!("`{key}`")), Fate::Ignored(found.reason));
+                added.push(key);
+            }
+        }
+        added
+    }
+
+    /// The keys of the sweep that have a warning, or lie in a table that has one.
+    pub(super) fn swept_keys(&self) -> BTreeSet<String> {
+        let ignored: BTreeSet<Span> = self.ignored_places().collect();
+        self.swept
+            .iter()
+            .filter(|(_, places)| !places.is_disjoint(&ignored))
+            .map(|(key, _)| key.clone())
+            .collect()
+    }
+
+    fn ignored_places(&self) -> impl Iterator<Item = Span> {
+        self.keys.iter().filter(|(_, fate)| matches!(fate, Fate::Ignored(_))).map(|((place, _), _)| *place)
     }
 
     /// One sentence for each key that all points ignore, in the order of the file.
@@ -368,7 +404,7 @@ impl Keys<'_> {
 }
 
 /// Whether a value comes from `--set`: the file is the first source of a document.
-const fn is_argument(node: &Node) -> bool {
+pub(super) const fn is_argument(node: &Node) -> bool {
     node.span.source > 0
 }
 

@@ -14,6 +14,7 @@ pub(crate) mod sets;
 pub(crate) mod source;
 mod spelling;
 pub(crate) mod stored;
+mod unused_keys;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -110,6 +111,10 @@ pub struct Experiment {
     /// The file of which the scenario is a copy, as the command named it then.
     pub copy_of: Option<PathBuf>,
     warnings: Vec<String>,
+    /// The keys of which these warnings say that the protocol does not use them.
+    pub(crate) unused_keys: Vec<String>,
+    /// The keys of the sweep that these warnings are about.
+    pub(crate) ignored_swept_keys: BTreeSet<String>,
     comparisons: Vec<ComparisonSpec>,
     /// How it has read these files.
     pub(crate) readings: Readings,
@@ -253,7 +258,7 @@ impl Experiment {
             let made = make(file, point, &document, registry, &files, &mut columns)
                 .map_err(|problems| document.report(problems))?;
             ignored.look_at_assignments(&assigned, point, &document);
-            ignored.look(&made, &document, registry);
+            ignored.look(&made, &document, registry, request.engine);
             Ok::<Point, Report>(made)
         };
         for point in &expanded {
@@ -282,6 +287,8 @@ impl Experiment {
         let readings = Readings::of(&files);
         add_columns(&mut columns, readings.column());
         let files = files.into_read();
+        let unused_keys = ignored.add_unused_keys();
+        let ignored_swept_keys = ignored.swept_keys();
         let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
         let warnings = warnings.into_iter().chain(has_old_stays.then(|| stored::OLD_STAYS.into())).collect();
         let workers = registry.loader().filter(|_| points.iter().any(Point::has_guests)).map(|loader| {
@@ -308,6 +315,8 @@ impl Experiment {
             files,
             copy_of,
             warnings,
+            unused_keys,
+            ignored_swept_keys,
             comparisons: first_file.comparison,
             readings,
             workers,

@@ -57,7 +57,7 @@ pub(crate) fn note_turnover(faults: &[Timed], from: Time, own: &[Metric], findin
 }
 
 /// The metrics of runs with an overlay.
-pub(super) const OF_OVERLAY: [Metric; 7] =
+pub(crate) const OF_OVERLAY: [Metric; 7] =
     [DEGREE_MIN, DEGREE_MEAN, DEGREE_MAX, COMPONENTS, LARGEST, DIAMETER, DIAMETER_BOUND];
 
 /// The metrics of runs that count the traffic of this protocol.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Table, Value, with_files};
-use seedbed_contract::{Check, Metric, NodeId, Subject};
+use seedbed_contract::{Check, Metric, NodeId, Subject, UnusedKey};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::{Classes, CpuModel};
 
@@ -80,7 +80,9 @@ impl<P: Subject> Registration<P> {
             let message = "the protocol has clients of its own, which follow neither `attempts` nor `quorum`";
             return Err(Problem::new(workload.to.span, message).help("remove these keys").into());
         }
-        let of_class = |class: &ClassSpec| self.config_of_class(class, scenario, params, files);
+        let mut unused_keys = P::unused_keys(&settings, scenario.cluster.nodes);
+        let of_class =
+            |class: &ClassSpec| self.config_of_class(class, scenario, params, files, &mut unused_keys);
         let class_configs: Vec<_> = scenario.class.iter().map(of_class).collect::<Result<_, _>>()?;
         let classes = plan.setup.network.classes();
         let config_of = |node| {
@@ -99,16 +101,19 @@ impl<P: Subject> Registration<P> {
             description: self.description.clone(),
             driver: self.driver.clone(),
             class_configs,
+            unused_keys,
         })
     }
 
-    /// The configuration of the nodes of a class, if it has parameters or a protocol of its own.
+    /// The configuration of the nodes of a class, if it has parameters or a protocol of its own. Removes from `unused_keys` those that
+    /// the class uses.
     fn config_of_class(
         &self,
         class: &ClassSpec,
         scenario: &Scenario,
         params: &Node,
         files: &dyn Files,
+        unused_keys: &mut Vec<UnusedKey>,
     ) -> Result<Option<Arc<P::Config>>, Problems> {
         let own = match (&class.params, &class.protocol) {
             (Some(own), _) => own,
@@ -119,6 +124,8 @@ impl<P: Subject> Registration<P> {
         let config = self
             .config(&settings, scenario.cluster.nodes)
             .map_err(|message| Problem::new(own.span, message))?;
+        let of_class = P::unused_keys(&settings, scenario.cluster.nodes);
+        unused_keys.retain(|key| of_class.iter().any(|own| own.path == key.path));
         Ok(Some(Arc::new(config)))
     }
 }

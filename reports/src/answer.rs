@@ -188,6 +188,14 @@ fn is_true<'e>(
     Some(relation.sign.holds(left.value?, bound?))
 }
 
+/// The formulas of the figures in a part of an answer.
+pub(crate) fn formulas(answer: &Answer) -> impl Iterator<Item = Formula> {
+    pieces(&answer.text).into_iter().flatten().filter_map(|piece| match piece {
+        Piece::Prose(_) => None,
+        Piece::Figure(figure) => Some(figure.formula),
+    })
+}
+
 /// The prose and the figures of a text. Two braces in a row stand for one.
 fn pieces(text: &str) -> std::result::Result<Vec<Piece<'_>>, String> {
     let (mut pieces, mut rest, mut figures) = (Vec::new(), text, 0);

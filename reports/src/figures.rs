@@ -3,6 +3,9 @@
 use crate::chart::grouped;
 use crate::stats::{Interval, Pool, unseen_share};
 
+/// From this size on, a number is written with an exponent.
+const SCIENTIFIC_MIN: f64 = 1e9;
+
 /// A number with about four significant digits.
 pub(crate) fn plain(value: f64) -> String {
     let text = with_decimals(value, 3 - exponent(value));
@@ -18,6 +21,9 @@ pub(crate) fn measured(mean: f64, interval: Option<Interval>) -> String {
     let half = (interval.high - interval.low) / 2.0;
     if half <= mean.abs() * 1e-12 {
         return format!("{} ± 0", plain(mean));
+    }
+    if mean.abs().max(half) >= SCIENTIFIC_MIN {
+        return format!("{mean:.2e} ± {half:.1e}");
     }
     let decimals = 1 - exponent(half);
     format!("{} ± {}", with_decimals(mean, decimals), with_decimals(half, decimals))
@@ -74,7 +80,7 @@ fn exponent(value: f64) -> i32 {
 }
 
 fn with_decimals(value: f64, decimals: i32) -> String {
-    if value != 0.0 && (value.abs() >= 1e9 || value.abs() < 1e-6) {
+    if value != 0.0 && (value.abs() >= SCIENTIFIC_MIN || value.abs() < 1e-6) {
         return format!("{value:.2e}");
     }
     grouped(&format!("{value:.*}", decimals.clamp(0, 9) as usize))

@@ -19,6 +19,7 @@ mod figures;
 mod folder;
 mod formula;
 mod grid;
+mod headlines;
 mod html;
 mod latex;
 mod markdown;
@@ -31,6 +32,7 @@ mod quantity;
 mod ranking;
 mod render;
 mod rows;
+mod scale;
 pub mod stats;
 mod summary;
 mod tables;
@@ -51,3 +53,9 @@ pub use rows::*;
 pub use summary::{Summary, summarise};
 pub use terms::BROKEN;
 pub use verdicts::{CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, Verdicts};
+
+/// Plumbing between Seedbed's crates, which may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::scale::{shown_unit, split_unit};
+}

@@ -14,19 +14,20 @@ pub(crate) fn report(report: &Report<'_, '_>) -> String {
     for (at, part) in opening.answer.iter().enumerate() {
         blocks.push(if at == 0 { format!("**Answer:** {}", prose(part)) } else { prose(part) });
     }
+    blocks.extend(experiment.warnings().map(|warning| format!("**Warning:** {}.", prose(warning))));
     blocks.push(prose(&opening.caveats.join(" ")));
     blocks.push(prose(&opening.verdict));
-    blocks.extend(experiment.warnings().map(|warning| format!("**Warning:** {}.", prose(warning))));
     for check in report.verdicts.others().filter(|check| check.role == CheckRole::Unchecked) {
         blocks.push(format!("**Left out:** {}. {}", markdown_text(&check.check), prose(&check.reason)));
     }
-    blocks.extend(experiment.inputs().map(|input| format!("**Input:** {}.", prose(input))));
     blocks.extend(report.main_chart().map(figure));
+    let mut notes: Vec<String> =
+        experiment.inputs().map(|input| format!("**Input:** {}.", prose(input))).collect();
     for note in experiment.about.iter().filter(|row| row.section == Section::Note) {
         match note.key.as_str() {
             _ if note.is_warning() || note.is_caveat() || note.is_input() => {}
-            "" => blocks.push(prose(&note.value)),
-            key => blocks.push(format!("{}: {}", prose(key), prose(&note.value))),
+            "" => notes.push(prose(&note.value)),
+            key => notes.push(format!("{}: {}", prose(key), prose(&note.value))),
         }
     }
     let mut section = |name: &str, parts: Vec<String>| {
@@ -43,6 +44,7 @@ pub(crate) fn report(report: &Report<'_, '_>) -> String {
         "Overlay",
         report.overlay.iter().map(Grid::markdown).chain(report.graphs.iter().map(figure)).collect(),
     );
+    section("Notes", notes);
     section("Long tables", tables(true).collect());
     let blocks: Vec<&str> =
         blocks.iter().map(|block| block.trim_end()).filter(|block| !block.is_empty()).collect();

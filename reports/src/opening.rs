@@ -4,9 +4,10 @@
 //! first metric does.
 
 use crate::broken::{self, CheckResult};
-use crate::chart::{Figure, Finding, finding, grouped, with_unit};
+use crate::chart::{Figure, Finding, finding, grouped, spoken};
 use crate::data::Data;
 use crate::rows::{About, Chart, ChartKind, Column, Run, Section, Verdict};
+use crate::scale::split_unit;
 use crate::{Experiment, Quantity, Relation, Result, Verdicts, answer};
 use seedbed_sort::ColdSort;
 
@@ -84,7 +85,7 @@ impl Opening {
 pub(crate) fn overview(data: &Data<'_>) -> Option<Chart> {
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
     let experiment = data.experiment;
-    let tabled = experiment.tables.iter().map(|table| table.cell.as_str());
+    let tabled = experiment.tables.iter().map(|table| split_unit(&table.cell).0);
     let bounded = experiment.checks.iter().filter_map(|check| Some(Relation::split(&check.name)?.left));
     let declared = experiment.columns.iter().map(|column| column.name.as_str());
     let mut metrics: Vec<&Column> =
@@ -111,7 +112,7 @@ pub(crate) fn overview(data: &Data<'_>) -> Option<Chart> {
     Some(Chart {
         name: OVERVIEW.into(),
         kind,
-        title: with_unit(&metric.name, &metric.unit),
+        title: spoken(&metric.name, &metric.unit),
         x: key(0),
         y: metric.name.clone(),
         group: key(1),

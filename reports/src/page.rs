@@ -37,6 +37,7 @@ pub(crate) fn page(report: &Report<'_, '_>) -> String {
         Part { id: "results", name: "Results", body: tables(report, false) },
         Part { id: "charts", name: "Charts", body: charts(report.other_charts()) },
         Part { id: "overlay", name: "Overlay", body: overlay(report) },
+        Part { id: "notes", name: "Notes", body: notes(experiment) },
         Part { id: "checks", name: "Checks", body: checks::section(&experiment.checks, report.verdicts) },
         Part { id: "setup", name: "Set-up", body: setup(experiment) },
         Part { id: "reproduce", name: "How to reproduce", body: reproduce(experiment) },
@@ -49,7 +50,7 @@ fn about(experiment: &Experiment, section: Section) -> impl Iterator<Item = &Abo
     experiment.about.iter().filter(move |row| row.section == section)
 }
 
-/// The question, the answer and the main chart, with the notes below it.
+/// The question, the answer with its warnings, and the main chart.
 fn head(report: &Report<'_, '_>) -> Markup {
     let (experiment, opening) = (report.data.experiment, &report.opening);
     let mut head = Markup::default();
@@ -60,6 +61,9 @@ fn head(report: &Report<'_, '_>) -> Markup {
     for part in &opening.answer {
         put!(head, "<p>{}</p>\n", prose(part));
     }
+    for warning in experiment.warnings() {
+        put!(head, "<p class=\"warning\"><strong>Warning:</strong> {}.</p>\n", prose(warning));
+    }
     match is_bad {
         true => put!(head, "<p class=\"verdict bad\">{}</p>\n", opening.verdict),
         false => put!(head, "<p class=\"verdict\">{}</p>\n", opening.verdict),
@@ -68,18 +72,7 @@ fn head(report: &Report<'_, '_>) -> Markup {
         put!(head, "<p class=\"small\">{}</p>\n", prose(&opening.caveats.join(" ")));
     }
     put!(head, "</div>\n");
-    for warning in experiment.warnings() {
-        put!(head, "<p class=\"warning\"><strong>Warning:</strong> {}.</p>\n", prose(warning));
-    }
-    for input in experiment.inputs() {
-        put!(head, "<p class=\"small\"><strong>Input:</strong> {}.</p>\n", prose(input));
-    }
-    put!(head, "<div class=\"main\">\n{}", charts(report.main_chart()));
-    let notes = notes(experiment);
-    if !notes.is_empty() {
-        put!(head, "<aside id=\"notes\">\n<h3>Notes</h3>\n{}</aside>\n", notes);
-    }
-    put!(head, "</div>\n");
+    put!(head, "<div class=\"main\">\n{}</div>\n", charts(report.main_chart()));
     head
 }
 
@@ -274,9 +267,12 @@ fn assignments(parameters: &[&Parameter]) -> Markup {
     list
 }
 
-/// Notes, those about the same thing together.
+/// How the inputs were read, and the notes, those about the same thing together.
 fn notes(experiment: &Experiment) -> Markup {
     let mut notes = Markup::default();
+    for input in experiment.inputs() {
+        put!(notes, "<p><strong>Input:</strong> {}.</p>\n", prose(input));
+    }
     let mut last = "";
     for About { key, value, .. } in about(experiment, Section::Note)
         .filter(|row| !row.is_warning() && !row.is_caveat() && !row.is_input())

@@ -61,7 +61,7 @@ const CAVEAT: &str = "caveat";
 const INPUT: &str = "input";
 
 impl About {
-    /// A line that says how an input file was read, for the terminal and the top of the page.
+    /// A line that says how an input file was read, for the terminal and the notes of the page.
     pub fn input(text: String) -> About {
         About { section: Section::Note, key: INPUT.into(), value: text }
     }

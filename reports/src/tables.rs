@@ -7,53 +7,18 @@ use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
 use crate::quantity::natural_order;
-use crate::rows::{Column, Role, Run, Statistic, Table, Value};
+use crate::rows::{Role, Run, Statistic, Table, Value};
 use crate::stats::Pool;
 use crate::summary::Summary;
 use crate::terms::Terms;
 use crate::{Error, Result};
 use std::collections::BTreeMap;
 
-const HEADLINES_MAX: usize = 5;
 pub(crate) const MATRIX_SIDE_MAX: usize = 100;
-
-/// The metrics a reader looks for first: those in charts, tables and bounds, then the first ones declared.
-fn headlines<'e>(data: &Data<'e>) -> Vec<&'e Column> {
-    let experiment = data.experiment;
-    let charted = experiment.charts.iter().map(|chart| chart.y.as_str());
-    let tabled = experiment.tables.iter().map(|table| table.cell.as_str());
-    let own =
-        experiment.columns_of(&[Role::Metric, Role::Text, Role::Sample]).map(|column| column.name.as_str());
-    // What a sampled metric derives is in its own two columns already.
-    let sampled = |name: &'e str| {
-        let (stem, _) = name.rsplit_once('.')?;
-        data.column(stem).filter(|column| column.role == Role::Sample)
-    };
-    // A bound reads `metric < 500`, and is the name of a check or what is said about it.
-    let checked = experiment.checks.iter().flat_map(|check| [check.name.as_str(), check.about.as_str()]);
-    let bounded = checked.flat_map(str::split_whitespace).filter(|word| data.is_value(word));
-    let bounded = bounded.map(|name| sampled(name).map_or(name, |column| &column.name));
-    let is_reference = |name: &str| {
-        let mut named = experiment.charts.iter().flat_map(|chart| chart.reference.split(';'));
-        named.any(|reference| reference.trim() == name)
-    };
-    let own = own.filter(|name| sampled(name).is_none() && !is_reference(name));
-    let mut chosen: Vec<&Column> = Vec::new();
-    for name in charted.chain(tabled).chain(bounded).chain(own) {
-        let column = data.column(name).filter(|column| ![Role::Key, Role::Series].contains(&column.role));
-        // A sampled metric and the mean of its runs would be the same column twice.
-        let stem = |column: &'e Column| column.name.strip_suffix(".mean").unwrap_or(&column.name);
-        if let Some(column) = column.filter(|column| chosen.iter().all(|known| stem(known) != stem(column))) {
-            chosen.push(column);
-        }
-    }
-    chosen.truncate(HEADLINES_MAX);
-    chosen
-}
 
 /// One row per point: its keys, runs, and headline metrics with their intervals.
 pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
-    let headlines = headlines(data);
+    let headlines = crate::headlines::Headlines::new(data).all;
     let mut header: Vec<String> =
         data.experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect();
     header.push("runs".into());

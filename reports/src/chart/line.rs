@@ -7,7 +7,6 @@ use super::palette::{GREY, dashes, ink, marker};
 use super::scene::Point;
 use super::time::Unit;
 use super::{Bounds, Counts, Group, Plot, hidden, with_unit};
-use crate::formula;
 use crate::quantity::Quantity;
 use crate::rows::Run;
 use crate::stats::Pool;
@@ -95,16 +94,19 @@ pub(super) fn draw_references(frame: &mut Frame, curves: Vec<Curve>, legend: &mu
 
 /// A line over simulated time: from each moment on the mean over runs of what they were last at.
 pub(super) fn over_time(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
-    let rows = plot.data.experiment.series.iter().filter(|row| row.name == plot.chart.y);
+    let rows = plot.series();
+    let scale = plot.measure.scale();
     let spans = plot.data.experiment.spans.iter().map(|span| span.to_s);
     let end = rows.clone().map(|row| row.t_s).chain(spans).fold(0.0, f64::max);
     let (from, to) = plot.window(end);
     let unit = Unit::of(to - from);
     let mut traces: BTreeMap<(u32, u64), Vec<(f64, f64)>> = Default::default();
-    rows.for_each(|row| traces.entry((row.point, row.seed)).or_default().push((unit.at(row.t_s), row.value)));
+    rows.for_each(|row| {
+        traces.entry((row.point, row.seed)).or_default().push((unit.at(row.t_s), scale.value(row.value)))
+    });
     traces.values_mut().for_each(|trace| trace.cold_sort_by(|a, b| a.0.total_cmp(&b.0)));
     let values = traces.values().flatten().map(|(_, value)| *value);
-    let bounds = Bounds::of(values, plot.data.column(&plot.chart.y).map_or("", |column| &column.unit));
+    let bounds = Bounds::of(values, plot.measure.unit.name());
     let groups = plot.groups();
     let window = (unit.at(from), unit.at(to));
     let (moments, mean_over) = moments(traces.values().flatten().map(|(x, _)| *x).collect(), window);
@@ -259,12 +261,11 @@ pub(super) struct Curve {
 }
 
 fn references<'e>(plot: &Plot<'_, 'e>, groups: &[Group<'e>], levels: &[&str], xs: &[f64]) -> Vec<Curve> {
-    let x = levels.first().and_then(|level| Quantity::parse(level)).map(|first| formula::Unit::of(&first));
     let is_scaled = Quantity::parse_all(levels.iter().copied()).is_some();
     let mut curves = Vec::new();
     for (nth, reference) in plot.references.iter().enumerate() {
         let curve = |group: &Group<'e>| -> Vec<(f64, f64)> {
-            let own = x.as_ref().filter(|_| is_scaled);
+            let own = is_scaled.then_some(&plot.key_scale.to);
             if let Some(points) = own.and_then(|x| reference.points(plot, x, &plot.measure.unit, &group.runs))
             {
                 return points;

@@ -6,13 +6,19 @@ use crate::data::Data;
 use crate::failures::Failed;
 use crate::formula::{Extent, Formula, Unit};
 use crate::rows::{Column, Role, Run, Statistic};
+use crate::scale::{Scale, shown_unit, split_unit};
 use crate::stats::{Interval, Pool, mean_interval};
 use crate::terms::{BROKEN, Terms};
 
 /// What a chart has along an axis, a table in its cells, or an answer in a figure.
 pub(crate) struct Measure<'e> {
     source: Source<'e>,
+    /// The unit of its source.
+    stored_unit: Unit,
+    /// The unit of all values that it gives.
     pub(crate) unit: Unit,
+    /// Whether the scenario has asked for that unit.
+    is_unit_fixed: bool,
     pub(crate) statistic: Statistic,
 }
 
@@ -25,10 +31,14 @@ enum Source<'e> {
 
 impl<'e> Measure<'e> {
     pub(crate) fn named(name: &str) -> Measure<'e> {
-        Measure { source: Source::Named(name.into()), unit: Unit::default(), statistic: Statistic::Mean }
+        Measure::of(Source::Named(name.into()), Unit::default(), Statistic::Mean)
     }
 
-    /// A metric by its name, or a formula over the values of each run; over time also a series.
+    fn of(source: Source<'e>, unit: Unit, statistic: Statistic) -> Measure<'e> {
+        Measure { source, stored_unit: unit.clone(), unit, is_unit_fixed: false, statistic }
+    }
+
+    /// A metric by its name, or a formula over the values of each run; over time also a series. `in UNIT` may follow.
     pub(crate) fn new(
         y: &str,
         is_over_time: bool,
@@ -36,24 +46,41 @@ impl<'e> Measure<'e> {
         data: &Data<'e>,
         terms: &Terms<'_, 'e>,
     ) -> Result<Measure<'e>, String> {
+        // The name of a key may have blanks, as in `delay in ms`.
+        let (y, wanted) = if data.column(y).is_some() { (y, None) } else { split_unit(y) };
         let series = data.column(y).filter(|column| is_over_time && column.role == Role::Series);
-        if let Some(column) = data.metric(y).or(series) {
-            return Ok(Measure {
-                source: Source::Column(column),
-                unit: Unit::named(&column.unit),
-                statistic,
-            });
+        let measure = match data.metric(y).or(series) {
+            Some(column) => Measure::of(Source::Column(column), Unit::named(&column.unit), statistic),
+            None => {
+                let (formula, unit) =
+                    if data.has_key(y) { terms.read(&format!("`{y}`")) } else { terms.read(y) }?;
+                Measure::of(Source::Formula(formula), unit, statistic)
+            }
+        };
+        let unit = shown_unit(y, &measure.unit, wanted.as_ref())?;
+        Ok(Measure { unit, is_unit_fixed: wanted.is_some(), ..measure })
+    }
+
+    /// Takes the unit in which these of its values read best, unless the scenario has asked for one.
+    pub(crate) fn rescale(&mut self, values: impl IntoIterator<Item = f64>) {
+        if !self.is_unit_fixed {
+            self.unit = Scale::readable(&self.unit, values).to;
         }
-        // The name of a key may have blanks.
-        let (formula, unit) = if data.has_key(y) { terms.read(&format!("`{y}`")) } else { terms.read(y) }?;
-        Ok(Measure { source: Source::Formula(formula), unit, statistic })
+    }
+
+    /// From the numbers of the CSV files to its own.
+    pub(crate) fn scale(&self) -> Scale {
+        Scale { from: self.stored_unit.clone(), to: self.unit.clone() }
     }
 
     /// The values of some runs, in the unit of the measure.
     pub(crate) fn pool(&self, data: &Data<'e>, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> Pool {
         match &self.source {
             Source::Named(_) => Pool::default(),
-            Source::Column(column) => data.pool(&column.name, runs),
+            Source::Column(column) => {
+                let scale = self.scale();
+                data.pool(&column.name, runs).converted(|value| scale.value(value))
+            }
             Source::Formula(formula) => terms.pool(formula, &self.unit, runs),
         }
     }
@@ -62,7 +89,13 @@ impl<'e> Measure<'e> {
     pub(crate) fn means(&self, data: &Data<'e>, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> Vec<(u64, f64)> {
         match &self.source {
             Source::Named(_) => Vec::new(),
-            Source::Column(column) => data.means(&column.name, runs),
+            Source::Column(column) => {
+                let scale = self.scale();
+                data.means(&column.name, runs)
+                    .into_iter()
+                    .map(|(seed, mean)| (seed, scale.value(mean)))
+                    .collect()
+            }
             Source::Formula(formula) => runs
                 .iter()
                 .filter_map(|run| Some((run.seed, terms.of_run(formula, &self.unit, run)?)))
@@ -106,7 +139,7 @@ impl<'e> Measure<'e> {
 
     /// The label of its axis: the one that a chart has, or else its name, and the unit.
     pub(crate) fn label(&self, own: &str) -> String {
-        let name = if own.is_empty() { self.name() } else { self.qualified(spoken(own, self.unit.name())) };
+        let name = if own.is_empty() { self.name() } else { self.qualified(spoken(own, self.stored_unit.name())) };
         match self.unit.name() {
             "" => name,
             unit => format!("{name} ({unit})"),
@@ -136,7 +169,9 @@ impl<'e> Measure<'e> {
         let name = match &self.source {
             Source::Named(name) => spoken(name, ""),
             Source::Column(column) => spoken(&column.name, &column.unit),
-            Source::Formula(formula) => formula.spoken(),
+            Source::Formula(formula) => formula.names().into_iter().fold(formula.spoken(), |text, name| {
+                text.replace(&name.replace('_', " "), &self.scale().name(name).replace('_', " "))
+            }),
         };
         match self.statistic {
             Statistic::Mean => name,
@@ -151,11 +186,18 @@ impl<'e> Measure<'e> {
         let pool = self.pool(data, terms, &all);
         let values = pool.ascending().iter().copied();
         match &self.source {
-            Source::Formula(formula) if formula.only_name() == Some(BROKEN) => Bounds { low: 0.0, high: 1.0 },
+            Source::Formula(formula) if formula.only_name() == Some(BROKEN) => {
+                Bounds { low: 0.0, high: self.scale().value(1.0) }
+            }
             Source::Formula(formula) if formula.can_be_negative() => Bounds::NONE,
             // A ratio of two metrics may be larger elsewhere.
             Source::Formula(_) => Bounds { high: f64::INFINITY, ..Bounds::of(values, "") },
-            _ => Bounds::of(values, self.unit.name()),
+            _ => {
+                let scale = self.scale();
+                let back = Scale { from: scale.to.clone(), to: scale.from.clone() };
+                let stored = Bounds::of(values.map(|value| back.value(value)), self.stored_unit.name());
+                Bounds { high: scale.value(stored.high), ..stored }
+            }
         }
     }
 
@@ -271,10 +313,10 @@ impl Bounds {
             return "A single run has no confidence interval.".into();
         }
         let is_cut = intervals.any(|ends| ends.low < self.low || ends.high > self.high);
-        let cut = match (is_cut, self.high == 1.0) {
-            (false, _) => "",
-            (true, false) => ", limited to values from 0",
-            (true, true) => ", limited to values from 0 to 1",
+        let cut = match (is_cut, self.high.is_finite()) {
+            (false, _) => String::new(),
+            (true, false) => ", limited to values from 0".into(),
+            (true, true) => format!(", limited to values from 0 to {}", crate::figures::plain(self.high)),
         };
         format!("{drawn} the 95 % confidence interval of the mean (Student's t over runs){cut}.")
     }

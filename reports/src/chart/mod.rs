@@ -26,6 +26,7 @@ mod svg;
 mod texture;
 mod time;
 mod timeline;
+mod units;
 
 pub(crate) use axis::grouped;
 pub(crate) use finding::{Finding, finding};
@@ -38,6 +39,7 @@ use crate::formula::Unit;
 use crate::markup::Markup;
 use crate::quantity::Quantity;
 use crate::rows::{Chart, ChartKind, Run, Statistic};
+use crate::scale::{Scale, split_unit};
 use crate::stats::{Pool, quantile};
 use crate::terms::Terms;
 use crate::{Error, Result, censored};
@@ -153,6 +155,8 @@ struct Plot<'d, 'e> {
     along: Option<Measure<'e>>,
     /// The key whose values stand along x, or in rows.
     category: &'d str,
+    /// From the unit of its first value to that of the axis.
+    key_scale: Scale,
     /// The key whose values become panels; may be empty.
     panels: &'d str,
     /// Whether bars and boxes lie in rows.
@@ -260,7 +264,7 @@ impl<'d, 'e> Plot<'d, 'e> {
         };
         // Without runs, the unit of a key is not known.
         let x_limits = if selected.is_empty() { ["", ""] } else { [chart.x_min.as_str(), &chart.x_max] };
-        Ok(Plot {
+        let plot = Plot {
             chart,
             data,
             runs: selected.clone(),
@@ -269,6 +273,7 @@ impl<'d, 'e> Plot<'d, 'e> {
             measure,
             along,
             category,
+            key_scale: Scale::keeping(&x_unit),
             panels: &chart.panels,
             has_rows: false,
             x: Range::new("x", x_limits, chart.log_x, &x_unit)?,
@@ -276,7 +281,14 @@ impl<'d, 'e> Plot<'d, 'e> {
             widest_value: Cell::default(),
             references,
             sheet,
-        })
+        };
+        Ok(plot.with_readable_units())
+    }
+
+    /// The rows of the series that a chart over time shows.
+    fn series(&self) -> impl Iterator<Item = &'e crate::rows::Series> + Clone {
+        let (name, _) = split_unit(&self.chart.y);
+        self.data.experiment.series.iter().filter(move |row| row.name == name)
     }
 
     /// The simulated seconds that a chart over time shows, of a run that ends then.
@@ -328,16 +340,6 @@ impl<'d, 'e> Plot<'d, 'e> {
 
     fn bounds(&self) -> Bounds {
         self.measure.bounds(self.data, &self.terms)
-    }
-
-    /// The x key's axis label and, where all values are quantities, their values in its unit.
-    fn key_axis(&self, levels: &[&str]) -> (String, Option<Vec<f64>>) {
-        let key = self.category;
-        let own = if self.chart.x_label.is_empty() { key } else { &self.chart.x_label };
-        match Quantity::parse_all(levels.iter().copied()) {
-            Some((values, unit)) => (with_unit(own, unit), Some(values)),
-            None => (with_unit(own, self.data.column(key).map_or("", |column| &column.unit)), None),
-        }
     }
 
     fn banded(&self, levels: &[&str]) -> Axis {
@@ -439,7 +441,7 @@ pub(crate) fn with_unit(name: &str, unit: &str) -> String {
 }
 
 /// The same without the unit.
-fn spoken(name: &str, unit: &str) -> String {
+pub(crate) fn spoken(name: &str, unit: &str) -> String {
     let (metric, figure) = match name.rsplit_once('.') {
         Some((metric, figure @ ("n" | "mean" | "p50" | "p95" | "p99" | "max"))) => (metric, figure),
         _ => (name, ""),

@@ -2,6 +2,7 @@
 
 use super::axis::{Axis, Limits, Zero};
 use crate::formula::Unit;
+use crate::scale::Scale;
 use std::cell::RefCell;
 
 /// The range of one axis.
@@ -25,6 +26,20 @@ impl Range {
             return Err(format!("{name}_max: expected more than `{name}_min`, found `{max}`"));
         }
         Ok(Range { is_log, limits, seen: RefCell::default() })
+    }
+
+    /// What decides the unit of an axis over these values. A linear axis has no ticks at the small ones.
+    pub(super) fn deciding(&self, mut values: Vec<f64>) -> Vec<f64> {
+        let Limits { min, max } = self.limits;
+        values.retain(|value| min.is_none_or(|min| min <= *value) && max.is_none_or(|max| *value <= max));
+        values.extend(min.into_iter().chain(max));
+        if self.is_log { values } else { Vec::from_iter(values.into_iter().map(f64::abs).reduce(f64::max)) }
+    }
+
+    /// Gives its limits another unit.
+    pub(super) fn convert(&mut self, scale: &Scale) {
+        let [min, max] = [self.limits.min, self.limits.max].map(|limit| Some(scale.value(limit?)));
+        self.limits = Limits { min, max };
     }
 
     /// An axis over these values, and over all that earlier calls had.

@@ -5,6 +5,7 @@ use crate::data::Data;
 use crate::formula::{Formula, Unit};
 use crate::quantity::Quantity;
 use crate::rows::{Column, Run};
+use crate::scale::Scale;
 use crate::terms::Terms;
 use seedbed_sort::ColdSort;
 
@@ -86,8 +87,9 @@ impl<'e> Reference<'e> {
             Curve::Metric(column) => {
                 let value = plot.measure.center(&plot.data.pool(&column.name, runs))?;
                 let own = Unit::named(&column.unit);
-                let differs = own.is_like(unit) && own.name() != unit.name();
-                Some(if differs { unit.shown(own.in_base(value)) } else { value })
+                // A metric of another kind is drawn by its number, as if it had the unit of the chart's metric.
+                let scale = plot.measure.scale();
+                Some(if own.is_like(unit) { Scale { from: own, ..scale } } else { scale }.value(value))
             }
             Curve::Formula(formula) => plot.measure.center(&plot.terms.pool(formula, unit, runs)),
             Curve::Points(points) => {

@@ -23,6 +23,8 @@ impl Unit {
     /// The unit of a column; one that is not known is the name of a plain number.
     pub fn named(name: &str) -> Unit {
         let known = Quantity::parse(&format!("1{name}")).map(|one| Unit::of(&one));
+        // Existing checks and references compare metrics in bytes per second with plain numbers.
+        let known = known.filter(|unit| !unit.name.ends_with("B/s"));
         known.unwrap_or_else(|| Unit { name: name.into(), ..Unit::default() })
     }
 
@@ -46,6 +48,11 @@ impl Unit {
     /// Rates are written in bits, sizes in bytes.
     fn per_base(dimension: Dimension) -> f64 {
         if dimension == Dimension::Rate { 8.0 } else { 1.0 }
+    }
+
+    /// The unit that is so many times as large.
+    pub(crate) fn multiple(&self, name: &str, times: f64) -> Unit {
+        Unit { name: name.into(), factor: self.factor * times, ..*self }
     }
 
     /// What follows a number, such as `ms`.

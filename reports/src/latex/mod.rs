@@ -22,10 +22,8 @@ pub(crate) fn tables(experiment: &Experiment, grids: &[Grid], compared: &[String
     let own = experiment.tables.iter().map(|table| (table.name.as_str(), table.label.as_str()));
     let own = own.chain(compared.iter().map(|name| (name.as_str(), "")));
     let mut floats = String::new();
-    for (at, (grid, (name, label))) in grids.iter().zip([("results", "")].into_iter().chain(own)).enumerate()
-    {
-        let grid = if at == 0 { telling(grid) } else { grid.clone() };
-        let grid = grid.limited(ROWS_MAX, "the CSV files");
+    for (grid, (name, label)) in grids.iter().zip([("results", "")].into_iter().chain(own)) {
+        let grid = grid.clone().limited(ROWS_MAX, "the CSV files");
         let parts = parts(&grid);
         let count = parts.len();
         for (part, number) in parts.iter().zip(1..) {
@@ -117,25 +115,6 @@ fn key(label: &str) -> String {
     label.replace(|c: char| c.is_control() || "{}\\%#~^$&,".contains(c), "-")
 }
 
-/// Without the columns that say nothing: a note names those that are zero everywhere.
-fn telling(grid: &Grid) -> Grid {
-    let is_in = |at: usize, nothing: &[&str]| {
-        at >= grid.keys
-            && !grid.rows.is_empty()
-            && grid.rows.iter().all(|row| nothing.contains(&row[at].text.as_str()))
-    };
-    let empty = |at: usize| is_in(at, &["", "–"]);
-    let zero = |at: usize| !empty(at) && is_in(at, &["", "–", "0", "0 ± 0", "0 [0, 0]"]);
-    let all = 0..grid.header.len();
-    let kept: Vec<usize> = all.clone().filter(|at| !empty(*at) && !zero(*at)).collect();
-    let zeros: Vec<&str> = all.filter(|at| zero(*at)).map(|at| grid.header[at].as_str()).collect();
-    let mut told = pick(grid, &kept);
-    if !zeros.is_empty() {
-        told.note = format!("{} Zero in all runs: {}.", told.note, zeros.join(", ")).trim().to_owned();
-    }
-    told
-}
-
 fn pick(grid: &Grid, columns: &[usize]) -> Grid {
     Grid {
         header: columns.iter().map(|at| grid.header[*at].clone()).collect(),
@@ -220,18 +199,5 @@ mod tests {
         experiment.tables = vec![Table { name: "x".into(), label: "tab:mine".into(), ..Table::default() }];
         let latex = tables(&experiment, &[grid.clone(), grid], &[]);
         assert!(latex.contains("\\label{tab:mine}\n"), "{latex}");
-    }
-
-    #[test]
-    fn columns_that_say_nothing_are_left_out() {
-        let grid = grid(&[
-            ("protocol", ["raft", "bully"]),
-            ("wait", ["–", "–"]),
-            ("crashes", ["0 ± 0", "0 ± 0"]),
-            ("messages", ["0 ± 0", "3"]),
-        ]);
-        let told = telling(&grid);
-        assert_eq!(told.header, ["protocol", "messages"]);
-        assert_eq!(told.note, "Zero in all runs: crashes.");
     }
 }

@@ -189,6 +189,15 @@ impl Pool {
         super::quantile(&all, share).into_iter().chain(median).reduce(f64::max)
     }
 
+    /// The same values in another unit. `convert` multiplies by a positive factor, so their order stays.
+    pub(crate) fn converted(mut self, convert: impl Fn(f64) -> f64) -> Pool {
+        let pooled = self.values.iter_mut().map(|at| &mut at.value);
+        for value in pooled.chain(&mut self.ascending).chain(&mut self.unfinished).chain(&mut self.means) {
+            *value = convert(*value);
+        }
+        self
+    }
+
     /// The same values, each as if from a run of its own.
     pub fn apart(&self) -> Pool {
         let finished = self.ascending.iter().map(|value| (std::slice::from_ref(value), &[][..]));

@@ -22,7 +22,7 @@ fn read(dir: &Path, file: &str) -> String {
 }
 
 #[test]
-fn question_answer_chart_and_notes_come_first_and_long_tables_last() {
+fn question_answer_and_chart_come_first_and_long_tables_last() {
     let dir = rendered("order", |experiment| {
         // With a point for each seed, the table of results is long.
         experiment.runs.retain(|run| run.seed < 2);
@@ -34,8 +34,8 @@ fn question_answer_chart_and_notes_come_first_and_long_tables_last() {
         "How long is a cluster",
         "id=\"answer\"",
         "<figure",
-        "Garcia-Molina",
         "Messages per run",
+        "Garcia-Molina",
         "How to reproduce</h2>",
         "<h3>Results",
     ];
@@ -43,8 +43,8 @@ fn question_answer_chart_and_notes_come_first_and_long_tables_last() {
         "**Question:** How long",
         "**Answer:** Messages, with protocol = bully: from ",
         "](charts/messages.svg)",
-        "Garcia-Molina",
         "Messages per run",
+        "Garcia-Molina",
         "## Long tables",
         "### Results",
     ];

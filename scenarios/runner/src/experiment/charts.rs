@@ -2,6 +2,7 @@
 //! anything runs.
 
 use seedbed_contract::settings::{Problem, Spanned};
+use seedbed_reports::__private::{shown_unit, split_unit};
 use seedbed_reports::{BROKEN, Formula, Quantity, Role, Unit};
 use seedbed_sort::ColdSort;
 
@@ -26,6 +27,7 @@ pub(crate) fn drawn(experiment: &Experiment) -> impl Iterator<Item = &ChartSpec>
 
 /// Whether the runs have a metric, or all that a formula names.
 pub(crate) fn is_there(experiment: &Experiment, text: &str) -> bool {
+    let (text, _) = split_unit(text);
     let is_known = |name: &&str| {
         let is_axis = experiment.axes.iter().any(|axis| axis == name);
         is_axis
@@ -60,13 +62,8 @@ impl Names<'_> {
         let along = along.and_then(|x| self.along(chart, x));
         chart.group.iter().chain(&chart.panels).for_each(|axis| self.axis(axis));
         let unit = match &chart.y {
-            Some(y) if is_over_time => {
-                let series = self.series.clone();
-                self.known(y, "metric", &series);
-                let column = self.columns.iter().find(|column| column.metric().name == y.as_str());
-                column.map(|column| Unit::named(column.metric().unit))
-            }
-            Some(y) => self.formula(y),
+            Some(y) if is_over_time => self.shown(y, Self::series_unit),
+            Some(y) => self.shown(y, Self::formula),
             None => None,
         };
         for reference in &chart.reference.0 {
@@ -83,6 +80,26 @@ impl Names<'_> {
         }
     }
 
+    /// Checks a text that may end with `in UNIT`, and gives the unit in which it is shown. `check` takes the rest.
+    pub(super) fn shown(
+        &mut self,
+        text: &Spanned<String>,
+        check: fn(&mut Self, &Spanned<String>) -> Option<Unit>,
+    ) -> Option<Unit> {
+        let (formula, wanted) = split_unit(text);
+        let own = check(self, &Spanned { span: text.span, value: formula.to_owned() })?;
+        let unit = shown_unit(formula, &own, wanted.as_ref());
+        unit.map_err(|problem| self.problems.push(Problem::new(text.span, problem))).ok()
+    }
+
+    /// The unit of a metric over time.
+    fn series_unit(&mut self, y: &Spanned<String>) -> Option<Unit> {
+        let series = self.series.clone();
+        self.known(y, "metric", &series);
+        let column = self.columns.iter().find(|column| column.metric().name == y.as_str());
+        column.map(|column| Unit::named(column.metric().unit))
+    }
+
     /// Checks what stands along x, and gives its unit if it has numbers.
     fn along(&mut self, chart: &ChartSpec, x: &Spanned<String>) -> Option<Unit> {
         if self.labels.contains_key(x.as_str()) {
@@ -90,9 +107,9 @@ impl Names<'_> {
             return self.unit(x);
         }
         let is_name = |formula: Formula| formula.only_name() == Some(x) && self.unit(x).is_none();
-        let is_unknown = Formula::parse(x).map_or(chart.kind != Kind::Scatter, is_name);
+        let is_unknown = Formula::parse(split_unit(x).0).map_or(chart.kind != Kind::Scatter, is_name);
         match (chart.kind, is_unknown) {
-            (Kind::Line | Kind::Scatter, false) => return self.formula(x),
+            (Kind::Line | Kind::Scatter, false) => return self.shown(x, Self::formula),
             (Kind::Line | Kind::Scatter, true) => {
                 let all: Vec<&str> =
                     self.labels.keys().map(String::as_str).chain(self.numbers.clone()).collect();

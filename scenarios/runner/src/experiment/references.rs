@@ -142,7 +142,7 @@ impl Names<'_> {
             let metrics = [self.numbers.as_slice(), self.words.as_slice()].concat();
             self.known(&table.cell, "metric", &metrics);
         } else {
-            self.formula(&table.cell);
+            self.shown(&table.cell, Self::formula);
         }
         if let Some(baseline) = &table.baseline {
             self.label(table.columns.as_ref().unwrap_or(&table.rows), baseline);

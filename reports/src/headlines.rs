@@ -34,10 +34,11 @@ impl<'e> Headlines<'e> {
         let mut in_terminal = if all.is_empty() { HEADLINES_MAX } else { all.len().max(TERMINAL_MIN) };
         // A bound reads `metric < 500`, and is the name of a check or what is said about it.
         let checked = experiment.checks.iter().flat_map(|check| [&check.name, &check.about]);
-        let bounds = checked.flat_map(|text| text.split(": ")).filter_map(Relation::split);
+        let bounds = checked.filter(|text| Relation::split(text).is_some());
+        let words = bounds.flat_map(|text| text.split(|it: char| !it.is_alphanumeric() && !"_.".contains(it)));
+        add(&mut all, words.filter_map(|word| column_for(data, word)));
         let along = experiment.charts.iter().map(|chart| chart.x.as_str());
-        let formulas = bounds.flat_map(|bound| [bound.left, bound.right]).chain(shown).chain(along);
-        add(&mut all, formulas.flat_map(|text| metrics_in(data, text)));
+        add(&mut all, shown.into_iter().chain(along).flat_map(|text| metrics_in(data, text)));
         add(&mut all, others(data).filter(|column| content(data, column) == Content::Varying));
         // In a single run nothing can vary, and a table without a metric would say nothing.
         if all.is_empty() || experiment.runs.len() == 1 {
@@ -68,10 +69,15 @@ fn add<'e>(chosen: &mut Vec<&'e Column>, mut columns: impl Iterator<Item = &'e C
     }
 }
 
-/// The columns that a formula names. A sampled metric stands for its figures.
+/// The columns that a formula names.
 fn metrics_in<'e>(data: &Data<'e>, text: &str) -> Vec<&'e Column> {
     let Ok(formula) = Formula::parse(split_unit(text).0) else { return Vec::new() };
-    formula.names().into_iter().filter_map(|name| sampled(data, name).or(data.column(name))).collect()
+    formula.names().into_iter().filter_map(|name| column_for(data, name)).collect()
+}
+
+/// The column of a name. A sampled metric stands for its figures.
+fn column_for<'e>(data: &Data<'e>, name: &str) -> Option<&'e Column> {
+    sampled(data, name).or(data.column(name))
 }
 
 /// The sampled metric behind a figure such as `latency_ms.p95`.

@@ -4,6 +4,7 @@ mod charts;
 mod compare;
 mod compute;
 mod fixture;
+mod layout;
 mod opening;
 mod render;
 mod winners;

@@ -9,8 +9,8 @@ use crate::data::Data;
 use crate::figures::{ESTIMATES, estimate, never_seen};
 use crate::formula::{Formula, Relation, Unit};
 use crate::paired::Direction;
-use crate::quantity::Quantity;
 use crate::rows::{Answer, Role, Row, Run, Statistic};
+use crate::scale::{Scale, shown_unit, split_unit};
 use crate::stats::Interval;
 use crate::terms::Terms;
 use crate::{Error, Result, ranking, tables};
@@ -232,9 +232,7 @@ impl Figure {
                     REDUCTIONS.map(|(name, _)| name).join(", ")
                 )
             })?;
-        let unit_of = |name: &str| Quantity::parse(&format!("1 {name}")).map(|one| Unit::of(&one));
-        let suffix = rest.rsplit_once(" in ").and_then(|(text, unit)| Some((text, unit_of(unit)?)));
-        let (text, unit) = suffix.map_or((rest, None), |(text, unit)| (text, Some(unit)));
+        let (text, unit) = split_unit(rest);
         let formula =
             Formula::parse(text).map_err(|problem| format!("cannot read the figure `{whole}`: {problem}"))?;
         Ok(Figure { reduction, is_bare: prefix.is_none(), formula, unit })
@@ -242,17 +240,17 @@ impl Figure {
 
     /// The unit in which it is shown, if its formula has this one.
     fn unit_from(&self, own: &Unit) -> std::result::Result<Unit, String> {
-        match &self.unit {
-            _ if self.reduction == Reduction::Count => Ok(Unit::default()),
-            None => Ok(own.clone()),
-            Some(unit) if unit.is_like(own) => Ok(unit.clone()),
-            Some(unit) => Err(format!(
-                "`{}` is {}, and cannot be shown in {}",
-                self.formula.text(),
-                own.kind(),
-                unit.name()
-            )),
+        match self.reduction {
+            Reduction::Count => Ok(Unit::default()),
+            _ => shown_unit(self.formula.text(), own, self.unit.as_ref()),
         }
+    }
+
+    /// A value of this unit as text. Conditions compare the value itself, whatever unit the text has.
+    fn written(&self, value: f64, interval: Option<Interval>, unit: &Unit) -> String {
+        let scale = if self.unit.is_some() { Scale::keeping(unit) } else { Scale::readable(unit, [value]) };
+        let is_mean = self.reduction == Reduction::Statistic(Statistic::Mean);
+        estimate(scale.value(value), scale.interval(interval), is_mean, scale.to.name())
     }
 
     /// As it stands in a text.
@@ -295,12 +293,7 @@ impl Figure {
                 let bound = measure.pool(data, terms, &runs).lower_bound(share)?;
                 (
                     None,
-                    censored::at_least(&estimate(
-                        unit.shown(measure.unit.in_base(bound)),
-                        None,
-                        false,
-                        unit.name(),
-                    )),
+                    censored::at_least(&self.written(unit.shown(measure.unit.in_base(bound)), None, &unit)),
                 )
             }
         };
@@ -385,8 +378,7 @@ impl Figure {
         };
         let shown = |value: f64| unit.shown(measure.unit.in_base(value));
         let interval = interval.map(|ends| Interval { low: shown(ends.low), high: shown(ends.high) });
-        let is_mean = self.reduction == Reduction::Statistic(Statistic::Mean);
-        let mut text = estimate(shown(value), interval, is_mean, unit.name());
+        let mut text = self.written(shown(value), interval, unit);
         if pool.runs() < runs.len() {
             text += &format!(" ({} of {} runs have a value)", count(pool.runs()), count(runs.len()));
         }

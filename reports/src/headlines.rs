@@ -1,9 +1,10 @@
-//! Which metrics the table of results shows. `summary.csv` has all of them.
+//! Which metrics the table of results shows, and in which units. `summary.csv` has all of them.
 
 use crate::data::Data;
-use crate::formula::{Formula, Relation};
-use crate::rows::{Column, Role, Run, Value};
-use crate::scale::split_unit;
+use crate::formula::{Formula, Relation, Unit};
+use crate::rows::{Column, Role, Run, Statistic, Value};
+use crate::scale::{Scale, shown_unit, split_unit};
+use crate::summary::Summary;
 
 /// The most metrics in the table, apart from [`FAILED`].
 const HEADLINES_MAX: usize = 5;
@@ -12,47 +13,82 @@ const TERMINAL_MIN: usize = 3;
 /// The number of failed commands.
 const FAILED: &str = "failed";
 /// Lists that checks and warnings already put into words.
-const LISTS: [&str; 3] = ["no_effect", "not_judged", "also_violated"];
+const LISTS: [&str; 5] = ["no_effect", "not_exercised", "uncounted", "not_judged", "also_violated"];
 
-/// The metrics that a reader looks for first: those that the scenario shows or bounds, then others that vary.
-pub(crate) struct Headlines<'e> {
-    pub(crate) all: Vec<&'e Column>,
-    /// How many of the first ones a terminal shows.
-    pub(crate) in_terminal: usize,
+/// Where a table of results is shown.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(crate) enum Medium {
+    Terminal,
+    /// A page, Markdown or LaTeX.
+    Report,
 }
 
-impl<'e> Headlines<'e> {
-    pub(crate) fn new(data: &Data<'e>) -> Headlines<'e> {
-        let experiment = data.experiment;
-        let mut all = Vec::new();
-        let charted = experiment.charts.iter().map(|chart| chart.y.as_str());
-        let shown: Vec<&str> =
-            charted.chain(experiment.tables.iter().map(|table| table.cell.as_str())).collect();
-        add(&mut all, shown.iter().filter_map(|text| data.column(split_unit(text).0)));
-        let answered = experiment.answers.iter().flat_map(crate::answer::formulas);
-        add(&mut all, answered.flat_map(|formula| metrics_in(data, formula.text())));
-        let mut in_terminal = if all.is_empty() { HEADLINES_MAX } else { all.len().max(TERMINAL_MIN) };
-        // A bound reads `metric < 500`, and is the name of a check or what is said about it.
-        let checked = experiment.checks.iter().flat_map(|check| [&check.name, &check.about]);
-        let bounds = checked.filter(|text| Relation::split(text).is_some());
-        let words = bounds.flat_map(|text| text.split(|it: char| !it.is_alphanumeric() && !"_.".contains(it)));
-        add(&mut all, words.filter_map(|word| column_for(data, word)));
-        let along = experiment.charts.iter().map(|chart| chart.x.as_str());
-        add(&mut all, shown.into_iter().chain(along).flat_map(|text| metrics_in(data, text)));
-        add(&mut all, others(data).filter(|column| content(data, column) == Content::Varying));
-        // In a single run nothing can vary, and a table without a metric would say nothing.
-        if all.is_empty() || experiment.runs.len() == 1 {
-            add(&mut all, others(data).filter(|column| content(data, column) == Content::Constant));
-        }
-        if let Some(failed) = data.metric(FAILED).filter(|column| content(data, column) != Content::Nothing) {
-            // It qualifies the other figures, so it stands where even a narrow terminal has room.
-            let place = all.iter().position(|column| column.name == FAILED);
-            all.retain(|column| column.name != FAILED);
-            all.insert(place.unwrap_or(all.len()).min(1), failed);
-            in_terminal += usize::from(place.is_none_or(|place| place >= in_terminal));
-        }
-        Headlines { in_terminal: in_terminal.min(all.len()), all }
+/// A metric in the table of results.
+pub(crate) struct Headline<'e> {
+    pub(crate) column: &'e Column,
+    pub(crate) scale: Scale,
+    /// Whether a second column has its 95th percentile.
+    pub(crate) has_p95: bool,
+}
+
+/// The metrics that a reader looks for first: those that the scenario shows or bounds, then others that vary.
+pub(crate) fn headlines<'e>(data: &Data<'e>, summary: &[Summary], medium: Medium) -> Vec<Headline<'e>> {
+    let headline = |column: &'e Column| {
+        let has_many = summary.iter().any(|row| row.metric == column.name && row.samples > row.n);
+        let has_p95 = column.role == Role::Sample && (has_many || medium == Medium::Report);
+        Headline { column, scale: scale_of(column, data, summary), has_p95 }
+    };
+    chosen(data, medium).into_iter().map(headline).collect()
+}
+
+/// The scale of a metric at all points: the one that a chart asks for, or else one that suits its figures.
+pub(crate) fn scale_of(column: &Column, data: &Data<'_>, summary: &[Summary]) -> Scale {
+    let own = Unit::named(&column.unit);
+    let charted = data.experiment.charts.iter().map(|chart| split_unit(&chart.y));
+    let wanted = charted.filter(|(name, _)| *name == column.name).find_map(|(_, unit)| unit);
+    if let Some(to) = wanted.and_then(|wanted| shown_unit(&column.name, &own, Some(&wanted)).ok()) {
+        return Scale { from: own, to };
     }
+    let rows = summary.iter().filter(|row| row.metric == column.name);
+    let mut figures: Vec<f64> = rows.clone().flat_map(|row| [row.mean, row.quantiles[2]]).flatten().collect();
+    if rows.into_iter().any(|row| row.censored > 0) {
+        let bound = |runs: Vec<&Run>| data.pool(&column.name, &runs).lower_bound(Statistic::P95.share());
+        figures.extend(data.points().into_values().filter_map(bound));
+    }
+    Scale::readable(&own, figures)
+}
+
+fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
+    let experiment = data.experiment;
+    let mut all = Vec::new();
+    let charted = experiment.charts.iter().map(|chart| chart.y.as_str());
+    let shown: Vec<&str> = charted.chain(experiment.tables.iter().map(|table| table.cell.as_str())).collect();
+    add(&mut all, shown.iter().filter_map(|text| data.column(split_unit(text).0)));
+    let answered = experiment.answers.iter().flat_map(crate::answer::formulas);
+    add(&mut all, answered.flat_map(|formula| metrics_in(data, formula.text())));
+    let in_terminal = if all.is_empty() { HEADLINES_MAX } else { all.len().max(TERMINAL_MIN) };
+    // A bound reads `metric < 500`, and is the name of a check or what is said about it.
+    let checked = experiment.checks.iter().flat_map(|check| [&check.name, &check.about]);
+    let bounds = checked.filter(|text| Relation::split(text).is_some());
+    let words = bounds.flat_map(|text| text.split(|it: char| !it.is_alphanumeric() && !"_.".contains(it)));
+    add(&mut all, words.filter_map(|word| column_for(data, word)));
+    let along = experiment.charts.iter().map(|chart| chart.x.as_str());
+    add(&mut all, shown.into_iter().chain(along).flat_map(|text| metrics_in(data, text)));
+    add(&mut all, others(data).filter(|column| content(data, column) == Content::Varying));
+    // In a single run nothing can vary, and a table without a metric would say nothing.
+    if all.is_empty() || experiment.runs.len() == 1 {
+        add(&mut all, others(data).filter(|column| content(data, column) == Content::Constant));
+    }
+    if medium == Medium::Terminal {
+        all.truncate(in_terminal);
+    }
+    if let Some(failed) = data.metric(FAILED).filter(|column| content(data, column) != Content::Nothing) {
+        // It qualifies the other figures, so it stands where even a narrow terminal has room.
+        let place = all.iter().position(|column| column.name == FAILED);
+        all.retain(|column| column.name != FAILED);
+        all.insert(place.unwrap_or(all.len()).min(1), failed);
+    }
+    all
 }
 
 /// Adds the metrics that are new, while there is room.

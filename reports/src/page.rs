@@ -5,10 +5,12 @@ use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
+use crate::headlines::scale_of;
 use crate::html::{Part, charts, command, document, folded, prose, table};
 use crate::markup::{Markup, put};
 use crate::render::Report;
 use crate::rows::{About, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Violation};
+use crate::scale::Scale;
 use crate::summary::Summary;
 use crate::{Experiment, checks};
 use std::collections::{BTreeMap, BTreeSet};
@@ -102,13 +104,21 @@ fn overlay(report: &Report<'_, '_>) -> Markup {
     part
 }
 
-/// Every metric at every point, as far as a page can hold them.
+/// Every metric at every point where it has a value, as far as a page can hold them.
 fn details(data: &Data<'_>, summary: &[Summary]) -> Grid {
     let (experiment, points) = (data.experiment, data.points());
     let mut header: Vec<String> = experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect();
     let keys = header.len() + 1;
     header.extend(["metric", "unit", "n", "mean", "sd", "median", "p95", "min", "max"].map(str::to_owned));
-    let row = |row: &Summary| {
+    let scales: BTreeMap<&str, Scale> = experiment
+        .columns
+        .iter()
+        .map(|column| (column.name.as_str(), scale_of(column, data, summary)))
+        .collect();
+    let summary: Vec<&Summary> = summary.iter().filter(|row| row.samples > 0).collect();
+    let row = |row: &&Summary| {
+        let scale = &scales[row.metric.as_str()];
+        let row = scale.summary(row);
         let mut cells: Vec<Cell> = row.keys.iter().cloned().map(Cell::from).collect();
         let count =
             if row.samples > row.n { format!("{} ({} runs)", row.samples, row.n) } else { row.n.to_string() };
@@ -119,7 +129,7 @@ fn details(data: &Data<'_>, summary: &[Summary]) -> Grid {
             |value: Option<f64>, at| value.map_or_else(|| "–".into(), |value| ranged(value, interval(at)));
         let mean = row.mean.map_or_else(|| "–".into(), |mean| measured(mean, row.mean_interval));
         let (_, censored) = data.censored(&row.metric, &points[&row.point]);
-        let rest = [row.metric.clone(), row.unit.clone(), count, censored.marked(mean), number(row.sd)];
+        let rest = [scale.name(&row.metric), row.unit.clone(), count, censored.marked(mean), number(row.sd)];
         cells.extend(rest.map(Cell::from));
         cells.extend(
             [within(quantile(1), 0), within(quantile(2), 1)].map(|it| Cell::from(censored.marked(it))),

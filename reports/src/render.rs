@@ -3,6 +3,7 @@
 use crate::chart::{Drawing, Figure};
 use crate::data::Data;
 use crate::grid::Grid;
+use crate::headlines::Medium;
 use crate::opening::{self, Opening};
 use crate::paired;
 use crate::rows::Chart;
@@ -91,7 +92,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let verdicts = Verdicts::read(dir)?;
     let summary = summarise(&experiment);
     let data = Data::new(&experiment);
-    let results = tables::results(&data, &summary);
+    let results = tables::results(&data, &summary, Medium::Terminal);
     let mut matrices: Vec<Grid> = experiment
         .tables
         .iter()
@@ -134,7 +135,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         files.push(path);
         Ok::<(), Error>(())
     };
-    let shown = results.clone().limited(RESULT_ROWS_MAX, "summary.csv");
+    let shown = tables::results(&data, &summary, Medium::Report).limited(RESULT_ROWS_MAX, "summary.csv");
     let matrix = |grid: &Grid| grid.clone().limited(tables::MATRIX_SIDE_MAX, "runs.csv");
     let grids: Vec<Grid> = [shown].into_iter().chain(matrices.iter().map(matrix)).collect();
     write("tables.tex", latex::tables(&experiment, &grids, &paired::labels(&differences)))?;

@@ -1,8 +1,10 @@
 //! Units for readers: 80 s instead of 80 000 ms. CSV files keep the unit of each metric.
 
+use crate::chart::with_unit;
 use crate::formula::Unit;
 use crate::quantity::Quantity;
 use crate::stats::Interval;
+use crate::summary::Summary;
 use std::ops::Range;
 
 /// Numbers keep their unit while the largest of them is in this range.
@@ -57,7 +59,29 @@ impl Scale {
     }
 
     pub(crate) fn interval(&self, interval: Option<Interval>) -> Option<Interval> {
-        interval.map(|ends| Interval { low: self.value(ends.low), high: self.value(ends.high) })
+        interval.map(|ends| self.ends(ends))
+    }
+
+    fn ends(&self, ends: Interval) -> Interval {
+        Interval { low: self.value(ends.low), high: self.value(ends.high) }
+    }
+
+    pub(crate) fn summary(&self, row: &Summary) -> Summary {
+        let value = |value: Option<f64>| Some(self.value(value?));
+        Summary {
+            unit: self.to.name().into(),
+            mean: value(row.mean),
+            sd: value(row.sd),
+            quantiles: row.quantiles.map(value),
+            mean_interval: self.interval(row.mean_interval),
+            quantile_intervals: row.quantile_intervals.map(|both| both.map(|ends| self.ends(ends))),
+            ..row.clone()
+        }
+    }
+
+    /// `repair (s)` for the metric `repair_ms` in seconds.
+    pub(crate) fn heading(&self, metric: &str) -> String {
+        with_unit(&self.name(metric), self.to.name())
     }
 
     /// The name of a metric without a unit that no longer applies: `repair.p95` for `repair_ms.p95` in seconds.

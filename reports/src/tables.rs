@@ -6,8 +6,10 @@ use crate::chart::{Measure, named, with_unit};
 use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
+use crate::headlines::{Headline, Medium, headlines};
 use crate::quantity::natural_order;
 use crate::rows::{Role, Run, Statistic, Table, Value};
+use crate::scale::{is_named_in, split_unit};
 use crate::stats::Pool;
 use crate::summary::Summary;
 use crate::terms::Terms;
@@ -17,39 +19,40 @@ use std::collections::BTreeMap;
 pub(crate) const MATRIX_SIDE_MAX: usize = 100;
 
 /// One row per point: its keys, runs, and headline metrics with their intervals.
-pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
-    let headlines = crate::headlines::Headlines::new(data).all;
+pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> Grid {
+    let headlines = headlines(data, summary, medium);
+    let names = || headlines.iter().map(|headline| headline.column.name.as_str());
     let mut header: Vec<String> =
         data.experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect();
     header.push("runs".into());
-    for column in &headlines {
-        header.push(with_unit(&column.name, &column.unit));
-        if column.role == Role::Sample {
+    for Headline { column, scale, has_p95 } in &headlines {
+        header.push(scale.heading(&column.name));
+        if *has_p95 {
             let stem = column.name.strip_suffix(&format!("_{}", column.unit)).unwrap_or(&column.name);
-            header.push(with_unit(&format!("{stem} p95"), &column.unit));
+            header.push(with_unit(&format!("{stem} p95"), scale.to.name()));
         }
     }
     let mut rows = Vec::new();
-    let medians: Vec<&str> =
-        headlines.iter().map(|column| column.name.as_str()).filter(|name| data.takes_median(name)).collect();
+    let medians: Vec<&str> = names().filter(|name| data.takes_median(name)).collect();
     let by_point = summary.chunk_by(|a, b| a.point == b.point);
     for (runs, summary) in data.points().into_values().zip(by_point) {
         let mut row: Vec<Cell> = runs[0].keys.iter().cloned().map(Cell::from).collect();
         row.push(runs.len().to_string().into());
-        for column in &headlines {
+        for Headline { column, scale, has_p95 } in &headlines {
             if column.role == Role::Text {
                 row.push(commonest(data, &column.name, &runs).map_or(String::new(), |(_, text)| text).into());
                 continue;
             }
-            let found = summary.iter().find(|row| row.metric == column.name);
+            let found = summary.iter().find(|row| row.metric == column.name).map(|row| scale.summary(row));
             let (_, censored) = data.censored(&column.name, &runs);
-            let bound = |statistic| lower_bound(&data.pool(&column.name, &runs), statistic);
-            let center = found.map(|found| match medians.contains(&column.name.as_str()) {
-                true => median(&data.pool(&column.name, &runs), censored),
+            let pool = || data.pool(&column.name, &runs).converted(|value| scale.value(value));
+            let bound = |statistic| lower_bound(&pool(), statistic);
+            let center = found.as_ref().map(|found| match medians.contains(&column.name.as_str()) {
+                true => median(&pool(), censored),
                 false => mean(found, runs.len(), censored),
             });
             row.push(center.unwrap_or_else(|| "–".into()).into());
-            if column.role == Role::Sample {
+            if *has_p95 {
                 let p95 = found
                     .and_then(|row| Some(ranged(row.quantiles[2]?, row.quantile_intervals.map(|i| i[1]))));
                 row.push(censored.marked(p95.unwrap_or_else(|| bound(Statistic::P95))).into());
@@ -57,10 +60,10 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary]) -> Grid {
         }
         rows.push(row);
     }
-    let is_sampled = headlines.iter().any(|column| column.role == Role::Sample);
-    let mut note = intervals(data.points().values().map(Vec::len).max().unwrap_or(0), is_sampled);
+    let is_sampled = headlines.iter().any(|headline| headline.has_p95);
+    let mut note = intervals(data.points().values().map(Vec::len).max().unwrap_or(0), is_sampled, medium);
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
-    if let Some(censored) = censored::note(headlines.iter().map(|column| data.censored(&column.name, &all))) {
+    if let Some(censored) = censored::note(names().map(|name| data.censored(name, &all))) {
         note += &format!(" {MARK} {censored}");
     }
     if !medians.is_empty() {
@@ -96,10 +99,11 @@ fn lower_bound(pool: &Pool, statistic: Statistic) -> String {
 }
 
 /// What the intervals of a table are with so many runs per point.
-fn intervals(runs: usize, is_sampled: bool) -> String {
+fn intervals(runs: usize, is_sampled: bool, medium: Medium) -> String {
     let mean = "Mean ± half the width of its 95 % confidence interval (Student's t over runs)";
     match (runs, is_sampled) {
         (0 | 1, _) => "Means; a single run has no confidence interval.".into(),
+        _ if medium == Medium::Terminal => "Means, with 95 % confidence intervals.".into(),
         (_, false) => format!("{mean}."),
         (_, true) => format!("{mean}; p95 with its 95 % interval (∞: too few runs to bound it)."),
     }
@@ -119,17 +123,32 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
         (!is_word).then(|| Measure::new(&table.cell, false, Statistic::Mean, data, &terms)).transpose();
     let mut measure = measure.map_err(|problem| wrong(format!("cell: {problem}")))?;
     // Differences and expected values are those of means.
-    let needs_means =
-        !table.baseline.is_empty() || data.experiment.expected.iter().any(|row| row.table == table.name);
+    let has_expected = data.experiment.expected.iter().any(|row| row.table == table.name);
+    let needs_means = !table.baseline.is_empty() || has_expected;
     if !needs_means && let Some(measure) = &mut measure {
         measure.allow_for_censoring(data);
     }
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
+    let mut title = if table.title.is_empty() { table.name.clone() } else { table.title.clone() };
+    if let Some(measure) = &mut measure
+        && !is_named_in(&format!("{title} {}", table.caption), &measure.unit)
+    {
+        // Expected values are numbers in the metric's own unit.
+        if !has_expected {
+            let cells = data.by_keys(&[&table.rows, &table.columns], &all);
+            let center = |runs: &Vec<_>| measure.center_or_bound(&measure.pool(data, &terms, runs));
+            let centers: Vec<f64> = cells.iter().filter_map(center).collect();
+            measure.rescale(centers);
+        }
+        if !table.columns.is_empty() && !["", "ratio"].contains(&measure.unit.name()) {
+            title += &format!(" ({})", measure.unit.name());
+        }
+    }
     let columns = data.by_key(&table.columns, &all);
     let sides = data.by_key(&table.rows, &all);
     let mut header = vec![table.rows.clone()];
     header.extend(columns.iter().take(MATRIX_SIDE_MAX).map(|(name, _)| match *name {
-        "" => table.cell.clone(),
+        "" => measure.as_ref().map_or_else(|| table.cell.clone(), |measure| measure.label("")),
         name => named(&table.columns, name),
     }));
     let mut rows = Vec::new();
@@ -153,7 +172,7 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
     let mut note = String::new();
     match &measure {
         None => note += "Each cell shows the most common outcome, and how many of all runs had it. ",
-        Some(formula) if data.column(&table.cell).is_none() => {
+        Some(formula) if data.column(split_unit(&table.cell).0).is_none() => {
             note += &format!("Each cell shows the mean over runs of {}. ", formula.label(""));
         }
         Some(_) => {}
@@ -168,7 +187,6 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
     if judged.1 > 0 {
         note += &format!("{} of {} cells are as expected.", judged.0, judged.1);
     }
-    let title = if table.title.is_empty() { table.name.clone() } else { table.title.clone() };
     let mut grid = Grid { title, header, rows, note: note.trim().into(), keys: 1 };
     if let Some(measure) = measure.filter(|_| !table.baseline.is_empty()) {
         baseline::subtract(&mut grid, table, &measure, data, &terms, &cells, [&sides, &columns]);

@@ -139,7 +139,8 @@ impl<'e> Measure<'e> {
 
     /// The label of its axis: the one that a chart has, or else its name, and the unit.
     pub(crate) fn label(&self, own: &str) -> String {
-        let name = if own.is_empty() { self.name() } else { self.qualified(spoken(own, self.stored_unit.name())) };
+        let name =
+            if own.is_empty() { self.name() } else { self.qualified(spoken(own, self.stored_unit.name())) };
         match self.unit.name() {
             "" => name,
             unit => format!("{name} ({unit})"),

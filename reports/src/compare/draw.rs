@@ -2,11 +2,13 @@
 
 use super::{Center, Comparison, Difference, Row, Side};
 use crate::censored::{self, MARK};
-use crate::chart::{self, with_unit};
+use crate::chart;
 use crate::data::Data;
 use crate::figures::{measured, plain, probability, ranged};
 use crate::folder::write_records;
+use crate::formula::Unit;
 use crate::grid::{Cell, Grid, terminal_line, wrapped};
+use crate::scale::Scale;
 use crate::stats::{Estimate, Evidence, Interval, Test};
 use crate::{Error, Result};
 use std::path::{Path, PathBuf};
@@ -231,13 +233,15 @@ impl Side {
 
 fn cells(row: &Row, is_whole: bool) -> Vec<Cell> {
     let missing = || "–".to_owned();
+    let scale = Scale::readable(&Unit::named(&row.unit), row.sides.iter().filter_map(|side| side.mean));
+    let measured = |value, interval| measured(scale.value(value), scale.interval(interval));
     let mean =
         |side: &Center| side.mean.map_or_else(missing, |mean| signed(measured(mean, side.mean_interval)));
     let difference = |(found, evidence): (&Difference, &Evidence)| {
         let Estimate { value, interval } = found.contrast.difference;
         [
             match evidence.could_reverse(&found.contrast) {
-                true => censored::withheld(evidence.bound()),
+                true => censored::withheld(evidence.bound().map(|bound| scale.value(bound))),
                 false => signed(measured(value, interval)),
             },
             found.contrast.ratio.map_or_else(missing, |ratio| signed(ranged(ratio.value, ratio.interval))),
@@ -245,12 +249,15 @@ fn cells(row: &Row, is_whole: bool) -> Vec<Cell> {
             plain(found.distance.distance),
         ]
     };
-    let mut figures = vec![with_unit(&row.metric, &row.unit)];
+    let mut figures = vec![scale.heading(&row.metric)];
     figures.extend(row.sides.iter().zip(&row.censored).map(|(side, censored)| censored.marked(mean(side))));
     figures.extend(row.differences.iter().zip(&row.evidence).flat_map(difference));
     if is_whole {
-        let median =
-            |side: &Center| side.median.map_or_else(missing, |median| signed(ranged(median, side.interval)));
+        let median = |side: &Center| {
+            side.median.map_or_else(missing, |median| {
+                signed(ranged(scale.value(median), scale.interval(side.interval)))
+            })
+        };
         let count = |side: &Center| match side.values == side.runs {
             true => side.values.to_string(),
             false => format!("{} ({} runs)", side.values, side.runs),

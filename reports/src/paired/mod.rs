@@ -18,6 +18,7 @@ use crate::data::Data;
 use crate::folder::{read_rows, write_rows};
 use crate::formula::Extent;
 use crate::rows::{Role, Row, Run, Statistic, Verdict, row};
+use crate::scale::Scale;
 use crate::stats::{Contrast, Evidence, Standing, holm};
 use crate::terms::Terms;
 use crate::{Error, Result, RunResult, Verdicts};
@@ -71,7 +72,8 @@ pub(crate) struct Differences<'e> {
     heading: String,
     /// The same without the unit.
     subject: String,
-    unit: String,
+    /// From the unit of the rows and of `differences.csv` to that of the heading.
+    scale: Scale,
     rows: Vec<Difference<'e>>,
 }
 
@@ -136,7 +138,7 @@ impl<'e> Differences<'e> {
         let axis = data.experiment.columns_of(&[Role::Key]).position(|key| key.name == asked.axis);
         let axis = axis.ok_or_else(|| format!("expected a swept key, found `{}`", asked.axis))?;
         let terms = Terms::new(data);
-        let measure = Measure::new(&asked.metric, false, Statistic::Mean, data, &terms)
+        let mut measure = Measure::new(&asked.metric, false, Statistic::Mean, data, &terms)
             .map_err(|problem| format!("metric: {problem}"))?;
         // `samples.csv` may have only some of the samples, but `runs.csv` has the mean of all.
         let exact = format!("{}.mean", asked.metric);
@@ -169,10 +171,13 @@ impl<'e> Differences<'e> {
         for (row, standing) in rows.iter_mut().zip(standings) {
             row.standing = standing;
         }
+        let unit = measure.unit.clone();
+        let compared = rows.iter().filter_map(|row| row.compared);
+        measure.rescale(compared.flat_map(|it| [it.baseline_mean, it.candidate_mean]));
         Ok(Self {
             subject: measure.name(),
             heading: measure.label(""),
-            unit: measure.unit.name().into(),
+            scale: Scale { from: unit, to: measure.unit },
             asked,
             rows,
         })

@@ -10,6 +10,7 @@ use crate::figures::{measured, plain, probability};
 use crate::folder::write_records;
 use crate::grid::{Cell, Grid};
 use crate::rows::Run;
+use crate::scale::Scale;
 use crate::stats::{Estimate, Interval};
 
 const FILE: &str = "differences.csv";
@@ -81,7 +82,7 @@ impl<'e> Differences<'e> {
                 .copied()
                 .chain([self.asked.axis.as_str()])
                 .map(|axis| data.key(row.baseline.run, axis));
-            labels.map(str::to_owned).chain(row.figures(most_pairs)).map(Cell::from).collect()
+            labels.map(str::to_owned).chain(row.figures(most_pairs, &self.scale)).map(Cell::from).collect()
         };
         let grid = Grid {
             title: format!("{} minus each baseline: {}", self.asked.candidate, self.heading),
@@ -156,8 +157,9 @@ impl<'e> Differences<'e> {
             [estimate.map(|it| it.value), low, high].map(number)
         };
         let asked = &self.asked;
-        let mut record =
-            [&asked.name, &asked.metric, &self.unit, &asked.candidate].map(String::clone).to_vec();
+        let mut record = [asked.name.as_str(), &asked.metric, self.scale.from.name(), &asked.candidate]
+            .map(str::to_owned)
+            .to_vec();
         record.push(data.key(row.baseline.run, &asked.axis).to_owned());
         record.extend([row.candidate.run.point.to_string(), row.baseline.run.point.to_string()]);
         record.extend([row.pairs.to_string(), row.left_out.to_string()]);
@@ -175,18 +177,24 @@ impl<'e> Differences<'e> {
 
 impl Difference<'_> {
     /// The baseline's mean, the difference, the change and the p-value.
-    fn figures(&self, most_pairs: Option<usize>) -> [String; 4] {
+    fn figures(&self, most_pairs: Option<usize>, scale: &Scale) -> [String; 4] {
         let contrast = self.contrast();
         let difference = contrast.map(|it| {
-            let figure = self.censored.marked(measured(it.difference.value, it.difference.interval));
+            let figure = self
+                .censored
+                .marked(measured(scale.value(it.difference.value), scale.interval(it.difference.interval)));
             let has_all = self.left_out == 0 && Some(self.pairs) == most_pairs;
             if has_all { figure } else { format!("{figure} (n = {})", self.pairs) }
         });
         let change =
             contrast.and_then(|it| it.ratio).map(|ratio| format!("{:.1}", (ratio.value - 1.0) * 100.0));
         [
-            self.compared.map(|it| plain(it.baseline_mean)),
-            if self.is_withheld() { Some(censored::withheld(self.evidence.bound())) } else { difference },
+            self.compared.map(|it| plain(scale.value(it.baseline_mean))),
+            if self.is_withheld() {
+                Some(censored::withheld(self.evidence.bound().map(|bound| scale.value(bound))))
+            } else {
+                difference
+            },
             change,
             self.corrected_p.map(probability),
         ]

@@ -6,9 +6,16 @@ use seedbed_reports::*;
 
 /// Two equal runs at each of three limits. A repair takes 80, 40 and 20 s.
 fn repairs(limits: [&str; 3]) -> Experiment {
-    let column = |name: &str, role, unit: &str| Column { name: name.into(), role, unit: unit.into(), about: String::new() };
-    let metrics = [("views", ""), ("uploads", ""), ("lost", ""), ("repair_ms", "ms"), ("moved", "B"), ("failed", "")];
-    let mut experiment = Experiment { columns: vec![column("limit", Role::Key, "")], ..Experiment::default() };
+    let column = |name: &str, role, unit: &str| Column {
+        name: name.into(),
+        role,
+        unit: unit.into(),
+        about: String::new(),
+    };
+    let metrics =
+        [("views", ""), ("uploads", ""), ("lost", ""), ("repair_ms", "ms"), ("moved", "B"), ("failed", "")];
+    let mut experiment =
+        Experiment { columns: vec![column("limit", Role::Key, "")], ..Experiment::default() };
     experiment.columns.extend(metrics.map(|(name, unit)| column(name, Role::Metric, unit)));
     for (point, limit) in (0..).zip(limits) {
         let speed = f64::from(1 << point);
@@ -49,19 +56,26 @@ fn marks(svg: &str, coordinate: &str) -> Vec<f64> {
 fn readers_get_scaled_units_and_csv_keeps_its_own() {
     let mut experiment = repairs(RATES);
     experiment.charts = vec![line("repair_ms")];
-    let table = |name: &str, cell: &str| Table { name: name.into(), rows: "limit".into(), cell: cell.into(), ..Table::default() };
+    let table = |name: &str, cell: &str| Table {
+        name: name.into(),
+        rows: "limit".into(),
+        cell: cell.into(),
+        ..Table::default()
+    };
     experiment.tables = vec![table("Traffic", "moved"), table("Twice", "2 * repair_ms in min")];
     experiment.answers = vec![Answer {
-        text: "It takes {repair_ms[limit = 200MB/s]} for {moved[limit = 200MB/s]}, or {min: moved in MB}.".into(),
+        text: "It takes {repair_ms[limit = 200MB/s]} for {moved[limit = 200MB/s]}, or {min: moved in MB}."
+            .into(),
         when: "repair_ms[limit = 200MB/s] > 79999".into(),
     }];
     let dir = written("units", &experiment);
-    std::fs::write(dir.join("comparisons.csv"), "name,axis,candidate,metric\nfast,limit,1GB/s,repair_ms\n").unwrap();
+    std::fs::write(dir.join("comparisons.csv"), "name,axis,candidate,metric\nfast,limit,1GB/s,repair_ms\n")
+        .unwrap();
     render(&dir).unwrap();
     for (file, expected) in [
         ("report.md", "It takes 80 s for 1.69 GB, or 1690 MB."),
         ("tables.md", "| 200MB/s | 2 | 80 ± 0 | 1.69 ± 0 |"),
-        ("tables.md", "### Traffic (GB)"),
+        ("tables.md", "| limit | moved (GB) |"),
         ("tables.md", "| 200MB/s | 2.667 ± 0 |"),
         ("tables.md", "| 200MB/s | 80 | \u{2212}60 ± 0 |"),
         ("tables.tex", "repair (s) & moved (GB)"),
@@ -78,11 +92,14 @@ fn readers_get_scaled_units_and_csv_keeps_its_own() {
 #[test]
 fn ranges_and_references_follow_the_unit_of_the_axis() {
     let experiment = repairs(RATES);
-    for (y, y_max, label) in [("repair_ms", "60000", ">repair (s)<"), ("repair_ms in min", "1", ">repair (min)<")] {
+    for (y, y_max, label) in
+        [("repair_ms", "60000", ">repair (s)<"), ("repair_ms in min", "1", ">repair (min)<")]
+    {
         let svg = draw(&experiment, &Chart { y_max: y_max.into(), ..line(y) }).unwrap().svg;
         assert!(svg.contains(label) && marks(&svg, "cy").len() == 2, "only 80 s is cut off: {svg}");
     }
-    let chart = Chart { filter: "point=0".into(), reference: "80000 ms; repair_ms".into(), ..line("repair_ms") };
+    let chart =
+        Chart { filter: "point=0".into(), reference: "80000 ms; repair_ms".into(), ..line("repair_ms") };
     let heights = marks(&draw(&experiment, &chart).unwrap().svg, "cy");
     assert_eq!(heights[1..3], [heights[0]; 2]);
     let error = draw(&experiment, &line("repair_ms in GB")).unwrap_err().to_string();
@@ -120,7 +137,8 @@ fn a_constant_column_needs_a_reason() {
 #[test]
 fn warnings_stand_beside_the_answer_and_notes_below_the_results() {
     let mut experiment = repairs(RATES);
-    experiment.about = vec![About::input("map.csv: a matrix".into()), About::warning("no crash struck".into())];
+    experiment.about =
+        vec![About::input("map.csv: a matrix".into()), About::warning("no crash struck".into())];
     let page = std::fs::read_to_string(render(&written("order", &experiment)).unwrap().page).unwrap();
     let parts = ["id=\"answer\"", "no crash struck", "</div>", "<figure", "<nav>", "<table", "map.csv"];
     assert!(parts.map(|part| page.find(part).unwrap()).is_sorted(), "{page}");

@@ -20,7 +20,12 @@ const QUICK: Policy = Policy { name: "quick", time: 1.0, ..FAIR };
 const STARVES: Policy = Policy { name: "starves", finished: 9, time: 1.0, open: &[91.0] };
 
 fn experiment(policies: &[Policy]) -> Experiment {
-    let column = |name: &str, role, unit: &str| Column { name: name.into(), role, unit: unit.into(), about: String::new() };
+    let column = |name: &str, role, unit: &str| Column {
+        name: name.into(),
+        role,
+        unit: unit.into(),
+        about: String::new(),
+    };
     let response = column("response_s", Role::Sample, "s");
     let mut columns = vec![column("policy", Role::Key, ""), response.clone()];
     columns.extend(sample_columns(&response));
@@ -29,7 +34,8 @@ fn experiment(policies: &[Policy]) -> Experiment {
         for (seed, factor) in (0..SEEDS).zip([0.9, 1.0, 1.0, 1.1]) {
             let finished = vec![policy.time * factor; policy.finished];
             for (values, censored) in [(finished.as_slice(), false), (policy.open, true)] {
-                let sample = |&value: &f64| Sample { point, seed, metric: response.name.clone(), value, censored };
+                let sample =
+                    |&value: &f64| Sample { point, seed, metric: response.name.clone(), value, censored };
                 experiment.samples.extend(values.iter().map(sample));
             }
             experiment.runs.push(Run {
@@ -135,7 +141,10 @@ fn answer_tables_and_chart_take_the_median_together() {
     let dir = paired("median", &experiment, "response_s", "lower");
     render(&dir).unwrap();
     let report = read(&dir, "report.md");
-    for part in ["By the mean of response, starves loses to fair and twin.", "s (median). B 3.00 ± 0.39 s. C fair or twin (a tie). D starves."] {
+    for part in [
+        "By the mean of response, starves loses to fair and twin.",
+        "s (median). B 3.00 ± 0.39 s. C fair or twin (a tie). D starves.",
+    ] {
         assert!(report.contains(part), "{part}: {report}");
     }
     let tables = read(&dir, "tables.md");
@@ -151,7 +160,10 @@ fn folders_are_compared_by_the_same_rule() {
     let starves = written("starves", &experiment(&[STARVES]));
     let compared = compare(&[&starves, &fair]).unwrap();
     let terminal = compared.terminal(300);
-    assert!(terminal.contains("≤ \u{2212}7*") && terminal.contains("B is lower than A in response_s."), "{terminal}");
+    assert!(
+        terminal.contains("≤ \u{2212}7*") && terminal.contains("B is lower than A in response_s."),
+        "{terminal}"
+    );
     let dir = fair.join("diff");
     compared.write(&dir).unwrap();
     for column in ["difference", "ratio", "p", "p_corrected", "ks_p"] {

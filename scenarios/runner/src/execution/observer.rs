@@ -286,17 +286,12 @@ fn count(findings: &mut Findings, traffic: Traffic, tally: Tally) {
 
 impl WarmUp {
     fn leave_out<'m>(&self, findings: &mut Findings, totals: impl Iterator<Item = &'m Metric>) {
+        // A protocol may declare a total that each run has anyway, and the warm-up must be subtracted only once.
+        let totals: BTreeSet<&str> = totals.map(|total| total.name).collect();
         for total in totals {
-            if let (Some(number), Some(before)) =
-                (findings.numbers.get_mut(total.name), self.numbers.get(total.name))
-            {
+            if let (Some(number), Some(before)) = (findings.numbers.get_mut(total), self.numbers.get(total)) {
                 *number -= before;
-                findings
-                    .unfinished
-                    .get_mut(total.name)
-                    .into_iter()
-                    .flatten()
-                    .for_each(|least| *least = *number);
+                findings.unfinished.get_mut(total).into_iter().flatten().for_each(|least| *least = *number);
             }
         }
         for (metric, (part, whole)) in &findings.ratios {

@@ -297,16 +297,21 @@ impl Figure {
                 )
             }
         };
-        let is_censored = measure.censored(data, terms, &runs).is_any();
+        let censored = measure.censored(data, terms, &runs);
         let mut notes = Vec::new();
-        if is_censored {
+        notes.extend(
+            censored
+                .failed
+                .map(|_| format!("{MARK} Failed commands have no duration, so the figure may be too low.")),
+        );
+        if censored.is_any() {
             notes.push(format!(
                 "{MARK} Some values are censored: they timed out or had not ended when their run did."
             ));
         }
         if self.reduction == Reduction::Statistic(Statistic::Mean) {
             notes.extend(
-                is_censored.then(|| "Means leave censored values out, and may be far too low.".into()),
+                censored.is_any().then(|| "Means leave censored values out, and may be far too low.".into()),
             );
             if column.is_some() && value == Some(0.0) {
                 notes.extend(never_seen(&measure.pool(data, terms, &runs)));
@@ -327,7 +332,7 @@ impl Figure {
         if !pooled.is_empty() && !is_constant && matches!(self.reduction, Reduction::Statistic(_)) {
             notes.push(format!("A figure pools the runs of all values of {}.", pooled.join(" and ")));
         }
-        Some(Computed { value, unit, text: if is_censored { text + MARK } else { text }, notes })
+        Some(Computed { value, unit, text: censored.marked(text), notes })
     }
 
     /// If its formula is just a metric with many values in each run: a figure of these, such as `max`.

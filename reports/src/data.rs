@@ -5,6 +5,7 @@ mod extent;
 use crate::censored::Censored;
 use crate::failures::Failed;
 use crate::quantity::sort_naturally;
+use crate::requests::RequestTables;
 use crate::rows::{Column, Role, Run, Value};
 use crate::stats::{self, Pool};
 use crate::{Experiment, Quantity, sample_columns, sample_values};
@@ -14,6 +15,7 @@ type RunId = (u32, u64);
 
 pub(crate) struct Data<'e> {
     pub(crate) experiment: &'e Experiment,
+    pub(crate) requests: &'e RequestTables,
     keys: BTreeMap<&'e str, usize>,
     /// For each key, its values and their places in the reader's order.
     levels: Vec<BTreeMap<&'e str, usize>>,
@@ -38,6 +40,7 @@ impl<'e> Data<'e> {
         }
         Data {
             experiment,
+            requests: RequestTables::EMPTY,
             keys: position(&[Role::Key]),
             levels: (0..experiment.columns_of(&[Role::Key]).count())
                 .map(|at| levels(experiment, at))
@@ -47,6 +50,10 @@ impl<'e> Data<'e> {
             remainders: samples.iter().map(|(metric, runs)| (*metric, extent::remainders(runs))).collect(),
             samples,
         }
+    }
+
+    pub(crate) fn with_requests(self, requests: &'e RequestTables) -> Data<'e> {
+        Data { requests, ..self }
     }
 
     pub(crate) fn column(&self, name: &str) -> Option<&'e Column> {

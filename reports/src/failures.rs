@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::data::Data;
 use crate::formula::Unit;
+use crate::requests::FAILED;
 use crate::rows::{Column, Run, Value};
 
 /// Failures matter from one in so many commands on, as censored values do.
@@ -38,7 +39,51 @@ pub(crate) struct Failed {
     commands: u64,
 }
 
+/// The line beside the answer: the share and the commonest reason, at the point with the largest share.
+pub(crate) fn sentence(data: &Data<'_>) -> Option<String> {
+    let runs: Vec<&Run> = data.experiment.runs.iter().collect();
+    let points = by_point(data, &runs);
+    let worst = Failed::worst(points.values().copied())?;
+    let run = runs.iter().find(|run| points.get(&run.point) == Some(&worst))?;
+    let mut text = format!("{} of the commands failed", worst.percentage());
+    let place = data.labels(&data.varying(&runs), run);
+    if !place.is_empty() {
+        text += &format!(" at {place}");
+    }
+    if let Some(reason) = commonest_reason(data, run.point) {
+        text += &format!(" (most often: {reason})");
+    }
+    let others = points.iter().filter(|(point, _)| **point != run.point);
+    match Failed::worst(others.map(|(_, failed)| *failed)) {
+        Some(next) if points.len() == 2 => text += &format!(", and {} at one other point", next.percentage()),
+        Some(next) => {
+            text += &format!(", and up to {} at {} other points", next.percentage(), points.len() - 1)
+        }
+        None => {}
+    }
+    Some(text + ".")
+}
+
+/// Older folders have no reasons.
+fn commonest_reason<'e>(data: &Data<'e>, point: u32) -> Option<&'e str> {
+    let mut counts: BTreeMap<&str, u128> = BTreeMap::new();
+    for row in data.requests.failures.iter().filter(|row| row.point == point) {
+        *counts.entry(&row.reason).or_default() += u128::from(row.requests);
+    }
+    counts.into_iter().max_by_key(|(_, count)| *count).map(|(reason, _)| reason)
+}
+
 impl Failed {
+    /// `None` for a run without commands.
+    pub(crate) fn of_run<'e>(data: &Data<'e>, run: &'e Run) -> Option<Failed> {
+        match (data.value(run, FAILED), data.value(run, "commands")) {
+            (Value::Number(count), Value::Number(commands @ 1.0..)) => {
+                Some(Failed { count: *count as u64, commands: *commands as u64 })
+            }
+            _ => None,
+        }
+    }
+
     /// If a metric may time requests: the worst of the points of these runs at which more than a few commands have failed.
     pub(crate) fn behind<'e>(metric: &Column, data: &Data<'e>, runs: &[&'e Run]) -> Option<Failed> {
         if times_requests(metric) { Failed::worst(by_point(data, runs).into_values()) } else { None }
@@ -55,10 +100,10 @@ impl Failed {
 
     fn is_many(self) -> bool {
         let one_in = if self.count > FEW { MANY_ONE_IN } else { FEW_ONE_IN };
-        self.commands > 0 && self.count.saturating_mul(one_in) >= self.commands
+        self.count.saturating_mul(one_in) >= self.commands
     }
 
-    fn share(self) -> f64 {
+    pub(crate) fn share(self) -> f64 {
         self.count as f64 / self.commands as f64
     }
 
@@ -76,12 +121,10 @@ impl Failed {
 fn by_point<'e>(data: &Data<'e>, runs: &[&'e Run]) -> BTreeMap<u32, Failed> {
     let mut points: BTreeMap<u32, Failed> = BTreeMap::new();
     for run in runs {
-        if let (Value::Number(count), Value::Number(commands)) =
-            (data.value(run, "failed"), data.value(run, "commands"))
-        {
+        if let Some(own) = Failed::of_run(data, run) {
             let failed = points.entry(run.point).or_default();
-            failed.count = failed.count.saturating_add(*count as u64);
-            failed.commands = failed.commands.saturating_add(*commands as u64);
+            failed.count = failed.count.saturating_add(own.count);
+            failed.commands = failed.commands.saturating_add(own.commands);
         }
     }
     points.retain(|_, failed| failed.is_many());

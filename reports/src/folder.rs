@@ -4,9 +4,10 @@
 //! trusts nothing: sizes are bounded, and damage is reported with the file, the line and what was expected.
 
 use crate::data::Data;
+use crate::requests::{RequestFailure, RequestMark, RequestStep};
 use crate::rows::*;
 use crate::terms::Terms;
-use crate::{Error, Result, opening, overlay, stats};
+use crate::{Error, Result, chart, opening, overlay, stats};
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
@@ -158,7 +159,8 @@ impl Experiment {
         let earlier: Vec<Chart> = read_rows(dir).unwrap_or_default();
         let is_ours = |name: &str| self.charts.iter().any(|chart| chart.name == name);
         let earlier = earlier.into_iter().filter(Chart::is_named_well).map(|chart| chart.name);
-        let unasked = overlay::chart_names().chain([opening::OVERVIEW.to_owned()]);
+        let unasked =
+            overlay::chart_names().chain([opening::OVERVIEW, chart::requests::UNASKED].map(str::to_owned));
         for name in earlier.chain(unasked).filter(|name| !is_ours(name)) {
             for ending in ["svg", "png", "pdf"] {
                 let path = dir.join("charts").join(format!("{name}.{ending}"));
@@ -408,6 +410,19 @@ pub(crate) fn write_rows<R: Row>(dir: &Path, rows: &[R]) -> Result<()> {
     written.and_then(|()| Ok(writer.flush()?)).map_err(|error| csv_error(R::FILE, &path, error))
 }
 
+/// Without rows, it removes the table of an earlier experiment.
+pub(crate) fn write_rows_if_any<R: Row>(dir: &Path, rows: &[R]) -> Result<()> {
+    if rows.is_empty() { remove(&dir.join(R::FILE)) } else { write_rows(dir, rows) }
+}
+
+/// Removes a file, if it exists.
+pub(crate) fn remove(path: &Path) -> Result<()> {
+    match std::fs::remove_file(path) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(Error::io(path)(error)),
+        _ => Ok(()),
+    }
+}
+
 /// Writes a table of text with the given header.
 pub(crate) fn write_records(
     dir: &Path,
@@ -459,8 +474,18 @@ fn read_records(
     };
     let opened = File::open(&path).map_err(Error::io(&path))?;
     let size = opened.metadata().map_err(Error::io(&path))?.len();
-    let is_data = ["runs.csv", Sample::FILE, Series::FILE, Span::FILE, Bar::FILE, crate::RunVerdict::FILE]
-        .contains(&file);
+    let is_data = [
+        "runs.csv",
+        Sample::FILE,
+        Series::FILE,
+        Span::FILE,
+        Bar::FILE,
+        crate::RunVerdict::FILE,
+        RequestFailure::FILE,
+        RequestMark::FILE,
+        RequestStep::FILE,
+    ]
+    .contains(&file);
     let size_max = if is_data { DATA_BYTES_MAX } else { DESCRIPTION_BYTES_MAX };
     if size > size_max || header.len() > COLUMNS_MAX {
         return Err(at(1, format!("expected at most {size_max} bytes and {COLUMNS_MAX} columns")));

@@ -31,6 +31,7 @@ mod paired;
 mod quantity;
 mod ranking;
 mod render;
+mod requests;
 mod rows;
 mod scale;
 pub mod stats;
@@ -57,5 +58,7 @@ pub use verdicts::{CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, V
 /// Plumbing between Seedbed's crates, which may change in any release.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::requests::{REQUEST_METRICS, RequestResult, RequestTables, TimedRequest, shows_requests};
     pub use crate::scale::{shown_unit, split_unit};
+    pub use crate::verdicts::{requests_of, requests_of_mut};
 }

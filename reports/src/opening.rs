@@ -69,6 +69,7 @@ impl Opening {
         if !answer.iter().any(|part| part.contains(['±', '['])) {
             caveats.retain(|caveat| caveat != crate::figures::ESTIMATES);
         }
+        answer.extend(crate::failures::sentence(data));
         caveats.extend(experiment.about.iter().filter(|row| row.is_caveat()).map(|row| row.value.clone()));
         Ok(Opening {
             title: head("title").unwrap_or_else(|| "Experiment".into()),

@@ -28,6 +28,8 @@ pub struct Rendered {
     /// What its checks came to.
     pub verdicts: Verdicts,
     results: Grid,
+    /// What is said of failed commands.
+    failures: Option<String>,
     matrices: Vec<Grid>,
 }
 
@@ -62,7 +64,14 @@ impl Report<'_, '_> {
 impl Rendered {
     /// The results as text for a terminal of `width` columns: tables, then each check with a tick or a cross.
     pub fn terminal(&self, width: usize) -> String {
-        terminal::print(&self.experiment, &self.verdicts, &self.results, &self.matrices, width)
+        terminal::print(
+            &self.experiment,
+            &self.verdicts,
+            &self.results,
+            self.failures.as_deref(),
+            &self.matrices,
+            width,
+        )
     }
 }
 
@@ -91,8 +100,9 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let experiment = Experiment::read(dir)?;
     let verdicts = Verdicts::read(dir)?;
     let summary = summarise(&experiment);
-    let data = Data::new(&experiment);
+    let data = Data::new(&experiment).with_requests(&verdicts.requests);
     let results = tables::results(&data, &summary, Medium::Terminal);
+    let failures = crate::failures::sentence(&data);
     let mut matrices: Vec<Grid> = experiment
         .tables
         .iter()
@@ -113,6 +123,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
             files,
             verdicts,
             results,
+            failures,
             matrices,
         });
     }
@@ -122,12 +133,21 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         files.extend(drawing.write(&charts, &figure.name)?);
         Ok::<Figure, Error>(figure)
     };
-    let rows = match experiment.charts.is_empty() {
+    let mut rows = match experiment.charts.is_empty() {
         true => Vec::from_iter(opening::overview(&data)),
         false => experiment.charts.clone(),
     };
-    let figures = rows.iter().enumerate().map(|(at, row)| keep(chart::draw(at, row, &data)?));
-    let figures = figures.collect::<Result<Vec<Figure>>>()?;
+    let unasked = chart::requests::unasked(&data);
+    let figures = std::thread::scope(|scope| {
+        // Nobody has asked for this chart, so nobody should wait for it.
+        let beside = unasked.as_ref().map(|row| scope.spawn(|| chart::draw(rows.len(), row, &data)));
+        let asked = rows.iter().enumerate().map(|(at, row)| chart::draw(at, row, &data));
+        let beside = beside
+            .into_iter()
+            .map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+        asked.chain(beside).map(|drawn| keep(drawn?)).collect::<Result<Vec<Figure>>>()
+    })?;
+    rows.extend(unasked);
     let graphs = overlay::charts(&data)?.into_iter().map(keep).collect::<Result<Vec<Figure>>>()?;
     let mut write = |name: &str, text: String| {
         let path = dir.join(name);
@@ -157,7 +177,16 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     write("report.md", markdown::report(&report))?;
     write("report.html", page::page(&report))?;
     drop(data);
-    Ok(Rendered { experiment, summary, page: dir.join("report.html"), files, verdicts, results, matrices })
+    Ok(Rendered {
+        experiment,
+        summary,
+        page: dir.join("report.html"),
+        files,
+        verdicts,
+        results,
+        failures,
+        matrices,
+    })
 }
 
 /// Draws one chart of an experiment that need not be in a folder.

@@ -607,14 +607,14 @@ pub struct Expected {
 row!(Expected, "tables_expected.csv", "table", "row", "column", "expected");
 
 /// Finite numbers in their shortest decimal form.
-mod finite {
+pub(crate) mod finite {
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
-    pub(super) fn serialize<S: Serializer>(value: &f64, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(value: &f64, to: S) -> Result<S::Ok, S::Error> {
         if to.is_human_readable() { to.collect_str(value) } else { to.serialize_f64(*value) }
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<f64, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<f64, D::Error> {
         let value = f64::deserialize(from)?;
         value.is_finite().then_some(value).ok_or_else(|| D::Error::custom("expected a finite number"))
     }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Result;
 use crate::folder::{read_rows, write_rows};
+use crate::requests::RequestTables;
 use crate::rows::{Check, Row, Violation, finite_option, row};
 
 /// What all checks of an experiment came to, also those that its scenario does not name.
@@ -18,6 +19,18 @@ pub struct Verdicts {
     pub runs: Vec<RunVerdict>,
     /// The rows of `run_warnings.csv`.
     pub warnings: Vec<RunWarning>,
+    /// The outcomes of requests, for which the frozen [`Experiment`](crate::Experiment) has no field.
+    pub(crate) requests: RequestTables,
+}
+
+/// The tables about requests.
+pub fn requests_of(verdicts: &Verdicts) -> &RequestTables {
+    &verdicts.requests
+}
+
+/// The same, to fill them.
+pub fn requests_of_mut(verdicts: &mut Verdicts) -> &mut RequestTables {
+    &mut verdicts.requests
 }
 
 /// What a scenario says of a check.
@@ -127,13 +140,19 @@ row!(RunWarning, "run_warnings.csv", "point", "seed", "text");
 impl Verdicts {
     /// Reads the tables of a run folder. Those of an older folder are empty.
     pub fn read(dir: &Path) -> Result<Self> {
-        Ok(Self { checks: read_rows(dir)?, runs: read_rows(dir)?, warnings: read_rows(dir)? })
+        Ok(Self {
+            checks: read_rows(dir)?,
+            runs: read_rows(dir)?,
+            warnings: read_rows(dir)?,
+            requests: RequestTables::read(dir)?,
+        })
     }
 
     /// Writes the tables into a folder that exists.
     pub fn write(&self, dir: &Path) -> Result<()> {
         write_rows(dir, &self.checks)?;
         write_rows(dir, &self.runs)?;
+        self.requests.write(dir)?;
         write_rows(dir, &self.warnings)
     }
 

@@ -22,6 +22,7 @@ mod library;
 mod no_effect;
 #[cfg(feature = "real")]
 mod recorded;
+mod requests;
 mod results;
 mod scheduling;
 #[cfg(feature = "real")]

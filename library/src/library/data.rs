@@ -29,6 +29,21 @@ impl Data {
         serde_json::from_str(&self.0).unwrap_or_default()
     }
 
+    /// The kind of an object, by one of [`KIND_KEYS`]. Each command is asked, so this skips its other fields.
+    pub(super) fn kind(&self) -> Option<&str> {
+        #[derive(Deserialize)]
+        struct Kinds<'a> {
+            r#type: Option<&'a str>,
+            #[serde(rename = "$class")]
+            class: Option<&'a str>,
+        }
+        if !self.0.starts_with('{') {
+            return None;
+        }
+        let kinds: Kinds<'_> = serde_json::from_str(&self.0).ok()?;
+        kinds.r#type.or(kinds.class)
+    }
+
     /// What the check `linearizable` sees of a command such as `{"type": "write", "key": "a", "value": 1}`.
     ///
     /// # Panics
@@ -115,6 +130,15 @@ mod tests {
         assert_eq!(swap, Some(Operation::new(1, action).with(Outcome::Refused)));
         assert_eq!(operation(json!({"type": "write"}), json!(true)), None);
         assert_eq!(operation(json!(5), json!(true)), None);
+    }
+
+    #[test]
+    fn reports_get_kinds_and_reasons() {
+        let kind = |json| crate::library::Command::Data(Data::of(&json)).kind();
+        assert_eq!(kind(json!({"key": {"type": "inner"}, "type": "put"})), "put");
+        assert_eq!(kind(json!({"$class": "Get"})), "Get");
+        assert_eq!(kind(json!(["a", "b"])), "command");
+        assert_eq!(Reply::Error(Data::of(&json!("busy"))).failure_reason().as_deref(), Some("busy"));
     }
 
     #[test]

@@ -5,6 +5,7 @@ mod data;
 mod description;
 pub(crate) mod io;
 mod mix;
+mod outcomes;
 
 use std::fmt::Debug;
 

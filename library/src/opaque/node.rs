@@ -346,6 +346,14 @@ impl Subject for Opaque {
         reply.answer()
     }
 
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        Some(command.kind())
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        reply.failure_reason()
+    }
+
     fn redirect(reply: &Reply) -> Option<NodeId> {
         if let Reply::Redirect(node) = reply { Some(*node) } else { None }
     }

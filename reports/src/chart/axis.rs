@@ -238,7 +238,7 @@ fn digits(value: f64) -> impl Iterator<Item = f64> {
 }
 
 /// The step of 1, 2 or 5 times a power of ten that is at least as wide.
-fn round_step(width: f64) -> f64 {
+pub(crate) fn round_step(width: f64) -> f64 {
     let width = width.clamp(1e-300, 1e300);
     let decade = libm::log10(width).floor() as i32;
     let steps = [(1.0, decade), (2.0, decade), (5.0, decade), (1.0, decade + 1)];

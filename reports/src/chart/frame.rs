@@ -5,7 +5,7 @@ use super::axis::Axis;
 use super::clip::Keep;
 use super::font::text_width;
 use super::gantt::mark;
-use super::palette::{BLACK, GREY, GRID, dashes, hollow_marker, ink, marker};
+use super::palette::{BLACK, GREY, GRID, dashes, hollow_marker, ink, marker, shape};
 use super::scene::{Align, Ink, Point, Scene, Type};
 use super::sheet::Sheet;
 use super::texture::area;
@@ -40,6 +40,8 @@ pub(super) enum Swatch {
     Reference(Ink, usize),
     /// A series' marker alone.
     Dot(usize),
+    /// A marker in a colour of its own.
+    Shape(usize, Ink),
     /// The hollow marker of this reference.
     Hollow(usize),
     /// The area of a series, with its strokes.
@@ -451,6 +453,7 @@ fn draw_swatch(scene: &mut Scene, swatch: Swatch, x: f64, y: f64) {
             marker(scene, series, (x + 14.0, y), 3.6);
         }
         Swatch::Dot(series) => marker(scene, series, (x + 20.0, y), 3.6),
+        Swatch::Shape(nth, ink) => shape(scene, nth, ink, (x + 20.0, y), 3.6),
         Swatch::Hollow(nth) => hollow_marker(scene, nth, (x + 20.0, y)),
         Swatch::Bare(series) => scene.line(&ends, 2.0, ink(series), dashes(series)),
         Swatch::Reference(ink, nth) => scene.line(&ends, 1.6, ink, reference_dashes(nth)),

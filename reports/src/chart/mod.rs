@@ -18,6 +18,7 @@ mod pdf;
 mod png;
 mod range;
 mod reference;
+pub(crate) mod requests;
 mod scatter;
 mod scene;
 mod sheet;
@@ -28,7 +29,7 @@ mod time;
 mod timeline;
 mod units;
 
-pub(crate) use axis::grouped;
+pub(crate) use axis::{grouped, round_step};
 pub(crate) use finding::{Finding, finding};
 pub(crate) use graph::{Graph, degrees};
 pub(crate) use measure::Measure;
@@ -119,6 +120,10 @@ fn draw_on_sheets(
 }
 
 fn compose(index: usize, chart: &Chart, data: &Data<'_>, sheet: Sheet) -> Result<Scene> {
+    if requests::is_asked(chart, data) {
+        return requests::draw(chart, data, sheet)
+            .map_err(|problem| Error::record("charts.csv", index, problem));
+    }
     let mut plot =
         Plot::new(chart, data, sheet).map_err(|problem| Error::record("charts.csv", index, problem))?;
     if matches!(chart.kind, ChartKind::Box | ChartKind::Bars) {
@@ -140,7 +145,7 @@ fn compose(index: usize, chart: &Chart, data: &Data<'_>, sheet: Sheet) -> Result
 }
 
 /// The x of a chart over simulated time.
-const TIME: &str = "t_s";
+pub(crate) const TIME: &str = "t_s";
 
 /// A chart's row, found sound, with the runs that it selects.
 struct Plot<'d, 'e> {

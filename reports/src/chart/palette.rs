@@ -13,6 +13,10 @@ pub(super) const WHITE: Ink = Ink(0xff, 0xff, 0xff, 1.0);
 pub(super) const CALM: Ink = Ink(0xd5, 0xd9, 0xde, 1.0);
 /// The shade of fault periods.
 pub(super) const FAULT: Ink = Ink(0xbb, 0x55, 0x66, 0.20);
+/// The outcomes of requests. All are seen on that shade, and differ in lightness.
+pub(super) const SUCCESS: Ink = Ink(0x44, 0x88, 0xcc, 1.0);
+pub(super) const TIMEOUT: Ink = Ink(0xee, 0xaa, 0x22, 1.0);
+pub(super) const FAILURE: Ink = Ink(0x99, 0x11, 0x22, 1.0);
 
 pub(super) const INKS: [Ink; 8] = [
     Ink(0x00, 0x44, 0x88, 1.0),
@@ -53,11 +57,18 @@ pub(super) fn dashes(series: usize) -> &'static [f64] {
 }
 
 /// Draws the marker of a series around a point.
-pub(super) fn marker(scene: &mut Scene, series: usize, (x, y): Point, radius: f64) {
+pub(super) fn marker(scene: &mut Scene, series: usize, at: Point, radius: f64) {
+    shape(scene, series, ink(series), at, radius);
+}
+
+/// The number of different markers.
+pub(super) const SHAPES: usize = 5;
+
+/// Draws one of them in any colour.
+pub(super) fn shape(scene: &mut Scene, nth: usize, ink: Ink, (x, y): Point, radius: f64) {
     let r = radius;
-    let ink = ink(series);
     let around = |corners: &[Point]| corners.iter().map(|(dx, dy)| (x + dx * r, y + dy * r)).collect();
-    match series % 5 {
+    match nth % SHAPES {
         0 => scene.disc((x, y), r, ink),
         1 => scene.rectangle((x - r * 0.9, y - r * 0.9), (x + r * 0.9, y + r * 0.9), ink),
         2 => scene.polygon(around(&[(0.0, -1.2), (1.15, 0.85), (-1.15, 0.85)]), ink),

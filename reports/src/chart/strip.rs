@@ -6,7 +6,8 @@ use super::font::text_width;
 use super::frame::shorten;
 use super::palette::GREY;
 use super::scene::{Align, Scene, Type};
-use super::timeline::{Across, Field, fault_edge};
+use super::sheet::Sheet;
+use super::timeline::{Across, Field, NAMES_SHARE, fault_edge};
 use crate::rows::Fault;
 use seedbed_sort::ColdSort;
 
@@ -36,6 +37,12 @@ impl<'e> Strip<'e> {
         let mut sorted: Vec<&Fault> = faults.iter().collect();
         sorted.cold_sort_by(|a, b| a.from_s.total_cmp(&b.from_s).then(b.to_s.total_cmp(&a.to_s)));
         Strip::named(&sorted, across).unwrap_or_else(|| Strip::by_kind(&sorted, across))
+    }
+
+    /// Where time can begin, so that the names of rows have room before it.
+    pub(super) fn left_edge(faults: impl Iterator<Item = &'e Fault>, sheet: Sheet) -> f64 {
+        let widths = faults.map(|fault| text_width(&fault.kind, sheet.tick().size, false));
+        (sheet.margin() + widths.fold(0.0, f64::max) + 9.0).min(sheet.width * NAMES_SHARE)
     }
 
     /// Each fault with its whole name, in as few rows as keep them apart.

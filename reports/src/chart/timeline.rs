@@ -29,7 +29,7 @@ pub(super) const BELOW_PANELS: f64 = 80.0;
 const CALM_SHARE: f64 = 0.4;
 /// The room for the names of lanes: this on a wide sheet, unless they need more; at most this share of any.
 const NAMES_MAX: f64 = 130.0;
-const NAMES_SHARE: f64 = 0.3;
+pub(super) const NAMES_SHARE: f64 = 0.3;
 
 /// A run of which something is known over time.
 struct Panel<'e> {

@@ -15,7 +15,7 @@ use self::pairs::{Compared, Pair};
 use crate::censored::Censored;
 use crate::chart::Measure;
 use crate::data::Data;
-use crate::folder::{read_rows, write_rows};
+use crate::folder::{read_rows, write_rows_if_any};
 use crate::formula::Extent;
 use crate::rows::{Role, Row, Run, Statistic, Verdict, row};
 use crate::scale::Scale;
@@ -61,7 +61,7 @@ row!(PairedComparison, "comparisons.csv", "name", "axis", "candidate", "metric";
 impl PairedComparison {
     /// Writes the table into a folder that exists. Without rows, it removes that of an earlier experiment.
     pub fn write_all(rows: &[Self], dir: &Path) -> Result<()> {
-        if rows.is_empty() { remove(&dir.join(Self::FILE)) } else { write_rows(dir, rows) }
+        write_rows_if_any(dir, rows)
     }
 }
 
@@ -247,12 +247,5 @@ impl<'e> Difference<'e> {
 
     fn is_withheld(&self) -> bool {
         self.evidence.is_censored() && self.contrast().is_none()
-    }
-}
-
-fn remove(path: &Path) -> Result<()> {
-    match std::fs::remove_file(path) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(Error::io(path)(error)),
-        _ => Ok(()),
     }
 }

@@ -2,12 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Difference, Differences, Side, remove};
+use super::{Difference, Differences, Side};
 use crate::Result;
 use crate::censored::{self, MARK};
 use crate::data::Data;
+use crate::failures::Failed;
 use crate::figures::{measured, plain, probability};
-use crate::folder::write_records;
+use crate::folder::{remove, write_records};
 use crate::grid::{Cell, Grid};
 use crate::rows::Run;
 use crate::scale::Scale;
@@ -135,6 +136,9 @@ impl<'e> Differences<'e> {
         }
         if self.rows.iter().any(|row| row.left_out > 0) {
             note += " Seeds without a value on both sides are left out.";
+        }
+        if let Some(failed) = Failed::worst(self.rows.iter().filter_map(|row| row.censored.failed)) {
+            note += &format!(" {MARK} {}", failed.note());
         }
         if self.rows.iter().any(|row| row.censored.is_any()) {
             note += &format!(

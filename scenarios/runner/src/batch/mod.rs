@@ -9,6 +9,7 @@ pub(crate) mod inputs;
 pub(crate) mod journal;
 pub(crate) mod judgement;
 pub(crate) mod precision;
+mod requests;
 pub(crate) mod runs;
 pub(crate) mod setup;
 pub(crate) mod supervise;
@@ -148,12 +149,21 @@ pub(crate) fn run_here(experiment: &Experiment, job: Job) -> FinishedRun {
 
 /// The worker's part of [`delegated::run_in_worker`].
 pub(crate) fn run_for_parent(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
-    let (mut outcome, _) = supervise::run(&experiment.points[job.point].ready, job.seed, FirstPart::Ignored);
+    let (mut outcome, _) = run_for_report(experiment, job, FirstPart::Ignored);
     if let Some(difference) = difference {
         let message = format!("this run differs when another process repeats it. {difference}");
         outcome.failure = Some(RunFailure { owed: RunGuarantee::Deterministic, at: None, message });
     }
     finish(experiment, job, outcome)
+}
+
+fn run_for_report(experiment: &Experiment, job: Job, first_part: FirstPart) -> (RunOutcome, Option<u64>) {
+    supervise::run_for_report(
+        &experiment.points[job.point].ready,
+        job.seed,
+        first_part,
+        requests::detail(experiment, job),
+    )
 }
 
 fn results(experiment: &Experiment, runs: Vec<FinishedRun>) -> Results {
@@ -168,9 +178,9 @@ fn simulate(experiment: &Experiment, job: Job) -> RunOutcome {
     let (point, seed) = (&experiment.points[job.point], job.seed);
     let protocol = &point.scenario.protocol.value;
     if !is_repeated(experiment, job) || !point.ready.nature().repeats() {
-        return supervise::run(&point.ready, seed, FirstPart::Ignored).0;
+        return run_for_report(experiment, job, FirstPart::Ignored).0;
     }
-    let (mut outcome, digest) = supervise::run(&point.ready, seed, FirstPart::Told);
+    let (mut outcome, digest) = run_for_report(experiment, job, FirstPart::Told);
     // The digest in the results leaves out the contents of messages, so two further repetitions compare those.
     let repeats = || {
         let (again, first_part) = supervise::run(&point.ready, seed, FirstPart::Alone);
@@ -375,6 +385,7 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
             violated: Vec::new(),
             values: experiment.columns.iter().flat_map(|column| column.values(&outcome)).collect(),
         },
+        requests: requests::tables(job, findings),
         violations: Vec::new(),
         held: vec![None; point.checks.len()],
         verdicts: Vec::new(),

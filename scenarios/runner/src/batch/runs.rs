@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_reports::__private::{RequestTables, requests_of};
 use seedbed_reports::{self as reports, CheckRole};
 use serde::{Deserialize, Serialize};
 
 use super::check_lists::is_listed;
-use super::{Job, JudgedResults, Results, samples_max, tables, thinned, thinned_alike};
+use super::{Job, JudgedResults, Results, requests, samples_max, tables, thinned, thinned_alike};
+use crate::common::monitor::RequestDetail;
 use crate::common::run_failure::RunGuarantee;
 use crate::experiment::Experiment;
 use crate::experiment::named_check::NamedCheck;
@@ -29,6 +31,8 @@ pub struct FinishedRun {
     pub(crate) failed: Option<RunGuarantee>,
     pub(super) verdicts: Vec<reports::RunVerdict>,
     pub(crate) warnings: Vec<String>,
+    #[serde(default, deserialize_with = "requests::read_if_there")]
+    pub(super) requests: RequestTables,
 }
 
 /// The finished runs of an experiment, by point and seed.
@@ -182,6 +186,7 @@ impl Runs {
         let not_judged = free_name(NOT_JUDGED, &experiment.columns);
         let not_exercised = free_name(NOT_EXERCISED, &experiment.columns);
         let also_violated = free_name(ALSO_VIOLATED, &experiment.columns);
+        let mut requests = requests_of(verdicts).by_run();
         let mut renamed = BTreeMap::new();
         for run in &tables.runs {
             let keys: Vec<&str> = run.keys.iter().map(String::as_str).collect();
@@ -212,6 +217,8 @@ impl Runs {
             };
             let values =
                 wanted.iter().map(|at| at.map_or(reports::Value::Empty, |at| run.values[at].clone()));
+            let mut requests = requests.remove(&(run.point, run.seed)).unwrap_or_default();
+            requests.place(point, run.seed);
             runs.insert(
                 (point, run.seed),
                 FinishedRun {
@@ -225,6 +232,7 @@ impl Runs {
                         ..run.clone()
                     },
                     failed,
+                    requests,
                     samples: Vec::new(),
                     spans: Vec::new(),
                     bars: Vec::new(),
@@ -305,6 +313,10 @@ impl FinishedRun {
             self.bars.clear();
             self.bar_nodes.clear();
             self.faults.clear();
+        }
+        let job = Job { point: self.run.point as usize, seed: self.run.seed };
+        if requests::detail(experiment, job) < RequestDetail::Charts {
+            self.requests.clear_charts();
         }
         self
     }

@@ -12,7 +12,7 @@ use seedbed_sim::fault::Timed;
 
 use super::watchdog::{MONITOR, REAL_TIME_MAX, StepTime, Thread};
 use crate::common::event_log::EventLog;
-use crate::common::monitor::{FirstPart, Monitor};
+use crate::common::monitor::{FirstPart, Monitor, RequestDetail};
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::execution::prepared_run::Options;
@@ -161,7 +161,19 @@ fn apart<T: Send + 'static>(
 /// Runs one point with one seed, and tells its digest after the first part if that is asked, or at its end if
 /// it came before.
 pub(crate) fn run(ready: &Arc<dyn Ready>, seed: u64, first_part: FirstPart) -> (RunOutcome, Option<u64>) {
-    let monitor = Arc::new(Monitor::new(first_part, u64::MAX));
+    run_for_report(ready, seed, first_part, RequestDetail::Nothing)
+}
+
+/// The same for a run whose requests a report describes.
+pub(crate) fn run_for_report(
+    ready: &Arc<dyn Ready>,
+    seed: u64,
+    first_part: FirstPart,
+    requests: RequestDetail,
+) -> (RunOutcome, Option<u64>) {
+    let mut monitor = Monitor::new(first_part, u64::MAX);
+    monitor.requests = requests;
+    let monitor = Arc::new(monitor);
     let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
     let ran = apart(&monitor, Limit::EachStep, move || there.run_watched(seed, Options::default(), &seen));
     let outcome = ran.unwrap_or_else(|why| why.outcome(|| stuck(ready, seed, None, &monitor)));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_reports::__private::requests_of_mut;
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
 use super::runs::FinishedRun;
@@ -21,7 +22,7 @@ const VIOLATIONS_MAX: usize = 1_000;
 pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> JudgedResults {
     bounds::judge_across_points(experiment, &mut rows);
     verdicts::fill_columns(experiment, &mut rows);
-    let verdicts = verdicts::count(experiment, &rows);
+    let mut verdicts = verdicts::count(experiment, &rows);
     let strict_failure = verdicts::strict_failure(experiment, &rows, &verdicts);
     let stalled_runs = rows.iter().filter(|row| row.is_stalled(experiment)).count();
     let mut tables = reports::Experiment {
@@ -51,6 +52,7 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
         tables.series.extend(row.series);
         tables.faults.extend(row.faults);
         tables.violations.extend(row.violations);
+        requests_of_mut(&mut verdicts).append(row.requests);
     }
     tables.violations.truncate(VIOLATIONS_MAX);
     expected(experiment, &mut tables);

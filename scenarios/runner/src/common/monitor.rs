@@ -16,6 +16,20 @@ pub struct Monitor {
     /// What the run does after its first part.
     first_part: FirstPart,
     digest: OnceLock<u64>,
+    /// What the run is to say of its requests.
+    pub(crate) requests: RequestDetail,
+}
+
+/// How much a report needs to know of a run's requests.
+#[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum RequestDetail {
+    /// The run is in no report.
+    #[default]
+    Nothing,
+    /// Why requests have failed.
+    Reasons,
+    /// Also what charts over time show.
+    Charts,
 }
 
 const RESTS: u64 = 1 << 63;
@@ -41,7 +55,14 @@ impl Monitor {
     /// For a run that ends before this step, if it comes so far.
     pub(crate) fn new(first_part: FirstPart, last: u64) -> Self {
         let (steps, last) = (AtomicU64::new(RESTS), AtomicU64::new(last));
-        Self { steps, last, input: OnceLock::new(), first_part, digest: OnceLock::new() }
+        Self {
+            steps,
+            last,
+            input: OnceLock::new(),
+            first_part,
+            digest: OnceLock::new(),
+            requests: RequestDetail::Nothing,
+        }
     }
 
     /// A node begins a step.

@@ -14,5 +14,6 @@ pub(crate) mod prepared_run;
 pub(crate) mod probes;
 pub(crate) mod raw;
 pub(crate) mod ready;
+pub(crate) mod request_log;
 pub(crate) mod run;
 pub mod trial;

@@ -19,7 +19,8 @@ use super::probes::Probes;
 use super::raw::folder::RawFolder;
 use super::raw::run_tables::RunTables;
 use super::raw::{OnlyInOriginal, ProtocolTables};
-use crate::common::monitor::Monitor;
+use super::request_log::RequestLog;
+use crate::common::monitor::{Monitor, RequestDetail};
 use crate::common::remarks::add_warning;
 use crate::common::run_failure::RunFailure;
 use crate::plan::metrics::{EVERY_RUN, open_commands};
@@ -58,6 +59,8 @@ pub struct Observer<P: Subject> {
     /// The commands of `[[command]]` that have reached their nodes.
     pub(crate) delivered: BTreeSet<CommandId>,
     policies: Option<Box<PolicyMeters>>,
+    /// A real run keeps all its requests, and a simulated one what its monitor asks for.
+    pub(super) request_log: RequestLog,
     raw: OnlyInOriginal<RunTables>,
     /// The nodes of whose pause the probe has heard.
     paused: BTreeSet<NodeId>,
@@ -114,6 +117,7 @@ impl<P: Subject> Observer<P> {
                 .filter(|plans| !plans.is_empty())
                 .map(|plans| Clients::new(plans, keys)),
             warm_up: None,
+            request_log: RequestLog::new(&prepared.plan, RequestDetail::Charts),
             monitor: Arc::default(),
             recorded: BTreeSet::new(),
             later: None,
@@ -156,8 +160,10 @@ impl<P: Subject> Observer<P> {
             warm_up,
             later,
             policies,
+            request_log,
             ..
         } = self;
+        request_log.finish(end, &mut findings);
         if let Some(policies) = policies {
             policies.finish(&mut findings);
         }

@@ -13,6 +13,7 @@ use super::driver::Driver;
 use super::observer::Observer;
 use super::past::Prefix;
 use super::ready::Ready;
+use super::request_log::RequestLog;
 use super::run::Run;
 use super::trial::{Branches, Examined, Trial};
 use crate::common::description::Description;
@@ -138,6 +139,7 @@ impl<P: Subject> PreparedRun<P> {
             ),
         };
         let (mut observer, mut agenda) = (Observer::of_run(self, world.config(), &keys), Agenda::new(script));
+        observer.request_log = RequestLog::default();
         if trial.is_some_and(Trial::adds_faults) {
             observer.workload.excuse_failures();
         }
@@ -205,6 +207,7 @@ impl<P: Subject> PreparedRun<P> {
             }
         };
         run.observer.monitor = Arc::clone(monitor);
+        run.observer.request_log = RequestLog::new(&self.plan, monitor.requests);
         let (mut branches, mut copies) = (Vec::new(), Vec::new());
         let played = catch(|| {
             run.start(&mut watch);

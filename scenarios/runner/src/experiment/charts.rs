@@ -2,13 +2,13 @@
 //! anything runs.
 
 use seedbed_contract::settings::{Problem, Spanned};
-use seedbed_reports::__private::{shown_unit, split_unit};
+use seedbed_reports::__private::{REQUEST_METRICS, shown_unit, split_unit};
 use seedbed_reports::{BROKEN, Formula, Quantity, Role, Unit};
 use seedbed_sort::ColdSort;
 
 use super::references::Names;
 use super::{Experiment, Point};
-use crate::scenario::{AnswerSpec, AxisEnd, ChartSpec, Kind, ReferenceSpec, Threshold};
+use crate::scenario::{AnswerSpec, AxisEnd, ChartSpec, Kind, ReferenceSpec, Statistic, Threshold};
 
 /// The charts of what was measured: a sweep of several protocols may have been narrowed to one.
 pub(crate) fn drawn(experiment: &Experiment) -> impl Iterator<Item = &ChartSpec> {
@@ -66,6 +66,19 @@ impl Names<'_> {
             Some(y) => self.shown(y, Self::formula),
             None => None,
         };
+        // Successes and failures over time are counts of one run.
+        if let Some(y) = chart
+            .y
+            .as_ref()
+            .filter(|y| is_over_time && self.has_requests() && ["answered", "failed"].contains(&y.as_str()))
+            && chart.statistic != Statistic::Mean
+        {
+            let problem = Problem::new(
+                y.span,
+                format!("`{}` over time is a rate in one run, and has no `statistic`", y.value),
+            );
+            self.problems.push(problem.help("remove that key"));
+        }
         for reference in &chart.reference.0 {
             self.reference(chart, reference, along.as_ref(), unit.as_ref());
         }
@@ -92,9 +105,14 @@ impl Names<'_> {
         unit.map_err(|problem| self.problems.push(Problem::new(text.span, problem))).ok()
     }
 
+    fn has_requests(&self) -> bool {
+        REQUEST_METRICS.iter().all(|name| self.numbers.contains(name))
+    }
+
     /// The unit of a metric over time.
     fn series_unit(&mut self, y: &Spanned<String>) -> Option<Unit> {
-        let series = self.series.clone();
+        let of_clients = REQUEST_METRICS.into_iter().filter(|_| self.has_requests());
+        let series: Vec<&str> = self.series.iter().copied().chain(of_clients).collect();
         self.known(y, "metric", &series);
         let column = self.columns.iter().find(|column| column.metric().name == y.as_str());
         column.map(|column| Unit::named(column.metric().unit))

@@ -16,6 +16,8 @@ mod workload_kind;
 mod workload_plan;
 mod workload_spec;
 
+use std::sync::Arc;
+
 use seedbed_contract::{Duration, Keys, NodeId, Purpose};
 use seedbed_sim::Setup;
 use seedbed_sim::fault::{Generator, Scene, Selector};
@@ -67,6 +69,8 @@ pub struct Plan {
     pub clients: Vec<ClientPlan>,
     /// What generates the requests of a run.
     pub(crate) workload: WorkloadPlan,
+    /// The scenario's charts of requests over time.
+    pub(crate) request_charts: Arc<[seedbed_reports::Chart]>,
     /// The commands, crashes, messages and draws that the scenario names one by one.
     pub script: Script,
     /// The seed from which nodes draw.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Problem, Problems, Span, Spanned};
 use seedbed_contract::{Duration, NodeId, import};
+use seedbed_reports::__private::shows_requests;
 use seedbed_reports::sample_columns;
 use seedbed_sim::clock::Clocks;
 use seedbed_sim::distribution::{Distribution, DistributionSpec, Files, Reading, RowsUsed};
@@ -23,8 +24,8 @@ use super::metrics::{self, Column, Measured};
 use super::parts::Parts;
 use super::{Plan, byzantine};
 use crate::scenario::{
-    Additions, Arrivals, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario, Threshold,
-    Ties, What, Workload, distribution, members,
+    Additions, Arrivals, ChartSpec, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario,
+    Threshold, Ties, What, Workload, distribution, members,
 };
 
 /// Collects problems while values are built.
@@ -91,6 +92,7 @@ pub(crate) fn prepare(
         rules,
         clients,
         workload,
+        request_charts: scenario.chart.iter().map(ChartSpec::chart).filter(shows_requests).collect(),
         script: scenario.script.clone(),
         dice: scenario.run.dice,
     });

@@ -62,8 +62,7 @@ settings! {
         pub kind: Kind;
         /// The heading.
         pub title: String = String::new();
-        /// An axis of the sweep. A line or a scatter chart also takes a metric or a formula, and a line takes `t_s`: simulated
-        /// time.
+        /// An axis of the sweep. A line or a scatter chart also takes a metric, a formula, or `t_s`: the time within a run.
         pub x: Option<Spanned<String>> = None;
         /// The metric, one of its figures (`unavailable_ms.p95`), or a formula for each run (`answered / commands`).
         pub y: Option<Spanned<String>> = None;
@@ -248,9 +247,10 @@ impl ChartSpec {
         }
     }
 
-    /// Whether simulated time is along x of a line.
+    /// Whether simulated time is along x of a line, or of a scatter chart of requests.
     pub(crate) fn is_over_time(&self) -> bool {
-        self.kind == Kind::Line && self.x.as_ref().is_some_and(|x| x.as_str() == "t_s")
+        let has_time = self.x.as_ref().is_some_and(|x| x.as_str() == "t_s");
+        has_time && (self.kind == Kind::Line || reports::__private::shows_requests(&self.chart()))
     }
 
     /// Whether it shows the runs of a point with these labels.

@@ -155,3 +155,21 @@ variants! {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use seedbed_contract::settings::StoredValue;
+
+    use crate::format::Document;
+    use crate::scenario::Scenario;
+
+    /// Workers and saved findings get a scenario in its written form.
+    #[test]
+    fn a_written_workload_names_its_target_only_if_the_file_did() {
+        let text = "protocol = 'a'\n\
+                    workload = [{ kind = 'closed', clients = 1 }, { kind = 'closed', clients = 1, to = 'random(1)' }]";
+        let scenario: Scenario = Document::parse("a.toml", text).and_then(|file| file.read()).unwrap();
+        let again: Scenario = StoredValue::of(&scenario).read().unwrap();
+        assert_eq!(again.workload.names_target, [false, true]);
+    }
+}

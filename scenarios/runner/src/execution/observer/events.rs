@@ -58,6 +58,7 @@ impl<P: Subject> Observer<P> {
     /// Takes the requests that have ended from the workload. A run that has broken off has no view, and its probe hears no more.
     pub(crate) fn pass_on_requests(&mut self, view: Option<&dyn View<P>>) {
         while let Some(ended) = self.workload.pop_ended(self.clients.as_mut()) {
+            self.request_log.note(&ended);
             if let Some(raw) = &mut self.raw.0 {
                 raw.write_request(&ended);
             }

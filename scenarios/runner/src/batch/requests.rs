@@ -1,0 +1,47 @@
+//! Which runs keep their requests for charts over time.
+
+use seedbed_contract::Findings;
+use seedbed_reports::__private::{RequestTables, shows_requests};
+use serde::{Deserialize, Deserializer};
+
+use super::Job;
+use crate::common::monitor::RequestDetail;
+use crate::execution::request_log::RequestLog;
+use crate::experiment::{Experiment, Point};
+use crate::scenario::ChartSpec;
+
+/// The report's own chart chooses among so many points, which are spread evenly over the sweep.
+const POINTS_MAX: usize = 64;
+
+/// Like timelines, these charts show the first run of a point.
+pub(super) fn detail(experiment: &Experiment, job: Job) -> RequestDetail {
+    let is_charted = job.seed == experiment.seeds.start
+        && (job.point.is_multiple_of(experiment.points.len().div_ceil(POINTS_MAX))
+            || experiment
+                .scenario()
+                .chart
+                .iter()
+                .any(|chart| is_shown(chart, &experiment.points, job.point)));
+    if is_charted { RequestDetail::Charts } else { RequestDetail::Reasons }
+}
+
+/// Whether a point is the first one of its line or panel in a chart of requests.
+fn is_shown(chart: &ChartSpec, points: &[Point], point: usize) -> bool {
+    let separates = |axis: &String| chart.group.iter().chain(&chart.panels).any(|name| name.value == *axis);
+    let shares_place = |other: &Point| {
+        let mut labels = points[point].labels.iter().filter(|(axis, _)| separates(axis));
+        chart.selects(&other.labels) && labels.all(|label| other.labels.contains(label))
+    };
+    shows_requests(&chart.chart()) && points.iter().position(shares_place) == Some(point)
+}
+
+pub(super) fn tables(job: Job, findings: &Findings) -> RequestTables {
+    let mut tables = RequestLog::tables(findings);
+    tables.place(job.point as u32, job.seed);
+    tables
+}
+
+/// In the journal of an earlier release, a record ends before these tables.
+pub(super) fn read_if_there<'de, D: Deserializer<'de>>(from: D) -> Result<RequestTables, D::Error> {
+    Ok(RequestTables::deserialize(from).unwrap_or_default())
+}

@@ -1,0 +1,87 @@
+//! What a report says of a run's requests: why they failed, and when each was sent and ended.
+//!
+//! `Findings` is frozen, so the rows leave the run as one word, which is not a column of the results.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use seedbed_contract::{Findings, RequestOutcome, Time};
+use seedbed_reports::__private::{RequestResult, RequestTables, TimedRequest};
+use seedbed_reports::Chart;
+
+use crate::common::monitor::RequestDetail;
+use crate::plan::Plan;
+use crate::workload::ended::Ended;
+
+const WORD: &str = "requests of the run";
+/// A protocol may put names or numbers into its reasons, so further ones count together.
+const REASONS_MAX: usize = 32;
+const OTHER_REASONS: &str = "other reasons";
+/// The most bytes of a reason.
+const REASON_MAX: usize = 200;
+
+/// Collects the requests of one run.
+#[derive(Clone, Default)]
+pub(crate) struct RequestLog {
+    detail: RequestDetail,
+    charts: Arc<[Chart]>,
+    failures: BTreeMap<String, u64>,
+    requests: Vec<TimedRequest>,
+}
+
+impl RequestLog {
+    pub(crate) fn new(plan: &Plan, detail: RequestDetail) -> Self {
+        Self { detail, charts: plan.request_charts.clone(), ..Self::default() }
+    }
+
+    pub(crate) fn note(&mut self, Ended { request, kind, reason }: &Ended) {
+        if self.detail >= RequestDetail::Reasons && request.is_measured && request.outcome.is_failure() {
+            self.count_failure(reason.as_deref().unwrap_or(OTHER_REASONS));
+        }
+        if self.detail == RequestDetail::Charts {
+            self.requests.push(TimedRequest {
+                kind,
+                result: match request.outcome {
+                    RequestOutcome::Succeeded => RequestResult::Succeeded,
+                    RequestOutcome::Open => RequestResult::Open,
+                    RequestOutcome::TimedOut => RequestResult::TimedOut,
+                    _ => RequestResult::Failed,
+                },
+                t_s: request.began.since(Time::ZERO).as_secs_f64(),
+                latency_ms: request.ended.since(request.began).as_millis_f64(),
+            });
+        }
+    }
+
+    fn count_failure(&mut self, reason: &str) {
+        let reason = reason.get(..REASON_MAX).unwrap_or(reason);
+        if let Some(count) = self.failures.get_mut(reason) {
+            *count += 1;
+            return;
+        }
+        let reason = if self.failures.len() < REASONS_MAX { reason } else { OTHER_REASONS };
+        *self.failures.entry(reason.into()).or_default() += 1;
+    }
+
+    /// Puts the rows among the findings of a run that is over at `end`.
+    pub(crate) fn finish(self, end: Time, findings: &mut Findings) {
+        if self.failures.is_empty() && self.requests.is_empty() {
+            return;
+        }
+        let mut tables = RequestTables::default();
+        self.failures.into_iter().for_each(|(reason, count)| tables.add_failures(reason, count));
+        if !self.requests.is_empty() {
+            tables.add_charts(&self.requests, &self.charts, end.since(Time::ZERO).as_secs_f64());
+        }
+        // One character for each byte. Unlike JSON, this format is quick, and keeps each float as it is.
+        let bytes = postcard::to_allocvec(&tables).expect("rows can be encoded");
+        findings.words.insert(WORD, bytes.into_iter().map(char::from).collect());
+    }
+
+    /// The rows that [`finish`](Self::finish) has left.
+    pub(crate) fn tables(findings: &Findings) -> RequestTables {
+        let Some(word) = findings.words.get(WORD) else { return RequestTables::default() };
+        let bytes: Vec<u8> = word.chars().map(|letter| letter as u8).collect();
+        postcard::from_bytes(&bytes).expect("`finish` has written this word")
+    }
+}

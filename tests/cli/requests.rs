@@ -1,0 +1,77 @@
+//! Where commands go, and what a report says of those that fail.
+
+use crate::fixture::Fixture;
+
+/// One node that answers after 2 ms. At one point it is down from 4 s to 7 s, and refuses 30 of the 90 commands.
+const CRASHED: &str = r#"
+protocol = "raft"
+answer = "It takes {latency_ms[crash = 4s]}, and else {latency_ms[crash = 9990ms]}."
+run = { duration = "10s", seeds = 2 }
+cluster.nodes = 1
+workload = { kind = "constant", every = "100ms", start = "950ms", access = "1ms", to = "0" }
+fault = [{ name = "crash", kind = "crash", target = "0", at = "4s", lasts = "3s" }]
+sweep = [{ key = "fault.crash.at", name = "crash", values = ["9990ms", "4s"] }]
+comparison = [{ axis = "crash", metric = "latency_ms" }]
+chart = [
+    { name = "bars", kind = "bars", x = "crash", y = "latency_ms" },
+    { name = "failures", kind = "line", x = "t_s", y = "failed", group = "crash" },
+]
+"#;
+
+#[test]
+fn failures_at_one_point_are_named_marked_and_drawn() {
+    let fixture = Fixture::new("failed-commands");
+    fixture.write("a.toml", CRASHED);
+    let told = fixture.run("a.toml", "out", &[]);
+    let line = "33 % of the commands failed at crash = 4s (most often: the node was down).";
+    for text in [told.out.replace('\n', " "), fixture.read("out/report.html"), fixture.read("out/report.md")]
+    {
+        assert!(text.replace('\\', "").contains(line), "{text}");
+    }
+    assert!(fixture.read("out/report.html").contains("It takes 2 ms*, and else 2 ms."));
+    assert_eq!(fixture.read("out/charts/bars.svg").matches("*</text>").count(), 1);
+    assert_eq!(
+        fixture.read("out/tables.tex").matches("of the commands failed").count(),
+        2,
+        "results and comparison"
+    );
+    let chart = fixture.read("out/charts/requests-over-time.svg");
+    assert!(["60 succeeded", "30 failed", "fault period"].iter().all(|text| chart.contains(text)), "{chart}");
+    let mut steps = fixture.table("out/request_steps.csv");
+    steps.retain(|step| step.get("value") != "0");
+    assert_eq!((steps.len(), steps[0].get("from_s"), steps[29].get("to_s")), (30, "4", "7"));
+
+    // A folder that gets more seeds keeps the reasons of all runs, and the requests of the first.
+    fixture.run("a.toml", "grown", &["--seeds", "1..2"]);
+    fixture.run("a.toml", "grown", &[]);
+    for file in ["request_failures.csv", "request_marks.csv", "request_steps.csv"] {
+        assert_eq!(fixture.read(&format!("grown/{file}")), fixture.read(&format!("out/{file}")));
+    }
+}
+
+#[test]
+fn without_a_target_commands_reach_nodes_that_serve_them() {
+    let fixture = Fixture::new("default-target");
+    let failed = |protocol: &str, to: &str| {
+        let workload = format!("kind = 'constant', every = '200ms', start = '3s', count = 10{to}");
+        fixture.write("a.toml", format!("protocol = '{protocol}'\nrun = {{ duration = '20s', seeds = 1 }}\nworkload = {{ {workload} }}"));
+        let out = format!("{protocol}-{}", to.len());
+        fixture.run("a.toml", &out, &["--no-report"]);
+        fixture.table(&format!("{out}/runs.csv"))[0].get("failed").to_owned()
+    };
+    for protocol in [
+        "scheduler",
+        "edges",
+        "chunks",
+        "distri",
+        "districloud",
+        "functions",
+        "files",
+        "documents",
+        "kv",
+        "cache",
+    ] {
+        assert_eq!(failed(protocol, ""), "0", "{protocol}");
+    }
+    assert_ne!(failed("scheduler", ", to = 'random(1)'"), "0");
+}

@@ -1,5 +1,6 @@
 //! Replays the recordings of a cluster into a world: for a `[past]`, and for those who only listen.
 
+pub(crate) mod model;
 mod outcomes;
 pub(crate) mod policies;
 
@@ -80,7 +81,7 @@ pub(crate) fn configured<P: Subject>(
     policies::check(about, &chosen)?;
     let chosen = if about.seed_of_nodes().is_none() { chosen.deployed() } else { chosen };
     let config = configure::<P>(&settings, about.nodes, &chosen)?;
-    let own = about.seed_of_nodes().and_then(|seed| P::config_of_run(&config, seed));
+    let own = model::seed_of_config(about).and_then(|seed| P::config_of_run(&config, seed));
     let config = own.unwrap_or(config);
     // Deployed nodes have no seed.
     let is_of_real_engine = about.seed_of_nodes().is_some() && about.simulated().is_none();

@@ -37,7 +37,7 @@ pub(crate) fn record<P: Subject>(
         protocol: plan.protocol.clone(),
         nodes: plan.setup.nodes,
         params: crate::recorded::policies::after_params(
-            prepared.parameters.clone(),
+            crate::recorded::model::after_params(&prepared.parameters),
             &prepared.description.policies(),
         ),
     };

@@ -3,7 +3,7 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
     Answer, Blob, BlobId, Check, CommandId, Dice, Duration, FaultKind, Findings, Gauge, Metric, NodeId,
-    Observation, Probe, Store, Subject, Time, Turn, UnusedKey, View,
+    Observation, Probe, RunEvent, Store, Subject, Time, Turn, UnusedKey, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
@@ -114,6 +114,21 @@ impl Subject for FunctionNode {
         if matches!(reply, Reply::Refused(_)) { Answer::Failed } else { Answer::Done }
     }
 
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        matches!(command, Command::Call(..)).then_some("call")
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        let Reply::Refused(error) = reply else { return None };
+        Some(match error {
+            CallError::Unknown => "there is no such function".into(),
+            CallError::Busy => "the nodes are too busy".into(),
+            CallError::Lost => "the node that had the call did not answer".into(),
+            CallError::Failed(_) => "the function failed".into(),
+            other => other.to_string(),
+        })
+    }
+
     fn cost(config: &Config, job: &Job) -> Duration {
         if *job == Job::List { Duration::ZERO } else { config.parameters.work }
     }
@@ -135,7 +150,21 @@ pub struct ServicesProbe {
     calls: OrderedMap<BlobId, Runs>,
     /// The inputs of the calls without an answer.
     open: OrderedMap<CommandId, BlobId>,
+    /// Only the nodes below this number are meant to run calls.
+    workers: u32,
+    servers: OrderedMap<NodeId, Completed>,
+    /// The end of the warm-up; none if the probe sees no steps.
+    measured_from: Option<Time>,
     log: LogProbe<Directory>,
+}
+
+/// The calls that a node has completed.
+#[derive(Clone, Copy, Debug, Default)]
+struct Completed {
+    /// The node's own count, which a crash resets.
+    in_this_life: u64,
+    /// In all its lives, after the warm-up.
+    measured: u64,
 }
 
 /// What has become of a call.
@@ -165,8 +194,29 @@ impl Runs {
 }
 
 impl Probe<FunctionNode> for ServicesProbe {
-    fn new(_: &Config, _: u32) -> Self {
-        Self::default()
+    fn new(config: &Config, nodes: u32) -> Self {
+        Self { workers: config.parameters.workers.unwrap_or(nodes), ..Self::default() }
+    }
+
+    fn on_event(
+        &mut self,
+        event: RunEvent<'_, FunctionNode>,
+        view: &dyn View<FunctionNode>,
+        _: &mut Findings,
+    ) {
+        match event {
+            RunEvent::Began { measured_from } => self.measured_from = Some(measured_from),
+            RunEvent::Stepped { node } => {
+                let Some(state) = view.state(node) else { return };
+                let server = self.servers.entry(node).or_default();
+                let completed = state.worker.status.completed;
+                if self.measured_from.is_some_and(|from| view.now() >= from) {
+                    server.measured += completed.saturating_sub(server.in_this_life);
+                }
+                server.in_this_life = completed;
+            }
+            _ => {}
+        }
     }
 
     fn observe(
@@ -202,8 +252,10 @@ impl Probe<FunctionNode> for ServicesProbe {
             }
             Observation::End => {
                 findings.add("repeated", 0.0);
-                for state in (0..view.nodes()).filter_map(|node| view.state(NodeId(node))) {
-                    findings.sample("server_completed", state.worker.status.completed as f64);
+                for (node, server) in &self.servers {
+                    if node.0 < self.workers || server.measured > 0 {
+                        findings.sample("server_completed", server.measured as f64);
+                    }
                 }
             }
             _ => {}
@@ -215,6 +267,13 @@ impl Probe<FunctionNode> for ServicesProbe {
             return Some("no call has run".into());
         }
         self.log.not_judged(check)
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        match check {
+            "at-most-once" => Some(self.calls.values().map(|runs| u64::from(runs.count)).sum()),
+            _ => self.log.cases(check),
+        }
     }
 
     fn holds(&self, condition: &str, view: &dyn View<FunctionNode>) -> bool {

@@ -237,6 +237,9 @@ impl Filling {
         }
         if !is_part {
             print(&marked(&rendered.terminal(folder::width())))?;
+            for note in experiment.default_notes() {
+                print(&format!("note: {note}\n"))?;
+            }
         }
         if let Some(note) = note {
             print(&format!("note: {note}\n"))?;

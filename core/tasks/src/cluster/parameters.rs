@@ -1,6 +1,5 @@
 //! The parameters of hub, workers and saboteurs.
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use seedbed_contract::choice;
@@ -11,6 +10,7 @@ use seedbed_contract::{Duration, FaultKind, NodeId};
 use seedbed_core_log as replication;
 
 use super::recorded::RecordedJobs;
+use super::saboteurs::Saboteurs;
 use crate::hub::{self, CORES_MAX, Rules, TAGS_MAX};
 use crate::trust::{self, Comparator, Saboteur};
 
@@ -93,8 +93,7 @@ settings! {
     pub struct Sabotage {
         /// Their behaviour.
         pub conduct: Saboteur, flat;
-        /// Share of all workers that belong to the group, rounded to whole workers. A fixed pseudo-random
-        /// order of the nodes decides which ones.
+        /// Share of all workers that belong to the group, rounded to whole workers. The seed draws which ones.
         pub share: Probability = Probability::NEVER;
         /// Nodes of workers that belong to the group, in addition to `share`.
         pub nodes: Vec<u32> = Vec::new();
@@ -159,8 +158,7 @@ pub struct Config {
     pub rules: Arc<Rules>,
     /// The configuration of the log that the hubs share.
     pub(super) log: Arc<replication::Config<Rules>>,
-    /// For each node, its behaviour if it is a saboteur.
-    saboteurs: Vec<Option<Saboteur>>,
+    pub(super) saboteurs: Saboteurs,
     nodes: u32,
     pub(super) recorded_jobs: RecordedJobs,
 }
@@ -197,11 +195,21 @@ impl Config {
         Ok(Self {
             rules: Arc::new(rules),
             log: Arc::new(log),
-            saboteurs: saboteurs(&parameters.saboteur, replicas..nodes)?,
+            saboteurs: Saboteurs::new(&parameters.saboteur, replicas..nodes, None)?,
             parameters: parameters.clone(),
             nodes,
             recorded_jobs: RecordedJobs::default(),
         })
+    }
+
+    /// The configuration with the saboteurs that this seed draws; none if there are none to draw.
+    pub(super) fn of_run(&self, seed: u64) -> Option<Self> {
+        if self.saboteurs.drawn().iter().all(|count| *count == 0) {
+            return None;
+        }
+        let saboteurs =
+            Saboteurs::new(&self.parameters.saboteur, self.parameters.replicas..self.nodes, Some(seed));
+        Some(Self { saboteurs: saboteurs.ok()?, ..self.clone() })
     }
 
     pub(super) fn set_policies(&mut self, policies: &Policies) -> Result<(), String> {
@@ -213,13 +221,13 @@ impl Config {
     /// The behaviour of a node, if it is a saboteur.
     #[must_use]
     pub fn saboteur(&self, node: NodeId) -> Option<&Saboteur> {
-        self.saboteurs.get(node.0 as usize)?.as_ref()
+        self.saboteurs.of(node)
     }
 
     /// Whether no worker is a saboteur.
     #[must_use]
     pub fn is_honest(&self) -> bool {
-        self.saboteurs.iter().all(Option::is_none)
+        self.saboteurs.is_empty()
     }
 
     /// The faults that this cluster tolerates.
@@ -303,35 +311,4 @@ fn log_config(
     let log = replication::Config::new(&log, replicas, rules.compatible())?.growing_to(replicas);
     let log = if parameters.any_hub { log.on_all_nodes().among(nodes) } else { log };
     Ok(if parameters.durable { log } else { log.volatile() })
-}
-
-/// The behaviour of each node. Shares go to workers in an order that does not follow their numbers.
-fn saboteurs(groups: &[Sabotage], workers: Range<u32>) -> Result<Vec<Option<Saboteur>>, String> {
-    if groups.is_empty() {
-        return Ok(Vec::new());
-    }
-    let (first, last) = (workers.start, workers.end - 1);
-    let mut dealt = vec![None; workers.end as usize];
-    for group in groups {
-        for node in &group.nodes {
-            match dealt.get_mut(*node as usize) {
-                Some(place) if *node >= first => *place = Some(group.conduct.clone()),
-                _ => {
-                    return Err(format!(
-                        "`saboteur` names node {node}, which is not a worker: workers are nodes {first} to {last}"
-                    ));
-                }
-            }
-        }
-    }
-    let mut order: Vec<u32> = workers.clone().filter(|node| dealt[*node as usize].is_none()).collect();
-    order.sort_by_cached_key(|node| *blake3::hash(&node.to_le_bytes()).as_bytes());
-    let mut next = order.into_iter();
-    for group in groups {
-        let count = (group.share.value() * f64::from(workers.end - first)).round() as usize;
-        for node in next.by_ref().take(count) {
-            dealt[node as usize] = Some(group.conduct.clone());
-        }
-    }
-    Ok(dealt)
 }

@@ -2,10 +2,14 @@
 
 use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::{Decision, Meter, Policies, Scope};
-use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Gauge, Metric, Store, Subject, Turn};
+use seedbed_contract::raw::RawWriter;
+use seedbed_contract::{
+    Answer, Check, Dice, Duration, FaultKind, Gauge, Metric, NodeId, Store, Subject, Turn, UnusedKey,
+};
 use seedbed_core_log as replication;
 
 use super::messages::{Command, Job, JobOutcome, Notice, Refusal, Reply};
+use super::raw::ClusterWriter;
 use super::{Cluster, ClusterProbe, Config, Load, Parameters, recorded};
 use crate::call::stand_in;
 
@@ -19,6 +23,14 @@ impl Subject for Cluster {
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         Config::new(parameters, nodes)
+    }
+
+    fn config_of_run(config: &Config, seed: u64) -> Option<Config> {
+        config.of_run(seed)
+    }
+
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        super::unused::keys(parameters)
     }
 
     fn decisions() -> Vec<Decision> {
@@ -38,6 +50,10 @@ impl Subject for Cluster {
 
     fn metrics() -> Vec<Metric> {
         super::probe::metrics()
+    }
+
+    fn raw_writer(_: &Config, _: u32) -> Option<Box<dyn RawWriter<Self>>> {
+        Some(Box::new(ClusterWriter::default()))
     }
 
     fn checks() -> Vec<Check> {
@@ -126,6 +142,21 @@ impl Subject for Cluster {
         load.command(turn, dice)
     }
 
+    fn serving_nodes(config: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {
+        Some(config.hubs().collect())
+    }
+
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        Some(match command {
+            Command::Submit { .. } | Command::SubmitOnce { .. } | Command::SubmitProfiled { .. } => "submit",
+            Command::Cancel { .. } => "cancel",
+            Command::Await { .. } => "await",
+            Command::Status { .. } | Command::List { .. } | Command::Workers | Command::Summary => "query",
+            Command::Store { .. } => "store",
+            Command::Log(_) => "log",
+        })
+    }
+
     fn supply(
         load: &mut Load,
         read: &mut dyn FnMut(&str) -> Result<String, String>,
@@ -148,7 +179,22 @@ impl Subject for Cluster {
         }
     }
 
-    fn cores(config: &Config, node: seedbed_contract::NodeId) -> Option<(u32, f64)> {
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        let Reply::Refused(refusal) = reply else { return None };
+        Some(match refusal {
+            Refusal::NotTheHub => "the node is a worker, not a hub".into(),
+            Refusal::Submission(_) => "the submission is invalid".into(),
+            Refusal::NoTask(_) => "there is no such task".into(),
+            Refusal::NotYours(_) => "the task has ended, or is another user's".into(),
+            Refusal::Busy(_) => "the hub has too many tasks".into(),
+            Refusal::Full => "the hub's disk is full".into(),
+            Refusal::Log(replication::Refusal::NoLeader) => "no hub leads".into(),
+            Refusal::Log(replication::Refusal::Unknown) => "no majority of the hubs has answered".into(),
+            other => other.to_string(),
+        })
+    }
+
+    fn cores(config: &Config, node: NodeId) -> Option<(u32, f64)> {
         let spec = config.worker(node);
         (!config.is_hub(node) || config.parameters.hubs_compute)
             .then(|| (spec.cores_to.unwrap_or(spec.cores), spec.speed))

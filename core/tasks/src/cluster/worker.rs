@@ -9,7 +9,7 @@ use seedbed_contract::{Blob, BlobId, BlobInput, Dice, Duration, Input, InputOf, 
 use serde::Serialize;
 
 use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refusal, Reply, Timer};
-use super::parameters::Config;
+use super::parameters::{Config, WorkerSpec};
 use super::{Cluster, Cx, HUB};
 use crate::call::{Service, stand_in};
 use crate::hub::{Capacity, CopyId};
@@ -120,6 +120,11 @@ impl Worker {
     #[must_use]
     pub const fn capacity(&self) -> &Capacity {
         &self.capacity
+    }
+
+    /// The kind of the worker, by the parameters of its own node.
+    pub(super) fn spec(&self) -> &WorkerSpec {
+        self.config.worker(super::hub_node::node(self.me))
     }
 
     /// Whether the worker has started this copy.

@@ -124,6 +124,18 @@ impl Hub {
         self.state.workers.worker(who).is_some()
     }
 
+    /// The capacity of a worker, if it is registered.
+    pub(crate) fn capacity(&self, who: Identity) -> Option<&Capacity> {
+        self.state.workers.worker(who).map(|worker| &worker.capacity)
+    }
+
+    /// The first later task of another time or user. The hub keeps no other trace of where a submission ends.
+    pub(crate) fn end_of_submission(&self, first: TaskId) -> TaskId {
+        let origin = |id| self.task(id).map(|task| (task.submitted, task.user));
+        let mut later = (first.0 + 1..self.submitted()).map(TaskId);
+        later.find(|id| origin(*id) != origin(first)).unwrap_or(TaskId(self.submitted()))
+    }
+
     /// The number of registered workers.
     #[must_use]
     pub fn worker_count(&self) -> usize {

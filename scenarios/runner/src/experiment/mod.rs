@@ -3,6 +3,7 @@
 pub(crate) mod charts;
 mod comparisons;
 pub(crate) mod copy;
+mod default_notes;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
 pub(crate) mod named_check;
@@ -115,6 +116,7 @@ pub struct Experiment {
     pub(crate) unused_keys: Vec<String>,
     /// The keys of the sweep that these warnings are about.
     pub(crate) ignored_swept_keys: BTreeSet<String>,
+    default_notes: Vec<&'static str>,
     comparisons: Vec<ComparisonSpec>,
     /// How it has read these files.
     pub(crate) readings: Readings,
@@ -304,6 +306,7 @@ impl Experiment {
             Arc::new(Workers::new(loader.clone(), sent))
         });
         Ok(Self {
+            default_notes: default_notes::of(&points, registry),
             path,
             text,
             request,
@@ -332,6 +335,12 @@ impl Experiment {
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    /// One sentence for each default policy that the reader of its results should know of. They are not warnings.
+    #[must_use]
+    pub fn default_notes(&self) -> &[&'static str] {
+        &self.default_notes
     }
 
     /// Reads the copy of a scenario in a folder of results. `is_whole` leaves out what the command set at that time: the

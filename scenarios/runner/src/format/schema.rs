@@ -151,7 +151,7 @@ fn to_json(value: &Value) -> Json {
     }
 }
 
-/// One line per key: name, type, default, what it means; the keys of a tag's values below it.
+/// One line per key: name, type, default, what it means; the keys of a nested table, or of a tag's values, below it.
 #[must_use]
 pub fn listing(fields: &Fields) -> String {
     let mut rows = Vec::new();
@@ -177,6 +177,7 @@ fn collect(fields: &Fields, depth: usize, rows: &mut Vec<[String; 4]>) {
             (None, false) => "-".into(),
         };
         rows.push([indented(&field.name), field.shape.kind(), default, field.about.clone()]);
+        collect_nested(&field.shape, depth + 1, rows);
     }
     for Tagged { tag, variants, .. } in &fields.tagged {
         for variant in variants {
@@ -184,6 +185,17 @@ fn collect(fields: &Fields, depth: usize, rows: &mut Vec<[String; 4]>) {
             rows.push([name, String::new(), String::new(), variant.about.clone()]);
             collect(&variant.fields, depth + 1, rows);
         }
+    }
+}
+
+fn collect_nested(shape: &Shape, depth: usize, rows: &mut Vec<[String; 4]>) {
+    match shape {
+        // Many keys take a distribution, and `seedbed list distributions` shows these once.
+        Shape::Table(fields) if fields.tagged.iter().any(|tagged| tagged.tag == "distribution") => {}
+        Shape::Table(fields) => collect(fields, depth, rows),
+        Shape::List { of, .. } | Shape::Map(of) => collect_nested(of, depth, rows),
+        Shape::Either(shapes) => shapes.iter().for_each(|shape| collect_nested(shape, depth, rows)),
+        _ => {}
     }
 }
 

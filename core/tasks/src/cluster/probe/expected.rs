@@ -27,12 +27,13 @@ pub(super) fn figures(config: &Config, findings: &mut Findings) {
         return;
     }
     let trust = &config.parameters.trust;
-    let lying = config.parameters.saboteur.iter().map(|group| {
+    let workers = config.worker_nodes().count().max(1) as f64;
+    let lying = config.parameters.saboteur.iter().zip(config.saboteurs.drawn()).map(|(group, drawn)| {
         let independent = matches!(group.conduct, Saboteur::Independent { .. });
         if independent && trust.validation != Validation::None || !group.nodes.is_empty() {
             return None;
         }
-        rate(&group.conduct).map(|rate| rate * group.share.value())
+        rate(&group.conduct).map(|rate| rate * (*drawn as f64 / workers))
     });
     let Some(lying) = lying.sum::<Option<f64>>() else { return };
     match trust.validation {

@@ -1,77 +1,100 @@
-//! Measures the workers: the copies on each core, the utilisation, and the limits of their capacity.
+//! Follows the copies on the cores of workers, and checks the limits of their capacity.
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{Bar, Duration, Ending, Findings, Lanes, NodeId, Time};
+use seedbed_contract::{Bar, Ending, Findings, Lanes, NodeId, Time};
 
 use super::super::messages::How;
 use super::super::{Cluster, hub_node};
 use super::WorldView;
+use super::utilisation::Utilisation;
 use crate::hub::{CopyId, Hub, TaskId};
-
-/// A copy that a worker runs.
-#[derive(Clone, Debug)]
-struct RunningCopy {
-    task: Option<TaskId>,
-    cores: u32,
-    ram: u64,
-    from: Time,
-    lanes: Vec<u32>,
-    label: String,
-    group: String,
-    /// Further nodes on which the copy occupies cores.
-    further: Vec<NodeId>,
-    /// Whether the copy is computed on another node, for which this one keeps cores free.
-    is_elsewhere: bool,
-}
-
-/// The CPU time that a copy took.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct CpuTime {
-    pub(super) task: Option<TaskId>,
-    pub(super) time: Duration,
-}
+use crate::trust::Identity;
 
 /// All workers of a run.
 #[derive(Clone, Debug)]
 pub(super) struct Machines {
+    /// The copies on their way to a worker. When one begins, its hub may be down, or may have dropped it.
+    sent: OrderedMap<(NodeId, CopyId), Order>,
     running: OrderedMap<(NodeId, CopyId), RunningCopy>,
     lanes: Lanes,
-    /// The number of cores of each live worker.
-    cores: OrderedMap<NodeId, u32>,
-    /// The number of cores of all live workers, and of those that are busy.
-    all: u64,
-    busy: u64,
-    /// Core-seconds of busy cores, and of all cores of live workers.
-    worked: f64,
-    there: f64,
-    since: Time,
+    pub(super) utilisation: Utilisation,
+    /// How often a copy has taken cores of a worker.
+    pub(super) started: u64,
+}
+
+/// What a hub knows of a copy.
+#[derive(Clone, Debug, Default)]
+struct Order {
+    /// None for a spot-check.
+    task: Option<TaskId>,
+    cores: u32,
+    ram: u64,
+    label: String,
+    group: String,
+    /// The cores that the copy occupies on further workers.
+    further: Vec<(Identity, u32)>,
+}
+
+/// A copy that occupies cores of a worker.
+#[derive(Clone, Debug)]
+struct RunningCopy {
+    order: Order,
+    from: Time,
+    /// The same moment, by the clock that stands still while the worker is paused.
+    from_unpaused: Time,
+    lanes: Vec<u32>,
+    /// Whether the copy is computed on another node, for which this one keeps cores free.
+    is_elsewhere: bool,
+}
+
+/// What a copy has cost, on all its workers.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct CpuTime {
+    pub(super) task: Option<TaskId>,
+    pub(super) core_seconds: f64,
+    pub(super) has_answered: bool,
+}
+
+impl Order {
+    fn of(hub: &Hub, copy: CopyId) -> Option<Self> {
+        let (id, is_check) = hub.task_of(copy)?;
+        let needs = hub.work(copy)?.needs;
+        let task = hub.task(id);
+        Some(Self {
+            task: (!is_check).then_some(id),
+            cores: needs.cores,
+            ram: needs.ram.0,
+            label: task.map_or_else(String::new, |task| task.spec.name.clone()),
+            group: task.map_or_else(String::new, |task| format!("user {}", task.user.0)),
+            further: hub.further_cores(copy).to_vec(),
+        })
+    }
 }
 
 impl Machines {
     pub(super) fn new() -> Self {
         Self {
+            sent: OrderedMap::new(),
             running: OrderedMap::new(),
             lanes: Lanes::default(),
-            cores: OrderedMap::new(),
-            all: 0,
-            busy: 0,
-            worked: 0.0,
-            there: 0.0,
-            since: Time::ZERO,
+            utilisation: Utilisation::new(),
+            started: 0,
         }
     }
 
-    /// Adds the core-seconds since the last change.
-    fn pass(&mut self, now: Time) {
-        let seconds = now.since(self.since).as_secs_f64();
-        self.worked += self.busy as f64 * seconds;
-        self.there += self.all as f64 * seconds;
-        self.since = now;
+    /// A hub sends a copy to its worker. Returns its task, unless it is a spot-check.
+    pub(super) fn sent(&mut self, node: NodeId, copy: CopyId, hub: &Hub) -> Option<TaskId> {
+        let order = Order::of(hub, copy)?;
+        let task = order.task;
+        self.sent.insert((node, copy), order);
+        task
     }
 
-    fn show(&self, now: Time, findings: &mut Findings) {
-        if self.all > 0 {
-            findings.series("utilisation_now", now, self.busy as f64 / self.all as f64);
+    /// The hub has forgotten the tasks from this one on, and will give their numbers to new ones.
+    pub(super) fn forget_tasks(&mut self, first: TaskId) {
+        for order in self.sent.values_mut().chain(self.running.values_mut().map(|running| &mut running.order))
+        {
+            order.task.take_if(|task| *task >= first);
         }
     }
 
@@ -83,53 +106,43 @@ impl Machines {
         view: WorldView<'_>,
         findings: &mut Findings,
     ) {
-        let further = hub.map_or(&[][..], |hub| hub.further_cores(copy));
-        for (who, cores) in further {
-            self.occupy((hub_node::node(*who), copy), Some(*cores), hub, view, findings);
+        let order = self.sent.remove(&(node, copy)).or_else(|| Order::of(hub?, copy));
+        let mut order = order.unwrap_or_else(|| Order { cores: 1, ..Order::default() });
+        if hub.is_some_and(|hub| hub.further_cores(copy).is_empty()) {
+            // The hub has given these cores to others in the meantime.
+            order.further.clear();
         }
-        self.occupy((node, copy), None, hub, view, findings);
-        if let Some(running) = self.running.get_mut(&(node, copy)) {
-            running.further = further.iter().map(|(who, _)| hub_node::node(*who)).collect();
+        let further = std::mem::take(&mut order.further);
+        for &(who, cores) in &further {
+            self.occupy((hub_node::node(who), copy), Order { cores, ..order.clone() }, node, view, findings);
         }
+        self.occupy((node, copy), Order { further, ..order }, node, view, findings);
     }
 
-    /// Occupies cores of a node: so many, or those that the copy has where it is computed.
     fn occupy(
         &mut self,
         (node, copy): (NodeId, CopyId),
-        cores: Option<u32>,
-        hub: Option<&Hub>,
+        order: Order,
+        computed_on: NodeId,
         view: WorldView<'_>,
         findings: &mut Findings,
     ) {
         let now = view.now();
-        self.pass(now);
         let Some(worker) = view.state(node).and_then(Cluster::worker) else { return };
         let capacity = worker.capacity();
-        let before = self.cores.insert(node, capacity.cores).unwrap_or_default();
-        self.all = self.all + u64::from(capacity.cores) - u64::from(before);
         findings.lanes(node, capacity.cores);
-        let task = hub.and_then(|hub| hub.task_of(copy));
-        let it = task.and_then(|(id, _)| Some((id, hub?.task(id)?)));
-        let is_elsewhere = cores.is_some();
-        let own = || hub.and_then(|hub| Some(hub.work(copy)?.needs.cores)).filter(|_| it.is_some());
-        let cores = cores.or_else(own).unwrap_or(1);
+        self.started += 1;
+        self.utilisation.change(node, now, findings, |cores| cores.busy += order.cores);
         let running = RunningCopy {
-            task: task.filter(|(_, is_check)| !is_check).map(|(id, _)| id),
-            cores,
-            ram: it.map_or(0, |(_, it)| it.spec.needs.ram.0),
             from: now,
-            lanes: self.lanes.take(node, cores),
-            label: it.map_or_else(String::new, |(_, it)| it.spec.name.clone()),
-            group: it.map_or_else(String::new, |(_, it)| format!("user {}", it.user.0)),
-            further: Vec::new(),
-            is_elsewhere,
+            from_unpaused: self.utilisation.of(node).clock(now),
+            lanes: self.lanes.take(node, order.cores),
+            is_elsewhere: node != computed_on,
+            order,
         };
-        self.busy += u64::from(running.cores);
         self.running.insert((node, copy), running);
-        let mine = self.running.range((node, CopyId(0))..=(node, CopyId(u64::MAX)));
-        let (cores, ram) = mine.fold((0_u64, 0_u64), |(cores, ram), (_, running)| {
-            (cores + u64::from(running.cores), ram.saturating_add(running.ram))
+        let (cores, ram) = self.copies_on(node).fold((0_u64, 0_u64), |(cores, ram), (_, running)| {
+            (cores + u64::from(running.order.cores), ram.saturating_add(running.order.ram))
         });
         if cores > u64::from(capacity.cores) || ram > capacity.ram.0 {
             findings.violation("capacity-is-respected", now, || {
@@ -137,7 +150,6 @@ impl Machines {
                 format!("{node} uses {cores} cores and {ram} bytes, but it has only {has} and {bytes}")
             });
         }
-        self.show(now, findings);
     }
 
     /// Ends a copy. Returns none if the worker did not run it.
@@ -149,12 +161,15 @@ impl Machines {
         now: Time,
         findings: &mut Findings,
     ) -> Option<CpuTime> {
-        self.pass(now);
         let running = self.running.remove(&(node, copy))?;
-        for other in &running.further {
-            self.ended(*other, copy, how, now, findings);
+        let order = &running.order;
+        let time = self.utilisation.of(node).clock(now).since(running.from_unpaused);
+        let mut core_seconds = f64::from(order.cores) * time.as_secs_f64();
+        for (other, _) in &order.further {
+            let part = self.ended(hub_node::node(*other), copy, how, now, findings);
+            core_seconds += part.map_or(0.0, |part| part.core_seconds);
         }
-        self.busy = self.busy.saturating_sub(running.cores.into());
+        self.utilisation.change(node, now, findings, |cores| cores.busy -= order.cores);
         self.lanes.free(node, &running.lanes);
         let end = match how {
             None => Ending::Lost,
@@ -163,36 +178,38 @@ impl Machines {
             Some(How::Stopped) => Ending::Stopped,
         };
         bars(node, &running, now, end, findings);
-        self.show(now, findings);
-        Some(CpuTime { task: running.task, time: now.since(running.from) })
+        Some(CpuTime { task: order.task, core_seconds, has_answered: how == Some(How::Answered) })
     }
 
     /// Ends all copies of a worker that has stopped.
     pub(super) fn down(&mut self, node: NodeId, now: Time, findings: &mut Findings) -> Vec<CpuTime> {
-        let mine = self.running.range((node, CopyId(0))..=(node, CopyId(u64::MAX)));
-        let copies: Vec<CopyId> = mine.map(|((_, copy), _)| *copy).collect();
+        let copies: Vec<CopyId> = self.copies_on(node).map(|(copy, _)| copy).collect();
         let lost =
             copies.into_iter().filter_map(|copy| self.ended(node, copy, None, now, findings)).collect();
-        self.pass(now);
-        self.all -= u64::from(self.cores.remove(&node).unwrap_or_default());
+        self.utilisation.change(node, now, findings, |cores| {
+            cores.offered = 0;
+            cores.resume(now);
+        });
         lost
     }
 
     /// Frees the cores that a node keeps for copies of other nodes, because the hub has removed it.
-    pub(super) fn removed(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
-        let mine = self.running.range((node, CopyId(0))..=(node, CopyId(u64::MAX)));
-        let kept = mine.filter(|(_, running)| running.is_elsewhere).map(|((_, copy), _)| *copy);
-        for copy in kept.collect::<Vec<_>>() {
-            self.ended(node, copy, None, now, findings);
-        }
+    pub(super) fn removed(&mut self, node: NodeId, now: Time, findings: &mut Findings) -> Vec<CpuTime> {
+        let kept = self.copies_on(node).filter(|(_, running)| running.is_elsewhere);
+        let kept: Vec<CopyId> = kept.map(|(copy, _)| copy).collect();
+        kept.into_iter().filter_map(|copy| self.ended(node, copy, None, now, findings)).collect()
     }
 
     pub(super) fn finish(&mut self, now: Time, findings: &mut Findings) {
-        self.pass(now);
         for ((node, _), running) in &self.running {
             bars(*node, running, now, Ending::Running, findings);
         }
-        findings.ratio("utilisation", self.worked, self.there);
+        self.utilisation.finish(now, findings);
+    }
+
+    fn copies_on(&self, node: NodeId) -> impl Iterator<Item = (CopyId, &RunningCopy)> {
+        let copies = self.running.range((node, CopyId(0))..=(node, CopyId(u64::MAX)));
+        copies.map(|((_, copy), running)| (*copy, running))
     }
 }
 
@@ -203,8 +220,8 @@ fn bars(node: NodeId, running: &RunningCopy, to: Time, end: Ending, findings: &m
             lane: *lane,
             from: running.from,
             to,
-            label: running.label.clone(),
-            group: running.group.clone(),
+            label: running.order.label.clone(),
+            group: running.order.group.clone(),
             end,
         });
     }

@@ -1,26 +1,32 @@
 //! The probe of hub and workers: it measures and checks a run from outside, where it sees all nodes at once.
 
+mod cases;
 mod expected;
 mod machines;
 mod policies;
+mod roster;
+mod series;
 mod tables;
 mod tasks;
+mod utilisation;
+mod warnings;
 mod workflows;
 
 use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{Findings, NodeId, Observation, Probe, Stopwatch, Time, View};
+use seedbed_contract::{Findings, NodeId, Observation, Probe, RunEvent, Time, View};
 use seedbed_core_elections as election;
 use seedbed_core_log::{self as replication, LogProbe};
 
 use super::hub_node::node;
-use super::messages::{Notice, Reply};
+use super::messages::{Message, Notice, Reply};
 use super::{Cluster, Config, HubNode, ReplicatedHub};
 use crate::hub::{Hub, TaskId, TaskStage};
 use crate::trust::Identity;
 use machines::Machines;
 use policies::PolicyProbe;
+use roster::Roster;
 use tasks::Tasks;
 use workflows::Workflows;
 
@@ -48,9 +54,10 @@ pub struct ClusterProbe {
     acknowledged: u64,
     /// The current assignments: task, attempt and worker.
     assigned: OrderedSet<(TaskId, u32, Identity)>,
-    /// The identities of saboteurs that the hub has registered.
-    joined: OrderedSet<Identity>,
-    blacklisting: Stopwatch<Identity>,
+    /// The assignments of tasks that depend on others.
+    dependent_assignments: u64,
+    roster: Roster,
+    cpu_warnings: OrderedSet<&'static str>,
     /// The checks that could not be judged, each with the reason.
     unjudged: OrderedMap<&'static str, &'static str>,
     messages: u64,
@@ -85,8 +92,11 @@ impl Probe<Cluster> for ClusterProbe {
             deposed: OrderedSet::new(),
             acknowledged: 0,
             assigned: OrderedSet::new(),
-            joined: OrderedSet::new(),
-            blacklisting: Stopwatch::new("time_to_blacklist_s"),
+            dependent_assignments: 0,
+            roster: Roster::new(
+                config.worker_nodes().filter(|node| config.saboteur(*node).is_some()).collect(),
+            ),
+            cpu_warnings: OrderedSet::new(),
             unjudged: OrderedMap::new(),
             messages: 0,
             log: LogProbe::default(),
@@ -100,50 +110,69 @@ impl Probe<Cluster> for ClusterProbe {
             policies.observe(&what, &self.config, view, findings);
         }
         match what {
-            // What a hub sends itself tells it what its disk has.
-            Observation::Sent { from, to, .. } => self.messages += u64::from(from != to),
-            Observation::Notice { node, notice } if self.config.is_hub(node) => {
-                self.noticed(node, notice, view, findings);
+            Observation::Sent { from, to, message } => self.sent(from, to, message, view, findings),
+            Observation::Notice { node, notice: &Notice::Began { copy } } => {
+                self.machines.began(node, copy, hub(&self.config, view), view, findings);
             }
-            Observation::Notice { node, notice } => match notice {
-                Notice::Began { copy } => {
-                    let hub = hub(&self.config, view);
-                    self.machines.began(node, *copy, hub, view, findings);
+            Observation::Notice { node, notice: &Notice::Ended { copy, how } } => {
+                if let Some(copy) = self.machines.ended(node, copy, Some(how), view.now(), findings) {
+                    self.tasks.spent(copy);
                 }
-                Notice::Ended { copy, how } => {
-                    let work = self.machines.ended(node, *copy, Some(*how), view.now(), findings);
-                    self.tasks.spent(work);
-                }
-                // An operator may have made this node a hub.
-                _ => self.noticed(node, notice, view, findings),
-            },
+            }
+            Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
             Observation::Reply { node, reply, .. } if self.config.may_be_hub(node) => {
                 self.replied(reply, view.now(), findings)
             }
-            Observation::Down { node } if !self.config.is_hub(node) => {
+            // The parameters of a class may name further saboteurs.
+            Observation::Up { node, .. } if matches!(view.state(node), Some(Cluster::Byzantine(_))) => {
+                self.roster.saboteurs.insert(node);
+            }
+            Observation::Down { node } => {
                 if self.config.may_be_hub(node) {
                     self.reported.retain(|(hub, _)| *hub != node);
                 }
-                for work in self.machines.down(node, view.now(), findings) {
-                    self.tasks.lost(work, view.now(), findings);
-                }
+                self.stop_worker(node, view.now(), findings);
             }
-            Observation::Down { node } => self.reported.retain(|(hub, _)| *hub != node),
             Observation::End => self.finish(view, findings),
             _ => {}
         }
     }
 
-    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
-        if matches!(check, "all-done" | "all-validated") {
-            return self.log.not_judged("has-leader");
+    fn on_event(&mut self, event: RunEvent<'_, Cluster>, view: WorldView<'_>, findings: &mut Findings) {
+        let utilisation = &mut self.machines.utilisation;
+        match event {
+            RunEvent::Began { measured_from } => {
+                utilisation.is_measured = true;
+                self.tasks.measured_from = measured_from;
+                self.workflows.measured_from = measured_from;
+            }
+            RunEvent::Stepped { node } => self.stepped(node, view, findings),
+            RunEvent::Paused { node } => {
+                utilisation.change(node, view.now(), findings, |cores| cores.pause(view.now()))
+            }
+            RunEvent::Resumed { node } => {
+                utilisation.change(node, view.now(), findings, |cores| cores.resume(view.now()))
+            }
+            _ => {}
         }
-        let reason = self.unjudged.get(check).copied().or_else(|| self.tasks.lacking_for(check));
-        reason.map(String::from).or_else(|| self.log.not_judged(check))
+    }
+
+    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        let lacking = self.own_cases(check).filter(|cases| cases.count == 0).map(|cases| cases.if_none);
+        let of_log = if matches!(check, "all-done" | "all-validated") { "has-leader" } else { check };
+        let reason = self.unjudged.get(check).copied().or(lacking);
+        self.log.not_judged(of_log).or_else(|| reason.map(String::from))
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        self.own_cases(check).map(|cases| cases.count).or_else(|| self.log.cases(check))
     }
 
     fn warnings(&self) -> Vec<String> {
-        self.policies.as_ref().map(PolicyProbe::warnings).unwrap_or_default()
+        let mut warnings = self.policies.as_ref().map(PolicyProbe::warnings).unwrap_or_default();
+        warnings.extend(self.cpu_warnings.iter().copied().map(String::from));
+        warnings.extend(warnings::of_saboteurs(&self.config));
+        warnings
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
@@ -160,6 +189,53 @@ impl Probe<Cluster> for ClusterProbe {
 }
 
 impl ClusterProbe {
+    /// A worker draws its cores in its first step, and a hub may begin or cease to compute in any step.
+    fn stepped(&mut self, node: NodeId, view: WorldView<'_>, findings: &mut Findings) {
+        let is_counted = self.machines.utilisation.of(node).offered > 0;
+        if is_counted && !self.config.has_pairs() {
+            return;
+        }
+        match view.state(node).and_then(Cluster::worker) {
+            Some(worker) if !is_counted => {
+                let offered = worker.capacity().cores;
+                self.machines.utilisation.change(node, view.now(), findings, |cores| cores.offered = offered);
+                if let Some(cpu) = view.node_cpu(node) {
+                    self.cpu_warnings.extend(warnings::of_cpu(worker.spec(), cpu));
+                }
+            }
+            None if is_counted => self.stop_worker(node, view.now(), findings),
+            _ => {}
+        }
+    }
+
+    fn stop_worker(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
+        for copy in self.machines.down(node, now, findings) {
+            self.tasks.lost(copy, now, findings);
+        }
+    }
+
+    fn sent(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        message: &Message,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        // What a hub sends itself tells it what its disk has.
+        self.messages += u64::from(from != to);
+        let Message::Assign { assignments, .. } = message else { return };
+        let Some(sender) = view.state(from).and_then(Cluster::hub) else { return };
+        for assignment in assignments {
+            // A hub that stops may have assigned a task without reporting it. The next one sends the copy.
+            if let Some(task) = self.machines.sent(to, assignment.copy, sender.hub())
+                && self.tasks.awaits_worker(task)
+            {
+                self.tasks.assigned(task, view.now(), findings);
+            }
+        }
+    }
+
     /// All hubs report what has happened. Only what the leading one says counts for the metrics.
     fn noticed(&mut self, node_id: NodeId, notice: &Notice, view: WorldView<'_>, findings: &mut Findings) {
         let Some(hub_node) = view.state(node_id).and_then(Cluster::hub) else { return };
@@ -185,31 +261,28 @@ impl ClusterProbe {
                     .extend(self.elected.iter().filter(|(_, earlier)| *earlier < term).map(|(hub, _)| *hub));
             }
             Notice::Resumed { .. } if self.deposed.contains(&node_id) => {}
-            Notice::Resumed { .. } => self.resumed(hub, now, findings),
+            Notice::Resumed { .. } => self.resumed(hub, view, findings),
             Notice::Accepted { first, count } => self.workflows.arrive(*first, *count, hub, now, findings),
             Notice::Task { task, stage } => self.moved(*task, *stage, hub, now, findings),
             Notice::Assigned { attempt: None, .. } => findings.add("spot_checks", 1.0),
             Notice::Assigned { task, attempt: Some(attempt), worker, .. } => {
                 self.assign(*task, *attempt, *worker, hub, now, findings);
             }
-            Notice::Joined { worker } => {
-                if self.config.saboteur(node(*worker)).is_some() && self.joined.insert(*worker) {
-                    self.blacklisting.begin(*worker, now, findings);
-                }
-                findings.series("workers_now", now, hub.worker_count() as f64);
-            }
+            Notice::Joined { worker } => self.roster.joined(*worker, hub, view, findings),
             Notice::Lost { worker } => {
-                self.machines.removed(node(*worker), now, findings);
-                findings.add("workers_lost", 1.0);
-                findings.series("workers_now", now, hub.worker_count() as f64);
+                for part in self.machines.removed(node(*worker), now, findings) {
+                    self.tasks.spent(part);
+                }
+                self.roster.lost(*worker, now, findings);
             }
-            Notice::Blacklisted { worker } => self.blacklisted(*worker, now, findings),
+            Notice::Blacklisted { worker } => self.roster.blacklisted(*worker, now, findings),
             _ => {}
         }
     }
 
     /// A hub begins to lead. The one before it may have decided something without reporting it.
-    fn resumed(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
+    fn resumed(&mut self, hub: &Hub, view: WorldView<'_>, findings: &mut Findings) {
+        let now = view.now();
         self.compare(hub, now, findings);
         if let Some(policies) = &mut self.policies
             && self.config.parameters.durable
@@ -229,10 +302,12 @@ impl ClusterProbe {
             }
         }
         self.start_again(hub, now, findings);
+        self.roster.start_again(hub, view, findings);
+        self.workflows.arrive_unreported(hub, now, findings);
         for (task, stage) in self.tasks.unreported(hub) {
             self.moved(task, stage, hub, now, findings);
         }
-        self.workflows.start_again(hub, now, findings);
+        self.workflows.start_again(hub, &self.roster, now, findings);
     }
 
     fn moved(&mut self, task: TaskId, stage: TaskStage, hub: &Hub, now: Time, findings: &mut Findings) {
@@ -253,15 +328,12 @@ impl ClusterProbe {
             while let Some(assigned) = self.assigned.range(mine.clone()).next().copied() {
                 self.assigned.remove(&assigned);
             }
-            self.workflows.ended(task, stage, hub, now, findings);
+            self.workflows.ended(task, stage, &self.roster, now, findings);
         }
-        if self.config.is_honest() && self.tasks.is_wrong(task) {
+        if self.tasks.is_wrong(task) && self.roster.saboteurs.is_empty() {
             findings.violation("accepted-answers-are-right", now, || {
                 format!("the accepted answer of task {} is wrong, although no worker lies", task.0)
             });
-        } else if self.tasks.is_wrong(task) {
-            self.unjudged
-                .insert("accepted-answers-are-right", "a wrong answer was accepted, but some workers lie");
         }
     }
 
@@ -280,6 +352,7 @@ impl ClusterProbe {
                 format!("worker {} gets task {} twice in one attempt", worker.0, task.0)
             });
         }
+        self.dependent_assignments += u64::from(hub.dependencies(task).next().is_some());
         let is_open = |(dependency, _): &(TaskId, _)| {
             hub.stage(*dependency).is_some_and(|stage| !matches!(stage, TaskStage::Validated(_)))
         };
@@ -290,16 +363,6 @@ impl ClusterProbe {
                     task.0, dependency.0
                 )
             });
-        }
-    }
-
-    fn blacklisted(&mut self, worker: Identity, now: Time, findings: &mut Findings) {
-        let is_saboteur = self.config.saboteur(NodeId(worker.0 as u32)).is_some();
-        if is_saboteur {
-            findings.add("blacklisted", 1.0);
-            self.blacklisting.end(&worker, now, findings);
-        } else {
-            findings.add("blacklisted_falsely", 1.0);
         }
     }
 
@@ -343,6 +406,7 @@ impl ClusterProbe {
     /// Drops what the hub does not know any more, so that each loss is reported once.
     fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         self.tasks.start_again(hub, now, findings);
+        self.machines.forget_tasks(TaskId(hub.submitted()));
         self.assigned.retain(|(task, attempts, worker)| {
             hub.task(*task).is_some_and(|it| it.attempts == *attempts) && hub.is_asked(*worker, *task)
         });
@@ -352,7 +416,7 @@ impl ClusterProbe {
         let now = view.now();
         self.machines.finish(now, findings);
         self.tasks.cut_off(now, findings);
-        self.blacklisting.give_up_all(now, findings);
+        self.roster.finish(now, findings);
         if self.tasks.has_unverified() {
             self.unjudged
                 .insert("accepted-answers-are-right", "only the right answers of `stand-in` are known");
@@ -361,7 +425,11 @@ impl ClusterProbe {
         let hubs = self.config.possible_hubs().filter_map(|node| view.state(node)?.hub());
         let latest = hubs.max_by_key(|hub_node| hub_node.log().applied());
         let best = leading(&self.config, view).or(latest);
-        self.workflows.finish(best.map(HubNode::hub), now, findings);
+        self.workflows.finish(&self.roster, now, findings);
+        self.tasks.finish(best.map(HubNode::hub), self.messages, now, findings);
+        if !self.tasks.has_own_validation {
+            expected::figures(&self.config, findings);
+        }
         let Some(hub_node) = best else {
             let checks = ["nothing-acknowledged-is-lost", "the-hub-is-sound", "no-stuck-task"];
             return self.unjudged.extend(checks.map(|check| (check, "no hub is up at the end")));
@@ -390,7 +458,5 @@ impl ClusterProbe {
                 format!("task {} is not assigned, and does not wait for a worker", task.0)
             });
         }
-        self.tasks.finish(hub, self.messages, findings);
-        expected::figures(&self.config, findings);
     }
 }

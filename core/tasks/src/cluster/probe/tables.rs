@@ -10,13 +10,17 @@ pub(in crate::cluster) fn metrics() -> Vec<Metric> {
         total("validated", "", "tasks with an accepted answer"),
         total("failed_tasks", "", "tasks that failed"),
         total("cancelled", "", "tasks that users cancelled"),
-        number("open", "", "tasks that are unfinished at the end of the run"),
+        number(
+            "open",
+            "",
+            "tasks that are unfinished at the end of the run, or that the hub forgot before their end",
+        ),
         number(
             "makespan_s",
             "s",
             "from the first submission to the end of the last task; censored while some are open",
         ),
-        number("throughput", "1/s", "validated tasks per second of the makespan"),
+        number("throughput", "1/s", "all validated tasks of the run per second of the makespan"),
         samples("wait_s", "s", "from the moment when a task can run until its first assignment to a worker"),
         samples("response_s", "s", "from the submission of a task to its accepted answer"),
         samples(
@@ -25,19 +29,27 @@ pub(in crate::cluster) fn metrics() -> Vec<Metric> {
             "bounded slowdown: response time over work, where work counts as at least 10 s and the result as \
              at least 1",
         ),
-        total("late", "", "tasks without an accepted answer at their deadline; censored while some are open"),
+        total(
+            "late",
+            "",
+            "tasks without an accepted answer at their deadline, also failed ones; censored while some are open",
+        ),
         number(
             "jain",
             "",
             "Jain's fairness index of the users' mean slowdowns: 1 if all are equal; censored if a slowdown is",
         ),
-        number("utilisation", "ratio", "share of the core-seconds of live workers that copies occupied"),
+        number(
+            "utilisation",
+            "ratio",
+            "share of the core-seconds of live workers (up, not paused) that copies occupied",
+        ),
         series("utilisation_now", "ratio", "share of the cores of live workers that copies occupy"),
         series("workers_now", "", "workers that are registered at the hub"),
         number(
             "wasted",
             "ratio",
-            "share of the workers' busy time that did not go to the first copy of a validated task",
+            "share of the core-seconds of ended copies that did not go to the first answer of a validated task",
         ),
         number("jobs_per_task", "", "assigned copies per validated task, without spot-checks"),
         number("jobs_with_checks_per_task", "", "assigned copies and spot-checks per validated task"),
@@ -61,7 +73,7 @@ pub(in crate::cluster) fn metrics() -> Vec<Metric> {
             "",
             "how often the hub removed a worker that was silent, left or started again",
         ),
-        samples("recovery_s", "s", "from the crash of a worker until another worker gets its task"),
+        samples("recovery_s", "s", "from the crash of a worker until the hub assigns its task again"),
         number("messages_per_task", "", "messages sent per validated task"),
         samples("workflow_makespan_s", "s", "from the submission of a workflow to its last accepted answer"),
         samples(
@@ -75,7 +87,11 @@ pub(in crate::cluster) fn metrics() -> Vec<Metric> {
             "",
             "the time of all work of a workflow on the best core, over the makespan of the workflow",
         ),
-        samples("efficiency", "", "`speedup` divided by the number of cores"),
+        samples(
+            "efficiency",
+            "",
+            "`speedup` divided by the cores of the workers that were registered during the workflow",
+        ),
         total("workflows_failed", "", "workflows with a task that failed or was cancelled"),
     ]
 }

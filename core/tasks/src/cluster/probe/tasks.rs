@@ -5,7 +5,7 @@ use seedbed_contract::{Duration, Findings, Stopwatch, Time};
 
 use super::machines::CpuTime;
 use crate::call::{Service, stand_in};
-use crate::hub::{Hub, TaskId, TaskStage, UserId};
+use crate::hub::{EndedTasks, Hub, TaskId, TaskStage, UserId};
 
 /// The events of a task.
 #[derive(Clone, Copy, Debug)]
@@ -15,8 +15,21 @@ struct TaskRecord {
     demand: Option<Demand>,
     /// Whether a worker has got the task.
     has_begun: bool,
+    /// Whether the hub knows of an end. It may forget that with its disk.
     has_ended: bool,
+    /// Only the first end of a task is measured.
+    fate: Fate,
     is_wrong: bool,
+    /// The core-seconds of the first copy that has answered.
+    first_answer: Option<f64>,
+}
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Fate {
+    Open,
+    Validated,
+    /// Failed, cancelled or forgotten.
+    Unanswered,
 }
 
 /// What the response time of a task is compared with. No hub may be up to tell it at the end.
@@ -37,11 +50,17 @@ pub(super) struct Tasks {
     slowdowns: OrderedMap<UserId, (f64, u64)>,
     first: Option<Time>,
     last: Option<Time>,
-    useful: Duration,
-    spent: Duration,
-    jobs: u64,
-    ends: u64,
-    accepted: u64,
+    /// The end of the warm-up.
+    pub(super) measured_from: Time,
+    has_censored_slowdown: bool,
+    /// Whether a task has named its own validation.
+    pub(super) has_own_validation: bool,
+    useful_core_seconds: f64,
+    wasted_core_seconds: f64,
+    pub(super) jobs: u64,
+    /// The probe counts for itself: the hub may be down at the end, or may have forgotten tasks.
+    pub(super) submitted: u64,
+    pub(super) ended: EndedTasks,
     wrong: u64,
     /// The accepted answers of real services, which the probe cannot compute.
     unverified: u64,
@@ -50,6 +69,12 @@ pub(super) struct Tasks {
 /// The minimum run time in the slowdown, so that very short tasks do not dominate it (Feitelson et al.,
 /// "Theory and practice in parallel job scheduling", 1997).
 const SHORT: Duration = Duration::from_secs(10);
+
+impl TaskRecord {
+    fn awaits_worker(&self) -> bool {
+        !self.has_begun && self.fate == Fate::Open
+    }
+}
 
 impl Tasks {
     pub(super) fn new() -> Self {
@@ -61,11 +86,14 @@ impl Tasks {
             slowdowns: OrderedMap::new(),
             first: None,
             last: None,
-            useful: Duration::ZERO,
-            spent: Duration::ZERO,
+            measured_from: Time::ZERO,
+            has_censored_slowdown: false,
+            has_own_validation: false,
+            useful_core_seconds: 0.0,
+            wasted_core_seconds: 0.0,
             jobs: 0,
-            ends: 0,
-            accepted: 0,
+            submitted: 0,
+            ended: EndedTasks::default(),
             wrong: 0,
             unverified: 0,
         }
@@ -74,17 +102,19 @@ impl Tasks {
     /// Adds new tasks.
     pub(super) fn arrive(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         for id in (self.all.len() as u64..hub.submitted()).map(TaskId) {
-            let demand = hub.task(id).map(|it| Demand {
-                user: it.user,
-                work: it.spec.work,
-                deadline: it.spec.deadline,
-            });
+            let task = hub.task(id);
+            self.submitted += 1;
+            self.has_own_validation |= task.is_some_and(|it| it.spec.validation.is_some());
+            let demand =
+                task.map(|it| Demand { user: it.user, work: it.spec.work, deadline: it.spec.deadline });
             self.all.push(TaskRecord {
                 submitted: now,
                 demand,
                 has_begun: false,
                 has_ended: false,
+                fate: Fate::Open,
                 is_wrong: false,
+                first_answer: None,
             });
             self.first.get_or_insert(now);
             self.response.begin(id, now, findings);
@@ -94,13 +124,16 @@ impl Tasks {
     /// Returns to the tasks that the hub has restored from its disk.
     pub(super) fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         for forgotten in (hub.submitted()..self.all.len() as u64).map(TaskId) {
-            self.give_up(forgotten, now, findings);
+            if self.settle(forgotten, Fate::Unanswered) {
+                self.give_up(forgotten, now, findings);
+            }
         }
         self.all.truncate(hub.submitted() as usize);
         for (id, task) in (0..).map(TaskId).zip(&mut self.all) {
-            if task.has_ended && hub.stage(id).is_some_and(|stage| !stage.is_final()) {
-                task.has_ended = false;
-                self.response.begin(id, task.submitted, findings);
+            let Some(stage) = hub.stage(id) else { continue };
+            task.has_ended &= stage.is_final();
+            if stage.is_ready() && task.awaits_worker() {
+                self.wait.begin(id, now, findings);
             }
         }
     }
@@ -110,19 +143,9 @@ impl Tasks {
         self.unverified > 0
     }
 
-    /// Why a check of the scheduler has had nothing to look at.
-    pub(super) fn lacking_for(&self, check: &str) -> Option<&'static str> {
-        match check {
-            "nothing-acknowledged-is-lost" | "no-stuck-task" => {
-                self.first.is_none().then_some("no task was submitted")
-            }
-            "no-double-assignment" | "dependencies-are-respected" | "capacity-is-respected" => {
-                (self.jobs == 0).then_some("no task was assigned")
-            }
-            "accepted-once" => (self.ends == 0).then_some("no task has ended"),
-            "accepted-answers-are-right" => (self.accepted == 0).then_some("no answer was accepted"),
-            _ => None,
-        }
+    /// Whether the task is open, and no hub has reported a worker for it.
+    pub(super) fn awaits_worker(&self, id: TaskId) -> bool {
+        self.all.get(id.0 as usize).is_some_and(TaskRecord::awaits_worker)
     }
 
     /// A task that has ended, and that this hub takes for unfinished or has never seen.
@@ -148,7 +171,7 @@ impl Tasks {
     pub(super) fn assigned(&mut self, id: TaskId, now: Time, findings: &mut Findings) {
         self.jobs += 1;
         let Some(task) = self.all.get_mut(id.0 as usize) else { return };
-        if !task.has_begun {
+        if task.awaits_worker() {
             task.has_begun = true;
             // Unless a hub has reported when the task could run, it has waited from the start.
             self.wait.begin(id, task.submitted, findings);
@@ -166,24 +189,31 @@ impl Tasks {
         findings: &mut Findings,
     ) {
         let Some(task) = self.all.get_mut(id.0 as usize) else { return };
-        if stage == TaskStage::Queued && !task.has_begun && !task.has_ended {
+        if stage == TaskStage::Queued && task.awaits_worker() {
             self.wait.begin(id, now, findings);
         }
         if !stage.is_final() || task.has_ended {
             return;
         }
         task.has_ended = true;
-        self.ends += 1;
+        let is_validated = matches!(stage, TaskStage::Validated(_));
+        if !self.settle(id, if is_validated { Fate::Validated } else { Fate::Unanswered }) {
+            return;
+        }
         self.last = Some(now);
-        if !matches!(stage, TaskStage::Validated(_)) {
+        match stage {
+            TaskStage::Validated(_) => self.ended.validated += 1,
+            TaskStage::Cancelled => self.ended.cancelled += 1,
+            _ => self.ended.failed += 1,
+        }
+        if !is_validated {
             return self.give_up(id, now, findings);
         }
-        self.accepted += 1;
         // The task needs no further worker, and a hub that has stopped may not have reported its first one.
         self.recovery.cancel(&id, findings);
         self.wait.cancel(&id, findings);
         if let Some(it) = hub.task(id) {
-            self.useful += it.spec.work;
+            let task = &mut self.all[id.0 as usize];
             let expected = stand_in(&it.spec.call.argument);
             let differs = hub.answer(id).map(Hub::text).is_none_or(|answer| answer[..] != expected[..]);
             // The simulator answers for every service as the stand-in does. Real workers and recordings do not.
@@ -208,30 +238,62 @@ impl Tasks {
         }
         if let Some(slowdown) = self.account(id, now.since(submitted), findings) {
             findings.unfinished("slowdown", slowdown);
+            self.has_censored_slowdown |= now >= self.measured_from;
         }
     }
 
     /// Counts a response time, or its lower bound, for the task's deadline and user. Returns the slowdown.
     fn account(&mut self, id: TaskId, response: Duration, findings: &mut Findings) -> Option<f64> {
-        let Demand { user, work, deadline } = self.all[id.0 as usize].demand?;
-        if deadline.is_some_and(|deadline| response > deadline) {
+        let task = self.all[id.0 as usize];
+        let Demand { user, work, deadline } = task.demand?;
+        if deadline.is_some_and(|deadline| response > deadline || task.fate == Fate::Unanswered) {
             findings.add("late", 1.0);
         }
         let slowdown = (response.as_secs_f64() / work.max(SHORT).as_secs_f64()).max(1.0);
-        let (sum, count) = self.slowdowns.entry(user).or_default();
-        *sum += slowdown;
-        *count += 1;
+        if task.submitted + response >= self.measured_from {
+            let (sum, count) = self.slowdowns.entry(user).or_default();
+            *sum += slowdown;
+            *count += 1;
+        }
         Some(slowdown)
     }
 
-    /// Adds the CPU time that a copy took.
-    pub(super) fn spent(&mut self, spent: Option<CpuTime>) {
-        self.spent += spent.map_or(Duration::ZERO, |spent| spent.time);
+    /// Adds the cost of a copy that has ended.
+    pub(super) fn spent(&mut self, copy: CpuTime) {
+        let fate = match copy.task.and_then(|id| self.all.get_mut(id.0 as usize)) {
+            Some(task) if copy.has_answered && task.first_answer.is_none() => {
+                task.first_answer = Some(copy.core_seconds);
+                task.fate
+            }
+            _ => Fate::Unanswered,
+        };
+        self.book(copy.core_seconds, fate);
+    }
+
+    /// Decides the fate of a task. Returns false if it has one already.
+    fn settle(&mut self, id: TaskId, fate: Fate) -> bool {
+        let task = &mut self.all[id.0 as usize];
+        if task.fate != Fate::Open {
+            return false;
+        }
+        task.fate = fate;
+        let core_seconds = task.first_answer.unwrap_or_default();
+        self.book(core_seconds, fate);
+        true
+    }
+
+    fn book(&mut self, core_seconds: f64, fate: Fate) {
+        match fate {
+            // The end of the task will tell.
+            Fate::Open => {}
+            Fate::Validated => self.useful_core_seconds += core_seconds,
+            Fate::Unanswered => self.wasted_core_seconds += core_seconds,
+        }
     }
 
     /// Records that a copy was lost with its worker.
     pub(super) fn lost(&mut self, spent: CpuTime, now: Time, findings: &mut Findings) {
-        self.spent += spent.time;
+        self.spent(spent);
         if let Some(id) = spent.task
             && self.response.began(&id).is_some()
         {
@@ -241,51 +303,59 @@ impl Tasks {
 
     /// The run is over: censors all that depends on the open tasks.
     pub(super) fn cut_off(&mut self, now: Time, findings: &mut Findings) {
-        for metric in ["late", "spot_checks", "blacklisted", "blacklisted_falsely", "workers_lost"] {
+        for metric in ["late", "spot_checks"] {
             findings.add(metric, 0.0);
         }
-        let open: Vec<TaskId> =
-            (0..self.all.len() as u64).map(TaskId).filter(|id| !self.has_ended(*id)).collect();
+        let open: Vec<TaskId> = (0..self.all.len() as u64)
+            .map(TaskId)
+            .filter(|id| self.all[id.0 as usize].fate == Fate::Open)
+            .collect();
         for id in &open {
             self.give_up(*id, now, findings);
         }
         if open.iter().any(|id| self.all[id.0 as usize].demand.is_some_and(|it| it.deadline.is_some())) {
             findings.unfinished("late", findings.numbers["late"]);
         }
-        if let Some(first) = self.first
-            && !open.is_empty()
-        {
-            // The makespan continues, and the throughput is that of all this time.
-            self.last = Some(now);
-            findings.unfinished("makespan_s", now.since(first).as_secs_f64());
-        }
     }
 
-    pub(super) fn finish(&self, hub: &Hub, messages: u64, findings: &mut Findings) {
-        let ended = hub.ended();
-        let validated = ended.validated as f64;
-        findings.number("submitted", hub.submitted() as f64);
+    pub(super) fn finish(&self, hub: Option<&Hub>, messages: u64, now: Time, findings: &mut Findings) {
+        // The hub also knows of tasks that it dropped before the probe saw their ends, as in a recorded past.
+        let known = hub.map(Hub::ended).unwrap_or_default();
+        let validated = self.ended.validated.max(known.validated) as f64;
+        let failed = self.ended.failed.max(known.failed) as f64;
+        let cancelled = self.ended.cancelled.max(known.cancelled) as f64;
+        let submitted = self.submitted.max(hub.map_or(0, Hub::submitted)) as f64;
+        let open = (submitted - validated - failed - cancelled).max(0.0);
+        findings.number("submitted", submitted);
         findings.number("validated", validated);
-        findings.number("failed_tasks", ended.failed as f64);
-        findings.number("cancelled", ended.cancelled as f64);
-        findings.number("open", f64::from(hub.open()));
-        if let (Some(first), Some(last)) = (self.first, self.last) {
+        findings.number("failed_tasks", failed);
+        findings.number("cancelled", cancelled);
+        findings.number("open", open);
+        // While tasks are open, the makespan continues, and the throughput is that of all this time.
+        let last = if open > 0.0 { Some(now) } else { self.last };
+        if let (Some(first), Some(last)) = (self.first, last) {
             let makespan = last.since(first).as_secs_f64();
             findings.number("makespan_s", makespan);
+            if open > 0.0 {
+                findings.unfinished("makespan_s", makespan);
+            }
             if makespan > 0.0 {
                 findings.number("throughput", validated / makespan);
             }
         }
-        findings.ratio("error_rate", self.wrong as f64, validated - self.unverified as f64);
+        findings.ratio("error_rate", self.wrong as f64, (self.ended.validated - self.unverified) as f64);
         findings.ratio("jobs_per_task", self.jobs as f64, validated);
         let checks = findings.numbers.get("spot_checks").copied().unwrap_or_default();
         findings.ratio("jobs_with_checks_per_task", self.jobs as f64 + checks, validated);
         findings.ratio("messages_per_task", messages as f64, validated);
-        let wasted = self.spent.saturating_sub(self.useful);
-        findings.ratio("wasted", wasted.as_secs_f64(), self.spent.as_secs_f64());
+        findings.ratio(
+            "wasted",
+            self.wasted_core_seconds,
+            self.wasted_core_seconds + self.useful_core_seconds,
+        );
         let means: Vec<f64> = self.slowdowns.values().map(|(sum, count)| sum / *count as f64).collect();
         let (sum, squares) = means.iter().fold((0.0, 0.0), |(sum, squares), x| (sum + x, squares + x * x));
-        if means.len() > 1 && findings.unfinished.contains_key("slowdown") {
+        if means.len() > 1 && self.has_censored_slowdown {
             // The index has its least value if the slowdown of one user grows without limit.
             findings.unfinished("jain", 1.0 / means.len() as f64);
         } else if squares > 0.0 {

@@ -3,12 +3,9 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Findings, Stopwatch, Time};
 
+use super::roster::Roster;
 use crate::dag::{self, Costs, Edge, Execution, Instance, Link, Network, Speed, TaskGraph};
 use crate::hub::{Hub, Profile, TaskId, TaskStage};
-use crate::trust::Identity;
-
-/// Workflows with more tasks are not measured.
-const TASKS_MAX: u64 = 20_000;
 
 /// An unfinished workflow.
 #[derive(Clone, Debug)]
@@ -26,13 +23,20 @@ struct Workflow {
 #[derive(Clone, Debug)]
 pub(super) struct Workflows {
     seen: u64,
+    /// The end of the warm-up.
+    pub(super) measured_from: Time,
     makespan: Stopwatch<u64>,
     under_way: OrderedMap<u64, Workflow>,
 }
 
 impl Workflows {
     pub(super) fn new() -> Self {
-        Self { seen: 0, makespan: Stopwatch::new("workflow_makespan_s"), under_way: OrderedMap::new() }
+        Self {
+            seen: 0,
+            measured_from: Time::ZERO,
+            makespan: Stopwatch::new("workflow_makespan_s"),
+            under_way: OrderedMap::new(),
+        }
     }
 
     /// Adds a submission, which may be a workflow.
@@ -45,7 +49,7 @@ impl Workflows {
         findings: &mut Findings,
     ) {
         let (first, end) = (first.0, first.0 + u64::from(count));
-        if first < self.seen || !(1..=TASKS_MAX).contains(&u64::from(count)) {
+        if first < self.seen || count == 0 {
             return;
         }
         self.seen = end;
@@ -70,11 +74,21 @@ impl Workflows {
             let workflow = Workflow { began: now, open, has_failed: false, tasks, edges, profiles };
             self.under_way.insert(first, workflow);
             self.makespan.begin(first, now, findings);
+            findings.add("workflows_failed", 0.0);
+        }
+    }
+
+    /// Adds the submissions that a hub has accepted just before it stopped.
+    pub(super) fn arrive_unreported(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
+        while self.seen < hub.submitted() {
+            let first = TaskId(self.seen);
+            let count = u32::try_from(hub.end_of_submission(first).0 - first.0).unwrap_or(u32::MAX);
+            self.arrive(first, count, hub, now, findings);
         }
     }
 
     /// Returns to the tasks that the hub has restored from its disk.
-    pub(super) fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
+    pub(super) fn start_again(&mut self, hub: &Hub, roster: &Roster, now: Time, findings: &mut Findings) {
         self.seen = self.seen.min(hub.submitted());
         self.under_way.retain(|first, workflow| {
             let ids = (*first..*first + workflow.tasks.len() as u64).map(TaskId);
@@ -82,7 +96,9 @@ impl Workflows {
             workflow.open = ids.filter(is_open).count() as u64;
             if workflow.open == 0 {
                 self.makespan.give_up(first, now, findings);
-                workflow.censor(Some(hub), now, findings);
+                if now >= self.measured_from {
+                    workflow.censor(roster, now, findings);
+                }
             }
             workflow.open > 0
         });
@@ -92,7 +108,7 @@ impl Workflows {
         &mut self,
         id: TaskId,
         stage: TaskStage,
-        hub: &Hub,
+        roster: &Roster,
         now: Time,
         findings: &mut Findings,
     ) {
@@ -102,26 +118,30 @@ impl Workflows {
             return;
         }
         workflow.open = workflow.open.saturating_sub(1);
-        workflow.has_failed |= !matches!(stage, TaskStage::Validated(_));
+        if !workflow.has_failed && !matches!(stage, TaskStage::Validated(_)) {
+            workflow.has_failed = true;
+            findings.add("workflows_failed", 1.0);
+        }
         if workflow.open > 0 {
             return;
         }
-        if let Some(workflow) = self.under_way.remove(&first) {
-            findings.add("workflows_failed", f64::from(u8::from(workflow.has_failed)));
-            if workflow.has_failed {
-                self.makespan.give_up(&first, now, findings);
-                workflow.censor(Some(hub), now, findings);
-            } else {
-                self.makespan.end(&first, now, findings);
-                workflow.measure(hub, now, findings);
-            }
+        let Some(workflow) = self.under_way.remove(&first) else { return };
+        if now < self.measured_from {
+            // `finish` may turn values into bounds, among which the runner could not find those of the warm-up.
+            self.makespan.cancel(&first, findings);
+        } else if workflow.has_failed {
+            self.makespan.give_up(&first, now, findings);
+            workflow.censor(roster, now, findings);
+        } else {
+            self.makespan.end(&first, now, findings);
+            workflow.measure(roster, now, findings);
         }
     }
 
-    pub(super) fn finish(&mut self, hub: Option<&Hub>, now: Time, findings: &mut Findings) {
+    pub(super) fn finish(&mut self, roster: &Roster, now: Time, findings: &mut Findings) {
         self.makespan.give_up_all(now, findings);
         for workflow in self.under_way.values() {
-            workflow.censor(hub, now, findings);
+            workflow.censor(roster, now, findings);
         }
         // Quantiles assume that a censored value is like the larger finished ones, but the missing speedups are the smallest.
         // So all values become lower bounds, and no figure rests on the fast workflows alone.
@@ -137,46 +157,44 @@ impl Workflows {
 struct Baseline {
     critical_path: Duration,
     sequential: Duration,
-    processors: usize,
+    cores: u64,
 }
 
 impl Workflow {
     /// Reports schedule length ratio, speedup and efficiency.
-    fn measure(&self, hub: &Hub, now: Time, findings: &mut Findings) {
+    fn measure(&self, roster: &Roster, now: Time, findings: &mut Findings) {
         let makespan = now.since(self.began).as_secs_f64();
-        if let Some(baseline) = self.baseline(hub)
+        if let Some(baseline) = self.baseline(roster)
             && makespan > 0.0
         {
             findings.sample("slr", makespan / baseline.critical_path.as_secs_f64());
             let speedup = baseline.sequential.as_secs_f64() / makespan;
             findings.sample("speedup", speedup);
-            findings.sample("efficiency", speedup / baseline.processors as f64);
+            findings.sample("efficiency", speedup / baseline.cores as f64);
         }
     }
 
     /// Reports their lower bounds, for a workflow whose last answer has not come.
-    fn censor(&self, hub: Option<&Hub>, now: Time, findings: &mut Findings) {
+    fn censor(&self, roster: &Roster, now: Time, findings: &mut Findings) {
         let so_far = now.since(self.began).as_secs_f64();
-        let baseline = hub.and_then(|hub| self.baseline(hub));
+        let baseline = self.baseline(roster);
         findings.unfinished("slr", baseline.map_or(0.0, |it| so_far / it.critical_path.as_secs_f64()));
         // These fall as the makespan grows.
         findings.unfinished("speedup", 0.0);
         findings.unfinished("efficiency", 0.0);
     }
 
-    /// The baseline on the cores of the workers that are registered now.
-    fn baseline(&self, hub: &Hub) -> Option<Baseline> {
-        let cores = hub.workers().flat_map(|(who, worker)| {
-            let speed = Speed((worker.capacity.speed.value() * Speed::ONE.0 as f64).round() as u64);
-            std::iter::repeat_n((who, speed), worker.capacity.cores.min(1_024) as usize)
-        });
-        let cores: Vec<(Identity, Speed)> = cores.take(dag::PROCESSORS_MAX).collect();
-        let processors = cores.len();
-        let row = |profile: &Profile| cores.iter().map(|(who, _)| profile.time_on(*who)).collect();
+    /// The baseline on the workers that the workflow could have used, also those that have left since.
+    fn baseline(&self, roster: &Roster) -> Option<Baseline> {
+        let workers: Vec<_> = roster.since(self.began).collect();
+        let best = workers.iter().map(|(_, cpu)| cpu.speed).reduce(f64::max)?;
+        let row = |profile: &Profile| {
+            workers.iter().take(dag::PROCESSORS_MAX).map(|(who, _)| profile.time_on(*who)).collect()
+        };
         let matrix: Option<Vec<Vec<Duration>>> = self.profiles.iter().map(row).collect();
         let execution = match matrix.filter(|rows| !rows.is_empty()) {
             Some(rows) => Execution::Matrix(rows),
-            None => Execution::Speeds(cores.into_iter().map(|(_, speed)| speed).collect()),
+            None => Execution::Speeds(vec![Speed((best * Speed::ONE.0 as f64).round() as u64)]),
         };
         let costs = Costs { execution, network: Network::Uniform(Link::FREE) };
         let graph = TaskGraph::new(self.tasks.clone(), self.edges.clone()).ok()?;
@@ -185,7 +203,7 @@ impl Workflow {
         (critical_path > Duration::ZERO).then(|| Baseline {
             critical_path,
             sequential: instance.sequential(),
-            processors,
+            cores: workers.iter().map(|(_, cpu)| u64::from(cpu.cores)).sum(),
         })
     }
 }

@@ -1,0 +1,311 @@
+"""The metrics of the scheduler, defined on the raw tables that scheduler.md describes."""
+
+from __future__ import annotations
+
+import functools
+import graphlib
+import math
+from collections.abc import Hashable
+
+import pandas as pd
+from raw_run import Run, Samples
+
+SECOND = 1e9
+SLOWDOWN_WORK_MIN = 10 * SECOND
+
+
+def submitted(run: Run) -> float:
+    """Tasks that the hub accepted from clients."""
+    return len(_measured(run, run["tasks"], "submitted_ns"))
+
+
+def validated(run: Run) -> float:
+    """Tasks with an accepted answer."""
+    return len(_ended_as(run, "validated"))
+
+
+def failed_tasks(run: Run) -> float:
+    """Tasks that failed."""
+    return len(_ended_as(run, "failed"))
+
+
+def cancelled(run: Run) -> float:
+    """Tasks that users cancelled."""
+    return len(_ended_as(run, "cancelled"))
+
+
+def open(run: Run) -> float:
+    """Tasks that are unfinished at the end of the run, or that the hub forgot before their end."""
+    return int(run["tasks"].outcome.isin(["open", "forgotten"]).sum())
+
+
+def makespan_s(run: Run) -> float | None:
+    """From the first submission to the end of the last task. A lower bound while some are open."""
+    tasks = run["tasks"]
+    if tasks.empty:
+        return None
+    return float((run.end_ns if open(run) else tasks.ended_ns.max()) - tasks.submitted_ns.min()) / SECOND
+
+
+def throughput(run: Run) -> float | None:
+    """All validated tasks of the run per second of the makespan."""
+    return _ratio((run["tasks"].outcome == "validated").sum(), makespan_s(run) or 0)
+
+
+def wait_s(run: Run) -> Samples:
+    """From the moment when a task can run until its first assignment to a worker."""
+    tasks = run["tasks"].dropna(subset="ready_ns")
+    # The hub computes a few tasks itself, for spot-checks.
+    tasks = tasks[tasks.assigned_ns.notna() | (tasks.outcome != "validated")]
+    return _durations(run, tasks.ready_ns, tasks.assigned_ns.fillna(tasks.ended_ns), tasks.assigned_ns.notna())
+
+
+def response_s(run: Run) -> Samples:
+    """From the submission of a task to its accepted answer."""
+    tasks = run["tasks"]
+    return _durations(run, tasks.submitted_ns, tasks.ended_ns, tasks.outcome == "validated")
+
+
+def slowdown(run: Run) -> Samples:
+    """Response time over work, where work counts as at least 10 s and the result as at least 1."""
+    tasks = _slowdowns(run)
+    return _samples(run, tasks.slowdown, tasks.ended_ns, tasks.outcome == "validated")
+
+
+def late(run: Run) -> float:
+    """Tasks without an accepted answer at their deadline. One that fails earlier is late from then on."""
+    tasks = run["tasks"].dropna(subset="deadline_ns")
+    is_late = (tasks.ended_ns.fillna(run.end_ns) > tasks.deadline_ns) | ~tasks.outcome.isin(["validated", "open"])
+    tasks["known_ns"] = tasks[["ended_ns", "deadline_ns"]].min(axis=1)
+    return len(_measured(run, tasks[is_late], "known_ns"))
+
+
+def jain(run: Run) -> float | None:
+    """Jain's fairness index of the users' mean slowdowns. It is unknown if a slowdown is censored."""
+    tasks = _measured(run, _slowdowns(run), "ended_ns")
+    means = tasks.groupby("user").slowdown.mean()
+    if len(means) > 1 and (tasks.outcome != "validated").any():
+        return None
+    return _ratio(means.sum() ** 2, len(means) * (means**2).sum())
+
+
+def utilisation(run: Run) -> float | None:
+    """Share of the core-seconds of live workers (up, not paused) that copies occupied."""
+    busy, live = (_core_time(_unpaused(run, run[table]), run.warmup_ns) for table in ("attempts", "workers"))
+    return _ratio(busy, live)
+
+
+def utilisation_now(run: Run) -> pd.Series:
+    """Share of the cores of live workers that copies occupy."""
+    levels = {table: _level(run, _unpaused(run, run[table]), "cores") for table in ("attempts", "workers")}
+    cores = pd.DataFrame(levels).sort_index().ffill().fillna(0)
+    return (cores.attempts / cores.workers).fillna(0)
+
+
+def workers_now(run: Run) -> pd.Series:
+    """Workers that are registered at the hub."""
+    return _level(run, run["registrations"].assign(one=1), "one")
+
+
+def wasted(run: Run) -> float | None:
+    """Share of the core-seconds of ended copies that did not go to the first answer of a validated task."""
+    attempts, tasks = run["attempts"].dropna(subset="to_ns"), run["tasks"].set_index("task")
+    answers = attempts[attempts.outcome == "answered"].sort_values("to_ns", kind="stable")
+    first = answers.groupby("task")[["copy", "to_ns"]].transform("first").reindex(attempts.index)
+    is_first = (attempts["copy"] == first["copy"]) & (attempts.to_ns == first.to_ns)
+    attempts["is_useful"] = is_first & (attempts.task.map(tasks.outcome) == "validated")
+    # Only the end of its task tells whether a first answer was of use.
+    attempts["known_ns"] = attempts.task.map(tasks.ended_ns).clip(lower=attempts.to_ns).where(is_first, attempts.to_ns)
+    known = _unpaused(run, _measured(run, attempts, "known_ns"))
+    return _ratio(_core_time(known[~known.is_useful]), _core_time(known))
+
+
+def jobs_per_task(run: Run) -> float | None:
+    """Assigned copies per validated task, without spot-checks."""
+    return _ratio(len(_measured(run, _copies(run), "at_ns")), validated(run))
+
+
+def jobs_with_checks_per_task(run: Run) -> float | None:
+    """Assigned copies and spot-checks per validated task."""
+    return _ratio(len(_measured(run, run["assignments"], "at_ns")), validated(run))
+
+
+def spot_checks(run: Run) -> float:
+    """Spot-checks that workers got."""
+    return int(_measured(run, run["assignments"], "at_ns").task.isna().sum())
+
+
+def error_rate(run: Run) -> float | None:
+    """Share of accepted answers that are wrong."""
+    return _ratio((_ended_as(run, "validated").answer == "wrong").sum(), validated(run))
+
+
+def blacklisted(run: Run) -> float:
+    """Saboteurs that the hub blacklisted."""
+    return int(_measured(run, _blacklistings(run), "at_ns").node.isin(_saboteurs(run)).sum())
+
+
+def blacklisted_falsely(run: Run) -> float:
+    """Honest workers that the hub blacklisted."""
+    return len(_measured(run, _blacklistings(run), "at_ns")) - blacklisted(run)
+
+
+def time_to_blacklist_s(run: Run) -> Samples:
+    """From the first registration of a saboteur's identity until the hub blacklists it."""
+    registrations = run["registrations"]
+    joined = registrations[registrations.node.isin(_saboteurs(run))].groupby("identity").from_ns.min()
+    barred = run["blacklistings"].groupby("identity").at_ns.min().reindex(joined.index)
+    return _durations(run, joined, barred, barred.notna())
+
+
+def workers_lost(run: Run) -> float:
+    """How often the hub removed a worker that was silent, left or started again."""
+    return len(_measured(run, run["registrations"].query("outcome == 'removed'"), "to_ns"))
+
+
+def recovery_s(run: Run) -> Samples:
+    """From the crash of a worker until the hub assigns its task again, unless other copies validate it first."""
+    lost = run["attempts"].query("outcome == 'crashed'")[["task", "to_ns"]].merge(run["tasks"], on="task")
+    lost = lost[~(lost.ended_ns <= lost.to_ns)]
+    later = lost.reset_index().merge(_copies(run), on="task").query("at_ns >= to_ns")
+    lost = lost.assign(again_ns=later.groupby("index").at_ns.min())
+    # A further crash before that assignment belongs to the same recovery.
+    lost = lost.sort_values("to_ns").drop_duplicates(["task", "again_ns"])
+    lost = lost[lost.again_ns.notna() | (lost.outcome != "validated")]
+    return _durations(run, lost.to_ns, lost.again_ns.fillna(lost.ended_ns), lost.again_ns.notna())
+
+
+def messages_per_task(run: Run) -> float | None:
+    """Messages sent to other nodes per validated task."""
+    messages = _measured(run, run["messages"], "at_ns")
+    return _ratio((messages["from"] != messages["to"]).sum(), validated(run))
+
+
+def workflow_makespan_s(run: Run) -> Samples:
+    """From the submission of a workflow to its last accepted answer."""
+    flows = _workflows(run)
+    return _durations(run, flows.submitted_ns, flows.ended_ns, flows.is_done)
+
+
+def slr(run: Run) -> Samples:
+    """The makespan of a workflow over the work on its longest path at the best speed."""
+    flows = _workflows(run)
+    return _samples(run, flows.makespan_ns / flows.path_ns, flows.ended_ns, flows.is_done)
+
+
+def speedup(run: Run) -> Samples:
+    """The time of all work of a workflow on the best core, over the makespan of the workflow."""
+    flows = _workflows(run)
+    return _rates(run, flows, flows.serial_ns / flows.makespan_ns)
+
+
+def efficiency(run: Run) -> Samples:
+    """`speedup` divided by the cores of the workers that were registered during the workflow."""
+    flows = _workflows(run)
+    return _rates(run, flows, flows.serial_ns / flows.makespan_ns / flows.cores)
+
+
+def workflows_failed(run: Run) -> float | None:
+    """Workflows with a task that failed or was cancelled."""
+    tasks = run["tasks"].dropna(subset="workflow")
+    failures = tasks[tasks.outcome.isin(["failed", "cancelled"])].groupby("workflow")[["ended_ns"]].min()
+    return None if tasks.empty else len(_measured(run, failures, "ended_ns"))
+
+
+def _measured(run: Run, rows: pd.DataFrame, time: str) -> pd.DataFrame:
+    """The rows whose time is not in the warm-up."""
+    return rows[rows[time] >= run.warmup_ns]
+
+
+def _ratio(part: float, whole: float) -> float | None:
+    return part / whole if whole else None
+
+
+def _samples(run: Run, values: pd.Series, ended: pd.Series, is_whole: pd.Series) -> Samples:
+    is_measured = ended.fillna(run.end_ns) >= run.warmup_ns
+    return Samples(values[is_measured & is_whole], values[is_measured & ~is_whole])
+
+
+def _durations(run: Run, began: pd.Series, ended: pd.Series, is_whole: pd.Series) -> Samples:
+    return _samples(run, (ended.fillna(run.end_ns) - began) / SECOND, ended, is_whole)
+
+
+def _ended_as(run: Run, outcome: str) -> pd.DataFrame:
+    tasks = run["tasks"]
+    return _measured(run, tasks[tasks.outcome == outcome], "ended_ns")
+
+
+def _copies(run: Run) -> pd.DataFrame:
+    return run["assignments"].dropna(subset="task")
+
+
+def _saboteurs(run: Run) -> pd.Series:
+    workers = run["workers"]
+    return workers.node[workers.role == "saboteur"]
+
+
+def _blacklistings(run: Run) -> pd.DataFrame:
+    return run["blacklistings"].sort_values("at_ns").drop_duplicates("identity")
+
+
+def _slowdowns(run: Run) -> pd.DataFrame:
+    tasks = run["tasks"].fillna({"ended_ns": run.end_ns})
+    response = tasks.ended_ns - tasks.submitted_ns
+    return tasks.assign(slowdown=(response / tasks.work_ns.clip(lower=SLOWDOWN_WORK_MIN)).clip(lower=1))
+
+
+def _unpaused(run: Run, intervals: pd.DataFrame) -> pd.DataFrame:
+    """The parts of the intervals in which their nodes were up, and not paused."""
+    nodes = run["nodes"]
+    parts = intervals.merge(nodes[nodes.state == "up"], on="node", suffixes=("", "_up"))
+    parts["from_ns"] = parts[["from_ns", "from_ns_up"]].max(axis=1)
+    parts["to_ns"] = parts[["to_ns", "to_ns_up"]].min(axis=1).fillna(run.end_ns)
+    return parts[parts.from_ns < parts.to_ns]
+
+
+def _core_time(intervals: pd.DataFrame, since_ns: int = 0) -> float:
+    length = intervals.to_ns - intervals.from_ns.clip(lower=since_ns)
+    return float((intervals.cores * (length.clip(lower=0) / SECOND)).sum())
+
+
+def _level(run: Run, intervals: pd.DataFrame, weight: str) -> pd.Series:
+    """The sum of a column over the intervals that cover each moment."""
+    begun = intervals.groupby("from_ns")[weight].sum()
+    ended = intervals[intervals.to_ns < run.end_ns].groupby("to_ns")[weight].sum()
+    return begun.sub(ended, fill_value=0).sort_index().cumsum().astype(float)
+
+
+def _rates(run: Run, flows: pd.DataFrame, values: pd.Series) -> Samples:
+    """An unfinished workflow has the lowest rates, not the highest. So one of them makes all values lower bounds."""
+    rates = _samples(run, values.where(flows.is_done, 0), flows.ended_ns, flows.is_done)
+    return Samples([], rates.values + rates.censored) if rates.censored else rates
+
+
+@functools.lru_cache(maxsize=1)
+def _workflows(run: Run) -> pd.DataFrame:
+    needs = run["dependencies"].groupby("task").needs.agg(list).to_dict()
+    registered = run["registrations"].fillna({"to_ns": run.end_ns}).sort_values("from_ns")
+    rows = []
+    for _, tasks in run["tasks"].groupby("workflow"):
+        began, ended = tasks.submitted_ns.min(), tasks.ended_ns.fillna(run.end_ns).max()
+        workers = registered[(registered.from_ns <= ended) & (registered.to_ns >= began)]
+        workers = workers.drop_duplicates("node", keep="last")
+        times = _run_times(run, tasks, workers)
+        best = times.min(axis=1).fillna(math.inf).to_dict()
+        path: dict[Hashable, float] = {}
+        for task in graphlib.TopologicalSorter({task: needs.get(task, []) for task in best}).static_order():
+            path[task] = best[task] + max((path[needed] for needed in needs.get(task, [])), default=0)
+        is_done = (tasks.outcome == "validated").all()
+        rows.append([began, ended, ended - began, max(path.values()), times.sum().min(), workers.cores.sum(), is_done])
+    columns = ["submitted_ns", "ended_ns", "makespan_ns", "path_ns", "serial_ns", "cores", "is_done"]
+    return pd.DataFrame(rows, columns=columns, dtype=float).astype({"is_done": bool})
+
+
+def _run_times(run: Run, tasks: pd.DataFrame, workers: pd.DataFrame) -> pd.DataFrame:
+    """The time of each task (a row) on each worker (a column)."""
+    given = run["run_times"]
+    given = given[given.task.isin(tasks.task)]
+    if given.empty:
+        return pd.DataFrame(tasks.work_ns.to_numpy()[:, None] / workers.speed.to_numpy(float), index=tasks.task)
+    table = given.pivot_table(index="task", columns="column", values="time_ns")
+    return table[list((workers.node - 1).clip(lower=0) % len(table.columns))]

@@ -68,7 +68,7 @@ fn a_finding_is_saved_and_printed_before_any_shrinking() {
 fn crash_points_find_an_answer_before_the_sync() {
     let fixture = Fixture::new("crashpoints");
     fixture.write("raft.toml", RAFT.replace("3s", "1s"));
-    assert!(printed(&fixture, 0, "crashpoints raft.toml").contains("every check holds"));
+    assert!(printed(&fixture, 0, "crashpoints raft.toml").contains("\u{2713} no violation in"));
     fixture.write("early.toml", include_str!("../../scenarios/bugs/documents.toml"));
     let found = printed(
         &fixture,

@@ -1,5 +1,6 @@
 //! The command as a user meets it, from its arguments to the files it leaves.
 
+mod cases;
 mod catalogue;
 mod claims;
 mod coins;

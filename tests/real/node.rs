@@ -44,7 +44,7 @@ fn a_recorded_cluster_lives_again_with_its_messages_matched() {
         "the killed node has recorded all that it sent: {said}"
     );
     let futures = fixture.succeed(&["whatif", "five", "--at", "100ms", "--seeds", "5", "--out", "futures"]);
-    assert!(futures.contains("held in 5 runs"), "{futures}");
+    assert!(futures.contains("safety checks held") && futures.contains("5 runs"), "{futures}");
 }
 
 #[test]

@@ -152,10 +152,10 @@ fn the_summary_tells_the_fault_kinds_that_struck_from_those_that_did_not() {
 }
 
 #[test]
-fn a_ready_check_without_a_claim_is_not_judged() {
+fn a_ready_check_without_a_claim_is_not_exercised() {
     let setting = crash_stop("params.relays = 1");
     assert_eq!(unjudged::of(&setting.run(Engine::Sim).findings)["agreement"], "no node has named a value");
     let gaps = searched(&setting, 8).tally().gaps(&setting.target());
-    assert_eq!(gaps, ["agreement: not judged in 8 of 8 runs: no node has named a value"]);
+    assert_eq!(gaps, [""; 0], "the file does not ask for the check");
     assert_eq!(setting.target().explore().unwrap().checks, [""; 0]);
 }

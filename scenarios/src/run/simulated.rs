@@ -28,7 +28,36 @@ macro_rules! protocols {
             let aliases: Vec<_> = ours.names().filter_map(|name| Some((name, ours.alias(name)?))).collect();
             assert_eq!(aliases, [$($(($name, $alias),)?)*]);
         }
+
+        #[test]
+        fn each_probe_counts_the_cases_of_all_its_checks_and_conditions() {
+            let uncounted = [$(($name, without_count::<$protocol>())),*];
+            assert!(uncounted.iter().all(|(_, checks)| checks.is_empty()), "`Probe::cases` lacks {uncounted:?}");
+        }
     };
+}
+
+/// The checks and conditions of a protocol whose cases neither its probe nor the runner counts.
+#[cfg(test)]
+fn without_count<P: seedbed_core::contract::Subject>() -> Vec<&'static str> {
+    use seedbed_core::contract::settings::{self, Node, Table, Value};
+    use seedbed_core::contract::{Probe, ready};
+
+    const NODES: u32 = 5;
+    let of_runner = [
+        ready::AGREEMENT,
+        ready::ANSWERED,
+        ready::CONVERGED,
+        ready::LINEARIZABLE,
+        ready::NO_GAPS,
+        ready::ONE_LEADER_PER_TERM,
+        ready::PROGRESS,
+        ready::SAME_ENTRIES,
+    ];
+    let defaults: P::Settings = settings::read(&Node::unwritten(Value::Table(Table::default()))).unwrap();
+    let probe = P::Probe::new(&P::config(&defaults, NODES).unwrap(), NODES);
+    let own = P::checks().into_iter().chain(P::conditions()).filter(|check| !of_runner.contains(check));
+    own.map(|check| check.name).filter(|name| probe.cases(name).is_none()).collect()
 }
 
 protocols! {

@@ -307,3 +307,33 @@ sys.exit(count != 40)";
         std::fs::remove_dir_all(folder.0.join("found")).unwrap();
     }
 }
+
+/// Its first life leaves a file, on which each later one fails.
+const FAILS_AT_RESTART: &str = "
+def try_ipv6():
+    try:
+        socket.socket(socket.AF_INET6)
+    except OSError:
+        print('IPv6 is not available', flush=True)
+if os.path.exists('lived'):
+    try_ipv6()
+    sys.exit(3)
+open('lived', 'w').close()
+os.sync()
+";
+
+#[test]
+fn a_refusal_that_an_earlier_life_has_outlived_hides_no_bug() {
+    let code = format!("{FAILS_AT_RESTART}try_ipv6()\ntime.sleep(1000)");
+    Folder::new("outlived").servers(1, &code, &crash("0", "nothing")).expect(1, &["✗ no-panic"]);
+}
+
+#[test]
+fn a_hunt_saves_a_doubtful_run_and_continues() {
+    let folder = Folder::new("doubtful");
+    folder
+        .servers(1, &format!("{FAILS_AT_RESTART}time.sleep(1000)"), "hunt.faults = [\"crash\"]")
+        .expect(0, &[]);
+    folder.run("hunt it.toml --runs 8").expect(0, &["of 8 runs are not judged", "no violation in 8 runs"]);
+    folder.run("replay found/it-not-judged.toml --seed 0").expect(2, &["refused it a socket of IPv6"]);
+}

@@ -72,10 +72,19 @@ need_small_release() {
 raft_rs_build=(env RUSTC_WORKSPACE_WRAPPER="$(command -v clippy-driver)" CLIPPY_ARGS=-Dwarnings
     cargo build --locked --manifest-path examples/raft-rs/Cargo.toml --target-dir "$target/raft-rs")
 
+# Cargo locks its folder, so the checks have one of their own, and can run beside the tests.
+cargo_for_checks=(env CARGO_TARGET_DIR="$target/checks" RUSTDOCFLAGS="-D warnings" cargo)
+clippy_of_all=("${cargo_for_checks[@]}" clippy --workspace --all-targets --features "seedbed-benches/harnesses,seedbed-python/extension"
+    -- -D warnings)
+clippy_of_simulator=("${cargo_for_checks[@]}" clippy -p seedbed --no-default-features -- -D warnings)
+clippy_of_guard=("${cargo_for_checks[@]}" clippy -p seedbed-released --features guard -- -D warnings)
+rustdoc_of_all=("${cargo_for_checks[@]}" doc --workspace --no-deps)
+
 # build_ahead COMMAND...: begins a build with the lowest priority. Many steps wait for real nodes, and leave the cores idle.
+# One such build runs at a time, so that they do not crowd out the nodes' own threads of low priority.
 builds_ahead=()
 build_ahead() {
-    nice -n 19 "$@" >/dev/null 2>&1 &
+    flock --no-fork "$scratch/ahead" nice -n 19 "$@" >/dev/null 2>&1 &
     builds_ahead+=($!)
 }
 

@@ -1,16 +1,6 @@
 # shellcheck shell=bash
 # The steps of .ci/run, in their order. Each begins with what it needs, so that it can run alone. Any command that fails ends the run.
 
-step lint "format and clippy"
-step_lint() {
-    cargo fmt --all --check
-    cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml
-    cargo fmt --check --manifest-path examples/openraft/Cargo.toml
-    cargo fmt --check --manifest-path benches/peers/kernel/Cargo.toml
-    cargo clippy --workspace --all-targets --features seedbed-benches/harnesses,seedbed-python/extension -- -D warnings
-    cargo clippy -p seedbed --no-default-features -- -D warnings
-}
-
 step layers "which crates depend on which, and that builds can share them"
 step_layers() {
     local crate
@@ -54,8 +44,18 @@ features_of() {
         grep -vE '^(mimalloc|libmimalloc-sys|seedbed|seedbed-python) '
 }
 
-step ahead "begin the builds of the last steps, on what the others leave of the cores"
+step ahead "begin the checks and builds of the last steps, on what the others leave of the cores"
 step_ahead() {
+    if is_chosen lint; then
+        build_ahead "${clippy_of_all[@]}"
+        build_ahead "${clippy_of_simulator[@]}"
+    fi
+    if is_chosen released; then
+        build_ahead "${clippy_of_guard[@]}"
+    fi
+    if is_chosen docs; then
+        build_ahead "${rustdoc_of_all[@]}"
+    fi
     if is_chosen release; then
         build_ahead "${small_release_build[@]}"
     fi
@@ -63,20 +63,6 @@ step_ahead() {
         need_debian protoc protobuf-compiler
         build_ahead "${raft_rs_build[@]}"
     fi
-}
-
-step released "programs that were written against a release still compile"
-step_released() {
-    if [[ $(rustc --print host-tuple) == *64*-linux-gnu ]]; then
-        cargo clippy -p seedbed-released --features guard -- -D warnings
-    else
-        not_run "the guard needs 64-bit Linux with glibc."
-    fi
-}
-
-step docs "the documentation of all crates"
-step_docs() {
-    RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
 }
 
 step scripts "lints and types of shell, Python and JavaScript, and the release workflow"
@@ -324,6 +310,31 @@ step tutorial "its three chapters, as a reader follows them"
 step_tutorial() {
     need_programs
     python3 tests/tutorial/follow.py "$seedbed"
+}
+
+step lint "format and clippy"
+step_lint() {
+    cargo fmt --all --check
+    cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml
+    cargo fmt --check --manifest-path examples/openraft/Cargo.toml
+    cargo fmt --check --manifest-path benches/peers/kernel/Cargo.toml
+    wait_for_builds_ahead
+    "${clippy_of_all[@]}"
+    "${clippy_of_simulator[@]}"
+}
+
+step released "programs that were written against a release still compile"
+step_released() {
+    if [[ $(rustc --print host-tuple) == *64*-linux-gnu ]]; then
+        "${clippy_of_guard[@]}"
+    else
+        not_run "the guard needs 64-bit Linux with glibc."
+    fi
+}
+
+step docs "the documentation of all crates"
+step_docs() {
+    "${rustdoc_of_all[@]}"
 }
 
 step release "the framework and the cores in release, and the kernel's digests there"

@@ -85,10 +85,15 @@ def impl_generics(impl: Item, syntax: Syntax, header: str) -> Generics:
         # For an auto trait, rustdoc leaves out the bounds that the type itself declares.
         type = impl.crate.item(impl.details["for"]["resolved_path"]["id"])
         declared = syntax.generics(type.details["generics"]).predicates
-        generics.predicates += [predicate for predicate in declared if not predicate.endswith(": ?Sized")]
+        generics.predicates += [without_unsized(predicate) for predicate in declared if not predicate.endswith(": ?Sized")]
     # The header of an impl implies that what it borrows lives long enough, and the bound of a function does not.
     generics.predicates += [f"{name}: 'any" for name in generics.names() if f"<&'any {name}>" in header]
     return Generics(["'any"]) + generics if "'any" in header else generics
+
+
+def without_unsized(predicate: str) -> str:
+    """Rustdoc keeps this one bound, and Rust refuses it a second time."""
+    return predicate.replace("?Sized + ", "").replace(" + ?Sized", "")
 
 
 def category(impl: Item, api: Api) -> str:

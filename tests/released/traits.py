@@ -47,7 +47,9 @@ def guard_callers(item: Item, syntax: Syntax, output: Output) -> None:
 def guard_bounds(type: str, bounds: list[Json], generics: Generics, syntax: Syntax, output: Output) -> None:
     """Generic code relies on supertraits, and on the bounds of associated types."""
     if bounds:
-        output.add_check(generics, f"it: Box<{type}>", "it", f"Box<impl {syntax.bounds(bounds)}>")
+        # `impl` needs a trait, and `'static` alone is none.
+        filler = "Sized + " if all("outlives" in bound for bound in bounds) else ""
+        output.add_check(generics, f"it: Box<{type}>", "it", f"Box<impl {filler}{syntax.bounds(bounds)}>")
 
 
 def guard_trait_object(item: Item, own: Generics, syntax: Syntax, output: Output) -> None:

@@ -804,7 +804,7 @@ const _: () = { fn check(it: &seedbed_contract::Overlay) where seedbed_contract:
 const _: () = { fn no_overlay() -> ! { let _: fn() -> ! = seedbed_contract::no_overlay; seedbed_contract::no_overlay() } };
 
 // seedbed_contract::policy::Kind
-const _: () = { fn check<This>(it: Box<This>) -> Box<impl 'static> where This: seedbed_contract::policy::Kind { it } };
+const _: () = { fn check<This>(it: Box<This>) -> Box<impl Sized + 'static> where This: seedbed_contract::policy::Kind { it } };
 const _: () = { fn check<This>() where This: seedbed_contract::policy::Kind { type_of(&<This as seedbed_contract::policy::Kind>::NAME).is::<&'static str>(); } };
 const _: () = { struct User<T>(T); impl<Unknown> seedbed_contract::policy::Kind for User<(Unknown,)> where User<(Unknown,)>: 'static {
     const NAME: &'static str = panic!();
@@ -2202,7 +2202,7 @@ const _: () = { fn instance<'this, K>(this: &'this seedbed_contract::policy::Fac
 const _: () = { fn identity<'this, K>(this: &'this seedbed_contract::policy::Factory<K>) -> &'this seedbed_contract::policy::Identity where K: seedbed_contract::policy::Kind + ?Sized { let _: fn(&'this seedbed_contract::policy::Factory<K>) -> &'this seedbed_contract::policy::Identity = <seedbed_contract::policy::Factory<K>>::identity; this.identity() } };
 const _: () = { fn metrics<'this, K>(this: &'this seedbed_contract::policy::Factory<K>) -> &'this [seedbed_contract::Metric] where K: seedbed_contract::policy::Kind + ?Sized { let _: fn(&'this seedbed_contract::policy::Factory<K>) -> &'this [seedbed_contract::Metric] = <seedbed_contract::policy::Factory<K>>::metrics; this.metrics() } };
 const _: () = { fn check<K>(it: Box<seedbed_contract::policy::Factory<K>>) -> Box<impl ?Sized + Clone + Eq + PartialEq + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe> where K: ?Sized { it } };
-const _: () = { fn check<K>(it: Box<seedbed_contract::policy::Factory<K>>) -> Box<impl ?Sized + Send + Sync + Unpin> where K: ?Sized, K: ?Sized + 'static { it } };
+const _: () = { fn check<K>(it: Box<seedbed_contract::policy::Factory<K>>) -> Box<impl ?Sized + Send + Sync + Unpin> where K: ?Sized, K: 'static { it } };
 
 // impl seedbed_contract::policy::Failure
 const _: () = { fn message_of(p0: &(dyn std::any::Any + Send)) -> String { let _: fn(&(dyn std::any::Any + Send)) -> String = <seedbed_contract::policy::Failure>::message_of; <seedbed_contract::policy::Failure>::message_of(p0) } };
@@ -2221,7 +2221,7 @@ const _: () = { const fn meter<'this, K>(this: &'this seedbed_contract::policy::
 const _: () = { fn save<'this, K>(this: &'this seedbed_contract::policy::Instance<K>) -> Vec<u8> where K: ?Sized { let _: fn(&'this seedbed_contract::policy::Instance<K>) -> Vec<u8> = <seedbed_contract::policy::Instance<K>>::save; this.save() } };
 const _: () = { fn load<'this, K>(this: &'this mut seedbed_contract::policy::Instance<K>, p1: &[u8]) -> Result<(), String> where K: ?Sized { let _: fn(&'this mut seedbed_contract::policy::Instance<K>, &[u8]) -> Result<(), String> = <seedbed_contract::policy::Instance<K>>::load; this.load(p1) } };
 const _: () = { fn check<K>(it: Box<seedbed_contract::policy::Instance<K>>) -> Box<impl ?Sized + Clone + Eq + PartialEq + serde::Serialize + std::fmt::Debug + std::panic::RefUnwindSafe + std::panic::UnwindSafe> where K: ?Sized { it } };
-const _: () = { fn check<K>(it: Box<seedbed_contract::policy::Instance<K>>) -> Box<impl ?Sized + Send + Sync + Unpin> where K: ?Sized, K: ?Sized + 'static { it } };
+const _: () = { fn check<K>(it: Box<seedbed_contract::policy::Instance<K>>) -> Box<impl ?Sized + Send + Sync + Unpin> where K: ?Sized, K: 'static { it } };
 
 // impl seedbed_contract::policy::Key
 const _: () = { fn check(it: Box<seedbed_contract::policy::Key>) -> Box<impl ?Sized + Clone + Copy + Eq + PartialEq + Send + Sync + Unpin + std::fmt::Debug + std::fmt::Display + std::panic::RefUnwindSafe + std::panic::UnwindSafe> { it } };

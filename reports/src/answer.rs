@@ -279,7 +279,10 @@ impl Figure {
         let measure = Measure::new(text, false, Statistic::Mean, data, terms).ok()?;
         if let Reduction::First(direction) = self.reduction {
             let text = ranking::first(direction, &measure, data, terms, &runs)?;
-            return Some(Computed { value: None, unit: Unit::default(), text, notes: Vec::new() });
+            let failed = measure.censored(data, terms, &runs).failed;
+            let text = if failed.is_some() { text + MARK } else { text };
+            let notes = Vec::from_iter(failed.map(|failed| format!("{MARK} {}", failed.note())));
+            return Some(Computed { value: None, unit: Unit::default(), text, notes });
         }
         let unit = self.unit_from(&measure.unit).ok()?;
         let (value, text) = match self.reduce(&measure, &unit, data, terms, &runs) {

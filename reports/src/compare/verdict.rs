@@ -1,6 +1,7 @@
 //! In which metrics each side is lower or higher than the first, in words. Folders do not say which of the two is better.
 
 use super::{Comparison, Row};
+use crate::censored::MARK;
 use crate::ranking::listed;
 use crate::stats::{Evidence, Standing};
 
@@ -19,10 +20,13 @@ impl Comparison {
                 let mut metrics = Vec::new();
                 for points in rows.chunk_by(|(a, _), (b, _)| a.metric == b.metric) {
                     let (row, _) = points[0];
+                    let has_failed =
+                        points.iter().flat_map(|(row, _)| &row.censored).any(|side| side.failed.is_some());
+                    let name = format!("{}{}", row.metric, if has_failed { MARK } else { "" });
                     match points.iter().filter(|(_, standings)| standings[at] == wanted).count() {
                         0 => {}
-                        all if all == points.len() => metrics.push(row.metric.clone()),
-                        some => metrics.push(format!("{} ({some} of {} points)", row.metric, points.len())),
+                        all if all == points.len() => metrics.push(name),
+                        some => metrics.push(format!("{name} ({some} of {} points)", points.len())),
                     }
                 }
                 if !metrics.is_empty() {

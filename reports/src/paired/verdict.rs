@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Difference, Differences, Direction};
+use crate::censored::MARK;
 use crate::data::Data;
 use crate::ranking::listed;
 use crate::stats::Standing;
@@ -37,12 +38,14 @@ impl<'e> Differences<'e> {
                 rows.entry(self.outcome(row)).or_default().push(row);
             }
             for (outcome, rows) in rows {
+                // Unlike censored values, failed commands are not allowed for.
+                let mark = if rows.iter().any(|row| row.censored.failed.is_some()) { MARK } else { "" };
                 let place = match rows.as_slice() {
                     all if all.len() == points.len() => String::new(),
                     [only] => format!(" (at {})", data.labels(&data.varying(&points), only.baseline.run)),
                     some => format!(" (at {} of {} points)", some.len(), points.len()),
                 };
-                baselines.entry(outcome).or_default().push(self.named(baseline) + &place);
+                baselines.entry(outcome).or_default().push(self.named(baseline) + mark + &place);
             }
         }
         let clauses: Vec<String> =
@@ -63,8 +66,12 @@ impl<'e> Differences<'e> {
             (Standing::Lower | Standing::Higher, Some(_)) => (Outcome::Loses, row.baseline),
             (standing, _) => return Outcome::Stands(standing),
         };
-        // A side may owe its figure to the very thing that it does wrong.
-        if winner.violated > 0 { Outcome::Stands(row.standing) } else { outcome }
+        // A side may owe its figure to the very thing that it does wrong, such as refusing the slow requests.
+        if winner.violated > 0 || row.censored.failed.is_some() {
+            Outcome::Stands(row.standing)
+        } else {
+            outcome
+        }
     }
 }
 

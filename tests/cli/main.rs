@@ -24,6 +24,7 @@ mod no_effect;
 #[cfg(feature = "real")]
 mod recorded;
 mod requests;
+mod released;
 mod results;
 mod scheduling;
 #[cfg(feature = "real")]

@@ -1,7 +1,7 @@
-//! Stores that the released version wrote (commit bf9d539) open whole, and their owners go on.
+//! Stores that releases wrote open whole, and their owners go on.
 //!
 //! `data/bf9d539/` holds the stores of node 0 after `seedbed up documents` and `seedbed up compute` of that version, without
-//! the zeros at the end of their logs.
+//! the zeros at the end of their logs. `data/87fa4c3/` holds that of a hub with `log.checkpoint = "1KiB"`.
 
 use std::collections::VecDeque;
 use std::fs;
@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use seedbed_contract::{Context, Dice, Duration, Input, Keys, Life, NodeId, Subject, Time};
 use seedbed_core_documents::replica::{Parameters, Replica};
+use seedbed_core_log::Record;
 use seedbed_core_tasks::cluster::{self, Cluster};
 use seedbed_core_tasks::hub::{self, TaskId, TaskStage};
 use seedbed_core_tasks::trust::{self, Validation};
@@ -18,10 +19,9 @@ use seedbed_runtime::store::log::{Log, Options};
 /// 2026-12-22, in nanoseconds since 1970.
 const WALL: u64 = 1_797_897_600_000_000_000;
 
-/// Starts node 0 with a stored log.
-fn started<P: Subject>(name: &str, settings: &P::Settings, nodes: u32) -> P {
-    let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("store/data/bf9d539").join(name);
-    let dir = std::env::temp_dir().join(format!("seedbed-released-{}-{name}", std::process::id()));
+fn records<P: Subject>(release: &str, name: &str) -> Vec<P::Record> {
+    let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("store/data").join(release).join(name);
+    let dir = std::env::temp_dir().join(format!("seedbed-released-{}-{release}-{name}", std::process::id()));
     fs::create_dir_all(dir.join("log")).unwrap();
     fs::copy(data.join("store"), dir.join("store")).unwrap();
     let mut log = fs::read(data.join("log")).unwrap();
@@ -33,10 +33,12 @@ fn started<P: Subject>(name: &str, settings: &P::Settings, nodes: u32) -> P {
     fs::remove_dir_all(&dir).unwrap();
     let opened = opened.expect("the store opens");
     assert_eq!(opened.life, Life(1));
-    let log =
-        opened.log.iter().map(|(_, record)| postcard::from_bytes(record).expect("every record decodes"));
-    let input = Input::Start { log: log.collect() };
+    opened.log.iter().map(|(_, record)| postcard::from_bytes(record).expect("every record decodes")).collect()
+}
 
+/// Starts node 0 with a stored log.
+fn started<P: Subject>(log: Vec<P::Record>, settings: &P::Settings, nodes: u32) -> P {
+    let input = Input::Start { log };
     let config = Arc::new(P::config(settings, nodes).unwrap());
     let (keys, mut effects) = (Keys::from_seed(1), VecDeque::new());
     let dice = Dice::new(&keys, NodeId(0), Life(1), 0);
@@ -47,7 +49,7 @@ fn started<P: Subject>(name: &str, settings: &P::Settings, nodes: u32) -> P {
 
 #[test]
 fn documents_are_all_there() {
-    let replica: Replica = started("documents", &Parameters::default(), 3);
+    let replica: Replica = started(records::<Replica>("bf9d539", "documents"), &Parameters::default(), 3);
     assert_eq!(replica.store().count("people"), (30, 1));
     let pages: Vec<_> = replica.store().entries("pages").map(|(id, state)| state.body(id).unwrap()).collect();
     let expected = r#"{"_id":"01a29b3a-3e9b-707c-8d46-e55bbb03f61e","tags":["a","t0","t1","t2"],"visits":6}"#;
@@ -66,7 +68,7 @@ fn tasks_keep_their_answers() {
         trust::Parameters { validation: Validation::MFirst, matches: 2, ..trust::Parameters::default() };
     let heartbeat = Duration::from_millis(500);
     let parameters = cluster::Parameters { hub, trust, heartbeat, ..cluster::Parameters::default() };
-    let node: Cluster = started("tasks", &parameters, 5);
+    let node: Cluster = started(records::<Cluster>("bf9d539", "tasks"), &parameters, 5);
     let hub = node.hub().unwrap().hub();
     assert_eq!(hub.open(), 0);
     for (task, answer) in ["1229", "2262", "3245", "4203", "5133"].into_iter().enumerate() {
@@ -74,4 +76,28 @@ fn tasks_keep_their_answers() {
         assert!(matches!(hub.stage(task), Some(TaskStage::Validated(_))));
         assert!(format!("{:?}", hub.answer(task)).contains(answer), "{:?}", hub.answer(task));
     }
+}
+
+#[test]
+fn a_hub_reads_its_checkpoint_and_the_entries_after_it() {
+    let log = records::<Cluster>("87fa4c3", "tasks");
+    let checkpoint =
+        log.iter().rposition(|record| matches!(record, cluster::Record::Log(Record::Checkpoint { .. })));
+    let entries =
+        log.iter().rposition(|record| matches!(record, cluster::Record::Log(Record::Entries { .. })));
+    assert!(checkpoint.is_some() && checkpoint < entries);
+    let trust =
+        trust::Parameters { validation: Validation::MFirst, matches: 2, ..trust::Parameters::default() };
+    let node: Cluster = started(log, &cluster::Parameters { trust, ..cluster::Parameters::default() }, 3);
+    let hub = node.hub().unwrap().hub();
+    // The primes below 10, 20, and so on.
+    for (task, answer) in (0..).map(TaskId).zip([4, 8, 10, 12, 15, 17, 19, 22, 24, 25]) {
+        assert!(matches!(hub.stage(task), Some(TaskStage::Validated(_))), "{task:?}");
+        assert!(
+            format!("{:?}", hub.answer(task)).contains(&format!("\"{answer}\"")),
+            "{:?}",
+            hub.answer(task)
+        );
+    }
+    assert_eq!(hub.open(), 1, "a task of an hour was running");
 }

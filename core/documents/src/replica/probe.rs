@@ -137,7 +137,7 @@ impl Probe<Replica> for ReplicaProbe {
             Observation::Reply { node, id, reply } => self.answered(node, id, reply, view, findings),
             Observation::Notice { notice, .. } => {
                 noticed(notice, findings);
-                // The removal of a tombstone is not among the changes of a store.
+                // No event tells that a node has left while it was down.
                 self.look_for_agreement(view, findings);
             }
             Observation::Healed => {

@@ -10,8 +10,8 @@ use serde_json::Value;
 
 use super::{Command, DocumentView, Message, Notice, Replica, Reply, Version};
 use crate::collection::ID_FIELD;
-use crate::reconcile::SessionOutcome;
-use crate::store::{Change, Store};
+use crate::reconcile::{Method, SessionOutcome};
+use crate::store::{Change, Receipt};
 use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
 /// Declares a table whose rows begin with a [`Moment`] and a node.
@@ -42,7 +42,7 @@ pub(super) struct ReplicaTables {
     copies: OrderedMap<NodeId, StoreCopy>,
     commands: OrderedMap<(NodeId, CommandId), OpenCommand>,
     /// The acknowledged writes that each node lacks.
-    lacking: OrderedMap<(NodeId, Key), Vec<Stamp>>,
+    lacking: OrderedMap<(NodeId, Key), Vec<Receipt>>,
     /// The event of each node that has not read its disk yet. It belongs to the same moment as the states from there.
     starting: OrderedMap<NodeId, &'static str>,
     left_down: OrderedSet<NodeId>,
@@ -115,8 +115,8 @@ impl RawWriter<Replica> for ReplicaTables {
             Observation::Healed => now.event(None, "healed", rows),
             Observation::End => {
                 self.abandon_commands(|_| true, rows);
-                for ((node, _), stamps) in &self.lacking {
-                    stamps.iter().for_each(|stamp| write_arrival(None, *node, *stamp, rows));
+                for ((node, _), receipts) in &self.lacking {
+                    receipts.iter().for_each(|receipt| write_arrival(None, *node, receipt.stamp, rows));
                 }
             }
         }
@@ -130,7 +130,7 @@ impl RawWriter<Replica> for ReplicaTables {
                     now.event(Some(node), kind, rows);
                 }
                 if let Some(replica) = view.state(node) {
-                    self.write_changes(now, node, replica.store(), rows);
+                    self.write_changes(now, node, replica, rows);
                 }
             }
             RunEvent::Paused { node } => now.event(Some(node), "paused", rows),
@@ -158,7 +158,10 @@ impl ReplicaTables {
         }
     }
 
-    fn write_changes(&mut self, now: Moment, node: NodeId, store: &Store, rows: &mut dyn Rows) {
+    fn write_changes(&mut self, now: Moment, node: NodeId, replica: &Replica, rows: &mut dyn Rows) {
+        let store = replica.store();
+        // Without merges, a version vector may cover a write that was discarded.
+        let merges = replica.config.parameters.method != Method::Overwrite;
         let copy = self.copies.entry(node).or_default();
         for change in store.changed_since(std::mem::replace(&mut copy.arrivals, store.arrivals())) {
             let Change::Document { collection, id, state, .. } = change else { continue };
@@ -171,12 +174,14 @@ impl ReplicaTables {
                 open.states.entry((node, id)).or_default().push((now, state.clone()));
             }
             let place = (node, key);
-            let Some(stamps) = self.lacking.get_mut(&place) else { continue };
+            let Some(receipts) = self.lacking.get_mut(&place) else { continue };
             let seen = state.seen();
-            for stamp in stamps.extract_if(.., |stamp| seen.covers(*stamp)) {
+            let has_arrived =
+                |it: &mut Receipt| seen.covers(it.stamp) && (merges || store.holds(it) == Some(true));
+            for Receipt { stamp, .. } in receipts.extract_if(.., has_arrived) {
                 write_arrival(Some(now), node, stamp, rows);
             }
-            if stamps.is_empty() {
+            if receipts.is_empty() {
                 self.lacking.remove(&place);
             }
         }
@@ -242,14 +247,25 @@ impl ReplicaTables {
                 ],
                 rows,
             );
+            let collection = replica.store().collection_states().find(|(name, _)| *name == intent.collection);
+            let receipt = Receipt {
+                collection: intent.collection.clone(),
+                collection_epoch: collection.map_or(Stamp::ZERO, |(_, state)| state.epoch),
+                id,
+                epoch: state.epoch(),
+                stamp,
+                paths: state.written_at(stamp),
+            };
             for other in
                 (0..view.nodes()).map(NodeId).filter(|other| *other != node && !view.is_left_down(*other))
             {
                 match first_with(other, stamp) {
                     Some((arrival, _)) => write_arrival(Some(*arrival), other, stamp, rows),
-                    None => {
-                        self.lacking.entry((other, (intent.collection.clone(), id))).or_default().push(stamp)
-                    }
+                    None => self
+                        .lacking
+                        .entry((other, (intent.collection.clone(), id)))
+                        .or_default()
+                        .push(receipt.clone()),
                 }
             }
         }

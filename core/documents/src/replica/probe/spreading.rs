@@ -7,6 +7,7 @@ use seedbed_contract::{CommandId, Findings, NodeId, Time};
 
 use super::acknowledged::Content;
 use super::{RECEIPTS_MAX, WorldView, nodes};
+use crate::reconcile::Method;
 use crate::replica::{Command, Replica};
 use crate::store::{Change, Receipt, Store};
 use crate::{DocumentId, DocumentState, Name, Stamp, VersionVector, Writer};
@@ -35,6 +36,8 @@ pub(super) struct Spreading {
 struct NodeProgress {
     /// [`Store::arrivals`] after its last step; none before the first step of a life.
     arrivals: Option<u64>,
+    /// [`Store::memory`] after its last step. It shows the removal of a tombstone, which is no arrival.
+    memory: u64,
     /// The writes that it has not carried out yet, each with its document if the command names one.
     waiting: OrderedMap<CommandId, Option<DocumentId>>,
     /// The writes with lower numbers were acknowledged before a fault last replaced its disk.
@@ -131,7 +134,8 @@ impl Spreading {
         let store = replica.store();
         let progress = &mut self.nodes[node.0 as usize];
         let before = progress.arrivals.replace(store.arrivals());
-        let has_changed = before != Some(store.arrivals());
+        let memory_before = std::mem::replace(&mut progress.memory, store.memory());
+        let has_changed = before != Some(store.arrivals()) || memory_before != store.memory();
         if !has_changed || !self.has_writers {
             return has_changed;
         }
@@ -158,7 +162,12 @@ impl Spreading {
                 }
             }
             let Some(history) = self.documents.get_mut(&key) else { continue };
-            for number in history.on_change(node, &state, &seen, now) {
+            // `overwrite` discards writes, which the version vector of the writer's next one covers all the same.
+            let is_held = |number| {
+                replica.config.parameters.method != Method::Overwrite
+                    || self.writes.get(&number).is_some_and(|write| store.holds(&write.receipt) == Some(true))
+            };
+            for number in history.on_change(node, &state, &seen, is_held, now) {
                 self.arrive(number, &key, &state, now, findings);
             }
         }
@@ -384,6 +393,7 @@ impl History {
         node: NodeId,
         state: &DocumentState,
         seen: &VersionVector,
+        is_held: impl Fn(u64) -> bool,
         now: Time,
     ) -> Vec<u64> {
         if !state.is_alive() {
@@ -402,8 +412,12 @@ impl History {
                 time,
                 number: u64::MAX,
             };
-            let arrived: Vec<Awaited> =
-                self.awaited.range(covered).filter(|write| write.time <= time).copied().collect();
+            let arrived: Vec<Awaited> = self
+                .awaited
+                .range(covered)
+                .filter(|write| write.time <= time && is_held(write.number))
+                .copied()
+                .collect();
             for write in arrived {
                 self.awaited.remove(&write);
                 numbers.push(write.number);

@@ -40,7 +40,7 @@ def describe_package():
         entries |= describe(f"seedbed.policy.{name}", getattr(policy, name))
     for name, value in vars(native).items():
         # The stub also has the names that it imports for its annotations.
-        if not name.startswith("_") and (name.isupper() or is_own(value) or inspect.isbuiltin(value)):
+        if not name.startswith(("_", "TYPE_CHECKING")) and (name.isupper() or is_own(value) or inspect.isbuiltin(value)):
             entries |= describe(f"seedbed._native.{name}", value)
     return entries
 

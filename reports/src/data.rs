@@ -4,6 +4,7 @@ mod extent;
 
 use crate::censored::Censored;
 use crate::failures::Failed;
+use crate::paired::ComparedMetric;
 use crate::quantity::sort_naturally;
 use crate::requests::RequestTables;
 use crate::rows::{Column, Role, Run, Value};
@@ -23,6 +24,8 @@ pub(crate) struct Data<'e> {
     columns: BTreeMap<&'e str, &'e Column>,
     /// The finished and the unfinished values of each run.
     samples: BTreeMap<&'e str, BTreeMap<RunId, [Vec<f64>; 2]>>,
+    /// The metrics of the scenario's comparisons.
+    pub(crate) compared: Vec<ComparedMetric>,
     /// By metric and point: see [`extent::remainders`].
     remainders: BTreeMap<&'e str, BTreeMap<u32, f64>>,
 }
@@ -47,6 +50,7 @@ impl<'e> Data<'e> {
                 .collect(),
             values: position(&[Role::Metric, Role::Text]),
             columns: experiment.columns.iter().map(|column| (column.name.as_str(), column)).collect(),
+            compared: Vec::new(),
             remainders: samples.iter().map(|(metric, runs)| (*metric, extent::remainders(runs))).collect(),
             samples,
         }

@@ -38,8 +38,16 @@ pub(crate) fn first<'e>(
     let (rivals, standings): (Vec<usize>, Vec<Standing>) =
         others().zip(Evidence::standings(&evidence)).filter(|(_, standing)| *standing != beaten).unzip();
     let name = |at: usize| {
-        keys.iter().map(|key| named(key, data.key(points[at][0], key))).collect::<Vec<_>>().join(" / ")
+        let name =
+            keys.iter().map(|key| named(key, data.key(points[at][0], key))).collect::<Vec<_>>().join(" / ");
+        if name.contains(',') { format!("\"{name}\"") } else { name }
     };
+    let is_single = points.iter().all(|runs| runs.len() == 1);
+    if is_single && evidence.iter().all(|it| it.bound().is_some()) {
+        let equal: Vec<String> =
+            (0..points.len()).filter(|at| center(*at) == center(best)).map(name).collect();
+        return Some(listed(&equal, "or") + " (in a single run)");
+    }
     let names: Vec<String> = [best].into_iter().chain(rivals).map(name).collect();
     let reason = match standings.into_iter().max() {
         None => "",

@@ -100,7 +100,9 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let experiment = Experiment::read(dir)?;
     let verdicts = Verdicts::read(dir)?;
     let summary = summarise(&experiment);
-    let data = Data::new(&experiment).with_requests(&verdicts.requests);
+    let mut data = Data::new(&experiment).with_requests(&verdicts.requests);
+    let differences = paired::differences(&data, &verdicts, dir)?;
+    data.compared = differences.iter().map(paired::Differences::metric).collect();
     let results = tables::results(&data, &summary, Medium::Terminal);
     let failures = crate::failures::sentence(&data);
     let mut matrices: Vec<Grid> = experiment
@@ -111,7 +113,6 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         .collect::<Result<_>>()?;
     summary::write(&experiment, &summary, dir)?;
     let mut files = vec![dir.join("summary.csv")];
-    let differences = paired::differences(&data, &verdicts, dir)?;
     files.extend(paired::write(&differences, &data, dir)?);
     matrices.extend(differences.iter().map(|table| table.grid(&data)));
     if extent == Extent::Csv {

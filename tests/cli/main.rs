@@ -23,8 +23,8 @@ mod library;
 mod no_effect;
 #[cfg(feature = "real")]
 mod recorded;
-mod requests;
 mod released;
+mod requests;
 mod results;
 mod scheduling;
 #[cfg(feature = "real")]

@@ -35,6 +35,10 @@ impl<'e> Data<'e> {
     /// Whether the median stands for a column, because its mean says too little at some point. That holds for all points, and for
     /// answer, tables and charts alike: a mean beside a median is no comparison.
     pub(crate) fn takes_median(&self, column: &str) -> bool {
+        // The answer then speaks of means, and medians beside it might seem to contradict it.
+        if self.compared.iter().any(|metric| metric.name == column && metric.has_sound_means) {
+            return false;
+        }
         self.points().values().any(|runs| {
             let (_, values) = self.censored(column, runs);
             if !values.is_any() || self.is_sampled(column) {

@@ -77,6 +77,13 @@ pub(crate) struct Differences<'e> {
     rows: Vec<Difference<'e>>,
 }
 
+/// What the other tables and the charts need to know of a comparison.
+pub(crate) struct ComparedMetric {
+    pub(crate) name: String,
+    /// Whether its means are in the right order, whatever becomes of censored values.
+    pub(crate) has_sound_means: bool,
+}
+
 /// A point of the candidate against a point of a baseline.
 struct Difference<'e> {
     candidate: Side<'e>,
@@ -130,6 +137,13 @@ pub(crate) fn differences<'e>(
 }
 
 impl<'e> Differences<'e> {
+    pub(crate) fn metric(&self) -> ComparedMetric {
+        ComparedMetric {
+            name: self.asked.metric.clone(),
+            has_sound_means: !self.rows.is_empty() && !self.rows.iter().any(Difference::is_withheld),
+        }
+    }
+
     fn new(
         asked: PairedComparison,
         data: &Data<'e>,

@@ -155,6 +155,13 @@ fn answer_tables_and_chart_take_the_median_together() {
 }
 
 #[test]
+fn means_stay_where_a_comparison_bears_them_out() {
+    let dir = paired("means", &experiment(&[Policy { time: 5.0, ..STARVES }, FAIR]), "response_s", "");
+    let terminal = render_csv(&dir).unwrap().terminal(300);
+    assert!(terminal.contains("3.00 ± 0.39") && !terminal.contains("median"), "{terminal}");
+}
+
+#[test]
 fn folders_are_compared_by_the_same_rule() {
     let fair = written("fair", &experiment(&[FAIR]));
     let starves = written("starves", &experiment(&[STARVES]));

@@ -122,6 +122,11 @@ const fn is_crash_or_cut(fault: &ActiveFault) -> bool {
     matches!(fault, ActiveFault::Down(_) | ActiveFault::Links { kind: FaultKind::Cut, .. })
 }
 
+/// A fault of links may strike none, such as one of the leader's links while no node leads.
+fn strikes_link(fault: &ActiveFault) -> bool {
+    matches!(fault, ActiveFault::Links { from, to, .. } if from.iter().any(|one| to.iter().any(|other| one != other)))
+}
+
 /// Measures and checks an election.
 #[derive(Clone, Debug)]
 pub struct ElectionProbe<P> {
@@ -266,7 +271,9 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             Observation::Command { node, command: Command::Campaign, .. } => self.told(node),
             Observation::Links => {
                 let (cut, before) = (view.now(), self.effective);
-                self.trial.get_or_insert(Trial { cut, before, changes: Vec::new(), is_over: false });
+                if self.trial.is_none() && view.faults().iter().any(strikes_link) {
+                    self.trial = Some(Trial { cut, before, changes: Vec::new(), is_over: false });
+                }
                 self.find_leader(view, findings);
                 self.note_failure(cut, findings);
             }

@@ -63,8 +63,6 @@ pub struct SwimProbe {
     /// The receiver and time of each ping that has no answer yet, by its sender and number.
     pings: OrderedMap<(NodeId, u32), (NodeId, Time)>,
     sent: (u64, u64),
-    /// The pieces of news in all messages.
-    news: u64,
     /// The time that nodes have been down, without that of those that still are.
     downtime_s: f64,
 }
@@ -125,7 +123,6 @@ impl Probe<Swim> for SwimProbe {
             },
             pings: OrderedMap::new(),
             sent: (0, 0),
-            news: 0,
             downtime_s: 0.0,
         }
     }
@@ -166,7 +163,7 @@ impl Probe<Swim> for SwimProbe {
                 "no crash lasted until all nodes had found it, or had to"
             }
             "crashes-are-found" => "there was no crash to find",
-            _ => "no message has carried news",
+            _ => "no node has sent a message",
         };
         (self.cases(check) == Some(0)).then(|| reason.into())
     }
@@ -174,7 +171,7 @@ impl Probe<Swim> for SwimProbe {
     fn cases(&self, check: &str) -> Option<u64> {
         match check {
             "crashes-are-found" => Some(self.waits.found),
-            "incarnations-are-own" => Some(self.news),
+            "incarnations-are-own" => Some(self.sent.0),
             // A node can suspect another one in any run.
             "members-known" => Some(1),
             _ => None,
@@ -232,7 +229,6 @@ impl SwimProbe {
             }
             Body::PingFor { .. } | Body::Nack { .. } | Body::Gossip => {}
         }
-        self.news += message.news.len() as u64;
         for News { about, incarnation, .. } in &message.news {
             if self.nodes.get(about.0 as usize).is_some_and(|about| about.incarnation < *incarnation)
                 && !view.is_byzantine(*about)

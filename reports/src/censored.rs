@@ -70,7 +70,7 @@ pub(crate) fn is_much(censored: usize, all: usize) -> bool {
 pub(crate) fn note<N: AsRef<str>>(metrics: impl IntoIterator<Item = (N, Censored)>) -> Option<String> {
     let metrics: Vec<(N, Censored)> = metrics.into_iter().collect();
     let failed = Failed::worst(metrics.iter().filter_map(|(_, censored)| censored.failed));
-    let sentences: Vec<String> = counted(metrics).into_iter().chain(failed.map(Failed::note)).collect();
+    let sentences: Vec<String> = failed.map(Failed::note).into_iter().chain(counted(metrics)).collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 

@@ -2,15 +2,15 @@
 
 use crate::fixture::Fixture;
 
-/// One node that answers after 2 ms. At one point it is down from 4 s to 7 s, and refuses 30 of the 90 commands.
+/// One node that answers after 2 ms. At one point it is down from 7 s to the end, and refuses 30 of the 90 commands.
 const CRASHED: &str = r#"
 protocol = "raft"
-answer = "It takes {latency_ms[crash = 4s]}, and else {latency_ms[crash = 9990ms]}."
+answer = "It takes {latency_ms[crash = 7s]}, and else {latency_ms[crash = 9990ms]}."
 run = { duration = "10s", seeds = 2 }
 cluster.nodes = 1
 workload = { kind = "constant", every = "100ms", start = "950ms", access = "1ms", to = "0" }
-fault = [{ name = "crash", kind = "crash", target = "0", at = "4s", lasts = "3s" }]
-sweep = [{ key = "fault.crash.at", name = "crash", values = ["9990ms", "4s"] }]
+fault = [{ name = "crash", kind = "crash", target = "0", at = "7s", lasts = "3s" }]
+sweep = [{ key = "fault.crash.at", name = "crash", values = ["9990ms", "7s"] }]
 comparison = [{ axis = "crash", metric = "latency_ms" }]
 chart = [
     { name = "bars", kind = "bars", x = "crash", y = "latency_ms" },
@@ -23,7 +23,7 @@ fn failures_at_one_point_are_named_marked_and_drawn() {
     let fixture = Fixture::new("failed-commands");
     fixture.write("a.toml", CRASHED);
     let told = fixture.run("a.toml", "out", &[]);
-    let line = "33 % of the commands failed at crash = 4s (most often: the node was down).";
+    let line = "33 % of the commands failed at crash = 7s (most often: the node was down).";
     for text in [told.out.replace('\n', " "), fixture.read("out/report.html"), fixture.read("out/report.md")]
     {
         assert!(text.replace('\\', "").contains(line), "{text}");
@@ -39,7 +39,7 @@ fn failures_at_one_point_are_named_marked_and_drawn() {
     assert!(["60 succeeded", "30 failed", "fault period"].iter().all(|text| chart.contains(text)), "{chart}");
     let mut steps = fixture.table("out/request_steps.csv");
     steps.retain(|step| step.get("value") != "0");
-    assert_eq!((steps.len(), steps[0].get("from_s"), steps[29].get("to_s")), (30, "4", "7"));
+    assert_eq!((steps.len(), steps[0].get("from_s"), steps[29].get("to_s")), (30, "7", "10"));
 
     // A folder that gets more seeds keeps the reasons of all runs, and the requests of the first.
     fixture.run("a.toml", "grown", &["--seeds", "1..2"]);

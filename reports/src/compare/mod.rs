@@ -8,6 +8,7 @@ mod verdict;
 use crate::broken;
 use crate::censored::{self, Censored};
 use crate::data::Data;
+use crate::requests::RequestTables;
 use crate::rows::{About, Column, Parameter, Role, Run, Verdict};
 use crate::stats::{
     Contrast, Evidence, Interval, KolmogorovSmirnov, Pool, contrast, holm, kolmogorov_smirnov,
@@ -124,7 +125,9 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
         return Err(Error::Apart(format!("expected 2 to {FOLDERS_MAX} folders, found {}", dirs.len())));
     }
     let experiments = dirs.iter().map(|dir| Experiment::read(dir)).collect::<Result<Vec<_>>>()?;
-    let data: Vec<Data<'_>> = experiments.iter().map(Data::new).collect();
+    let requests = dirs.iter().map(|dir| RequestTables::read(dir)).collect::<Result<Vec<_>>>()?;
+    let data = experiments.iter().zip(&requests).map(|(it, requests)| Data::new(it).with_requests(requests));
+    let data: Vec<Data<'_>> = data.collect();
     let mut notes = Vec::new();
     let metrics = common(&experiments, &mut notes);
     let (keys, matches) = matched(&data, &mut notes);
@@ -170,6 +173,7 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     let mut counts = Vec::new();
     for (letter, data) in ('A'..).zip(&data) {
         notes.extend(data.experiment.warnings().map(|warning| format!("warning: in {letter}, {warning}")));
+        notes.extend(crate::failures::sentence(data).map(|failed| format!("In {letter}, {failed}")));
         let runs: Vec<&Run> = data.experiment.runs.iter().collect();
         for (metric, count) in metrics.iter().map(|metric| data.censored(&metric.name, &runs)) {
             counts.push((format!("{metric} in {letter}"), count));

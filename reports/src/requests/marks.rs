@@ -1,7 +1,7 @@
 //! Thins the requests of a scatter chart.
 //!
-//! A sample would lose the rare requests that a reader looks for. So a grid covers the chart, and each cell keeps its slowest request
-//! of each kind and outcome. A request without neighbours always stays.
+//! A sample would lose the rare requests that a reader looks for. So a grid covers the chart, and each cell keeps one request of each
+//! kind and outcome. A request without neighbours always stays, and so does the slowest of each column.
 
 use seedbed_sort::ColdSort;
 
@@ -9,7 +9,7 @@ use super::{RequestMark, RequestResult, TimedRequest, window};
 use crate::rows::Chart;
 
 /// The most marks of successful requests, and of all others.
-pub(super) const MARKS_MAX: usize = 1_000;
+pub(super) const MARKS_MAX: usize = 1_500;
 /// The finest grid, whose cells are smaller than a mark.
 const COLUMNS: usize = 256;
 const ROWS: usize = 64;
@@ -17,9 +17,11 @@ const ROWS: usize = 64;
 const KINDS_MAX: usize = 32;
 const OTHER_KINDS: &str = "others";
 
-/// The slowest of some requests.
+/// Some requests that lie close together.
 #[derive(Clone, Copy)]
 struct Mark<'r> {
+    /// Any of them. If each cell showed its slowest, the rows of the grid would look like modes of the latency.
+    shown: &'r TimedRequest,
     slowest: &'r TimedRequest,
     kind: &'static str,
     requests: u32,
@@ -34,19 +36,23 @@ pub(super) fn of(requests: &[TimedRequest], chart: &Chart) -> Vec<RequestMark> {
         let is_meant = |it: &&TimedRequest| {
             (it.result == RequestResult::Succeeded) == is_success && window.contains(&it.t_s)
         };
-        let all =
-            requests.iter().filter(is_meant).map(|slowest| Mark { slowest, kind: slowest.kind, requests: 1 });
+        let all = requests.iter().filter(is_meant).map(|shown| Mark {
+            shown,
+            slowest: shown,
+            kind: shown.kind,
+            requests: 1,
+        });
         marks.extend(thinned(all, chart.log_y));
     }
-    marks.cold_sort_by(|one, other| one.slowest.t_s.total_cmp(&other.slowest.t_s));
-    let row = |Mark { slowest, kind, requests }| RequestMark {
+    marks.cold_sort_by(|one, other| one.shown.t_s.total_cmp(&other.shown.t_s));
+    let row = |Mark { shown, kind, requests, .. }| RequestMark {
         point: 0,
         seed: 0,
         chart: chart.name.clone(),
         kind: kind.into(),
-        outcome: slowest.result,
-        t_s: slowest.t_s,
-        latency_ms: slowest.latency_ms,
+        outcome: shown.result,
+        t_s: shown.t_s,
+        latency_ms: shown.latency_ms,
         requests,
     };
     marks.into_iter().map(row).collect()
@@ -72,6 +78,12 @@ fn thinned<'r>(all: impl Iterator<Item = Mark<'r>> + Clone, is_log: bool) -> Vec
         marks = grid.merge(marks.into_iter());
     }
     marks
+}
+
+/// An arbitrary but repeatable rank, by Fibonacci hashing.
+fn lot(request: &TimedRequest) -> u64 {
+    const GOLDEN_RATIO: u64 = 0x9E37_79B9_7F4A_7C15;
+    request.t_s.to_bits().wrapping_mul(GOLDEN_RATIO)
 }
 
 struct Grid {
@@ -102,11 +114,18 @@ impl Grid {
             let layer = self.layer(&mut layers, mark.kind, request.result);
             let row = self.height_of(request).map_or(0, |height| 1 + self.height.cell(height));
             let cell = &mut layer.cells[self.time.cell(request.t_s) * (1 + self.height.cells) + row];
-            let kept = cell.get_or_insert(Mark { slowest: request, kind: layer.kind, requests: 0 });
+            let kept = cell.get_or_insert(Mark { kind: layer.kind, requests: 0, ..mark });
             kept.requests = kept.requests.saturating_add(mark.requests);
             if request.latency_ms > kept.slowest.latency_ms {
                 kept.slowest = request;
             }
+            if lot(mark.shown) < lot(kept.shown) {
+                kept.shown = mark.shown;
+            }
+        }
+        let columns = layers.iter_mut().flat_map(|layer| layer.cells.chunks_mut(1 + self.height.cells));
+        for highest in columns.filter_map(|column| column.iter_mut().flatten().next_back()) {
+            highest.shown = highest.slowest;
         }
         layers.into_iter().flat_map(|layer| layer.cells).flatten().collect()
     }

@@ -59,8 +59,8 @@ fn note(marks: &[&RequestMark]) -> String {
         return "Each mark is a request: when it was sent, and how long its client waited.".into();
     }
     format!(
-        "{} marks stand for {} requests, at the times when they were sent. Of close neighbours with the same kind and outcome, \
-         only the slowest is drawn. So outliers and failures remain, but the density of marks is not that of requests.",
+        "{} marks stand for {} requests, at the times when they were sent. Close neighbours of the same kind and outcome \
+         share a mark. So outliers and failures remain, but the density of marks is not that of requests.",
         grouped(&marks.len().to_string()),
         grouped(&requests.to_string())
     )

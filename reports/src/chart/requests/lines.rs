@@ -98,10 +98,14 @@ fn notes(plot: &Plot<'_, '_>, panels: &[Panel<'_>], steps: &[&RequestStep]) -> V
     if steps.iter().any(|step| step.marked) {
         notes.push(format!("{MARK} Some of them failed or got no reply, so the value may be too low."));
     }
-    let times =
-        |run: &Run| faults_of(plot, run).iter().map(|fault| fault.from_s..fault.to_s).collect::<Vec<_>>();
-    if panels.iter().flat_map(|panel| panel.runs.windows(2)).any(|pair| times(pair[0]) != times(pair[1])) {
-        notes.push("The runs have different faults, and those of all lines are shaded.".into());
+    let faults = |run: &Run| {
+        faults_of(plot, run)
+            .iter()
+            .map(|fault| (&fault.kind, &fault.target, fault.from_s..fault.to_s))
+            .collect::<Vec<_>>()
+    };
+    if panels.iter().flat_map(|panel| panel.runs.windows(2)).any(|pair| faults(pair[0]) != faults(pair[1])) {
+        notes.push("The runs have different faults, and those of all lines are shown.".into());
     }
     let series = plot.data.by_key(&plot.chart.group, &plot.selected).len();
     if series > SERIES_MAX {

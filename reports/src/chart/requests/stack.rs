@@ -21,6 +21,8 @@ const HEIGHT_ALONE: f64 = 0.75;
 const HEIGHT_TOGETHER: f64 = 2.0;
 /// A logarithmic axis cannot begin at zero, so it begins at its end divided by this.
 const LOG_TIME_SPAN: f64 = 1_000.0;
+/// The room for marks above the highest value.
+const ABOVE_FRAME: f64 = 11.0;
 const HEADING_HEIGHT: f64 = 18.0;
 
 pub(super) struct Panel<'e> {
@@ -145,7 +147,7 @@ impl<'e> Stack<'e> {
             top += HEADING_HEIGHT;
             let named = &faults[..faults.len().min(FAULTS_MAX)];
             let strip = Strip::new(named, across);
-            let field = Field { across, top, lanes: top + 6.0 + strip.height() };
+            let field = Field { across, top, lanes: top + ABOVE_FRAME + strip.height() };
             let mut canvas =
                 Canvas { frame: frame_at(field.lanes, Some(place)), time, factor: self.y.factor };
             field.ground(&mut scene, &periods(faults, across), canvas.frame.bottom);

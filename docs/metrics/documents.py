@@ -1,0 +1,398 @@
+"""The metrics of the protocol `documents`, computed from the raw tables that documents.md describes."""
+
+import json
+from functools import lru_cache
+from typing import Any
+
+import pandas as pd
+from raw_run import Run, Samples
+
+MS = 1e6
+DOCUMENT = ["collection", "document"]
+NO_EPOCH = "0000000000000000@0000000/000000"
+
+
+def writes(run: Run) -> float:
+    """Acknowledged puts and updates."""
+    return int((_writes(run).acknowledged_ns >= run.warmup_ns).sum())
+
+
+def deletions(run: Run) -> float:
+    """Acknowledged deletions."""
+    return int((_deletions(run).acknowledged_ns >= run.warmup_ns).sum())
+
+
+def reads(run: Run) -> float:
+    """Documents that clients read, singly or on pages."""
+    return int(_measured(run, "reads").version.count())
+
+
+def absent(run: Run) -> float:
+    """Commands that were answered with "no such document"."""
+    return int((_measured(run, "events").kind == "absent").sum())
+
+
+def refused(run: Run) -> float:
+    """Commands that replicas refused, without those for absent documents."""
+    return int((_measured(run, "events").kind == "refused").sum())
+
+
+def lost(run: Run) -> float | None:
+    """Acknowledged writes that no replica holds at the end, unless they were replaced, or faults destroyed all their disks."""
+    return None if _lost(run) and not _are_all_up(run) else len(_lost(run))
+
+
+def destroyed(run: Run) -> float | None:
+    """Acknowledged writes that no replica has at the end, because faults destroyed all their disks."""
+    states = run["states"]
+    pairs = _pairs(_writes(run), pd.concat([_final(run), states[states.state == "deleted"]]))
+    accounted_for = {it.write for it in pairs if _covers(it.seen_there, it.write)}
+    gone = _writes(run)[~_writes(run).write.isin(accounted_for)]
+    if len(gone) and not _are_all_up(run):
+        return None
+    return int((_is_before(run, gone, "disk-replaced") & ~gone.write.isin(_lost(run))).sum())
+
+
+def buried(run: Run) -> float:
+    """Acknowledged writes that lost a path at once, because their replica had a later stamp there."""
+    return _count(run, _buried(run))
+
+
+def superseded(run: Run) -> float:
+    """Acknowledged writes that lost at least one path to a concurrent write when they reached a replica."""
+    return _count(run, _superseded(run) - _buried(run))
+
+
+def outdated(run: Run) -> float:
+    """Acknowledged writes that lost paths only to later writes that had seen them, on the first replica that holds them."""
+    is_replaced: dict[str, bool] = {}
+    for it in _at_end(run):
+        if it.has_arrived and _holds(it):
+            is_replaced.setdefault(it.write, it.state != "exists" or bool(_winners(it)))
+    return _count(run, {write for write in is_replaced if is_replaced[write]} - _superseded(run) - _buried(run))
+
+
+def resurrected(run: Run) -> float | None:
+    """Documents that exist at the end, although their deletion was acknowledged and its disk was kept."""
+    kept = _deletions(run)[~_is_before(run, _deletions(run), "disk-replaced")]
+    last = kept.sort_values("write").drop_duplicates(DOCUMENT, keep="last")
+    back = {(it.collection, it.document) for it in _pairs(last, _final(run)) if _is_from_before(it)}
+    is_open = (len(kept) and not _are_all_up(run)) or (back and not converged(run))
+    return None if is_open else len(back)
+
+
+def converged(run: Run) -> float:
+    """1 if all replicas hold the same documents at the end, else 0."""
+    return int(_agreement(run).agree.iloc[-1])
+
+
+def documents(run: Run) -> float | None:
+    """Documents at the end, on the first replica that is up."""
+    return _on_first_replica(run, "exists")
+
+
+def tombstones(run: Run) -> float | None:
+    """Tombstones at the end, on the first replica that is up."""
+    return _on_first_replica(run, "deleted")
+
+
+def collected(run: Run) -> float:
+    """Tombstones removed, summed over all replicas."""
+    events = _measured(run, "events")
+    return int(events.number[events.kind == "collected"].sum())
+
+
+def sessions(run: Run) -> float:
+    """Sessions that were completed or given up."""
+    return len(_measured(run, "sessions"))
+
+
+def given_up(run: Run) -> float:
+    """Sessions that replicas gave up."""
+    return int((_measured(run, "sessions").outcome == "given-up").sum())
+
+
+def session_bytes(run: Run) -> float:
+    """Bytes of all sessions, with frames but without documents."""
+    return int(_measured(run, "sessions").bytes.sum())
+
+
+def document_bytes(run: Run) -> float:
+    """Bytes of documents that sessions transferred."""
+    return int(_measured(run, "sessions").document_bytes.sum())
+
+
+def documents_moved(run: Run) -> float:
+    """Documents that sessions transferred."""
+    return int(_measured(run, "sessions").documents.sum())
+
+
+def items_touched(run: Run) -> float:
+    """Entries, ranges and cells that the openers of sessions examined."""
+    return int(_measured(run, "sessions").examined.sum())
+
+
+def refused_from_peers(run: Run) -> float:
+    """Messages and documents of peers that replicas refused."""
+    return int((_measured(run, "events").kind == "refused-from-peer").sum())
+
+
+def sent(run: Run) -> float:
+    """Messages sent between replicas."""
+    return len(_measured(run, "messages"))
+
+
+def reunion_ms(run: Run) -> float | None:
+    """From healing until all replicas hold the same documents."""
+    for wait in _rows(_until_agreement(run, _events(run, "healed")).dropna()):
+        return float(wait.at_ns_agreed - wait.at_ns) / MS
+    return None
+
+
+def reunion_bytes(run: Run) -> float | None:
+    """Bytes of sessions and their documents, from healing until all replicas hold the same."""
+    transfers = run["transfers"]
+    for wait in _rows(_until_agreement(run, _events(run, "healed")).dropna()):
+        return int(transfers.bytes[transfers.order.between(wait.order, wait.order_agreed)].sum())
+    return None
+
+
+def visibility_ms(run: Run) -> Samples:
+    """From an acknowledged write or deletion until another replica has it, for each replica."""
+    arrivals = run["arrivals"]
+    began = _acknowledged(run).groupby("write").at_ns.first()
+    return _durations(run, arrivals.write.map(began), arrivals.at_ns)
+
+
+def spread_ms(run: Run) -> Samples:
+    """From an acknowledged write or deletion until all replicas have it."""
+    made = _acknowledged(run)
+    arrivals = pd.concat([made[["write", "at_ns"]], run["arrivals"]]).sort_values("at_ns", na_position="last")
+    last = arrivals.drop_duplicates("write", keep="last").set_index("write").at_ns
+    return _durations(run, made.at_ns, made.write.map(last))
+
+
+def settle_ms(run: Run) -> Samples:
+    """From each write until all replicas have it, and from each change of links or nodes until all hold the same documents."""
+    changes = _events(run, "links", "down", "start", "restart", "paused", "resumed", "healed")
+    changes = changes[(changes.kind != "start") | (changes.at_ns > run["writes"].acknowledged_ns.min())]
+    waits = _until_agreement(run, changes)
+    waits = waits[waits.at_ns_agreed != waits.at_ns].drop_duplicates("at_ns")
+    of_changes, of_writes = _durations(run, waits.at_ns, waits.at_ns_agreed), spread_ms(run)
+    return Samples(of_changes.values + of_writes.values, of_changes.censored + of_writes.censored)
+
+
+def sync_bytes(run: Run) -> Samples:
+    """Bytes of each session that found a difference, without documents."""
+    return _costs(run, ["bytes"])
+
+
+def sync_all_bytes(run: Run) -> Samples:
+    """Bytes of each session that found a difference, with documents."""
+    return _costs(run, ["bytes", "document_bytes"])
+
+
+def sync_round_trips(run: Run) -> Samples:
+    """Round trips of each session that found a difference."""
+    return _costs(run, ["round_trips"])
+
+
+def _rows(table: pd.DataFrame) -> list[Any]:
+    return list(table.itertuples(index=False))
+
+
+def _measured(run: Run, table: str) -> pd.DataFrame:
+    rows = run[table]
+    return rows[rows.at_ns >= run.warmup_ns]
+
+
+def _events(run: Run, *kinds: str) -> pd.DataFrame:
+    events = run["events"]
+    return events[events.kind.isin(kinds)]
+
+
+def _durations(run: Run, began: pd.Series, ended: pd.Series) -> Samples:
+    """Those that ended after the warm-up. One without an end is censored."""
+    return Samples((ended - began)[ended >= run.warmup_ns] / MS, (run.end_ns - began)[ended.isna()] / MS)
+
+
+def _costs(run: Run, columns: list[str]) -> Samples:
+    """A session without an answer has found nothing. One that was given up later is censored."""
+    rows = _measured(run, "sessions")
+    rows = rows[(rows.outcome != "equal") & (rows.round_trips > 0)]
+    costs = rows[columns].sum(axis="columns")
+    return Samples(costs[rows.outcome != "given-up"], costs[rows.outcome == "given-up"])
+
+
+@lru_cache(1)
+def _acknowledged(run: Run) -> pd.DataFrame:
+    """Acknowledged writes and deletions, with the epoch and the stamps of the document after their step."""
+    states = run["states"][["order", *DOCUMENT, "epoch", "stamps"]]
+    return run["writes"].dropna(subset="acknowledged_ns").astype({"write": str}).merge(states)
+
+
+@lru_cache(1)
+def _writes(run: Run) -> pd.DataFrame:
+    return _acknowledged(run)[_acknowledged(run).kind != "delete"]
+
+
+@lru_cache(1)
+def _deletions(run: Run) -> pd.DataFrame:
+    return _acknowledged(run)[_acknowledged(run).kind == "delete"]
+
+
+def _count(run: Run, stamps: set[str]) -> int:
+    return int((_writes(run).write.isin(stamps) & (_writes(run).acknowledged_ns >= run.warmup_ns)).sum())
+
+
+def _is_before(run: Run, rows: pd.DataFrame, kind: str) -> pd.Series:
+    """For each row, whether its node has an event of this kind later."""
+    return rows.order < rows.node.map(_events(run, kind).groupby("node").order.max())
+
+
+@lru_cache(1)
+def _up_at_end(run: Run) -> list[int]:
+    last = _events(run, "start", "restart", "down").drop_duplicates("node", keep="last")
+    return sorted(last.node[last.kind != "down"].astype(int))
+
+
+def _are_all_up(run: Run) -> bool:
+    return len(_up_at_end(run)) == len(set(run["nodes"].node))
+
+
+@lru_cache(1)
+def _final(run: Run) -> pd.DataFrame:
+    """The documents and tombstones of the replicas that are up at the end."""
+    last = run["states"].drop_duplicates(["node", *DOCUMENT], keep="last")
+    return last[last.node.isin(_up_at_end(run)) & (last.state != "removed")]
+
+
+def _on_first_replica(run: Run, state: str) -> int | None:
+    final, up = _final(run), _up_at_end(run)
+    return int(((final.node == up[0]) & (final.state == state)).sum()) if up else None
+
+
+def _pairs(made: pd.DataFrame, states: pd.DataFrame, *also_on: str) -> list[Any]:
+    """Each write with each state of its document. Where both have a column, that of the state ends in `_there`."""
+    return _rows(made.merge(states, on=[*DOCUMENT, *also_on], suffixes=("", "_there")))
+
+
+@lru_cache(1)
+def _at_end(run: Run) -> list[Any]:
+    """Each write with the final state of its document on each replica that is up, even if there is none."""
+    arrivals, asked = run["arrivals"], run["writes"]
+    lacking = {(it.write, it.node) for it in _rows(arrivals[arrivals.at_ns.isna()])}
+    # A deletion without an answer may have any stamp, and "z" sorts after all of them.
+    deleted = asked[asked.kind == "delete"].astype({"write": object}).fillna({"write": "z"}).sort_values("write")
+    latest = {(it.collection, it.document): it.write for it in _rows(deleted)}
+    pairs = _writes(run).drop(columns="node").merge(pd.DataFrame({"node": _up_at_end(run)}), how="cross")
+    pairs["has_arrived"] = [(it.write, it.node) not in lacking for it in _rows(pairs)]
+    pairs["may_be_deleted"] = [latest.get((it.collection, it.document), "") >= it.epoch for it in _rows(pairs)]
+    return _rows(pairs.merge(_final(run), how="left", on=["node", *DOCUMENT], suffixes=("", "_there")))
+
+
+def _writer(stamp: str) -> str:
+    return stamp.partition("@")[2]
+
+
+def _covers(seen: str, write: str) -> bool:
+    """Whether a version vector includes a write. The life `ffffff` stands for all lives of its node."""
+    writers = (_writer(write), _writer(write).partition("/")[0] + "/ffffff")
+    return any(stamp >= write and _writer(stamp) in writers for stamp in seen.split())
+
+
+def _holders(stamps: str, paths: str) -> set[str]:
+    """The writes that hold these paths, or something above them."""
+    held = json.loads(stamps).items()
+    return {max((stamp for above, stamp in held if f"{path}/".startswith(f"{above}/")), default="") for path in json.loads(paths)}
+
+
+def _later(stamps: str, paths: str, write: str) -> set[str]:
+    return {stamp for stamp in _holders(stamps, paths) if stamp > write}
+
+
+def _winners(pair: Any) -> set[str]:
+    """The writes to which a write has lost paths in a state. A later epoch wins as a whole."""
+    return {pair.epoch_there} if pair.epoch_there > pair.epoch else _later(pair.stamps_there, pair.paths, pair.write)
+
+
+def _put(pair: Any) -> str:
+    return str(json.loads(pair.stamps_there).get("", ""))
+
+
+def _holds(pair: Any) -> bool:
+    """Whether a state has a write, or what replaced it."""
+    if pd.isna(pair.state):
+        return bool(pair.may_be_deleted)
+    if pair.epoch_there != pair.epoch:
+        return bool(pair.epoch_there > pair.epoch)
+    has_paths = pair.state == "deleted" or all(stamp >= pair.write for stamp in _holders(pair.stamps_there, pair.paths))
+    return _put(pair) >= pair.write or (_covers(pair.seen_there, pair.write) and has_paths)
+
+
+def _is_from_before(pair: Any) -> bool:
+    """Whether a state is one that a deletion should have removed. If updates win, that takes only what it had seen."""
+    is_removed = pair.epoch != NO_EPOCH or all(_covers(pair.seen, write) for write in pair.seen_there.split())
+    return bool(pair.state == "exists" and max(pair.epoch_there, _put(pair)) < pair.write and is_removed)
+
+
+@lru_cache(1)
+def _lost(run: Run) -> set[str]:
+    made, arrivals = _writes(run), run["arrivals"].dropna()
+    # A replica that stopped after an arrival may not have had the write on its disk.
+    safe = arrivals.write[~_is_before(run, arrivals, "down")]
+    is_excused = _is_before(run, made, "disk-replaced") & ~made.write.isin(safe)
+    return set(made.write[~is_excused]) - {it.write for it in _at_end(run) if _holds(it)}
+
+
+@lru_cache(1)
+def _buried(run: Run) -> set[str]:
+    later = ((it.write, winner) for it in _rows(_writes(run)) for winner in _later(it.stamps, it.paths, it.write))
+    return {write for write, winner in later if _writer(winner) != _writer(write)}
+
+
+@lru_cache(1)
+def _superseded(run: Run) -> set[str]:
+    """Judged at each arrival, and at the end if some replica still lacks the write."""
+    states, arrivals = run["states"], run["arrivals"]
+    history: dict[tuple[str, str], list[str]] = {}
+    for it in _rows(states[states.state != "removed"]):
+        history.setdefault((it.collection, it.document), []).append(it.seen)
+
+    def had_seen(winner: str, pair: Any) -> bool:
+        first = next(seen for seen in history[pair.collection, pair.document] if _covers(seen, winner))
+        return _covers(first, pair.write)
+
+    arrived = _writes(run).drop(columns="order").merge(arrivals[["write", "order"]].dropna())
+    spreading = _writes(run)[_writes(run).write.isin(arrivals.write[arrivals.at_ns.isna()])]
+    pairs = _pairs(arrived, states, "order") + _pairs(spreading, _final(run))
+    return {
+        it.write for it in pairs if _covers(it.seen_there, it.write) and not all(had_seen(winner, it) for winner in _winners(it))
+    }
+
+
+@lru_cache(1)
+def _agreement(run: Run) -> pd.DataFrame:
+    """After each change: whether all members are up and equal. While a node is left down, tombstones do not count."""
+    stores: dict[int, dict[tuple[str, str], Any]] = {node: {} for node in run["nodes"].node}
+    up: set[int] = set()
+    left: set[int] = set()
+    apply = {"start": up.add, "restart": up.add, "down": up.discard, "left": left.add, "joined": left.discard}
+    rows = _rows(pd.concat([run["events"], run["states"]]).sort_values("order", kind="stable"))
+    moments = []
+    for it, following in zip(rows, [*rows[1:], None], strict=True):
+        if it.kind in apply:
+            apply[it.kind](it.node)
+        elif pd.notna(it.state):
+            stores[it.node][it.collection, it.document] = it
+        if following is None or following.order != it.order:
+            members, counted = stores.keys() - left, ["exists"] if left else ["exists", "deleted"]
+            held = [{key: row.version for key, row in stores[node].items() if row.state in counted} for node in members]
+            moments.append((it.order, it.at_ns, members <= up and all(store == held[0] for store in held)))
+    return pd.DataFrame(moments, columns=["order", "at_ns", "agree"])
+
+
+def _until_agreement(run: Run, events: pd.DataFrame) -> pd.DataFrame:
+    """Each event with the next moment at which all replicas agree."""
+    agreed = _agreement(run)[_agreement(run).agree].add_suffix("_agreed")
+    return pd.merge_asof(events[["order", "at_ns"]], agreed, left_on="order", right_on="order_agreed", direction="forward")

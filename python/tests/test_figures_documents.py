@@ -1,0 +1,193 @@
+"""Figures of `documents` whose right values follow from theory or from a computation by hand."""
+
+import json
+import math
+import warnings
+from uuid import UUID
+
+import pytest
+import seedbed
+from recompute import definitions, difference, reported, run_with_tables
+
+PUTS = "puts = 1.0, updates = 0.0"
+DOCUMENT = {"collection": "documents", "id": list(UUID("00000000-0001-7000-8000-000000000000").bytes)}
+
+
+@pytest.fixture
+def figures(tmp_path_factory):
+    """Runs a scenario once, and returns its metrics. The raw tables must give the same."""
+
+    def run(scenario):
+        results, tables = run_with_tables(tmp_path_factory.mktemp("run"), f'protocol = "documents"\n{scenario}')
+        values = reported(results)
+        for metric, function in definitions("documents").items():
+            assert not difference(values.get(metric), function(tables)), metric
+        return values
+
+    return run
+
+
+def runs(folder, scenario, seeds):
+    folder.write("mine.toml", f'protocol = "documents"\n{scenario}')
+    with warnings.catch_warnings(action="ignore"):
+        return seedbed.run("mine.toml", seeds=seeds, jobs=1, report=False, progress=False).runs
+
+
+def command(at_ms, node, what):
+    return f"\n[[command]]\nat = '{at_ms}ms'\nto = {node}\nwhat = '{json.dumps(what)}'"
+
+
+def put(**fields):
+    return {"PutDocument": {**DOCUMENT, "document": json.dumps(fields, separators=(",", ":"))}}
+
+
+def update(**fields):
+    return {"UpdateDocument": {**DOCUMENT, "patch": json.dumps(fields, separators=(",", ":"))}}
+
+
+def test_each_pushed_write_takes_linger_and_latency(figures):
+    values = figures(f"""
+        cluster.nodes = 3
+        run.duration = "2s"
+        network.latency = "10ms"
+        params = {{ every = "24h", push = 2 }}
+        workload = {{ kind = "constant", start = "1s", every = "7ms", count = 9, to = "0", command = {{ {PUTS} }} }}
+    """)
+    for metric, count in [("visibility_ms", 18), ("spread_ms", 9), ("settle_ms", 9)]:
+        assert vars(values[metric]) == {"values": [15] * count, "censored": []}
+
+
+def test_a_write_waits_for_a_paused_replica_and_is_censored_for_a_crashed_one(figures):
+    scenario = """
+        cluster.nodes = 3
+        run.duration = "3s"
+        params.every = "24h"
+        fault = [{ kind = "pause", target = "1", at = "900ms", lasts = "600ms" }, { kind = "crash", target = "2", at = "900ms" }]
+    """
+    values = figures(scenario + command(1000, 0, put(a=1)))
+    assert vars(values["visibility_ms"]) == {"values": [500], "censored": [2000]}
+    assert vars(values["spread_ms"]) == {"values": [], "censored": [2000]}
+
+
+def test_without_pushes_a_write_waits_for_the_next_round_of_either_replica(folder):
+    scenario = f"""
+        cluster.nodes = 2
+        run.duration = "500s"
+        network.latency = "10us"
+        params.push = 0
+        workload = {{ kind = "poisson", every = "400ms", command = {{ {PUTS} }} }}
+    """
+    # The mean of the shorter of two residual times of pauses that are uniform from 0.5 to 1.5 s.
+    assert runs(folder, scenario, 1)["visibility_ms.mean"][0] == pytest.approx(1000 * 41 / 120, rel=0.07)
+
+
+@pytest.mark.parametrize("stop", ["10s", "20s"])
+def test_later_writes_hide_no_conflict(folder, stop):
+    scenario = f"""
+        cluster.nodes = 2
+        run.duration = "20s"
+        params = {{ preload = 100, every = "50ms", patience = "20ms" }}
+        workload = {{ kind = "poisson", every = "20ms", stop = "{stop}", command = {{ fields = 1, {PUTS} }} }}
+        fault = [{{ kind = "partition", sides = ["0"], at = "4s", lasts = "6s" }}]
+    """
+    # Each document gets Poisson(3) writes meanwhile. Half of those before the last are on the other side.
+    assert runs(folder, scenario, 6).superseded.mean() == pytest.approx(100 * (3 - 1 + math.exp(-3)) / 2, rel=0.1)
+
+
+def test_writes_on_destroyed_disks_count_even_if_clients_write_anew(figures):
+    values = figures(f"""
+        cluster.nodes = 2
+        run = {{ duration = "3s", heal = "1s" }}
+        workload = {{ kind = "constant", every = "100ms", stop = "3s", command = {{ documents = 2, {PUTS} }} }}
+        fault = [{{ kind = "crash", target = "all", disk = "everything", at = "1050ms", lasts = "10ms" }}]
+    """)
+    assert (values["destroyed"], values["lost"]) == (10, 0)
+
+
+def test_a_slow_clock_buries_only_writes_of_the_same_field(figures):
+    scenario = """
+        cluster.nodes = 2
+        run.duration = "2s"
+        params.flaw = "own-clock"
+        fault = [{ kind = "clock-jump", target = "1", by = "10s", at = "10ms" }]
+    """
+    commands = [(0, put(a=0, b=0)), (1, update(a=1)), (0, update(a=2)), (0, update(a=3)), (0, update(b=4))]
+    values = figures(scenario + "".join(command(500 + 100 * nth, *it) for nth, it in enumerate(commands)))
+    assert [values[metric] for metric in ("buried", "superseded", "outdated")] == [2, 0, 1]
+
+
+def test_an_overwritten_write_never_arrives(figures):
+    scenario = """
+        cluster.nodes = 2
+        run.duration = "9s"
+        params = { method = "overwrite", push = 0, preload = 2, every = "100ms" }
+        fault = [{ kind = "partition", sides = ["0"], at = "900ms", lasts = "200ms" }]
+    """
+    # Node 1 has the higher version after the partition, so `a` is lost.
+    commands = [(1000, 0, update(a=1)), (1001, 1, update(b=1)), (1002, 1, update(b=2)), (7000, 0, update(c=1))]
+    values = figures(scenario + "".join(command(*it) for it in commands))
+    assert (values["lost"], values["spread_ms"].censored) == (1, [8000])
+
+
+def test_each_kind_of_command_counts(figures):
+    batch = {"WriteDocuments": {"collection": "documents", "documents": [[None, '{"b":1}']] * 3}}
+    values = figures(
+        'cluster.nodes = 3\nrun.duration = "30s"\nnetwork.latency = "10ms"'
+        + command(1000, 0, {"WriteCopies": {"command": put(a=1), "copies": 3}})
+        # Its reply overtakes that of the put.
+        + command(1001, 0, update(a=2))
+        + command(2000, 1, batch)
+        + command(3000, 2, {"ReadCollection": {"collection": "documents"}})
+        + command(4000, 2, {"DeleteMatching": {"collection": "documents", "document": '{"b":1}'}})
+    )
+    expected = {"writes": 5, "reads": 4, "deletions": 3, "outdated": 4, "lost": 0, "buried": 0, "documents": 1, "tombstones": 0}
+    assert {metric: values[metric] for metric in expected} == expected
+    assert values["spread_ms"].values[0] == 10
+
+
+def test_an_absent_document_is_an_answer(figures):
+    values = figures(
+        'run.duration = "2s"\nworkload = { kind = "closed", clients = 1, think = "100ms", command.script = ["get", "update", "delete", "put"] }'
+    )
+    assert [values[metric] for metric in ("absent", "refused", "failed", "writes")] == [3, 0, 0, 1]
+
+
+def test_a_session_without_an_answer_has_found_no_difference(figures):
+    values = figures('cluster.nodes = 2\nrun.duration = "10s"\nnetwork.loss = 1.0')
+    assert values["given_up"] > 0
+    assert vars(values["sync_bytes"]) == {"values": [], "censored": []}
+
+
+def test_the_seed_draws_the_hashes_of_preloaded_documents(folder):
+    scenario = 'cluster.nodes = 2\nrun.duration = "2s"\nparams = { method = "riblt", preload = 100, differ = 30 }'
+    assert runs(folder, scenario, 6)["sync_bytes.max"].nunique() > 2
+
+
+@pytest.mark.parametrize("updates_win", ["false", "true"])
+def test_resurrections_need_a_deletion(folder, updates_win):
+    scenario = f"""
+        protocol = "documents"
+        strict = true
+        cluster.nodes = 2
+        run = {{ duration = "5s", heal = "10s", seeds = 1 }}
+        params = {{ tombstones = "ttl", ttl = "1s", updates_win = {updates_win} }}
+        fault = [{{ kind = "partition", sides = ["0"], at = "1s" }}]
+        check = [{{ check = "no-resurrection" }}]
+    """ + command(500, 0, put(a=1))
+    folder.write("mine.toml", scenario)
+    assert "no deletion was acknowledged" in folder.seedbed("run", "mine.toml", code=1)
+    folder.write("mine.toml", scenario + command(1500, 0, {"DeleteDocument": DOCUMENT}))
+    assert folder.run(code=1).runs.resurrected[0] == 1
+
+
+def test_unused_keys_warn_and_change_no_figure(folder):
+    plain = 'run.duration = "5s"\nparams.push = 0\nworkload = { kind = "poisson", every = "50ms", command.deletes = 0.2 }\n'
+    unused = {"overlay": '{ kind = "ring", degree = 2 }', "params.linger": '"1s"', "params.ttl": '"1ms"'}
+    unused |= {"params.break_ties": "false", "params.preload_bytes": "1", "params.recent": "true"}
+    before = (
+        runs(folder, plain + 'overlay = { kind = "ring", degree = 4 }', 1).select_dtypes("number").filter(regex="^(?!overlay)")
+    )
+    after = runs(folder, plain + "\n".join(f"{key} = {value}" for key, value in unused.items()), 1)
+    assert after[before.columns].equals(before)
+    printed = folder.seedbed("run", "mine.toml", "--seeds", 1)
+    assert [key for key in unused if key not in printed] == []

@@ -48,7 +48,7 @@ def test_a_dict_compares_classes_with_a_built_in_protocol(folder):
 def test_a_built_in_scenario_runs_by_its_name_and_shows_its_charts(folder):
     results = seedbed.run("quickstart", quick=True, set={"protocol": "raft", "title": "<b>1</b>"}, out="out")
     page = results._repr_html_()
-    assert results.charts and page.count("<img") == len(results.charts) and "<th>failover (ms)</th>" in page and "[" in page
+    assert results.charts and page.count("<img") == len(results.charts) and "<th>failover (s)</th>" in page and "[" in page
     assert "one-leader-per-term: held" in repr(results)
 
 

@@ -34,8 +34,12 @@ pub(crate) struct Headline<'e> {
 /// The metrics that a reader looks for first: those that the scenario shows or bounds, then others that vary.
 pub(crate) fn headlines<'e>(data: &Data<'e>, summary: &[Summary], medium: Medium) -> Vec<Headline<'e>> {
     let headline = |column: &'e Column| {
-        let has_many = summary.iter().any(|row| row.metric == column.name && row.samples > row.n);
-        let has_p95 = column.role == Role::Sample && (has_many || medium == Medium::Report);
+        // With one value in each of a few runs, it would be little more than the largest of them.
+        let is_telling = |row: &Summary| {
+            row.samples > row.n || row.quantile_intervals.is_some_and(|[_, p95]| p95.high.is_finite())
+        };
+        let has_p95 = column.role == Role::Sample
+            && summary.iter().any(|row| row.metric == column.name && is_telling(row));
         Headline { column, scale: scale_of(column, data, summary), has_p95 }
     };
     chosen(data, medium).into_iter().map(headline).collect()
@@ -130,7 +134,7 @@ fn others<'e>(data: &Data<'e>) -> impl Iterator<Item = &'e Column> {
     })
 }
 
-/// What a column has, over all runs.
+/// What a column has: over the points of a sweep, or over the runs of the only point.
 #[derive(PartialEq)]
 enum Content {
     /// No value, or only zeros.
@@ -145,14 +149,20 @@ fn content(data: &Data<'_>, column: &Column) -> Content {
     if data.censored(&column.name, &runs).1.is_any() {
         return Content::Varying;
     }
-    let mut values: Vec<Value> = match column.role {
-        Role::Text => runs.iter().map(|run| data.value(run, &column.name).clone()).collect(),
-        _ => data.means(&column.name, &runs).into_iter().map(|(_, mean)| Value::Number(mean)).collect(),
+    let values = |runs: &[&Run]| {
+        let mut values: Vec<Value> = match column.role {
+            Role::Text => runs.iter().map(|run| data.value(run, &column.name).clone()).collect(),
+            _ => data.means(&column.name, runs).into_iter().map(|(_, mean)| Value::Number(mean)).collect(),
+        };
+        values.retain(|value| *value != Value::Empty);
+        values
     };
-    values.dedup();
-    match values[..] {
-        [] | [Value::Empty | Value::Number(0.0)] => Content::Nothing,
-        [_] => Content::Constant,
-        _ => Content::Varying,
+    let all = values(&runs);
+    if all.iter().all(|value| *value == Value::Number(0.0)) {
+        return Content::Nothing;
     }
+    let points: Vec<Vec<Value>> = data.points().values().map(|runs| values(runs)).collect();
+    let has_equal_points = points.len() > 1 && points.iter().all(|point| *point == points[0]);
+    let has_equal_runs = all.len() == runs.len() && all.iter().all(|value| *value == all[0]);
+    if has_equal_points || has_equal_runs { Content::Constant } else { Content::Varying }
 }

@@ -39,7 +39,8 @@ pub(super) fn over_key(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let x = match positions {
         Some(values) => {
             let all = values.iter().copied().chain(points.clone().map(|point| point.0));
-            plot.x.axis(all, Zero::IfNear, label).at_levels(&values, &plot.x.seen())
+            let axis = plot.x.axis(all, Zero::IfNear, label).at_levels(&values, &plot.x.seen());
+            plot.with_written_ticks(axis, &levels, &values)
         }
         None => plot.banded(&levels),
     };

@@ -5,6 +5,9 @@ use crate::formula::Unit;
 use crate::scale::Scale;
 use std::cell::RefCell;
 
+/// The last tick of a linear axis may lie so far beyond the largest value: 10 000 for 8001.
+const HEADROOM: f64 = 1.25;
+
 /// The range of one axis.
 #[derive(Debug, Default)]
 pub(super) struct Range {
@@ -33,7 +36,11 @@ impl Range {
         let Limits { min, max } = self.limits;
         values.retain(|value| min.is_none_or(|min| min <= *value) && max.is_none_or(|max| *value <= max));
         values.extend(min.into_iter().chain(max));
-        if self.is_log { values } else { Vec::from_iter(values.into_iter().map(f64::abs).reduce(f64::max)) }
+        if self.is_log {
+            values
+        } else {
+            Vec::from_iter(values.into_iter().map(|value| value.abs() * HEADROOM).reduce(f64::max))
+        }
     }
 
     /// Gives its limits another unit.

@@ -1,5 +1,6 @@
 //! The units of a chart's axes, chosen by the values that it shows.
 
+use super::axis::Axis;
 use super::range::Range;
 use super::{Measure, Plot, TIME, spoken, with_unit};
 use crate::quantity::Quantity;
@@ -48,6 +49,18 @@ impl<'e> Plot<'_, 'e> {
             }
         }
         values
+    }
+
+    /// Writes the swept values at their ticks if one unit does not suit them all: `10KiB` instead of 0.009766 MiB.
+    pub(super) fn with_written_ticks(&self, mut axis: Axis, levels: &[&str], places: &[f64]) -> Axis {
+        let has_many_decimals = |place: &f64| ((place * 1e3).round() - place * 1e3).abs() > 1e-6;
+        let is_at_levels = axis.ticks.iter().map(|(place, _)| place).eq(places);
+        if is_at_levels && !self.key_scale.to.is_plain() && places.iter().any(has_many_decimals) {
+            axis.ticks =
+                places.iter().zip(levels).map(|(place, level)| (*place, (*level).to_owned())).collect();
+            axis.label = self.category_label();
+        }
+        axis
     }
 
     /// The x key's axis label and, where all values are numbers of one kind, their places in its unit.

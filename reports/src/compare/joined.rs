@@ -6,6 +6,7 @@ use crate::chart::with_unit;
 use crate::data::Data;
 use crate::figures::{plain, probability, ranged};
 use crate::rows::{Chart, ChartKind, Column, Role, Run, Sample};
+use crate::scale::split_unit;
 use std::collections::BTreeMap;
 
 /// So many charts are drawn; the rest is in the tables.
@@ -61,7 +62,7 @@ pub(super) fn join(
         let charts = data.iter().flat_map(|data| &data.experiment.charts);
         let mut of_values =
             charts.filter(|chart| matches!(chart.kind, ChartKind::Cdf | ChartKind::Histogram));
-        of_values.any(|chart| chart.y == metric && chart.log_x)
+        of_values.any(|chart| split_unit(&chart.y).0 == metric && chart.log_x)
     };
     joined.charts = drawn.iter().map(|row| chart(row, keys, is_log(&row.metric))).collect();
     joined

@@ -114,6 +114,9 @@ fn swept_values_stand_at_their_size() {
         let ratio = (places[2] - places[1]) / (places[1] - places[0]);
         assert!((ratio - 3.0).abs() < 0.01 && svg.contains(&format!(">limit ({unit})<")), "{ratio}: {svg}");
     }
+    let chart = Chart { log_x: true, ..line("repair_ms") };
+    let svg = draw(&repairs(["10KiB", "1MiB", "100MiB"]), &chart).unwrap().svg;
+    assert!(svg.contains(">10KiB<") && svg.contains(">limit<"), "{svg}");
 }
 
 #[test]
@@ -125,6 +128,8 @@ fn a_constant_column_needs_a_reason() {
     };
     let check = |about: &str| Check { name: "safe".into(), about: about.into(), holds: 6, violated: 0 };
     let mut experiment = repairs(RATES);
+    // The uploads differ between the seeds, but all rows would have the same figure.
+    experiment.runs.iter_mut().for_each(|run| run.values[1] = Value::Number(32.0 + run.seed as f64));
     experiment.checks = vec![check("no share has more views than allowed")];
     assert_eq!(header(&experiment), "limit runs repair (s) moved (GB)");
     experiment.checks = vec![check("lost == 0 in every run")];

@@ -24,7 +24,7 @@ from raw_run import Run, Samples
 DRAWS = range(*map(int, os.environ.get("RECOMPUTE_DRAWS", "0..40").split("..")))
 # The runner adds these to the metrics of each protocol, and `every_run.py` does not define them.
 OF_RUNNER = {"delivered", "dropped", "crashes", "halts", "records_lost", "joins", "leaves", "no_effect", "not_judged"}
-OF_RUNNER |= {"not_exercised", "also_violated", "judged_operations", "commands_by_workload"}
+OF_RUNNER |= {"not_exercised", "uncounted", "also_violated", "judged_operations", "commands_by_workload"}
 
 
 def definitions(name):

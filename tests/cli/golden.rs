@@ -31,13 +31,13 @@ const GOLDEN: [(&str, &[&str]); 12] = [
     (
         "scheduler",
         &[
-            "e8fe5788fda8b90f",
-            "9753c1067e20962f",
-            "2ae59684f6351461",
-            "ff555329cbeda699",
-            "cd76db1ec7d584f3",
-            "bb54c6bfbbbd1e59",
-            "5961ee62fe48c3cf",
+            "7becd567e14d3d07",
+            "989b9396ec7a01f1",
+            "c665ed04a19f2fe7",
+            "ffcb7b1f4f1cf564",
+            "22484fb3aa61b398",
+            "cd459be188463627",
+            "818a9e32492bfb73",
         ],
     ),
 ];

@@ -36,6 +36,8 @@ pub(super) fn figures(config: &Config, findings: &mut Findings) {
         rate(&group.conduct).map(|rate| rate * (*drawn as f64 / workers))
     });
     let Some(lying) = lying.sum::<Option<f64>>() else { return };
+    // An empty sum is -0.
+    let lying = lying.abs();
     match trust.validation {
         Validation::None => {
             findings.number("error_formula", lying);

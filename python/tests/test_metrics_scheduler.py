@@ -1,0 +1,306 @@
+"""The metrics of the scheduler, against `docs/metrics/scheduler.py` and against values computed by hand."""
+
+import subprocess
+import sys
+import warnings
+
+import pytest
+import seedbed
+from pytest import approx
+from recompute import DRAWS, compare, run_with_tables
+
+FILES = {
+    "graph.csv": "task,a,b,c\na,0,0.5,0.2\nb,0,0,0\nc,0,0,0\n",
+    "times.csv": "task,fast,slow\na,1,3\nb,4,2\nc,2,5\n",
+    "jobs.swf": "".join(f"{job} {job} 0 {2 + job % 5} {1 + job % 4}" + " -1" * 13 + "\n" for job in range(1, 12)),
+    "harsh.py": """
+from seedbed import policy
+
+class Harsh(policy.TrustPolicy):
+    def verdict(self, cx, task, votes):
+        return policy.Accept(votes.answers[0], 1.0) if votes.answers else policy.Need(1)
+
+    def settle(self, cx, *judged):
+        return "blacklist" if cx.dice.chance(0.2) else None
+""",
+}
+
+
+def draw(dice):
+    choice = dice.choice
+    hubs = choice([1, 1, 1, 1, 3])
+    nodes = hubs + dice.randint(2, 7)
+
+    def sometimes(chance, text):
+        return text if dice.random() < chance else ""
+
+    def fault(kind, target):
+        lasts = sometimes(0.8, f', lasts = "{dice.randint(500, 15_000)}ms"')
+        return f'{{ kind = "{kind}", target = "{target}", at = "{dice.randint(3_000_000, 30_000_000)}us"{lasts} }}'
+
+    faults = [fault(choice(["crash", "crash", "pause"]), dice.randrange(hubs, nodes)) for _ in range(choice([0, 0, 2, 4]))]
+    faults += [fault(choice(["crash", "crash", "pause"]), "hub") for _ in range(choice([0, 0, 1]))]
+    kinds = [f"{{ cores = {choice([1, 2])}, cores_to = {choice([2, 4])}, speed = {choice([0.5, 1.0, 4.0])} }}" for _ in range(2)]
+    saboteur = f'{{ kind = "{choice(["independent", "colluding", "whitewashing", "lazy", "slow"])}", share = 0.4 }}'
+    shapes = [
+        "tasks = 1",
+        "tasks = 4",
+        'jobs = "jobs.swf"',
+        'workflow = { shape = "fork-join", width = 3, data = "10MB" }',
+        'workflow = { shape = "layers", layers = 2, width = 2 }',
+        'workflow = { shape = "file", file = "graph.csv", times = "times.csv" }',
+    ]
+    return f"""
+protocol = "scheduler"
+run = {{ duration = "{choice([35, 90])}s", warmup = "{choice([0, 0, 4, 15])}s" }}
+cluster = {{ nodes = {nodes}, start = {{ distribution = "uniform", to = "2s" }} }}
+network = {{ latency = {{ distribution = "uniform", from = "1ms", to = "200ms" }}, loss = {choice([0.0, 0.0, 0.1])} }}
+{sometimes(0.3, 'disk.sync = "150ms"')}
+fault = [{", ".join(faults)}]
+{sometimes(0.3, '''command = [{ at = "7s", to = 0, what = { Cancel = { user = 0, task = 0 } } }]''')}
+{sometimes(0.06, 'policy.trust = "harsh.py:Harsh"')}
+
+[params]
+replicas = {hubs}
+log = {{ heartbeat = "500ms", timeout_min = "1500ms", timeout_max = "3s" }}
+{sometimes(0.2, "hubs_compute = true")}
+{sometimes(0.3 * (hubs == 1), "durable = false")}
+{sometimes(0.5, f"saboteur = [{saboteur}]")}
+anonymous = true
+validation = "{choice(["none", "none", "quorum", "m-first", "credibility", "credibility"])}"
+spot_checks = 0.4
+node = "{choice(["least-loaded", "best-fit", "random"])}"
+dag = "{choice(["none", "heft"])}"
+heartbeat = "2s"
+silence = "7s"
+lease = "10s"
+patience = "10s"
+worker = [{", ".join(kinds)}]
+
+[workload]
+kind = "poisson"
+every = "2s"
+start = "3s"
+count = {dice.randint(3, 10)}
+
+[workload.command]
+{choice(shapes)}
+work = {{ distribution = "exponential", mean = "{choice([1, 3, 12])}s" }}
+cores_to = {choice([1, 2])}
+users = {choice([1, 3])}
+retries = {choice([0, 2])}
+{sometimes(0.7, f'deadline = "{choice([4, 40])}s"')}
+"""
+
+
+def tasks_are_conserved(run, row):
+    tasks = run["tasks"]
+    carried_over = (tasks.submitted_ns < run.warmup_ns) & ~((tasks.ended_ns < run.warmup_ns) & (tasks.outcome != "forgotten"))
+    assert row.submitted + carried_over.sum() == row.validated + row.failed_tasks + row.cancelled + row.open
+    assert tasks.task.is_unique
+
+
+def shares_are_shares(run, row):
+    assert row[["utilisation", "wasted", "error_rate"]].dropna().between(0, 1 + 1e-9).all()
+
+
+def test_all_metrics_follow_from_the_raw_tables(tmp_path):
+    for number in DRAWS:
+        (tmp_path / str(number)).mkdir()
+        for name, text in FILES.items():
+            (tmp_path / str(number) / name).write_text(text)
+    by_hand = dict.fromkeys(["jobs_formula", "error_formula"], test_formulas_take_the_share_of_whole_workers)
+    compare(tmp_path, "scheduler", draw, by_hand, [tasks_are_conserved, shares_are_shares])
+
+
+# Ten tasks of 2 s, at 10 s, 20 s, ... 100 s, on four workers.
+PLAIN = """
+protocol = "scheduler"
+run = { duration = "200s", seeds = 1 }
+cluster.nodes = 5
+network.latency = "1us"
+params.validation = "none"
+workload = { kind = "constant", every = "10s", count = 10, command.work = "2s" }
+"""
+
+
+@pytest.fixture
+def run_plain(tmp_path_factory):
+    """Runs `PLAIN` with other values, whose keys have `__` for a dot."""
+
+    def run(**sets):
+        folder = tmp_path_factory.mktemp("plain")
+        (folder / "plain.toml").write_text(PLAIN)
+        sets = {key.replace("__", "."): value for key, value in sets.items()}
+        with warnings.catch_warnings(action="ignore"):
+            return seedbed.run(folder / "plain.toml", set=sets, jobs=1, out=folder / "out", report=False, progress=False)
+
+    return run
+
+
+@pytest.fixture
+def figures(run_plain):
+    return lambda **sets: run_plain(**sets).runs.iloc[0]
+
+
+def test_utilisation_counts_all_live_workers(figures):
+    for policy in ["least-loaded", "round-robin"]:
+        assert figures(params__node=policy).utilisation == approx(20 / 800)
+    assert figures(cluster__nodes=9).utilisation == approx(20 / 1600)
+    assert figures(params__hubs_compute=True).utilisation == approx(20 / 1000)
+    assert figures(run__warmup="55s").utilisation == approx(10 / (4 * 145))
+    for kind in ["pause", "crash"]:
+        assert figures(fault=[{"kind": kind, "target": "4", "at": "150s"}]).utilisation == approx(20 / 750)
+
+
+def test_busy_time_is_work_over_speed(tmp_path):
+    unequal = PLAIN.replace("command.work", "command.tasks = 9, command.cores_to = 2, command.work")
+    results, run = run_with_tables(tmp_path, unequal + "params.worker = [{ cores = 2, speed = 0.5 }, { cores = 4, speed = 4.0 }]")
+    copies = run["attempts"][["task", "node"]].merge(run["tasks"]).merge(run["nodes"][["node", "speed"]].drop_duplicates())
+    assert len(copies) == 90
+    assert results.runs.utilisation[0] * 12 * 200 == approx((copies.cores * copies.work_ns / copies.speed).sum() / 1e9)
+
+
+@pytest.mark.parametrize("speed", [0.5, 4.0])
+def test_work_and_speed_cancel_out(figures, speed):
+    for validation, wasted in [("none", 0), ("districloud", 2 / 3)]:
+        row = figures(params__worker=[{"speed": speed}], workload__command__work=f"{2 * speed}s", params__validation=validation)
+        assert (row.wasted, row["response_s.mean"]) == approx((wasted, 2), abs=1e-4)
+
+
+def test_a_task_that_fails_before_its_deadline_is_late(figures):
+    liars = [{"kind": "independent", "share": 1.0}]
+    row = figures(params__validation="quorum", params__saboteur=liars, workload__command__deadline="1h")
+    assert (row.failed_tasks, row.late, row.wasted) == (10, 10, 1)
+
+
+def test_counts_outlast_the_hub(figures):
+    crash = {"kind": "crash", "target": "0", "at": "51s"}
+    counts = ["submitted", "validated", "open"]
+    assert list(figures(fault=[crash])[counts]) == [5, 4, 1]
+    assert list(figures(fault=[crash | {"lasts": "2s"}], params__durable=False)[counts]) == [10, 9, 1]
+    assert list(figures(fault=[crash | {"lasts": "2s"}], run__warmup="52s")[counts]) == [5, 6, 0]
+
+
+def test_a_workflow_is_compared_with_the_true_speed(figures):
+    row = figures(workload__command__workflow={"shape": "chain", "length": 2}, cpu__speed=2.0)
+    assert list(row[["slr.mean", "speedup.mean", "efficiency.mean"]]) == approx([1, 1, 1 / 4], abs=1e-4)
+
+
+def test_formulas_take_the_share_of_whole_workers(figures):
+    # One of four lies. Two of three answers are wrong with 3p^2 - 2p^3, and the first two differ with 2p(1 - p).
+    row = figures(params__validation="m-first", params__saboteur=[{"kind": "colluding", "share": 0.3}])
+    assert (row.error_formula, row.jobs_formula) == approx((5 / 32, 2 + 3 / 8))
+
+
+def test_the_seed_draws_the_saboteurs(run_plain):
+    # One worker gets all tasks, and is the saboteur in a quarter of the runs. The tolerance is three standard errors.
+    liars = [{"kind": "colluding", "share": 0.25}]
+    runs = run_plain(params__saboteur=liars, run__seeds=100, run__duration="15s").runs
+    assert runs.error_rate.mean() == approx(0.25, abs=0.13)
+
+
+@pytest.mark.parametrize("hubs", [1, 3])
+def test_submissions_reach_a_hub(run_plain, hubs):
+    results = run_plain(params__replicas=hubs, workload__every="1s", run__duration="20s", strict=True)
+    assert list(results.runs.iloc[0][["failed", "validated"]]) == [0, 10]
+    assert not results.warnings
+
+
+@pytest.mark.parametrize(
+    ("sets", "warning"),
+    [
+        ({"cpu__cores": 8}, "`cpu.cores` gives a worker no more tasks"),
+        ({"cpu__speed": 2.0, "params__worker": [{"cores": 4}]}, "share one core"),
+        ({"cpu__speed": 2.0, "params__worker": [{"speed": 4.0}]}, "replaces the speed"),
+        ({"params__saboteur": [{"kind": "colluding", "share": 0.1}]}, "selects no worker"),
+        ({"workload__to": "1", "check": [{"eventually": "all-validated"}], "run__heal": "1s"}, "all-validated"),
+    ],
+)
+def test_what_has_no_effect_gives_a_warning(run_plain, sets, warning):
+    assert warning in str(run_plain(**sets).warnings)
+
+
+OTHER_VALUES = {"overlap": 2, "matches": 3, "quorum": 3, "quota": 1, "threshold": 0.9, "confidence": 0.6, "prior": 0.5}
+OTHER_VALUES |= {
+    "spot_checks": 0.8,
+    "blacklist": False,
+    "weight": 2.0,
+    "audits": 0.9,
+    "memory": 0.1,
+    "absolute": 9,
+    "relative": 0.5,
+}
+OTHER_VALUES |= {
+    "aging": "1s",
+    "active": 1,
+    "choices": 1,
+    "plan_times": 1,
+    "phi": 1,
+    "window": 2,
+    "deviation": "9s",
+    "pause": "9s",
+}
+READ_BY = {
+    "none": [],
+    "districloud": ["overlap", "threshold"],
+    "m-first": ["matches"],
+    "quorum": ["overlap"],
+    "boinc-adaptive": ["quorum", "quota"],
+    "credibility": ["confidence", "prior", "spot_checks", "blacklist"],
+    "beta-reputation": ["threshold", "weight", "audits", "memory"],
+}
+
+
+@pytest.mark.parametrize("validation", READ_BY)
+def test_unused_keys_are_named_and_change_no_figure(run_plain, validation):
+    used = {f"params__{key}": OTHER_VALUES[key] for key in READ_BY[validation]}
+    unused = {f"params__{key}": value for key, value in OTHER_VALUES.items() if key not in READ_BY[validation]}
+    unused["params__anonymous"] = True
+    busy = {
+        "params__validation": validation,
+        "params__saboteur": [{"kind": "colluding", "share": 0.25, "rate": 0.5}],
+        "workload__command__tasks": 5,
+        "fault": [{"kind": "crash", "target": "1", "at": "51s"}],
+    }
+    before, after = run_plain(**busy, **used), run_plain(**busy, **used, **unused)
+    assert after.runs.drop(columns="digest").equals(before.runs.drop(columns="digest"))
+    assert {key for key in used | unused if f"`{key.replace('__', '.')}`" in str(after.warnings)} == set(unused)
+
+
+def test_the_validation_of_a_task_uses_the_keys_of_the_hub(run_plain):
+    results = run_plain(workload__command__validation="m-first", params__matches=3)
+    assert results.runs.jobs_per_task[0] == 3
+    assert results.runs.jobs_formula.isna().all()
+    assert not results.warnings
+
+
+def test_servers_of_functions_keep_their_counts_through_crashes(tmp_path):
+    scenario = """
+        protocol = "functions"
+        run = { duration = "15s", warmup = "3500ms" }
+        cluster.nodes = 3
+        params.workers = 1
+        workload = { kind = "constant", every = "1s", count = 10, to = "1" }
+        fault = [{ kind = "crash", target = "0", at = "12s", lasts = "1s" }]
+    """
+    results, _ = run_with_tables(tmp_path, scenario)
+    assert list(results.runs.iloc[0][["server_completed.n", "server_completed.max"]]) == [1, 7]
+
+
+def printed(folder, *arguments):
+    return subprocess.run(
+        [sys.executable, "-m", "seedbed", *arguments], cwd=folder, capture_output=True, text=True, check=True
+    ).stdout
+
+
+def test_the_terminal_names_the_default_validation(tmp_path):
+    (tmp_path / "default.toml").write_text(PLAIN.replace('params.validation = "none"', ""))
+    command = ["run", "default.toml", "--no-report"]
+    assert 'note: the default `validation = "credibility"`' in printed(tmp_path, *command)
+    assert "note:" not in printed(tmp_path, *command, "--set", "policy.trust=credibility")
+
+
+def test_the_listing_shows_nested_keys(tmp_path):
+    listing = printed(tmp_path, "list", "scheduler")
+    assert all(f"  {key} " in listing for key in ['kind = "on-off"', "lies", "share", 'shape = "chain"'])

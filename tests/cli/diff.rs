@@ -13,7 +13,9 @@ fn two_runs_of_a_scenario_are_compared_point_by_point() {
     let told = fixture.seedbed(["diff", "a", "b", "--out", "d"]);
     assert_eq!(told.code, 0, "{}", told.err);
     assert!(
-        told.out.starts_with("A  a: 12 runs; checks: 5 held\nB  b: 15 runs; checks: 5 held\n"),
+        told.out.starts_with(
+            "A  a: 12 runs; checks: 4 held, 1 not exercised\nB  b: 15 runs; checks: 4 held, 1 not exercised\n"
+        ),
         "{}",
         told.out
     );

@@ -8,6 +8,8 @@ use crate::{CheckRole, CheckVerdict, Experiment, Role, Run, Value, Verdicts, Vio
 const VIOLATIONS_MAX: usize = 3;
 /// Up to so many named checks that came out as they should have a line each.
 const OWN_LINES_MAX: usize = 4;
+/// Up to so many checks that were not exercised are listed. The page lists all.
+const NAMES_MAX: usize = 5;
 
 /// The named checks, the other safety checks, and how many came to each result.
 pub(crate) fn lines(experiment: &Experiment, verdicts: &Verdicts) -> String {
@@ -34,7 +36,10 @@ pub(crate) fn lines(experiment: &Experiment, verdicts: &Verdicts) -> String {
     if held > 0 {
         text += &format!("✓  {}\n", safety_checks_held(held, !asked.is_empty()));
     }
-    text += &shared_line("–  not exercised", &names(&routine, CheckResult::NotExercised));
+    text += &match names(&routine, CheckResult::NotExercised) {
+        many if many.len() > NAMES_MAX => format!("–  {} not exercised\n", many.len()),
+        few => shared_line("–  not exercised", &few),
+    };
     if !asked.is_empty() {
         text += &format!("\n{}\n", broken::results(&experiment.checks, verdicts));
     }

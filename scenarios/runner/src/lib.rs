@@ -44,7 +44,7 @@ pub mod __private {
     pub use crate::execution::raw::folder::{RawFolder, Written};
     pub use crate::hunt::failure::AFTER_REFUSAL;
     pub use crate::hunt::search::doubtful_run;
-    pub use crate::hunt::tally::checks_without_cases;
+    pub use crate::hunt::tally::{checks_without_cases, warning_lines};
 }
 
 #[cfg(test)]

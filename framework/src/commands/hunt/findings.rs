@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
-use seedbed_runner::__private::checks_without_cases;
+use seedbed_runner::__private::{checks_without_cases, warning_lines};
 use seedbed_runner::hunt::{Failure, Finding, Shrunk, Tally, Target};
 use seedbed_runner::signals::Signals;
 
@@ -166,7 +166,7 @@ impl<'a> Folder<'a> {
         interrupt: &Interrupt,
     ) -> anyhow::Result<Ending> {
         let runs = tally.runs();
-        tally.warnings().for_each(|warning| eprintln!("warning: {warning}"));
+        warning_lines(tally).iter().for_each(|line| eprintln!("{line}"));
         let gaps = tally.gaps(self.target);
         gaps.iter().try_for_each(|gap| print(&format!("\u{2013} {gap}\n")))?;
         gaps.iter().try_for_each(|gap| record::gap(gap))?;

@@ -28,6 +28,9 @@ pub(crate) struct Remarks {
     /// Those warnings that come from [`warn_of_omission`].
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) omissions: BTreeSet<String>,
+    /// Those that come from [`warn_of_results`].
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) of_results: BTreeSet<String>,
 }
 
 /// Why a check without a violation has not held in a run.
@@ -93,6 +96,14 @@ pub(crate) fn add_warning(findings: &mut Findings, text: String) {
 pub fn warn_of_omission(findings: &mut Findings, text: String) {
     Remarks::change(findings, |remarks| {
         remarks.omissions.insert(text.clone());
+    });
+    add_warning(findings, text);
+}
+
+/// Warns the reader of a run's results. A hunt has no such reader, so there it is only a note, unless all runs give it.
+pub(crate) fn warn_of_results(findings: &mut Findings, text: String) {
+    Remarks::change(findings, |remarks| {
+        remarks.of_results.insert(text.clone());
     });
     add_warning(findings, text);
 }

@@ -21,7 +21,7 @@ use super::raw::run_tables::RunTables;
 use super::raw::{OnlyInOriginal, ProtocolTables};
 use super::request_log::RequestLog;
 use crate::common::monitor::{Monitor, RequestDetail};
-use crate::common::remarks::add_warning;
+use crate::common::remarks::{add_warning, warn_of_results};
 use crate::common::run_failure::RunFailure;
 use crate::plan::metrics::{EVERY_RUN, open_commands};
 use crate::workload::agenda::FIRST_ID;
@@ -164,10 +164,12 @@ impl<P: Subject> Observer<P> {
             ..
         } = self;
         request_log.finish(end, &mut findings);
+        // With a custom policy, the probe also warns of mistakes in the user's code.
+        let warn = if policies.is_some() { add_warning } else { warn_of_results };
         if let Some(policies) = policies {
             policies.finish(&mut findings);
         }
-        probe.own.warnings().into_iter().for_each(|warning| add_warning(&mut findings, warning));
+        probe.own.warnings().into_iter().for_each(|warning| warn(&mut findings, warning));
         findings.censor_open_durations(end);
         // What every run counts is declared by no protocol.
         let declared = findings.declared.take();

@@ -65,6 +65,8 @@ pub(crate) struct Reach {
     /// When its servers have first shown that they work.
     pub(super) ready_at: Option<Duration>,
     warnings: BTreeSet<String>,
+    /// Those of them that concern the results of the run.
+    of_results: BTreeSet<String>,
     /// Further warnings, which count only if all runs give them.
     omissions: BTreeSet<String>,
 }
@@ -99,7 +101,7 @@ impl Reach {
         if let Some(undecided) = undecided {
             gaps.unjudged.entry(LINEARIZABLE.name.into()).or_insert(undecided.message);
         }
-        let Remarks { warnings, omissions, .. } = Remarks::of(&outcome.findings);
+        let Remarks { warnings, omissions, of_results, .. } = Remarks::of(&outcome.findings);
         Self {
             struck: kinds.into_iter().map(bit).sum(),
             has_used_disk: details.has_used_disk,
@@ -107,6 +109,7 @@ impl Reach {
             end: Some(outcome.end),
             ready_at: outcome.findings.numbers.get(READY_METRIC).map(|ms| Duration::from_millis(*ms as u64)),
             warnings: &warnings - &omissions,
+            of_results,
             omissions,
         }
     }
@@ -198,6 +201,8 @@ pub struct Tally {
     /// The runs that have no verdict at all.
     without_verdict: Option<Unjudged>,
     warnings: BTreeSet<String>,
+    /// For those that concern the results of a run, how many runs have given them.
+    of_results: BTreeMap<String, u64>,
     /// Those that all runs so far have in common.
     omissions: BTreeSet<String>,
 }
@@ -216,6 +221,16 @@ impl Unjudged {
         }
         self.runs += 1;
     }
+}
+
+/// A line for each warning of the runs. One about the results of only some runs becomes a note.
+#[must_use]
+pub fn warning_lines(tally: &Tally) -> Vec<String> {
+    let line = |text| match tally.of_results.get(text) {
+        Some(runs) if *runs < tally.runs => format!("note: in {runs} of {} runs, {text}", tally.runs),
+        _ => format!("warning: {text}"),
+    };
+    tally.warnings().map(line).collect()
 }
 
 /// Lines that name the checks without a case in any run. Unlike [`Tally::gaps`], they are no reason to act.
@@ -237,6 +252,9 @@ impl Tally {
         self.omissions =
             if self.runs == 1 { reach.omissions.clone() } else { &self.omissions & &reach.omissions };
         self.warnings.extend(reach.warnings.iter().take(WARNINGS_MAX - self.warnings.len()).cloned());
+        for text in reach.of_results.intersection(&self.warnings) {
+            *self.of_results.entry(text.clone()).or_default() += 1;
+        }
         self.has_used_disk |= reach.has_used_disk;
         for kind in FaultKind::ALL.iter().filter(|kind| reach.struck & bit(**kind) != 0) {
             *self.struck.entry(*kind).or_default() += 1;

@@ -24,7 +24,7 @@ const GOLDEN: [(&str, &[&str]); 12] = [
     ("distri", &["7f713a26c6c614e1", "85164a509eb74491", "f9a7243843ee9c6b", "7faf1ac9be83b92e"]),
     (
         "districloud",
-        &["de1e6340f159a1db", "afe5f7d668682251", "59f98df58ca45deb", "e222ead04b7ffbc4", "e0b8de96530066f6"],
+        &["a664e7223c976675", "ea6104e5dd025977", "6a4915e304b5bb24", "32a538b506804c2f", "f1121bd18dced8d5"],
     ),
     ("kv", &["d06eff196044ae76", "49251fced60e6055"]),
     ("hubs", &["1447992efb8e832d", "81b30f1aaf433302"]),

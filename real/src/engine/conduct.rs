@@ -318,9 +318,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
         {
             let (life, handle, news): (_, _, Sender<NodeEvent>) = (*life, handle.clone(), lives.news.clone());
             let takes_all_replies = self.observer.is_of_client_with_memory(id);
-            if takes_all_replies {
-                self.streams.sent(node, fingerprint(&command), id);
-            }
+            self.streams.sent(node, fingerprint(&command), id);
             let _inside = lives.runtime.enter();
             task::spawn(async move {
                 // Without an answer its client times out.

@@ -1,14 +1,15 @@
 //! The numbers of commands in a real run.
 //!
 //! A host numbers its commands by itself, and hands only the first reply to whoever has asked. A stateful client takes any
-//! number of replies, so it gets those that the run observes. This file tells whose they are.
+//! number of replies, so it gets those that the run observes. This file tells whose they are. Probes, too, know a
+//! command by its client's number, as they do in the simulator.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
 use seedbed_contract::{CommandId, NodeId};
 
-/// The commands of stateful clients.
+/// The commands of all clients.
 #[derive(Default)]
 pub(super) struct Streams {
     /// Those that their nodes have not taken yet, by the node and the fingerprint of the command.

@@ -9,7 +9,7 @@ use super::recorder::Recorder;
 use crate::plan::Plan;
 use crate::scenario::{CommandSpec, DrawSpec, NodeDice, Script};
 
-/// The ids of these commands begin above those of all workloads.
+/// The ids of these commands begin above those of all workloads. The probes of file stores tell them apart by this number.
 pub(crate) const FIRST_ID: u64 = 1 << 52;
 
 #[derive(Clone)]

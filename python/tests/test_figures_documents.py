@@ -147,7 +147,8 @@ def test_each_kind_of_command_counts(figures):
 
 def test_an_absent_document_is_an_answer(figures):
     values = figures(
-        'run.duration = "2s"\nworkload = { kind = "closed", clients = 1, think = "100ms", command.script = ["get", "update", "delete", "put"] }'
+        'run.duration = "2s"\n'
+        'workload = { kind = "closed", clients = 1, think = "100ms", command.script = ["get", "update", "delete", "put"] }'
     )
     assert [values[metric] for metric in ("absent", "refused", "failed", "writes")] == [3, 0, 0, 1]
 

@@ -34,6 +34,7 @@ def draw(random):
         kinds.append('kind = "partition", sides = ["1"]')
     faults = [f'{{ {kind}, at = "{random.randrange(1800)}ms", lasts = "{random.randrange(50, 1500)}ms" }}' for kind in kinds]
     heals = loses_disks or random.random() < 0.7
+    deletes = choose([0.0, 0.15, 0.15])
     return f"""
         protocol = "documents"
         cluster.nodes = {random.randint(2, 4)}
@@ -60,7 +61,7 @@ def draw(random):
         stop = "{choose([2, 2, 4]) if heals else 2}s"
         timeout = "300ms"
         to = "{choose(["random(1)", "random(1)", "0"])}"
-        command = {{ documents = {choose([2, 10])}, fields = 2, puts = 0.25, updates = 0.4, deletes = {choose([0.0, 0.15, 0.15])} }}
+        command = {{ documents = {choose([2, 10])}, fields = 2, puts = 0.25, updates = 0.4, deletes = {deletes} }}
 
         [[workload]]
         kind = "closed"
@@ -91,7 +92,11 @@ def test_writes_beyond_the_limit_are_unchecked(tmp_path):
         protocol = "documents"
         cluster.nodes = 1
         run.duration = "3s"
-        workload = { kind = "constant", every = "10us", count = 200003, command = { documents = 1, fields = 1, puts = 1.0, updates = 0.0 } }
+        [workload]
+        kind = "constant"
+        every = "10us"
+        count = 200003
+        command = { documents = 1, fields = 1, puts = 1.0, updates = 0.0 }
     """)
     with pytest.warns(UserWarning, match="too many writes"):
         [row] = seedbed.run(scenario, seeds=1, jobs=1, out=tmp_path / "out", report=False, progress=False).rows("runs")

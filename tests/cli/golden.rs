@@ -17,7 +17,7 @@ const GOLDEN: [(&str, &[&str]); 12] = [
     ("cloud", &["73bd13e156310866", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
     ("raft", &["acfbcaa9799540c8", "3df7b249134af6bd"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "eab2fdd2847bb395", "f7932848f6abc997"]),
-    ("documents", &["9058e2165d6326ea", "e8a08e8b8adfe3ed", "89ca12e3ac5696b2", "2119f59d1aaa450e"]),
+    ("documents", &["b877af330c51e395", "b053b08c7956b5f7", "56433a1e9030ef8b", "a533d903c5774b74"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
     ("network", &["25499dc0b63022b1", "5f7e988a0add0dc1"]),
     ("clocks", &["bd405219f00c50e8", "9838a0c9154a725b"]),

@@ -65,6 +65,11 @@ def reported(results):
     return values
 
 
+def lower_bound(results, metric):
+    """A censored number may have an empty cell in `runs.csv`."""
+    return next((float(row["value"]) for row in results.rows("samples") if row["metric"] == metric), None)
+
+
 def is_close(one, other):
     return math.isclose(one, other, rel_tol=1e-6, abs_tol=2e-6)
 
@@ -106,7 +111,11 @@ def compare(folder, core, draw, by_hand=None, laws=()):
         try:
             for metric, value in reported(results).items():
                 seen[metric].add(repr(vars(value) if isinstance(value, Samples) else value))
-                if metric in functions and (how := difference(value, functions[metric](run))):
+                if metric not in functions:
+                    continue
+                theirs = functions[metric](run)
+                ours = lower_bound(results, metric) if value is None and not pd.isna(theirs) else value
+                if how := difference(ours, theirs):
                     wrong.append(f"draw {number}, {metric}: {how}")
             for law in laws:
                 law(run, results.runs.iloc[0])

@@ -507,6 +507,10 @@ impl<P: Elector> ElectionProbe<P> {
         {
             findings.span(node, watched.state, watched.since, view.now());
             (watched.state, watched.since) = (state, view.now());
+            // A node may campaign and win in one step. It then leads at its first notice, and must not pass for an earlier leader.
+            if state == LEADER {
+                self.election.end(&(), view.now(), findings);
+            }
         }
         self.find_leader(view, findings);
     }

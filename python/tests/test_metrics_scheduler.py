@@ -174,6 +174,17 @@ def test_a_task_that_fails_before_its_deadline_is_late(figures):
     assert (row.failed_tasks, row.late, row.wasted) == (10, 10, 1)
 
 
+@pytest.mark.parametrize("paused", [1, 2])
+def test_a_job_frees_its_further_workers_when_the_hub_gives_it_up(tmp_path, paused):
+    # The first job spans both workers. The second one gets the worker that is left.
+    (tmp_path / "jobs.swf").write_text("".join(job + " -1" * 13 + "\n" for job in ["1 0 0 500 2", "2 1 0 500 1"]))
+    scenario = PLAIN.replace('command.work = "2s"', 'command.jobs = "jobs.swf"').replace("nodes = 5", "nodes = 3")
+    scenario += f'params.queue = "first-fit"\nfault = [{{ kind = "pause", target = "{paused}", at = "15s" }}]'
+    results, _ = run_with_tables(tmp_path, scenario)
+    assert not results.rows("violations")
+    assert results.runs.utilisation[0] == approx((190 + 5) / (200 + 15))
+
+
 def test_counts_outlast_the_hub(figures):
     crash = {"kind": "crash", "target": "0", "at": "51s"}
     counts = ["submitted", "validated", "open"]

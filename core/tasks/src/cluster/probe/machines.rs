@@ -43,8 +43,8 @@ struct RunningCopy {
     /// The same moment, by the clock that stands still while the worker is paused.
     from_unpaused: Time,
     lanes: Vec<u32>,
-    /// Whether the copy is computed on another node, for which this one keeps cores free.
-    is_elsewhere: bool,
+    /// If that is another node, this one only keeps cores free.
+    computed_on: NodeId,
 }
 
 /// What a copy has cost, on all its workers.
@@ -137,7 +137,7 @@ impl Machines {
             from: now,
             from_unpaused: self.utilisation.of(node).clock(now),
             lanes: self.lanes.take(node, order.cores),
-            is_elsewhere: node != computed_on,
+            computed_on,
             order,
         };
         self.running.insert((node, copy), running);
@@ -193,11 +193,15 @@ impl Machines {
         lost
     }
 
-    /// Frees the cores that a node keeps for copies of other nodes, because the hub has removed it.
+    /// The hub has removed a node. It so frees the further cores of each copy in which the node takes part.
     pub(super) fn removed(&mut self, node: NodeId, now: Time, findings: &mut Findings) -> Vec<CpuTime> {
-        let kept = self.copies_on(node).filter(|(_, running)| running.is_elsewhere);
-        let kept: Vec<CopyId> = kept.map(|(copy, _)| copy).collect();
-        kept.into_iter().filter_map(|copy| self.ended(node, copy, None, now, findings)).collect()
+        let mut parts = Vec::new();
+        for (copy, running) in self.copies_on(node) {
+            if let Some(computing) = self.running.get(&(running.computed_on, copy)) {
+                parts.extend(computing.order.further.iter().map(|(who, _)| (hub_node::node(*who), copy)));
+            }
+        }
+        parts.into_iter().filter_map(|(node, copy)| self.ended(node, copy, None, now, findings)).collect()
     }
 
     pub(super) fn finish(&mut self, now: Time, findings: &mut Findings) {

@@ -31,7 +31,6 @@ struct Attempt {
     cores: u32,
     work: Duration,
     from: Option<Time>,
-    computed_on: NodeId,
     /// The cores that other workers keep free for it.
     further: Vec<(Identity, u32)>,
 }
@@ -59,10 +58,7 @@ impl Workers {
     ) {
         let AssignedCopy { copy, cores, work, .. } = *assigned;
         if let Some(life) = self.0.get_mut(&node) {
-            life.expected.insert(
-                copy,
-                Attempt { task, cores, work, from: None, computed_on: node, further: further.to_vec() },
-            );
+            life.expected.insert(copy, Attempt { task, cores, work, from: None, further: further.to_vec() });
         }
     }
 
@@ -86,12 +82,19 @@ impl Workers {
         self.write_attempt(node, copy, Some(now), outcome, rows);
     }
 
-    /// The hub has removed a worker, which so keeps no more cores free for others.
-    pub(super) fn release(&mut self, node: NodeId, now: Time, rows: &mut dyn Rows) {
-        let running = self.0.get(&node).into_iter().flat_map(|life| life.running.iter());
-        let kept: Vec<CopyId> =
-            running.filter(|(_, it)| it.computed_on != node).map(|(copy, _)| *copy).collect();
-        for copy in kept {
+    /// The hub has removed a worker. Nobody keeps cores free any more for the copies in which it takes part.
+    pub(super) fn release(&mut self, removed: NodeId, now: Time, rows: &mut dyn Rows) {
+        let mut freed = Vec::new();
+        for (node, life) in self.0.iter_mut() {
+            for (copy, attempt) in life.running.iter_mut().chain(life.expected.iter_mut()) {
+                if *node == removed
+                    || attempt.further.iter().any(|(other, _)| hub_node::node(*other) == removed)
+                {
+                    freed.extend(attempt.further.drain(..).map(|(other, _)| (hub_node::node(other), *copy)));
+                }
+            }
+        }
+        for (node, copy) in freed {
             self.write_attempt(node, copy, Some(now), "stopped", rows);
         }
     }

@@ -68,6 +68,7 @@ fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
     let charted = experiment.charts.iter().map(|chart| chart.y.as_str());
     let shown: Vec<&str> = charted.chain(experiment.tables.iter().map(|table| table.cell.as_str())).collect();
     add(&mut all, shown.iter().filter_map(|text| data.column(split_unit(text).0)));
+    add(&mut all, data.compared.iter().flat_map(|metric| metrics_in(data, &metric.name)));
     let answered = experiment.answers.iter().flat_map(crate::answer::formulas);
     add(&mut all, answered.flat_map(|formula| metrics_in(data, formula.text())));
     let in_terminal = if all.is_empty() { HEADLINES_MAX } else { all.len().max(TERMINAL_MIN) };

@@ -190,8 +190,9 @@ impl Difference<'_> {
             let has_all = self.left_out == 0 && Some(self.pairs) == most_pairs;
             if has_all { figure } else { format!("{figure} (n = {})", self.pairs) }
         });
-        let change =
-            contrast.and_then(|it| it.ratio).map(|ratio| format!("{:.1}", (ratio.value - 1.0) * 100.0));
+        let change = contrast
+            .and_then(|it| it.ratio)
+            .map(|ratio| self.censored.marked(format!("{:.1}", (ratio.value - 1.0) * 100.0)));
         [
             self.compared.map(|it| plain(scale.value(it.baseline_mean))),
             if self.is_withheld() {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use seedbed_contract::{Context, Dice, Duration, Input, Keys, Life, NodeId, Subject, Time};
 use seedbed_core_documents::replica::{Parameters, Replica};
-use seedbed_core_log::Record;
+use seedbed_core_log::{Record, StoredLog};
 use seedbed_core_tasks::cluster::{self, Cluster};
 use seedbed_core_tasks::hub::{self, TaskId, TaskStage};
 use seedbed_core_tasks::trust::{self, Validation};
@@ -88,8 +88,15 @@ fn a_hub_reads_its_checkpoint_and_the_entries_after_it() {
     assert!(checkpoint.is_some() && checkpoint < entries);
     let trust =
         trust::Parameters { validation: Validation::MFirst, matches: 2, ..trust::Parameters::default() };
-    let node: Cluster = started(log, &cluster::Parameters { trust, ..cluster::Parameters::default() }, 3);
-    let hub = node.hub().unwrap().hub();
+    let config =
+        Cluster::config(&cluster::Parameters { trust, ..cluster::Parameters::default() }, 3).unwrap();
+    // A starting node would apply the last entries only once it leads again.
+    let shared = log
+        .into_iter()
+        .filter_map(|record| if let cluster::Record::Log(record) = record { Some(record) } else { None });
+    let stored = StoredLog::of(shared.collect()).expect("nothing is missing");
+    let machine: cluster::ReplicatedHub = stored.machine(&config.rules).expect("pages and entries decode");
+    let hub = machine.hub();
     // The primes below 10, 20, and so on.
     for (task, answer) in (0..).map(TaskId).zip([4, 8, 10, 12, 15, 17, 19, 22, 24, 25]) {
         assert!(matches!(hub.stage(task), Some(TaskStage::Validated(_))), "{task:?}");

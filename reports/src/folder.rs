@@ -6,6 +6,7 @@
 use crate::data::Data;
 use crate::requests::{RequestFailure, RequestMark, RequestStep};
 use crate::rows::*;
+use crate::scale::{shown_unit, split_unit};
 use crate::terms::Terms;
 use crate::{Error, Result, chart, opening, overlay, stats};
 use std::collections::BTreeSet;
@@ -120,7 +121,9 @@ impl Experiment {
     pub fn computed(&self, formula: &str) -> std::result::Result<Vec<Option<f64>>, String> {
         let data = Data::new(self);
         let terms = Terms::new(&data);
-        let (formula, unit) = terms.read(formula)?;
+        let (text, wanted) = split_unit(formula);
+        let (formula, own) = terms.read(text)?;
+        let unit = shown_unit(text, &own, wanted.as_ref())?;
         Ok(self.runs.iter().map(|run| terms.of_run(&formula, &unit, run)).collect())
     }
 

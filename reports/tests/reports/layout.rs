@@ -68,6 +68,7 @@ fn readers_get_scaled_units_and_csv_keeps_its_own() {
             .into(),
         when: "repair_ms[limit = 200MB/s] > 79999".into(),
     }];
+    assert_eq!(experiment.computed("repair_ms in s").unwrap()[0], Some(80.0), "as `expected` sees it");
     let dir = written("units", &experiment);
     std::fs::write(dir.join("comparisons.csv"), "name,axis,candidate,metric\nfast,limit,1GB/s,repair_ms\n")
         .unwrap();

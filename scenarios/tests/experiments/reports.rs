@@ -99,6 +99,7 @@ fn what_a_report_cannot_show_is_refused_before_any_run() {
             "table = [{ name = \"a\", rows = \"nodes\", cell = \"sent + first_leader_ms\" }]".into(),
             "cannot be added",
         ),
+        (chart(r#"kind = "scatter", x = "sent in s""#), "cannot be shown in s"),
         (chart(r#"kind = "bars", x = "sent""#), "`line` or `scatter` can have a metric along x"),
         (chart(r#"kind = "scatter", x = "sent", y_max = "1 MB""#), "is a size, but the axis shows a time"),
         (chart(r#"kind = "line", x = "sent", y_min = "1 s", y_max = 500"#), "must end above its beginning"),

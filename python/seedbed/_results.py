@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     import pandas
 
 # The latest version of result folders that this package knows.
-_RESULTS_VERSION = 4
+_RESULTS_VERSION = 5
 # These columns hold texts, even if they look like numbers.
 _TEXTS = ("digest", "check", "metric", "name", "unit", "about", "message", "command", "no_effect", "reason")
 # These are names in `runs.csv`, and counts in `verdicts.csv`.

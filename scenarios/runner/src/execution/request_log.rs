@@ -16,7 +16,7 @@ use crate::workload::ended::Ended;
 const WORD: &str = "requests of the run";
 /// A protocol may put names or numbers into its reasons, so further ones count together.
 const REASONS_MAX: usize = 32;
-const OTHER_REASONS: &str = "other reasons";
+const OTHER_REASONS: &str = "one of many different reasons";
 /// The most bytes of a reason.
 const REASON_MAX: usize = 200;
 
@@ -36,7 +36,7 @@ impl RequestLog {
 
     pub(crate) fn note(&mut self, Ended { request, kind, reason }: &Ended) {
         if self.detail >= RequestDetail::Reasons && request.is_measured && request.outcome.is_failure() {
-            self.count_failure(reason.as_deref().unwrap_or(OTHER_REASONS));
+            self.count_failure(request.outcome, reason.as_deref().unwrap_or(OTHER_REASONS));
         }
         if self.detail == RequestDetail::Charts {
             self.requests.push(TimedRequest {
@@ -53,13 +53,15 @@ impl RequestLog {
         }
     }
 
-    fn count_failure(&mut self, reason: &str) {
-        let reason = reason.get(..REASON_MAX).unwrap_or(reason);
+    fn count_failure(&mut self, outcome: RequestOutcome, reason: &str) {
+        let reason = &reason[..reason.floor_char_boundary(REASON_MAX)];
         if let Some(count) = self.failures.get_mut(reason) {
             *count += 1;
             return;
         }
-        let reason = if self.failures.len() < REASONS_MAX { reason } else { OTHER_REASONS };
+        // The protocol's many reasons must not crowd out Seedbed's few, such as a timeout.
+        let has_room = self.failures.len() < REASONS_MAX || outcome != RequestOutcome::Failed;
+        let reason = if has_room { reason } else { OTHER_REASONS };
         *self.failures.entry(reason.into()).or_default() += 1;
     }
 
@@ -83,5 +85,24 @@ impl RequestLog {
         let Some(word) = findings.words.get(WORD) else { return RequestTables::default() };
         let bytes: Vec<u8> = word.chars().map(|letter| letter as u8).collect();
         postcard::from_bytes(&bytes).expect("`finish` has written this word")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reasons_are_limited_in_length_and_number_but_hide_no_timeout() {
+        let mut log = RequestLog::default();
+        log.count_failure(RequestOutcome::Failed, &"€".repeat(1_000));
+        for key in 0..40 {
+            log.count_failure(RequestOutcome::Failed, &format!("no key {key}"));
+        }
+        log.count_failure(RequestOutcome::TimedOut, "timed out");
+        // The sign has three bytes.
+        assert_eq!(log.failures[&"€".repeat(66)], 1);
+        assert_eq!(log.failures[OTHER_REASONS], 9);
+        assert_eq!(log.failures["timed out"], 1);
     }
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
-use seedbed_runner::__private::note_on_finding;
+use seedbed_runner::__private::{default_notes, note_on_finding};
 use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
 
 use super::folder::{self, Folder, RESULTS};
@@ -237,7 +237,7 @@ impl Filling {
         }
         if !is_part {
             print(&marked(&rendered.terminal(folder::width())))?;
-            for note in experiment.default_notes() {
+            for note in default_notes(experiment) {
                 print(&format!("note: {note}\n"))?;
             }
         }

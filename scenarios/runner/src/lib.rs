@@ -42,6 +42,7 @@ pub mod __private {
     pub use crate::common::remarks::note_uncounted;
     pub use crate::execution::observer::events::{note_fault, pass_on_requests};
     pub use crate::execution::raw::folder::{RawFolder, Written};
+    pub use crate::experiment::default_notes::default_notes;
     pub use crate::hunt::failure::AFTER_REFUSAL;
     pub use crate::hunt::search::doubtful_run;
     pub use crate::hunt::tally::{checks_without_cases, warning_lines};

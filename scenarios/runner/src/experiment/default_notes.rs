@@ -3,9 +3,15 @@
 use seedbed_contract::policy::{Decision, Key};
 use seedbed_contract::settings::Node;
 
-use super::Point;
+use super::{Experiment, Point};
 use crate::registry::Registry;
 use crate::registry::guests::table_name;
+
+/// One sentence for each default policy that the reader of the results should know of. They are not warnings.
+#[must_use]
+pub fn default_notes(experiment: &Experiment) -> &[&'static str] {
+    &experiment.default_notes
+}
 
 /// The [notes](Decision::default_note) of the decisions that every point with clients leaves to the default.
 pub(super) fn of(points: &[Point], registry: &Registry) -> Vec<&'static str> {

@@ -3,7 +3,7 @@
 pub(crate) mod charts;
 mod comparisons;
 pub(crate) mod copy;
-mod default_notes;
+pub(crate) mod default_notes;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
 pub(crate) mod named_check;
@@ -335,12 +335,6 @@ impl Experiment {
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
-    }
-
-    /// One sentence for each default policy that the reader of its results should know of. They are not warnings.
-    #[must_use]
-    pub fn default_notes(&self) -> &[&'static str] {
-        &self.default_notes
     }
 
     /// Reads the copy of a scenario in a folder of results. `is_whole` leaves out what the command set at that time: the

@@ -39,13 +39,14 @@ fn commands_without_a_reply_are_censored_and_marked_everywhere() {
     // Those from 4.05 s to 4.95 s time out, and those from 9.05 s on are open.
     assert_eq!(counts(&fixture.table("out/runs.csv")[0]), [90.0, 70.0, 10.0, 10.0]);
     let samples = fixture.table("out/samples.csv");
-    let censored = samples.iter().filter(|it| it.get("seed") == "0" && it.get("censored") == "true");
+    let latencies = samples.iter().filter(|it| it.get("metric") == "latency_ms");
+    let censored = latencies.filter(|it| it.get("seed") == "0" && it.get("censored") == "true");
     let censored: Vec<f64> = censored.map(|it| number(it, "value")).collect();
     let open = (0..10).map(|nth| f64::from(950 - 100 * nth));
     assert_eq!(censored, [2000.0; 10].into_iter().chain(open).collect::<Vec<_>>());
     assert_eq!(summary(&fixture, "out", "latency_ms").get("p95"), "", "it lies beyond the timeout");
 
-    let note = "40 of 180 values of latency_ms are censored";
+    let note = "40 of 180 values of latency_ms";
     assert_eq!(told.out.replace('\n', " ").matches(note).count(), 2, "under both tables: {}", told.out);
     for (file, times) in [("tables.md", 2), ("tables.tex", 2), ("figures.tex", 3), ("report.html", 6)] {
         let text = fixture.read(&format!("out/{file}")).replace("\\_", "_");
@@ -91,7 +92,7 @@ fn the_open_tasks_of_a_protocol_keep_their_name() {
         format!("protocol = 'scheduler'\nrun = {{ duration = '3s', seeds = 1 }}\n{workload}"),
     );
     fixture.run("a.toml", "out", &[]);
-    let columns = fixture.read("out/columns.csv");
+    let columns = fixture.read("out/columns.csv").replace('"', "");
     assert!(columns.contains("\nopen,metric,,tasks") && columns.contains("\nopen_commands,metric,,commands"));
 }
 

@@ -30,11 +30,11 @@ fn failures_at_one_point_are_named_marked_and_drawn() {
     }
     assert!(fixture.read("out/report.html").contains("It takes 2 ms*, and else 2 ms."));
     assert_eq!(fixture.read("out/charts/bars.svg").matches("*</text>").count(), 1);
-    assert_eq!(
-        fixture.read("out/tables.tex").matches("of the commands failed").count(),
-        2,
-        "results and comparison"
-    );
+    let latex = fixture.read("out/tables.tex");
+    let (results, comparison) = latex.split_once("minus each baseline").expect("both tables");
+    for table in [results, comparison] {
+        assert!(table.contains("0{*}") && table.contains("of the commands failed"), "{table}");
+    }
     let chart = fixture.read("out/charts/requests-over-time.svg");
     assert!(["60 succeeded", "30 failed", "fault period"].iter().all(|text| chart.contains(text)), "{chart}");
     let mut steps = fixture.table("out/request_steps.csv");

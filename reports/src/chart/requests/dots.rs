@@ -15,8 +15,10 @@ use crate::chart::{Plot, grouped};
 use crate::formula::Unit;
 use crate::requests::{RequestMark, RequestResult, window};
 
-const RADIUS: f64 = 2.6;
-const RADIUS_ON_NARROW_SHEET: f64 = 1.7;
+const RADIUS: f64 = 2.3;
+const RADIUS_ON_NARROW_SHEET: f64 = 1.4;
+/// How many times as large a mark may be if it stands for many requests.
+const GROWTH_MAX: f64 = 4.0;
 
 pub(super) fn draw(plot: &Plot<'_, '_>) -> Result<Scene, String> {
     let Plot { chart, data, .. } = plot;
@@ -45,10 +47,12 @@ pub(super) fn draw(plot: &Plot<'_, '_>) -> Result<Scene, String> {
         notes: [note(&shown)].into_iter().chain(note_on_zeros(plot, &latencies)).chain(left_out).collect(),
     };
     let radius = if plot.sheet.is_narrow() { RADIUS_ON_NARROW_SHEET } else { RADIUS };
+    let most = f64::from(shown.iter().map(|mark| mark.requests).max().unwrap_or(1)).max(GROWTH_MAX);
     Ok(stack.draw(plot, &|canvas, run| {
         for mark in &marks[&id(run)] {
             let at = canvas.point(mark.t_s, mark.latency_ms);
-            shape(&mut canvas.frame.scene, kinds.shape(mark), ink(mark.outcome), at, radius);
+            let area = 1.0 + (GROWTH_MAX - 1.0) * f64::from(mark.requests.saturating_sub(1)) / (most - 1.0);
+            shape(&mut canvas.frame.scene, kinds.shape(mark), ink(mark.outcome), at, radius * area.sqrt());
         }
     }))
 }
@@ -60,7 +64,7 @@ fn note(marks: &[&RequestMark]) -> String {
     }
     format!(
         "{} marks stand for {} requests, at the times when they were sent. Close neighbours of the same kind and outcome \
-         share a mark. So outliers and failures remain, but the density of marks is not that of requests.",
+         share a mark, which grows with their number. Outliers and failures remain.",
         grouped(&marks.len().to_string()),
         grouped(&requests.to_string())
     )

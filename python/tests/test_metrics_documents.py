@@ -106,3 +106,10 @@ def test_writes_beyond_the_limit_are_unchecked(tmp_path):
 def test_the_probe_agrees_with_the_raw_tables(tmp_path):
     laws = [each_write_has_one_fate, clients_saw_only_acknowledged_writes, sessions_cost_no_more_than_was_sent]
     compare(tmp_path, "documents", draw, by_hand={"unchecked": test_writes_beyond_the_limit_are_unchecked}, laws=laws)
+
+
+@pytest.mark.parametrize("name", ["destroyed", "spread_ms"])
+def test_an_axis_keeps_a_name_that_a_later_metric_has(folder, name):
+    scenario = {"protocol": "documents", "run": {"duration": "1s"}, "workload": {"kind": "poisson", "every": "100ms"}}
+    scenario["sweep"] = [{"name": name, "key": "cluster.nodes", "values": [2, 3]}]
+    assert list(seedbed.run(scenario, seeds=1).runs[name]) == [2, 3]

@@ -279,6 +279,10 @@ impl Experiment {
         add_columns(&mut columns, of_verdicts);
         let first: &Scenario = &points[0].scenario;
         add_columns(&mut measured, columns.iter().copied());
+        for axis in &assigned.axes {
+            metrics::give_way_to_axis(&mut columns, axis.name());
+            metrics::give_way_to_axis(&mut measured, axis.name());
+        }
         let first_file = first_file.expect("a sweep has at least one point");
         references::check(first, &first_file, &assigned.axes, &labels, &points, &measured, registry)
             .map_err(|problems| document.report(problems))?;

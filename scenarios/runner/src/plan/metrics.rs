@@ -85,6 +85,16 @@ pub(crate) fn free_name(metric: Metric, columns: &[Column]) -> &'static str {
     }
 }
 
+/// Metrics that built-in protocols have gained since a release, whose scenarios may have an axis of the same name.
+const LATER_METRICS: [&str; 4] = ["absent", "destroyed", "spread_ms", "visibility_ms"];
+
+/// Lets an axis keep its name, by leaving out the later metric that has it.
+pub(crate) fn give_way_to_axis(columns: &mut Vec<Column>, axis: &str) {
+    if LATER_METRICS.contains(&axis) {
+        columns.retain(|column| column.metric().name != axis);
+    }
+}
+
 /// What a run with clients yields, if its protocol has these metrics.
 fn with_clients(own: &[Metric]) -> [Metric; 5] {
     [

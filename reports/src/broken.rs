@@ -125,7 +125,11 @@ impl CheckVerdict {
 pub(crate) fn results(checks: &[Check], verdicts: &Verdicts) -> String {
     let named: Vec<CheckResult> = checks.iter().map(|check| verdicts.of(check).result()).collect();
     let others: Vec<CheckResult> = verdicts.others().map(CheckVerdict::result).collect();
-    if named.is_empty() {
+    if checks.iter().any(|check| verdicts.of(check).implied)
+        && verdicts.others().all(CheckVerdict::is_routine)
+    {
+        counted(&[named, others].concat())
+    } else if named.is_empty() {
         counted(&others)
     } else if verdicts.others().all(CheckVerdict::is_routine) {
         counted(&named)

@@ -65,7 +65,17 @@ fn an_overdue_task_is_late_before_it_ends() {
 fn without_a_hub_tasks_are_censored_and_its_state_is_not_judged() {
     let outcome = outcome(OVERLOAD, &[("fault", "[{ kind = 'crash', target = '0', at = '4min' }]")]);
     assert_eq!(count(&outcome.findings, "response_s"), 20.0);
-    assert_eq!(not_judged(&outcome), ["no-stuck-task", "nothing-acknowledged-is-lost", "the-hub-is-sound"]);
+    // No task has a dependency, and the log has only one member.
+    let without_case = [
+        "dependencies-are-respected",
+        "leader-completeness",
+        "log-matching",
+        "state-machine-safety",
+        "successor-caught-up",
+    ];
+    let mut in_doubt = not_judged(&outcome);
+    in_doubt.retain(|check| !without_case.contains(&check.as_str()));
+    assert_eq!(in_doubt, ["no-stuck-task", "nothing-acknowledged-is-lost", "the-hub-is-sound"]);
 }
 
 #[test]
@@ -155,7 +165,11 @@ fn a_deletion_may_be_lost_with_its_only_disk() {
 fn a_write_that_only_an_absent_replica_may_hold_is_not_judged() {
     let crash = ("fault.1", "{ kind = 'crash', target = '0', at = '4s' }");
     let alone = outcome(LONE_WRITER, &[crash, ("run.heal", "0s")]);
-    assert_eq!(not_judged(&alone), ["nothing-acknowledged-is-lost"]);
+    // No client reads or updates, and no other replica has got the deletion.
+    assert_eq!(
+        not_judged(&alone),
+        ["monotone-reads", "no-resurrection", "nothing-acknowledged-is-lost", "writes-exceed-reads"]
+    );
     assert_eq!(alone.findings.numbers.get("lost"), None);
     let copied = outcome(LONE_WRITER, &[crash, ("run.heal", "0s"), ("fault.0.lasts", "1s")]);
     assert_eq!(copied.findings.numbers["lost"], 0.0);

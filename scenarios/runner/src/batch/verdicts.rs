@@ -22,6 +22,8 @@ const LISTED_MAX: usize = 1_000;
 const WARNINGS_MAX: usize = 50;
 /// The check that fails in strict mode.
 const STRICT: &str = "strict";
+const NOTHING_EXERCISED: &str =
+    "nothing happened that could have violated it. Add a workload, or raise `run.duration`";
 
 impl FinishedRun {
     /// Notes what a rule of its point came to.
@@ -299,7 +301,9 @@ pub(super) fn strict_failure(
             fails = true;
             if told.insert(label) {
                 let row = run.verdicts.iter().find(|row| row.check == label);
-                let why = row.map_or_else(String::new, |row| format!(": {}", row.message));
+                let is_unexercised = held.is_none() && !check.is_written();
+                let why = row.map(|row| row.message.as_str()).or(is_unexercised.then_some(NOTHING_EXERCISED));
+                let why = why.map_or_else(String::new, |why| format!(": {why}"));
                 violations.push(reports::Violation {
                     check: STRICT.into(),
                     point,

@@ -164,6 +164,15 @@ def test_the_seed_draws_the_hashes_of_preloaded_documents(folder):
     assert runs(folder, scenario, 6)["sync_bytes.max"].nunique() > 2
 
 
+def test_an_empty_replica_agrees_with_a_preloaded_class(folder):
+    scenario = """
+        cluster.nodes = 2
+        run.duration = "5s"
+        class = [{ name = "full", count = 1, params.preload = 50 }]
+    """
+    assert runs(folder, scenario, 1)["converged"].tolist() == [1]
+
+
 @pytest.mark.parametrize("updates_win", ["false", "true"])
 def test_resurrections_need_a_deletion(folder, updates_win):
     scenario = f"""

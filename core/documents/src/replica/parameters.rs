@@ -113,7 +113,7 @@ settings! {
         /// A deliberate bug, to test that checks find it.
         pub flaw: Flaw = Flaw::None;
         /// Secret that all members share. It is the key of the fingerprints, so that nobody else can forge
-        /// them. `seedbed up` draws a random one. With `preload` or `differ`, each run mixes its seed into it.
+        /// them. `seedbed up` draws a random one. Each run of a scenario mixes its seed into it.
         pub secret: String = String::from("seedbed"), in 1..=256;
     }
     verify = Parameters::consistent;

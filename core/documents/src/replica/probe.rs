@@ -137,6 +137,10 @@ impl Probe<Replica> for ReplicaProbe {
             Observation::Reply { node, id, reply } => self.answered(node, id, reply, view, findings),
             Observation::Notice { notice, .. } => {
                 noticed(notice, findings);
+                // The probe does not know what the parameters of a class preload.
+                self.divergences += u64::from(
+                    !self.has_written && matches!(notice, Notice::Reconciled { documents: 1.., .. }),
+                );
                 // No event tells that a node has left while it was down.
                 self.look_for_agreement(view, findings);
             }

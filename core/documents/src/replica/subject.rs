@@ -43,9 +43,7 @@ impl Subject for Replica {
     /// The cost of `riblt` and other methods depends on the hashes of the documents. Those of clients differ from seed to seed, but
     /// preloaded ones do not, so the seed must draw the key of their hashes.
     fn config_of_run(config: &Config, seed: u64) -> Option<Config> {
-        if config.parameters.preload + config.parameters.differ == 0 {
-            return None;
-        }
+        // Also without `preload`: another class of nodes may have it, and all need the same key.
         let mut config = config.clone();
         config.parameters.secret += &format!("/{seed}");
         Some(config)

@@ -6,7 +6,7 @@ use seedbed_contract::{Findings, Time};
 use super::{WorldView, nodes};
 use crate::Name;
 use crate::replica::{Flaw, Message, Replica};
-use crate::store::Store;
+use crate::store::{Change, Store};
 
 /// The waits for the next moment at which all replicas agree.
 #[derive(Clone, Debug, Default)]
@@ -96,11 +96,24 @@ fn has_same_fingerprints(one: &Replica, other: &Replica) -> bool {
 }
 
 fn has_same_live_documents(one: &Store, other: &Store) -> bool {
-    one.collection_states().eq(other.collection_states())
+    // This runs after each change. While clients write, the last one nearly always spares a look at all documents.
+    has_last_change_of(one, other)
+        && has_last_change_of(other, one)
+        && one.collection_states().eq(other.collection_states())
         && one.collections().all(|(name, _)| {
             let own = one.entries(name.as_str()).filter(|(_, state)| state.is_alive());
             own.eq(other.entries(name.as_str()).filter(|(_, state)| state.is_alive()))
         })
+}
+
+/// Whether a store has the document that last changed in `source`, if that one exists.
+fn has_last_change_of(store: &Store, source: &Store) -> bool {
+    source.changed_since(source.arrivals().saturating_sub(1)).iter().all(|change| match change {
+        Change::Document { collection, id, state, .. } if state.is_alive() => {
+            store.state(collection.as_str(), *id) == Some(state)
+        }
+        _ => true,
+    })
 }
 
 /// Whether two replicas with equal fingerprints hold the same documents. Compares the documents themselves if

@@ -5,7 +5,7 @@ use seedbed_runtime::recording::About;
 const PREFIX: &str = "# model: ";
 
 /// Before recordings named their model, these protocols had the same configuration for all seeds.
-const ONCE_UNSEEDED: [&str; 3] = ["documents", "scheduler", "tasks"];
+const ONCE_UNSEEDED: [&str; 4] = ["districloud", "documents", "scheduler", "tasks"];
 
 /// The parameters of a recording that this version makes.
 pub(crate) fn after_params(params: &str) -> String {

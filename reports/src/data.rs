@@ -8,6 +8,7 @@ use crate::paired::ComparedMetric;
 use crate::quantity::sort_naturally;
 use crate::requests::RequestTables;
 use crate::rows::{Column, Role, Run, Value};
+use crate::scale::Scale;
 use crate::stats::{self, Pool};
 use crate::{Experiment, Quantity, sample_columns, sample_values};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +18,8 @@ type RunId = (u32, u64);
 pub(crate) struct Data<'e> {
     pub(crate) experiment: &'e Experiment,
     pub(crate) requests: &'e RequestTables,
+    /// The scale of each column in the table of results. Charts and other tables prefer it.
+    pub(crate) scales: BTreeMap<&'e str, Scale>,
     keys: BTreeMap<&'e str, usize>,
     /// For each key, its values and their places in the reader's order.
     levels: Vec<BTreeMap<&'e str, usize>>,
@@ -44,6 +47,7 @@ impl<'e> Data<'e> {
         Data {
             experiment,
             requests: RequestTables::EMPTY,
+            scales: BTreeMap::new(),
             keys: position(&[Role::Key]),
             levels: (0..experiment.columns_of(&[Role::Key]).count())
                 .map(|at| levels(experiment, at))

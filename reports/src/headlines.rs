@@ -5,6 +5,7 @@ use crate::formula::{Formula, Relation, Unit};
 use crate::rows::{Column, Role, Run, Statistic, Value};
 use crate::scale::{Scale, shown_unit, split_unit};
 use crate::summary::Summary;
+use std::collections::BTreeMap;
 
 /// The most metrics in the table, apart from [`FAILED`].
 const HEADLINES_MAX: usize = 5;
@@ -40,13 +41,22 @@ pub(crate) fn headlines<'e>(data: &Data<'e>, summary: &[Summary], medium: Medium
         };
         let has_p95 = column.role == Role::Sample
             && summary.iter().any(|row| row.metric == column.name && is_telling(row));
-        Headline { column, scale: scale_of(column, data, summary), has_p95 }
+        Headline { column, scale: data.scales[column.name.as_str()].clone(), has_p95 }
     };
     chosen(data, medium).into_iter().map(headline).collect()
 }
 
+/// The scales of all columns, by their names.
+pub(crate) fn scales<'e>(data: &Data<'e>, summary: &[Summary]) -> BTreeMap<&'e str, Scale> {
+    data.experiment
+        .columns
+        .iter()
+        .map(|column| (column.name.as_str(), scale_of(column, data, summary)))
+        .collect()
+}
+
 /// The scale of a metric at all points: the one that a chart asks for, or else one that suits its figures.
-pub(crate) fn scale_of(column: &Column, data: &Data<'_>, summary: &[Summary]) -> Scale {
+fn scale_of(column: &Column, data: &Data<'_>, summary: &[Summary]) -> Scale {
     let own = Unit::named(&column.unit);
     let charted = data.experiment.charts.iter().map(|chart| split_unit(&chart.y));
     let wanted = charted.filter(|(name, _)| *name == column.name).find_map(|(_, unit)| unit);
@@ -79,6 +89,10 @@ fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
     add(&mut all, words.filter_map(|word| column_for(data, word)));
     let along = experiment.charts.iter().map(|chart| chart.x.as_str());
     add(&mut all, shown.into_iter().chain(along).flat_map(|text| metrics_in(data, text)));
+    // If a scenario has no sweep and asks for nothing, a figure that no seed changes may be its very result.
+    if all.is_empty() && data.points().len() == 1 {
+        add(&mut all, others(data).filter(|column| content(data, column) != Content::Nothing));
+    }
     add(&mut all, others(data).filter(|column| content(data, column) == Content::Varying));
     // In a single run nothing can vary, and a table without a metric would say nothing.
     if all.is_empty() || experiment.runs.len() == 1 {
@@ -131,7 +145,11 @@ fn others<'e>(data: &Data<'e>) -> impl Iterator<Item = &'e Column> {
     data.experiment.columns_of(&[Role::Metric, Role::Text, Role::Sample]).filter(|column| {
         let mut references = data.experiment.charts.iter().flat_map(|chart| chart.reference.split(';'));
         let is_list = column.role == Role::Text && LISTS.contains(&column.name.as_str());
-        !is_list && sampled(data, &column.name).is_none() && !references.any(|it| it.trim() == column.name)
+        // `answered` and `failed` tell the same.
+        let is_repeated = is_list || column.name == "commands" && data.metric("answered").is_some();
+        !is_repeated
+            && sampled(data, &column.name).is_none()
+            && !references.any(|it| it.trim() == column.name)
     })
 }
 
@@ -141,15 +159,13 @@ enum Content {
     /// No value, or only zeros.
     Nothing,
     Constant,
-    /// Different values, or censored ones, whose true values are not known.
     Varying,
 }
 
 fn content(data: &Data<'_>, column: &Column) -> Content {
     let runs: Vec<&Run> = data.experiment.runs.iter().collect();
-    if data.censored(&column.name, &runs).1.is_any() {
-        return Content::Varying;
-    }
+    let censored = |runs: &[&Run]| data.censored(&column.name, runs).1.count;
+    let is_exact = censored(&runs) == 0;
     let values = |runs: &[&Run]| {
         let mut values: Vec<Value> = match column.role {
             Role::Text => runs.iter().map(|run| data.value(run, &column.name).clone()).collect(),
@@ -159,11 +175,11 @@ fn content(data: &Data<'_>, column: &Column) -> Content {
         values
     };
     let all = values(&runs);
-    if all.iter().all(|value| *value == Value::Number(0.0)) {
+    if is_exact && all.iter().all(|value| *value == Value::Number(0.0)) {
         return Content::Nothing;
     }
-    let points: Vec<Vec<Value>> = data.points().values().map(|runs| values(runs)).collect();
+    let points: Vec<_> = data.points().values().map(|runs| (values(runs), censored(runs))).collect();
     let has_equal_points = points.len() > 1 && points.iter().all(|point| *point == points[0]);
-    let has_equal_runs = all.len() == runs.len() && all.iter().all(|value| *value == all[0]);
+    let has_equal_runs = is_exact && all.len() == runs.len() && all.iter().all(|value| *value == all[0]);
     if has_equal_points || has_equal_runs { Content::Constant } else { Content::Varying }
 }

@@ -82,16 +82,22 @@ impl Opening {
     }
 }
 
-/// A chart of the first metric that varies, over the first three axes of the sweep. Those of comparisons, tables and bounds come first.
+/// A chart of the first metric that varies, over the first three axes of the sweep. Those that the scenario names come first.
 pub(crate) fn overview(data: &Data<'_>) -> Option<Chart> {
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
     let experiment = data.experiment;
+    let charted = experiment.charts.iter().map(|chart| split_unit(&chart.y).0);
     let compared = data.compared.iter().map(|metric| metric.name.as_str());
     let tabled = experiment.tables.iter().map(|table| split_unit(&table.cell).0);
     let bounded = experiment.checks.iter().filter_map(|check| Some(Relation::split(&check.name)?.left));
     let declared = experiment.columns.iter().map(|column| column.name.as_str());
-    let mut metrics: Vec<&Column> =
-        compared.chain(tabled).chain(bounded).chain(declared).filter_map(|name| data.metric(name)).collect();
+    let mut metrics: Vec<&Column> = charted
+        .chain(compared)
+        .chain(tabled)
+        .chain(bounded)
+        .chain(declared)
+        .filter_map(|name| data.metric(name))
+        .collect();
     metrics.retain(|column| data.pool(&column.name, &all).mean().is_some());
     let varies = |name: &str| {
         let pool = data.pool(name, &all);

@@ -5,12 +5,10 @@ use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
-use crate::headlines::scale_of;
 use crate::html::{Part, charts, command, document, folded, prose, table};
 use crate::markup::{Markup, put};
 use crate::render::Report;
 use crate::rows::{About, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Violation};
-use crate::scale::Scale;
 use crate::summary::Summary;
 use crate::{Experiment, checks};
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,14 +108,9 @@ fn details(data: &Data<'_>, summary: &[Summary]) -> Grid {
     let mut header: Vec<String> = experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect();
     let keys = header.len() + 1;
     header.extend(["metric", "unit", "n", "mean", "sd", "median", "p95", "min", "max"].map(str::to_owned));
-    let scales: BTreeMap<&str, Scale> = experiment
-        .columns
-        .iter()
-        .map(|column| (column.name.as_str(), scale_of(column, data, summary)))
-        .collect();
     let summary: Vec<&Summary> = summary.iter().filter(|row| row.samples > 0).collect();
     let row = |row: &&Summary| {
-        let scale = &scales[row.metric.as_str()];
+        let scale = &data.scales[row.metric.as_str()];
         let row = scale.summary(row);
         let mut cells: Vec<Cell> = row.keys.iter().cloned().map(Cell::from).collect();
         let count =

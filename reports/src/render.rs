@@ -3,7 +3,7 @@
 use crate::chart::{Drawing, Figure};
 use crate::data::Data;
 use crate::grid::Grid;
-use crate::headlines::Medium;
+use crate::headlines::{self, Medium};
 use crate::opening::{self, Opening};
 use crate::paired;
 use crate::rows::Chart;
@@ -101,6 +101,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let verdicts = Verdicts::read(dir)?;
     let summary = summarise(&experiment);
     let mut data = Data::new(&experiment).with_requests(&verdicts.requests);
+    data.scales = headlines::scales(&data, &summary);
     let differences = paired::differences(&data, &verdicts, dir)?;
     data.compared = differences.iter().map(paired::Differences::metric).collect();
     let results = tables::results(&data, &summary, Medium::Terminal);

@@ -7,6 +7,7 @@ use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{ESTIMATES, estimate, never_seen};
 use crate::rows::{Chart, ChartKind, Run, Statistic};
+use crate::scale::is_named_in;
 use crate::stats::Interval;
 
 /// With more series than this, one sentence speaks of all of them.
@@ -40,6 +41,10 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
     let mut plot = Plot::new(chart, data, Sheet::FILE).ok()?;
     let is_distribution = matches!(chart.kind, ChartKind::Cdf | ChartKind::Histogram);
     let own = if is_distribution { &chart.x_label } else { &chart.y_label };
+    // An axis also has to fit outliers. Sentences have the unit of the table.
+    if !is_named_in(own, &plot.measure.unit) {
+        plot.measure.rescale([]);
+    }
     if !matches!(chart.kind, ChartKind::Line | ChartKind::Bars) {
         plot.measure.allow_for_censoring(data);
     }
@@ -118,6 +123,7 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
         _ if lowest.center == highest.center && open.is_empty() => {
             format!("{subject}: {}, whatever {}.", lowest.text, keys.join(" and "))
         }
+        _ if lowest.center == highest.center => format!("{subject}: {}.", at(lowest)),
         _ => format!("{subject}: from {} to {}.", at(lowest), at(highest)),
     };
     if lowest.center < highest.center

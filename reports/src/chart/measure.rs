@@ -15,6 +15,8 @@ pub(crate) struct Measure<'e> {
     source: Source<'e>,
     /// The unit of its source.
     stored_unit: Unit,
+    /// The unit of its source in the table of results.
+    usual_unit: Unit,
     /// The unit of all values that it gives.
     pub(crate) unit: Unit,
     /// Whether the scenario has asked for that unit.
@@ -35,7 +37,14 @@ impl<'e> Measure<'e> {
     }
 
     fn of(source: Source<'e>, unit: Unit, statistic: Statistic) -> Measure<'e> {
-        Measure { source, stored_unit: unit.clone(), unit, is_unit_fixed: false, statistic }
+        Measure {
+            source,
+            stored_unit: unit.clone(),
+            usual_unit: unit.clone(),
+            unit,
+            is_unit_fixed: false,
+            statistic,
+        }
     }
 
     /// A metric by its name, or a formula over the values of each run; over time also a series. `in UNIT` may follow.
@@ -58,13 +67,16 @@ impl<'e> Measure<'e> {
             }
         };
         let unit = shown_unit(y, &measure.unit, wanted.as_ref())?;
-        Ok(Measure { unit, is_unit_fixed: wanted.is_some(), ..measure })
+        let usual = data.metric(y).and(data.scales.get(y));
+        let usual_unit = usual.map_or(&measure.unit, |scale| &scale.to).clone();
+        Ok(Measure { unit, usual_unit, is_unit_fixed: wanted.is_some(), ..measure })
     }
 
-    /// Takes the unit in which these of its values read best, unless the scenario has asked for one.
+    /// Takes its usual unit, or another if that does not suit these of its values. A unit that the scenario asks for stays.
     pub(crate) fn rescale(&mut self, values: impl IntoIterator<Item = f64>) {
         if !self.is_unit_fixed {
-            self.unit = Scale::readable(&self.unit, values).to;
+            let usual = Scale { from: self.unit.clone(), to: self.usual_unit.clone() };
+            self.unit = Scale::readable(&usual.to, values.into_iter().map(|value| usual.value(value))).to;
         }
     }
 

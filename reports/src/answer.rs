@@ -256,7 +256,11 @@ impl Figure {
     /// As it stands in a text.
     fn shown<'e>(&self, data: &Data<'e>, terms: &Terms<'_, 'e>) -> Option<Computed> {
         if !(self.is_bare && self.formula.only_name().is_some_and(|name| data.takes_median(name))) {
-            return self.compute(data, terms);
+            let mut computed = self.compute(data, terms)?;
+            if self.is_bare && self.formula.names().into_iter().any(|name| data.takes_median(name)) {
+                computed.text += " (from means)";
+            }
+            return Some(computed);
         }
         let median = Figure { reduction: Reduction::Statistic(Statistic::Median), ..self.clone() };
         let mut computed = median.compute(data, terms)?;

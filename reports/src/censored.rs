@@ -19,6 +19,8 @@ pub(crate) struct Censored {
     pub(crate) count: usize,
     /// The number of all values.
     pub(crate) all: usize,
+    /// Whether both count only the part of the values that the folder keeps.
+    pub(crate) is_thinned: bool,
     /// The failed commands, if they are many and the metric may lack their durations.
     pub(crate) failed: Option<Failed>,
 }
@@ -49,7 +51,8 @@ pub(crate) fn at_least(bound: &str) -> String {
 }
 
 /// Under a table that has a [`withheld`] difference.
-pub(crate) const WITHHELD: &str = "Where censored values could reverse a difference, it is open or only bounded, and has no p: let all work end before the run does.";
+pub(crate) const WITHHELD: &str =
+    "Where censored values could reverse a difference, it is open or only bounded, and has no p.";
 
 /// What stands for a difference whose sign censored values could reverse: its bound if they prove one.
 pub(crate) fn withheld(bound: Option<f64>) -> String {
@@ -77,7 +80,8 @@ pub(crate) fn note<N: AsRef<str>>(metrics: impl IntoIterator<Item = (N, Censored
 fn counted<N: AsRef<str>>(metrics: Vec<(N, Censored)>) -> Option<String> {
     let mut counts: Vec<String> = Vec::new();
     for (name, censored) in metrics.into_iter().filter(|(_, censored)| censored.is_any()) {
-        let count = format!("{} values of {}", censored.share(), name.as_ref());
+        let values = if censored.is_thinned { "sampled values" } else { "values" };
+        let count = format!("{} {values} of {}", censored.share(), name.as_ref());
         if !counts.contains(&count) {
             counts.push(count);
         }

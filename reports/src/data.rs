@@ -100,10 +100,12 @@ impl<'e> Data<'e> {
             None => (&[][..], &[][..]),
         };
         if self.is_sampled(metric) {
-            return Pool::seeded(runs.iter().map(|run| {
+            let pool = Pool::seeded(runs.iter().map(|run| {
                 let (finished, unfinished) = sampled(run);
                 (run.seed, finished, unfinished)
             }));
+            let is_thinned = runs.iter().any(|run| self.count_if_thinned(run, metric).is_some());
+            return if is_thinned { pool.with_means(&self.means(metric, runs)) } else { pool };
         }
         // A column with one number per run has a censored value instead where the run ended too early.
         let of_run = |run: &&'e Run| match self.lower_bound(run, metric) {
@@ -155,7 +157,18 @@ impl<'e> Data<'e> {
                     usize::from(own.is_some_and(|at| matches!(run.values[*at], Value::Number(_))));
             }
         }
+        censored.is_thinned =
+            censored.is_any() && runs.iter().any(|run| self.count_if_thinned(run, metric).is_some());
         (metric, censored)
+    }
+
+    /// The number of values that a run has measured, if `samples.csv` has only some of them.
+    fn count_if_thinned(&self, run: &Run, metric: &str) -> Option<f64> {
+        let [finished, unfinished] = self.samples.get(metric)?.get(&(run.point, run.seed))?;
+        let Value::Number(count) = run.values[*self.values.get(format!("{metric}.n").as_str())?] else {
+            return None;
+        };
+        (count > (finished.len() + unfinished.len()) as f64).then_some(count)
     }
 
     fn is_sampled(&self, metric: &str) -> bool {
@@ -166,6 +179,9 @@ impl<'e> Data<'e> {
     pub(crate) fn means(&self, metric: &str, runs: &[&'e Run]) -> Vec<(u64, f64)> {
         let samples = self.samples.get(metric);
         let mean = |run: &&'e Run| match self.is_sampled(metric) {
+            true if self.count_if_thinned(run, metric).is_some() => {
+                self.number(run, &format!("{metric}.mean"))
+            }
             true => stats::mean(&samples?.get(&(run.point, run.seed))?[0]),
             false => self.number(run, metric),
         };

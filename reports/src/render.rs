@@ -103,7 +103,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let mut data = Data::new(&experiment).with_requests(&verdicts.requests);
     data.scales = headlines::scales(&data, &summary);
     let differences = paired::differences(&data, &verdicts, dir)?;
-    data.compared = differences.iter().map(paired::Differences::metric).collect();
+    data.compared = differences.iter().filter_map(paired::Differences::metric).collect();
     let results = tables::results(&data, &summary, Medium::Terminal);
     let failures = crate::failures::sentence(&data);
     let mut matrices: Vec<Grid> = experiment

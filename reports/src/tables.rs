@@ -175,6 +175,7 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
         Some(formula) if data.column(split_unit(&table.cell).0).is_none() => {
             note += &format!("Each cell shows the mean over runs of {}. ", formula.label(""));
         }
+        Some(_) if needs_means && data.takes_median(&table.cell) => note += "This table shows means. ",
         Some(_) => {}
     }
     let metrics = measure.iter().flat_map(|measure| measure.censored_by_metric(data, &terms, &all));

@@ -81,6 +81,10 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
         true => format!("What do the runs give for {subject}?"),
         false => format!("What is the effect of {} on {subject}?", keys.join(" and ")),
     };
+    // Its comparison gives the answer. The finished values alone may well point the other way.
+    if data.compared.iter().any(|metric| metric.name == chart.y && !metric.has_sound_means) {
+        return Some(Finding { question, sentences: Vec::new(), notes });
+    }
     (!sentences.is_empty()).then_some(Finding { question, sentences, notes })
 }
 
@@ -129,7 +133,13 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
     if lowest.center < highest.center
         && lowest.interval.zip(highest.interval).is_some_and(|(a, b)| a.high >= b.low)
     {
-        text += " These intervals overlap, so the difference may be chance.";
+        let is_open =
+            [lowest, highest].iter().filter_map(|place| place.interval).any(|it| it.ends().contains(&None));
+        text += if is_open {
+            " There are too few runs to rule out chance."
+        } else {
+            " These intervals overlap, so the difference may be chance."
+        };
     }
     if let Some(bounds) = lower_bounds(&open) {
         text += &format!(" It is {bounds}.");

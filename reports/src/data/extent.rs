@@ -65,7 +65,10 @@ impl<'e> Data<'e> {
         let Some([finished, open]) = samples else { return shown.map(Extent::exactly) };
         let remainder = self.remainders[metric].get(&run.point).copied().unwrap_or(f64::INFINITY);
         let share = match figure {
-            "mean" => return of_mean(shown.or_else(|| mean(finished)), finished.len(), open, remainder),
+            "mean" => {
+                let shares = open_shares(finished.len(), open.len(), self.count_if_thinned(run, metric));
+                return of_mean(shown.or_else(|| mean(finished)), open, shares, remainder);
+            }
             _ if open.is_empty() => return shown.map(Extent::exactly),
             "p50" => 0.5,
             "p95" => 0.95,
@@ -85,9 +88,18 @@ impl<'e> Data<'e> {
     }
 }
 
-fn of_mean(finished_mean: Option<f64>, finished: usize, open: &[f64], remainder: f64) -> Option<Extent> {
+/// The least and the greatest share of censored values, if so many are kept of `measured`.
+fn open_shares(finished: usize, open: usize, measured: Option<f64>) -> [f64; 2] {
+    let kept = (finished + open) as f64;
+    let all = measured.unwrap_or(kept);
+    // Thinning always keeps the first censored value, which may be the only one.
+    let step = all / kept;
+    [(open as f64 - 1.0) * step + 1.0, open as f64 * step].map(|count| count / all)
+}
+
+fn of_mean(finished_mean: Option<f64>, open: &[f64], shares: [f64; 2], remainder: f64) -> Option<Extent> {
     let Some(open_mean) = mean(open) else { return finished_mean.map(Extent::exactly) };
-    let share = open.len() as f64 / (open.len() + finished) as f64;
-    let low = (1.0 - share) * finished_mean.unwrap_or(0.0) + share * open_mean;
-    Some(Extent { low, high: low + share * remainder })
+    let [few, many] =
+        shares.map(|share| (1.0 - share) * finished_mean.unwrap_or(open_mean) + share * open_mean);
+    Some(Extent { low: few.min(many), high: few.max(many) + shares[1] * remainder })
 }

@@ -137,11 +137,11 @@ pub(crate) fn differences<'e>(
 }
 
 impl<'e> Differences<'e> {
-    pub(crate) fn metric(&self) -> ComparedMetric {
-        ComparedMetric {
+    pub(crate) fn metric(&self) -> Option<ComparedMetric> {
+        (!self.rows.is_empty()).then(|| ComparedMetric {
             name: self.asked.metric.clone(),
-            has_sound_means: !self.rows.is_empty() && !self.rows.iter().any(Difference::is_withheld),
-        }
+            has_sound_means: !self.rows.iter().any(Difference::is_withheld),
+        })
     }
 
     fn new(

@@ -80,6 +80,13 @@ impl Pool {
         pool
     }
 
+    /// The same with the seed and the true mean of each run, if it has only some of their values.
+    pub(crate) fn with_means(mut self, runs: &[(u64, f64)]) -> Pool {
+        self.means =
+            Pool::seeded(runs.iter().map(|(seed, mean)| (*seed, std::slice::from_ref(mean), &[][..]))).means;
+        self
+    }
+
     /// The number of runs with at least one value.
     pub fn runs(&self) -> usize {
         self.runs

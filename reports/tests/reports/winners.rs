@@ -162,6 +162,24 @@ fn means_stay_where_a_comparison_bears_them_out() {
 }
 
 #[test]
+fn thinned_samples_change_neither_a_mean_nor_a_bound() {
+    let mut experiment = experiment(&[STARVES, FAIR]);
+    // The folder has every second value. Those that it lacks of `fair` were long ones.
+    for run in &mut experiment.runs {
+        run.values = match run.point {
+            0 => sample_values(&[1.0; 17], STARVES.open).into(),
+            _ => sample_values(&[[3.0; 10], [5.0; 10]].concat(), &[]).into(),
+        };
+    }
+    let rendered = render_csv(&paired("thinned", &experiment, "response_s", "")).unwrap();
+    let fair = rendered.summary.iter().find(|row| row.point == 1 && row.metric == "response_s").unwrap();
+    assert_eq!(fair.mean, Some(4.0));
+    // (17 · 1 + 91) / 18 - 4.
+    let terminal = rendered.terminal(300);
+    assert!(terminal.contains("≥ 2*") && terminal.contains("4 of 40 sampled values"), "{terminal}");
+}
+
+#[test]
 fn folders_are_compared_by_the_same_rule() {
     let fair = written("fair", &experiment(&[FAIR]));
     let starves = written("starves", &experiment(&[STARVES]));

@@ -353,7 +353,10 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
     let findings = &outcome.findings;
     let finished = findings.samples.iter().map(|(metric, values)| (*metric, values, false));
     let unfinished = findings.unfinished.iter().map(|(metric, values)| (*metric, values, true));
-    let samples = finished.chain(unfinished).flat_map(|(metric, values, censored)| {
+    // A metric that has given way to an axis has no column.
+    let has_column = |metric: &str| experiment.axes.iter().all(|axis| axis != metric);
+    let measured = finished.chain(unfinished).filter(|(metric, ..)| has_column(metric));
+    let samples = measured.flat_map(|(metric, values, censored)| {
         let counts = [&findings.samples, &findings.unfinished]
             .map(|all| all.get(metric).map_or(0, |it| finite(it).count()));
         finite(values).step_by(thinned_alike(counts, kept)).map(move |value| reports::Sample {

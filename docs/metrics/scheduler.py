@@ -108,14 +108,16 @@ def workers_now(run: Run) -> pd.Series:
 
 
 def wasted(run: Run) -> float | None:
-    """Share of the core-seconds of ended copies that did not go to the first answer of a validated task."""
-    attempts, tasks = run["attempts"].dropna(subset="to_ns"), run["tasks"].set_index("task")
-    answers = attempts[attempts.outcome == "answered"].sort_values("to_ns", kind="stable")
-    first = answers.groupby("task")[["copy", "to_ns"]].transform("first").reindex(attempts.index)
-    is_first = (attempts["copy"] == first["copy"]) & (attempts.to_ns == first.to_ns)
-    attempts["is_useful"] = is_first & (attempts.task.map(tasks.outcome) == "validated")
-    # Only the end of its task tells whether a first answer was of use.
-    attempts["known_ns"] = attempts.task.map(tasks.ended_ns).clip(lower=attempts.to_ns).where(is_first, attempts.to_ns)
+    """Share of the core-seconds of ended copies that did not go to a task's first copy with the accepted answer."""
+    attempts = run["attempts"].dropna(subset="to_ns")
+    attempts["decided_ns"] = attempts.task.map(run["tasks"].set_index("task").ended_ns)
+    is_vote = (attempts.outcome == "answered") & attempts.task.notna() & ~(attempts.decided_ns < attempts.to_ns)
+    # The first row of a copy is that of the worker that computes it.
+    accepted = attempts[is_vote].drop_duplicates(["copy", "to_ns"]).merge(run["supporters"], on=["task", "node"])
+    first = accepted.sort_values("to_ns", kind="stable").drop_duplicates("task")
+    attempts["is_useful"] = attempts.set_index(["copy", "to_ns"]).index.isin(first.set_index(["copy", "to_ns"]).index)
+    # Only the end of its task tells whether an answer was of use.
+    attempts["known_ns"] = attempts.decided_ns.where(is_vote, attempts.to_ns)
     known = _unpaused(run, _measured(run, attempts, "known_ns"))
     return _ratio(_core_time(known[~known.is_useful]), _core_time(known))
 

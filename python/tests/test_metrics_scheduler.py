@@ -168,6 +168,11 @@ def test_work_and_speed_cancel_out(figures, speed):
         assert (row.wasted, row["response_s.mean"]) == approx((wasted, 2), abs=1e-4)
 
 
+def test_only_the_accepted_answer_is_of_use(figures):
+    row = figures(params__saboteur=[{"kind": "lazy", "nodes": [1]}])
+    assert (row.jobs_per_task, row.wasted) == approx((2, 0), abs=1e-6)
+
+
 def test_a_task_that_fails_before_its_deadline_is_late(figures):
     liars = [{"kind": "independent", "share": 1.0}]
     row = figures(params__validation="quorum", params__saboteur=liars, workload__command__deadline="1h")

@@ -124,6 +124,16 @@ impl Hub {
         self.state.workers.worker(who).is_some()
     }
 
+    /// The workers whose answers agree with the accepted one; none if the hub knows of no accepted answer.
+    pub(crate) fn supporters(&self, id: TaskId) -> Option<impl Iterator<Item = Identity>> {
+        let votes = &self.state.tasks.get(&id)?.votes;
+        let accepted = votes.answer(votes.accepted()?.answer)?;
+        let agrees = move |who: &Identity| {
+            votes.answer(*who).is_some_and(|answer| self.rules.comparator.agree(accepted, answer))
+        };
+        Some(votes.seats().map(|(who, _)| who).filter(|who| *who != Identity::HUB).filter(agrees))
+    }
+
     /// The capacity of a worker, if it is registered.
     pub(crate) fn capacity(&self, who: Identity) -> Option<&Capacity> {
         self.state.workers.worker(who).map(|worker| &worker.capacity)

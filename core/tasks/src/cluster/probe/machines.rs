@@ -51,6 +51,7 @@ struct RunningCopy {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CpuTime {
     pub(super) task: Option<TaskId>,
+    pub(super) node: NodeId,
     pub(super) core_seconds: f64,
     pub(super) has_answered: bool,
 }
@@ -178,7 +179,7 @@ impl Machines {
             Some(How::Stopped) => Ending::Stopped,
         };
         bars(node, &running, now, end, findings);
-        Some(CpuTime { task: order.task, core_seconds, has_answered: how == Some(How::Answered) })
+        Some(CpuTime { task: order.task, node, core_seconds, has_answered: how == Some(How::Answered) })
     }
 
     /// Ends all copies of a worker that has stopped.

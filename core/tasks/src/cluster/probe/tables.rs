@@ -49,7 +49,7 @@ pub(in crate::cluster) fn metrics() -> Vec<Metric> {
         number(
             "wasted",
             "ratio",
-            "share of the core-seconds of ended copies that did not go to the first answer of a validated task",
+            "share of the core-seconds of ended copies that did not go to a task's first copy with the accepted answer",
         ),
         number("jobs_per_task", "", "assigned copies per validated task, without spot-checks"),
         number("jobs_with_checks_per_task", "", "assigned copies and spot-checks per validated task"),

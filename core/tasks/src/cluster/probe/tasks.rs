@@ -2,9 +2,11 @@
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Findings, Stopwatch, Time};
+use smallvec::SmallVec;
 
 use super::machines::CpuTime;
 use crate::call::{Service, stand_in};
+use crate::cluster::hub_node::node;
 use crate::hub::{EndedTasks, Hub, TaskId, TaskStage, UserId};
 
 /// The events of a task.
@@ -20,8 +22,6 @@ struct TaskRecord {
     /// Only the first end of a task is measured.
     fate: Fate,
     is_wrong: bool,
-    /// The core-seconds of the first copy that has answered.
-    first_answer: Option<f64>,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -55,6 +55,8 @@ pub(super) struct Tasks {
     has_censored_slowdown: bool,
     /// Whether a task has named its own validation.
     pub(super) has_own_validation: bool,
+    /// The copies of open tasks that have answered, in that order. The end of a task tells which one was of use.
+    answers: OrderedMap<TaskId, SmallVec<[CpuTime; 1]>>,
     useful_core_seconds: f64,
     wasted_core_seconds: f64,
     pub(super) jobs: u64,
@@ -89,6 +91,7 @@ impl Tasks {
             measured_from: Time::ZERO,
             has_censored_slowdown: false,
             has_own_validation: false,
+            answers: OrderedMap::new(),
             useful_core_seconds: 0.0,
             wasted_core_seconds: 0.0,
             jobs: 0,
@@ -114,7 +117,6 @@ impl Tasks {
                 has_ended: false,
                 fate: Fate::Open,
                 is_wrong: false,
-                first_answer: None,
             });
             self.first.get_or_insert(now);
             self.response.begin(id, now, findings);
@@ -124,7 +126,7 @@ impl Tasks {
     /// Returns to the tasks that the hub has restored from its disk.
     pub(super) fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         for forgotten in (hub.submitted()..self.all.len() as u64).map(TaskId) {
-            if self.settle(forgotten, Fate::Unanswered) {
+            if self.settle(forgotten, Fate::Unanswered, hub) {
                 self.give_up(forgotten, now, findings);
             }
         }
@@ -197,7 +199,7 @@ impl Tasks {
         }
         task.has_ended = true;
         let is_validated = matches!(stage, TaskStage::Validated(_));
-        if !self.settle(id, if is_validated { Fate::Validated } else { Fate::Unanswered }) {
+        if !self.settle(id, if is_validated { Fate::Validated } else { Fate::Unanswered }, hub) {
             return;
         }
         self.last = Some(now);
@@ -260,35 +262,32 @@ impl Tasks {
 
     /// Adds the cost of a copy that has ended.
     pub(super) fn spent(&mut self, copy: CpuTime) {
-        let fate = match copy.task.and_then(|id| self.all.get_mut(id.0 as usize)) {
-            Some(task) if copy.has_answered && task.first_answer.is_none() => {
-                task.first_answer = Some(copy.core_seconds);
-                task.fate
-            }
-            _ => Fate::Unanswered,
-        };
-        self.book(copy.core_seconds, fate);
+        let is_open = |id: TaskId| self.all.get(id.0 as usize).is_some_and(|task| task.fate == Fate::Open);
+        match copy.task {
+            Some(id) if copy.has_answered && is_open(id) => self.answers.entry(id).or_default().push(copy),
+            _ => self.wasted_core_seconds += copy.core_seconds,
+        }
     }
 
     /// Decides the fate of a task. Returns false if it has one already.
-    fn settle(&mut self, id: TaskId, fate: Fate) -> bool {
+    fn settle(&mut self, id: TaskId, fate: Fate, hub: &Hub) -> bool {
         let task = &mut self.all[id.0 as usize];
         if task.fate != Fate::Open {
             return false;
         }
         task.fate = fate;
-        let core_seconds = task.first_answer.unwrap_or_default();
-        self.book(core_seconds, fate);
-        true
-    }
-
-    fn book(&mut self, core_seconds: f64, fate: Fate) {
-        match fate {
-            // The end of the task will tell.
-            Fate::Open => {}
-            Fate::Validated => self.useful_core_seconds += core_seconds,
-            Fate::Unanswered => self.wasted_core_seconds += core_seconds,
+        let mut lacks_useful = fate == Fate::Validated;
+        for copy in self.answers.remove(&id).unwrap_or_default() {
+            // If the hub has dropped the task at once, the first answer stands for the accepted one.
+            if lacks_useful && hub.supporters(id).is_none_or(|mut all| all.any(|who| node(who) == copy.node))
+            {
+                lacks_useful = false;
+                self.useful_core_seconds += copy.core_seconds;
+            } else {
+                self.wasted_core_seconds += copy.core_seconds;
+            }
         }
+        true
     }
 
     /// Records that a copy was lost with its worker.

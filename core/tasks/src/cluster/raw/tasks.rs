@@ -7,9 +7,10 @@ use seedbed_contract::raw::{RawTable, Rows};
 use seedbed_contract::{Duration, NodeId, Time};
 
 use crate::call::{Service, stand_in};
+use crate::cluster::hub_node;
 use crate::hub::{CopyId, Hub, TaskId, TaskStage, UserId};
 
-pub(super) const TABLES: &[RawTable] = &[TASKS, DEPENDENCIES, RUN_TIMES, ASSIGNMENTS];
+pub(super) const TABLES: &[RawTable] = &[TASKS, DEPENDENCIES, RUN_TIMES, ASSIGNMENTS, SUPPORTERS];
 const TASKS: RawTable = RawTable::new(
     "tasks",
     &[
@@ -30,6 +31,7 @@ const TASKS: RawTable = RawTable::new(
 );
 const DEPENDENCIES: RawTable = RawTable::new("dependencies", &["task", "needs", "bytes"]);
 const RUN_TIMES: RawTable = RawTable::new("run_times", &["task", "column", "time_ns"]);
+const SUPPORTERS: RawTable = RawTable::new("supporters", &["task", "node"]);
 const ASSIGNMENTS: RawTable = RawTable::new("assignments", &["copy", "task", "node", "at_ns"]);
 
 /// The tasks that have not ended.
@@ -106,6 +108,9 @@ impl Tasks {
             && let Some(row) = self.open.remove(&id)
         {
             row.write(Some(now), stage.name(), answer(id, hub), rows);
+            for worker in hub.supporters(id).into_iter().flatten() {
+                rows.write(&SUPPORTERS, &[row.number.into(), hub_node::node(worker).into()]);
+            }
         }
     }
 

@@ -176,7 +176,7 @@ fn thinned_samples_change_neither_a_mean_nor_a_bound() {
     assert_eq!(fair.mean, Some(4.0));
     // (17 · 1 + 91) / 18 - 4.
     let terminal = rendered.terminal(300);
-    assert!(terminal.contains("≥ 2*") && terminal.contains("4 of 40 sampled values"), "{terminal}");
+    assert!(terminal.contains("≥ 2*") && terminal.contains("4 of 80 sampled values"), "{terminal}");
 }
 
 #[test]

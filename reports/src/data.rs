@@ -3,7 +3,7 @@
 mod extent;
 
 use crate::censored::Censored;
-use crate::failures::Failed;
+use crate::failures::{Failed, FailingKind};
 use crate::paired::ComparedMetric;
 use crate::quantity::sort_naturally;
 use crate::requests::RequestTables;
@@ -18,6 +18,8 @@ type RunId = (u32, u64);
 pub(crate) struct Data<'e> {
     pub(crate) experiment: &'e Experiment,
     pub(crate) requests: &'e RequestTables,
+    /// By point.
+    pub(crate) failing_kinds: BTreeMap<u32, FailingKind<'e>>,
     /// The scale of each column in the table of results. Charts and other tables prefer it.
     pub(crate) scales: BTreeMap<&'e str, Scale>,
     keys: BTreeMap<&'e str, usize>,
@@ -47,6 +49,7 @@ impl<'e> Data<'e> {
         Data {
             experiment,
             requests: RequestTables::EMPTY,
+            failing_kinds: BTreeMap::new(),
             scales: BTreeMap::new(),
             keys: position(&[Role::Key]),
             levels: (0..experiment.columns_of(&[Role::Key]).count())
@@ -61,7 +64,7 @@ impl<'e> Data<'e> {
     }
 
     pub(crate) fn with_requests(self, requests: &'e RequestTables) -> Data<'e> {
-        Data { requests, ..self }
+        Data { requests, failing_kinds: FailingKind::by_point(requests), ..self }
     }
 
     pub(crate) fn column(&self, name: &str) -> Option<&'e Column> {

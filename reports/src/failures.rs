@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::data::Data;
 use crate::formula::Unit;
-use crate::requests::FAILED;
+use crate::requests::{FAILED, RequestCount, RequestTables};
 use crate::rows::{Column, Run, Value};
 
 /// Failures matter from one in so many commands on, as censored values do.
@@ -37,6 +37,43 @@ const NOT_OF_REQUESTS: [&str; 15] = [
 pub(crate) struct Failed {
     count: u64,
     commands: u64,
+    /// Whether these are only the commands of a [`FailingKind`].
+    is_of_one_kind: bool,
+}
+
+/// The commands of one workload and kind, of which a large share has failed. Many other commands must not hide that.
+pub(crate) struct FailingKind<'e> {
+    workload: u32,
+    kind: &'e str,
+    failed: Failed,
+}
+
+impl<'e> FailingKind<'e> {
+    /// The worst one of each point that has any.
+    pub(crate) fn by_point(requests: &'e RequestTables) -> BTreeMap<u32, Self> {
+        let mut all: BTreeMap<(u32, u32, &str), Failed> = BTreeMap::new();
+        for row in &requests.counts {
+            let failed = all.entry((row.point, row.workload, &row.kind)).or_default();
+            failed.add(if row.reason.is_empty() { 0 } else { row.requests }, row.requests);
+        }
+        all.retain(|_, failed| {
+            failed.count > FEW && failed.count.saturating_mul(FEW_ONE_IN) >= failed.commands
+        });
+        let mut worst: BTreeMap<u32, Self> = BTreeMap::new();
+        for ((point, workload, kind), failed) in all {
+            if worst.get(&point).is_none_or(|known| known.failed.share() < failed.share()) {
+                worst.insert(
+                    point,
+                    Self { workload, kind, failed: Failed { is_of_one_kind: true, ..failed } },
+                );
+            }
+        }
+        worst
+    }
+
+    fn has(&self, row: &RequestCount) -> bool {
+        row.workload == self.workload && row.kind == self.kind
+    }
 }
 
 /// The line beside the answer: the share and the commonest reason, at the point with the largest share.
@@ -45,12 +82,14 @@ pub(crate) fn sentence(data: &Data<'_>) -> Option<String> {
     let points = by_point(data, &runs);
     let worst = Failed::worst(points.values().copied())?;
     let run = runs.iter().find(|run| points.get(&run.point) == Some(&worst))?;
-    let mut text = format!("{} of the commands failed", worst.percentage());
+    let kind = data.failing_kinds.get(&run.point).filter(|_| worst.is_of_one_kind);
+    let which = kind.map_or_else(String::new, |it| format!(" `{}` of `workload.{}`", it.kind, it.workload));
+    let mut text = format!("{} of the commands{which} failed", worst.percentage());
     let place = data.labels(&data.varying(&runs), run);
     if !place.is_empty() {
         text += &format!(" at {place}");
     }
-    if let Some(reason) = commonest_reason(data, run.point) {
+    if let Some(reason) = commonest_reason(data, run.point, kind) {
         text += &format!(" (most often: {reason})");
     }
     let others = points.iter().filter(|(point, _)| **point != run.point);
@@ -65,9 +104,10 @@ pub(crate) fn sentence(data: &Data<'_>) -> Option<String> {
 }
 
 /// Older folders have no reasons.
-fn commonest_reason<'e>(data: &Data<'e>, point: u32) -> Option<&'e str> {
+fn commonest_reason<'e>(data: &Data<'e>, point: u32, kind: Option<&FailingKind<'_>>) -> Option<&'e str> {
     let mut counts: BTreeMap<&str, u128> = BTreeMap::new();
-    for row in data.requests.failures.iter().filter(|row| row.point == point) {
+    let failures = data.requests.counts.iter().filter(|row| row.point == point && !row.reason.is_empty());
+    for row in failures.filter(|row| kind.is_none_or(|kind| kind.has(row))) {
         *counts.entry(&row.reason).or_default() += u128::from(row.requests);
     }
     counts.into_iter().max_by_key(|(_, count)| *count).map(|(reason, _)| reason)
@@ -78,7 +118,7 @@ impl Failed {
     pub(crate) fn of_run<'e>(data: &Data<'e>, run: &'e Run) -> Option<Failed> {
         match (data.value(run, FAILED), data.value(run, "commands")) {
             (Value::Number(count), Value::Number(commands @ 1.0..)) => {
-                Some(Failed { count: *count as u64, commands: *commands as u64 })
+                Some(Failed { count: *count as u64, commands: *commands as u64, is_of_one_kind: false })
             }
             _ => None,
         }
@@ -95,7 +135,13 @@ impl Failed {
 
     /// What the mark at a duration means.
     pub(crate) fn note(self) -> String {
-        format!("Up to {} of the commands failed, so durations may be too low.", self.percentage())
+        let which = if self.is_of_one_kind { " of one kind" } else { "" };
+        format!("Up to {} of the commands{which} failed, so durations may be too low.", self.percentage())
+    }
+
+    fn add(&mut self, count: u64, commands: u64) {
+        self.count = self.count.saturating_add(count);
+        self.commands = self.commands.saturating_add(commands);
     }
 
     fn is_many(self) -> bool {
@@ -122,13 +168,13 @@ fn by_point<'e>(data: &Data<'e>, runs: &[&'e Run]) -> BTreeMap<u32, Failed> {
     let mut points: BTreeMap<u32, Failed> = BTreeMap::new();
     for run in runs {
         if let Some(own) = Failed::of_run(data, run) {
-            let failed = points.entry(run.point).or_default();
-            failed.count = failed.count.saturating_add(own.count);
-            failed.commands = failed.commands.saturating_add(own.commands);
+            points.entry(run.point).or_default().add(own.count, own.commands);
         }
     }
-    points.retain(|_, failed| failed.is_many());
-    points
+    let notable = |(point, failed): (u32, Failed)| {
+        Some((point, if failed.is_many() { failed } else { data.failing_kinds.get(&point)?.failed }))
+    };
+    points.into_iter().filter_map(notable).collect()
 }
 
 fn times_requests(metric: &Column) -> bool {

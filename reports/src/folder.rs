@@ -4,7 +4,7 @@
 //! trusts nothing: sizes are bounded, and damage is reported with the file, the line and what was expected.
 
 use crate::data::Data;
-use crate::requests::{RequestFailure, RequestMark, RequestStep};
+use crate::requests::{RequestCount, RequestMark, RequestStep};
 use crate::rows::*;
 use crate::scale::{shown_unit, split_unit};
 use crate::terms::Terms;
@@ -484,7 +484,7 @@ fn read_records(
         Span::FILE,
         Bar::FILE,
         crate::RunVerdict::FILE,
-        RequestFailure::FILE,
+        RequestCount::FILE,
         RequestMark::FILE,
         RequestStep::FILE,
     ]

@@ -44,7 +44,7 @@ fn failures_at_one_point_are_named_marked_and_drawn() {
     // A folder that gets more seeds keeps the reasons of all runs, and the requests of the first.
     fixture.run("a.toml", "grown", &["--seeds", "1..2"]);
     fixture.run("a.toml", "grown", &[]);
-    for file in ["request_failures.csv", "request_marks.csv", "request_steps.csv"] {
+    for file in ["request_counts.csv", "request_marks.csv", "request_steps.csv"] {
         assert_eq!(fixture.read(&format!("grown/{file}")), fixture.read(&format!("out/{file}")));
     }
 }
@@ -74,4 +74,19 @@ fn without_a_target_commands_reach_nodes_that_serve_them() {
         assert_eq!(failed(protocol, ""), "0", "{protocol}");
     }
     assert_ne!(failed("scheduler", ", to = 'random(1)'"), "0");
+}
+
+#[test]
+fn a_large_workload_does_not_hide_a_small_one_that_fails() {
+    let fixture = Fixture::new("failed-workload");
+    let scenario = r#"
+        protocol = "raft"
+        run = { duration = "3s", seeds = 1 }
+        workload = [
+            { kind = "constant", every = "1ms", start = "1s" },
+            { kind = "constant", every = "1ms", count = 5, loss = 1.0, timeout = "1s" },
+        ]
+    "#;
+    let told = fixture.write("a.toml", scenario).run("a.toml", "out", &["--no-report"]);
+    assert!(told.out.contains("of `workload.1` failed (most often: timed out)."), "{}", told.out);
 }

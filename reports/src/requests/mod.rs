@@ -52,20 +52,23 @@ pub enum RequestResult {
 /// The rows of one run, or of an experiment.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct RequestTables {
-    pub(crate) failures: Vec<RequestFailure>,
+    pub(crate) counts: Vec<RequestCount>,
     pub(crate) marks: Vec<RequestMark>,
     pub(crate) steps: Vec<RequestStep>,
 }
 
-/// How many requests of a run have failed for one reason, after the warm-up.
+/// How many requests of one kind have failed for one reason in a run, after the warm-up.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub(crate) struct RequestFailure {
+pub(crate) struct RequestCount {
     pub(crate) point: u32,
     pub(crate) seed: u64,
+    pub(crate) workload: u32,
+    pub(crate) kind: String,
+    /// Empty for those that have not failed.
     pub(crate) reason: String,
     pub(crate) requests: u64,
 }
-row!(RequestFailure, "request_failures.csv", "point", "seed", "reason", "requests");
+row!(RequestCount, "request_counts.csv", "point", "seed", "workload", "kind", "reason", "requests");
 
 /// A request in a scatter chart.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
@@ -149,11 +152,11 @@ pub(crate) fn window(chart: &Chart) -> RangeInclusive<f64> {
 }
 
 impl RequestTables {
-    pub(crate) const EMPTY: &Self = &Self { failures: Vec::new(), marks: Vec::new(), steps: Vec::new() };
+    pub(crate) const EMPTY: &Self = &Self { counts: Vec::new(), marks: Vec::new(), steps: Vec::new() };
 
-    /// Counts failed requests. [`place`](Self::place) names their run.
-    pub fn add_failures(&mut self, reason: String, requests: u64) {
-        self.failures.push(RequestFailure { point: 0, seed: 0, reason, requests });
+    /// Counts requests, with the reason if they have failed. [`place`](Self::place) names their run.
+    pub fn add_count(&mut self, workload: u32, kind: &str, reason: String, requests: u64) {
+        self.counts.push(RequestCount { point: 0, seed: 0, workload, kind: kind.into(), reason, requests });
     }
 
     /// Adds what the report's own chart and these charts show of a run that has ended at `end_s`.
@@ -167,7 +170,7 @@ impl RequestTables {
         }
     }
 
-    /// Keeps only the failures.
+    /// Keeps only the counts.
     pub fn clear_charts(&mut self) {
         self.marks = Vec::new();
         self.steps = Vec::new();
@@ -175,14 +178,14 @@ impl RequestTables {
 
     /// Gives all rows to this run.
     pub fn place(&mut self, point: u32, seed: u64) {
-        self.failures.iter_mut().for_each(|row| (row.point, row.seed) = (point, seed));
+        self.counts.iter_mut().for_each(|row| (row.point, row.seed) = (point, seed));
         self.marks.iter_mut().for_each(|row| (row.point, row.seed) = (point, seed));
         self.steps.iter_mut().for_each(|row| (row.point, row.seed) = (point, seed));
     }
 
     /// Adds the rows of another run.
     pub fn append(&mut self, other: Self) {
-        self.failures.extend(other.failures);
+        self.counts.extend(other.counts);
         self.marks.extend(other.marks);
         self.steps.extend(other.steps);
     }
@@ -190,8 +193,8 @@ impl RequestTables {
     /// The rows of each point and seed.
     pub fn by_run(&self) -> BTreeMap<(u32, u64), Self> {
         let mut runs: BTreeMap<(u32, u64), Self> = BTreeMap::new();
-        for row in &self.failures {
-            runs.entry((row.point, row.seed)).or_default().failures.push(row.clone());
+        for row in &self.counts {
+            runs.entry((row.point, row.seed)).or_default().counts.push(row.clone());
         }
         for row in &self.marks {
             runs.entry((row.point, row.seed)).or_default().marks.push(row.clone());
@@ -203,11 +206,11 @@ impl RequestTables {
     }
 
     pub(crate) fn read(dir: &Path) -> Result<Self> {
-        Ok(Self { failures: read_rows(dir)?, marks: read_rows(dir)?, steps: read_rows(dir)? })
+        Ok(Self { counts: read_rows(dir)?, marks: read_rows(dir)?, steps: read_rows(dir)? })
     }
 
     pub(crate) fn write(&self, dir: &Path) -> Result<()> {
-        write_rows_if_any(dir, &self.failures)?;
+        write_rows_if_any(dir, &self.counts)?;
         write_rows_if_any(dir, &self.marks)?;
         write_rows_if_any(dir, &self.steps)
     }

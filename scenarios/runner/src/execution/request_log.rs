@@ -25,8 +25,17 @@ const REASON_MAX: usize = 200;
 pub(crate) struct RequestLog {
     detail: RequestDetail,
     charts: Arc<[Chart]>,
-    failures: BTreeMap<String, u64>,
+    tallies: Vec<Tally>,
     requests: Vec<TimedRequest>,
+}
+
+/// The measured requests of one workload and kind.
+#[derive(Clone, Default)]
+struct Tally {
+    workload: u32,
+    kind: &'static str,
+    not_failed: u64,
+    failures: BTreeMap<String, u64>,
 }
 
 impl RequestLog {
@@ -35,8 +44,16 @@ impl RequestLog {
     }
 
     pub(crate) fn note(&mut self, Ended { request, kind, reason }: &Ended) {
-        if self.detail >= RequestDetail::Reasons && request.is_measured && request.outcome.is_failure() {
-            self.count_failure(request.outcome, reason.as_deref().unwrap_or(OTHER_REASONS));
+        if self.detail >= RequestDetail::Reasons && request.is_measured {
+            let tally = self.tally(request.workload, kind);
+            if request.outcome.is_failure() {
+                tally.count_failure(
+                    request.outcome,
+                    reason.as_deref().filter(|text| !text.is_empty()).unwrap_or(OTHER_REASONS),
+                );
+            } else {
+                tally.not_failed += 1;
+            }
         }
         if self.detail == RequestDetail::Charts {
             self.requests.push(TimedRequest {
@@ -53,25 +70,26 @@ impl RequestLog {
         }
     }
 
-    fn count_failure(&mut self, outcome: RequestOutcome, reason: &str) {
-        let reason = &reason[..reason.floor_char_boundary(REASON_MAX)];
-        if let Some(count) = self.failures.get_mut(reason) {
-            *count += 1;
-            return;
-        }
-        // The protocol's many reasons must not crowd out Seedbed's few, such as a timeout.
-        let has_room = self.failures.len() < REASONS_MAX || outcome != RequestOutcome::Failed;
-        let reason = if has_room { reason } else { OTHER_REASONS };
-        *self.failures.entry(reason.into()).or_default() += 1;
+    fn tally(&mut self, workload: u32, kind: &'static str) -> &mut Tally {
+        let known = self.tallies.iter().position(|tally| tally.workload == workload && tally.kind == kind);
+        let place = known.unwrap_or_else(|| {
+            self.tallies.push(Tally { workload, kind, ..Tally::default() });
+            self.tallies.len() - 1
+        });
+        &mut self.tallies[place]
     }
 
     /// Puts the rows among the findings of a run that is over at `end`.
     pub(crate) fn finish(self, end: Time, findings: &mut Findings) {
-        if self.failures.is_empty() && self.requests.is_empty() {
+        if self.tallies.is_empty() && self.requests.is_empty() {
             return;
         }
         let mut tables = RequestTables::default();
-        self.failures.into_iter().for_each(|(reason, count)| tables.add_failures(reason, count));
+        for Tally { workload, kind, not_failed, failures } in self.tallies {
+            for (reason, count) in [(String::new(), not_failed)].into_iter().chain(failures) {
+                tables.add_count(workload, kind, reason, count);
+            }
+        }
         if !self.requests.is_empty() {
             tables.add_charts(&self.requests, &self.charts, end.since(Time::ZERO).as_secs_f64());
         }
@@ -88,21 +106,35 @@ impl RequestLog {
     }
 }
 
+impl Tally {
+    fn count_failure(&mut self, outcome: RequestOutcome, reason: &str) {
+        let reason = &reason[..reason.floor_char_boundary(REASON_MAX)];
+        if let Some(count) = self.failures.get_mut(reason) {
+            *count += 1;
+            return;
+        }
+        // The protocol's many reasons must not crowd out Seedbed's few, such as a timeout.
+        let has_room = self.failures.len() < REASONS_MAX || outcome != RequestOutcome::Failed;
+        let reason = if has_room { reason } else { OTHER_REASONS };
+        *self.failures.entry(reason.into()).or_default() += 1;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn reasons_are_limited_in_length_and_number_but_hide_no_timeout() {
-        let mut log = RequestLog::default();
-        log.count_failure(RequestOutcome::Failed, &"€".repeat(1_000));
+        let mut tally = Tally::default();
+        tally.count_failure(RequestOutcome::Failed, &"€".repeat(1_000));
         for key in 0..40 {
-            log.count_failure(RequestOutcome::Failed, &format!("no key {key}"));
+            tally.count_failure(RequestOutcome::Failed, &format!("no key {key}"));
         }
-        log.count_failure(RequestOutcome::TimedOut, "timed out");
+        tally.count_failure(RequestOutcome::TimedOut, "timed out");
         // The sign has three bytes.
-        assert_eq!(log.failures[&"€".repeat(66)], 1);
-        assert_eq!(log.failures[OTHER_REASONS], 9);
-        assert_eq!(log.failures["timed out"], 1);
+        assert_eq!(tally.failures[&"€".repeat(66)], 1);
+        assert_eq!(tally.failures[OTHER_REASONS], 9);
+        assert_eq!(tally.failures["timed out"], 1);
     }
 }

@@ -25,7 +25,7 @@ impl Ended {
         self.reason = match outcome {
             RequestOutcome::Failed => self.reason.or(Some("the client gave up".into())),
             RequestOutcome::NodeDown => Some("the node was down".into()),
-            RequestOutcome::NoTarget => Some("`workload.to` selected no node".into()),
+            RequestOutcome::NoTarget => Some("no node was there to take it".into()),
             RequestOutcome::TimedOut => Some("timed out".into()),
             _ => None,
         };

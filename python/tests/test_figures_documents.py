@@ -2,11 +2,14 @@
 
 import json
 import math
+import subprocess
+import sys
 import warnings
 from uuid import UUID
 
 import pytest
 import seedbed
+from conftest import SEEDBED
 from recompute import definitions, difference, reported, run_with_tables
 
 PUTS = "puts = 1.0, updates = 0.0"
@@ -201,3 +204,64 @@ def test_unused_keys_warn_and_change_no_figure(folder):
     assert after[before.columns].equals(before)
     printed = folder.seedbed("run", "mine.toml", "--seeds", 1)
     assert [key for key in unused if key not in printed] == []
+
+
+@pytest.mark.parametrize("recent", ["false", "true"])
+def test_the_seed_draws_the_places_of_scattered_differences(folder, recent):
+    scenario = f"""
+        cluster.nodes = 2
+        run.duration = "4s"
+        params = {{ method = "merkle", preload = 1000, differ = 20, recent = {recent} }}
+        class = [{{ name = "slow", count = 1, params.every = "2s" }}]
+    """
+    table = runs(folder, scenario, 6)
+    assert (table["sync_bytes.max"].nunique() > 2) == (recent == "false")
+    assert set(table.documents) == {1020}
+    assert set(table.converged) == {1}
+
+
+@pytest.mark.parametrize(
+    ("setting", "code"),
+    [
+        ("params = { preload = 10, differ = 4 }", 0),
+        ('params = { preload = 10, method = "overwrite" }', 0),
+        ('params = { preload = 10, differ = 4, method = "overwrite" }', 1),
+        ("", 1),
+    ],
+)
+def test_preloaded_documents_that_stay_are_cases(folder, setting, code):
+    folder.write("mine.toml", f'protocol = "documents"\nrun = {{ duration = "10s", seeds = 1 }}\n{setting}')
+    assert ("judged in no run" in folder.seedbed("run", "mine.toml", "--strict", code=code)) == bool(code)
+
+
+@pytest.mark.parametrize("method", ["auto", "overwrite"])
+def test_writes_of_the_same_paths_arrive_after_a_restart(figures, method):
+    scenario = f"""
+        cluster.nodes = 2
+        run.duration = "10s"
+        params.method = "{method}"
+        fault = [{{ kind = "crash", target = "1", at = "1s", lasts = "2s" }}]
+    """
+    writes = command(1500, 0, put(a=1)) + command(1600, 0, update(a=2)) + command(1700, 0, update(a=3))
+    last, *others = sorted(figures(scenario + writes)["visibility_ms"].values)
+    assert others == pytest.approx([last + 100, last + 200])
+
+
+def test_raw_tables_keep_little_for_replicas_that_are_down(folder):
+    scenario = f"""
+        protocol = "documents"
+        cluster.nodes = 40
+        run.duration = "10s"
+        fault = [{", ".join(f'{{ kind = "crash", target = "{node}", at = "1ms" }}' for node in range(1, 40))}]
+        workload = {{ kind = "poisson", every = "20ms", to = "0", command = {{ documents = 2, fields = 50, {PUTS} }} }}
+    """
+    folder.write("mine.toml", scenario)
+
+    def peak_memory(*arguments):
+        # A direct child would inherit the peak of this large process.
+        measure = "import resource as r, subprocess, sys; subprocess.check_call(sys.argv[1:]); "
+        measure += "print(r.getrusage(r.RUSAGE_CHILDREN).ru_maxrss)"
+        words = [sys.executable, "-c", measure, SEEDBED, "replay", "mine.toml", "--seed", "0", *arguments]
+        return int(subprocess.check_output(words).split()[-1])
+
+    assert peak_memory("--raw", "raw") <= 1.2 * peak_memory()

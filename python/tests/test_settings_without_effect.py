@@ -1,5 +1,7 @@
 """A setting without effect gives one warning, and never fails an experiment."""
 
+from pathlib import Path
+
 import pytest
 import seedbed
 
@@ -115,3 +117,40 @@ def test_a_fault_that_spares_one_point_names_it():
     fault = {"name": "crash", "kind": "crash", "target": "leader", "at": "1s"}
     expected = "the fault `crash` had no effect in any run at start = late: it found no target when it was due"
     assert warnings(sweep=sweep, fault=[fault]) == [expected]
+
+
+@pytest.mark.parametrize(
+    ("protocol", "key", "value", "needed"),
+    [
+        ("scheduler", "params.dag", "heft", {"workflow": {"shape": "chain", "length": 2}}),
+        ("scheduler", "policy.workflow", "heft", {"workflow": {"shape": "chain", "length": 2}}),
+        ("scheduler", "params.queue", "edf", {"deadline": "5s"}),
+        ("scheduler", "policy.queue", "edf", {"deadline": "5s"}),
+        ("kv", "workload.command.changes", 0.1, {"members": [1]}),
+        ("kv", "workload.command.transfers", 0.1, {"members": [1]}),
+    ],
+)
+def test_a_key_warns_if_the_commands_lack_what_it_needs(protocol, key, value, needed):
+    def unused(set, command):
+        results = run(protocol, set, workload={"kind": "poisson", "every": "500ms", "command": command})
+        return [warning.split("`")[1] for warning in results.warnings if "has no effect" in warning]
+
+    assert unused({key: value}, {}) == [key]
+    assert unused({key: value}, needed) == []
+    assert unused({}, {}) == []
+
+
+def test_hold_off_needs_clients_and_acts_with_any_method():
+    params = {"preload": 1, "every": "100ms"}
+    hold_off = {"params.hold_off": "1s"}
+    assert warnings("documents", hold_off, params=params) == ["`params.hold_off` has no effect: no client writes"]
+    held, free = (run("documents", set, params=params, workload={"kind": "poisson", "every": "20ms"}) for set in (hold_off, {}))
+    assert not any("hold_off" in warning for warning in held.warnings)
+    assert held.runs.sessions.max() < free.runs.sessions.min()
+
+
+def test_the_scenarios_for_hunts_have_no_unused_key(folder):
+    files = sorted((Path(__file__).parents[2] / "scenarios/hunts").glob("*.toml"))
+    assert files
+    for file in files:
+        assert "has no effect" not in folder.seedbed("check", file)

@@ -3,7 +3,7 @@
 use seedbed_contract::history::Operation;
 use seedbed_contract::settings;
 use seedbed_contract::settings::Bytes;
-use seedbed_contract::{Check, Dice, Gauge, Turn};
+use seedbed_contract::{Check, Dice, Gauge, Turn, UnusedKey};
 use seedbed_core_log::{self as replication, Command, MachineSubject, Outcome};
 
 use super::store::Rules;
@@ -47,6 +47,15 @@ impl MachineSubject for Store {
 
     fn rules(parameters: &Parameters) -> (&replication::Parameters, Rules) {
         (&parameters.log, Rules { size: parameters.size.0, flaw: parameters.log.flaw })
+    }
+
+    fn unused_keys(_: &Parameters) -> Vec<UnusedKey> {
+        let needs_members = |path| {
+            let mut key = UnusedKey::new(path, "it needs `members`");
+            key.unless = &["workload.command.members"];
+            key
+        };
+        ["workload.command.changes", "workload.command.transfers"].map(needs_members).into()
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {

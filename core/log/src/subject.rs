@@ -32,6 +32,12 @@ pub trait MachineSubject: Machine<Output = Never> {
     /// The parameters of the log, and the rules of the machine.
     fn rules(settings: &Self::Settings) -> (&Parameters, Self::Rules);
 
+    /// The keys that have no effect with these parameters, besides those of the log.
+    fn unused_keys(settings: &Self::Settings) -> Vec<UnusedKey> {
+        let _ = settings;
+        Vec::new()
+    }
+
     /// Names and values for the status of a node, besides those of the log.
     fn facts(&self) -> Vec<(&'static str, String)> {
         Vec::new()
@@ -113,6 +119,7 @@ impl<M: MachineSubject> Subject for Group<M> {
         if !parameters.lease {
             keys.push(UnusedKey::new("params.drift_ppm", "only `lease = true` reads it"));
         }
+        keys.extend(M::unused_keys(settings));
         keys
     }
 

@@ -531,8 +531,8 @@ impl Replica {
 
     fn fresh_index(&self, name: &Name, epoch: Stamp) -> SyncIndex {
         let parameters = &self.config.parameters;
-        let secret =
-            blake3::derive_key("seedbed documents: key of a collection", parameters.secret.as_bytes());
+        let secret = parameters.secret.trim_end_matches(preload::SEEDED);
+        let secret = blake3::derive_key("seedbed documents: key of a collection", secret.as_bytes());
         let key = CollectionKey(*blake3::keyed_hash(&secret, name.as_str().as_bytes()).as_bytes());
         let set = EntrySet::new(parameters.order);
         let set = if parameters.flaw == Flaw::XorFingerprints { set.with_exclusive_or() } else { set };

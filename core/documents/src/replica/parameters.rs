@@ -86,8 +86,8 @@ settings! {
         pub memory: Bytes = Bytes(0);
         /// If true, a replica without data is ready before its first sync. `seedbed node --alone` sets it.
         pub alone: bool = false;
-        /// Time after a client's write in which the replica starts no sync. This is Distri's rule, for the
-        /// method `overwrite`.
+        /// Time after a client's write in which the replica starts no sync. It applies to all methods. Distri
+        /// uses it with `overwrite`.
         pub hold_off: Duration = Duration::ZERO;
         /// If true, and two different databases have the same version, the one with the greater fingerprint
         /// replaces the other (for `overwrite`). Distri does not do so, and never converges.
@@ -105,7 +105,7 @@ settings! {
         /// Length of the only field of such a document, in bytes.
         pub preload_bytes: u32 = 100, in 0..=100_000;
         /// If true, the documents of `differ` were written after all others. If false, they are spread among
-        /// them.
+        /// them, at places that the seed draws.
         pub recent: bool = false;
         /// If true, an attacker who knows the secret has chosen the documents of `differ`, such that the
         /// exclusive or of their hashes is zero on each replica.

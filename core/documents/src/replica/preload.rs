@@ -3,13 +3,43 @@
 use seedbed_contract::{Context, Json, NodeId};
 
 use super::forge::cancelling;
-use super::{Replica, SyncIndex};
+use super::{Parameters, Replica, SyncIndex};
 use crate::document::WriteContext;
 use crate::store::Change;
 use crate::{CollectionState, Deletes, DocumentId, DocumentState, Name, Schema, Stamp, Writer};
 
 /// The number of bits in a stamp below the milliseconds.
 const COUNTER_BITS: u32 = 16;
+
+/// Ends a secret into which a run has mixed its seed. It is not part of the key. The configuration has only public fields, so
+/// it has no other place for this.
+pub(super) const SEEDED: char = '\0';
+
+/// For each preloaded document, whether only one replica has it. All replicas compute the same.
+fn differing_places(parameters: &Parameters) -> Vec<bool> {
+    let &Parameters { preload, differ, recent, ref secret, .. } = parameters;
+    let all = preload + differ;
+    if recent {
+        return (0..all).map(|place| place >= preload).collect();
+    }
+    // A deployed cluster has no seed. Its recordings and its older members rely on even distances.
+    if !secret.ends_with(SEEDED) {
+        return (0..all).map(|place| (place + 1) * differ / all > place * differ / all).collect();
+    }
+    // The dice of a node would give each replica other places.
+    let mut hasher = blake3::Hasher::new_derive_key("seedbed documents: places of differences");
+    let mut draws = hasher.update(secret.as_bytes()).finalize_xof();
+    // Floyd's sampling: all subsets are equally likely, with one draw for each member.
+    let mut differs = vec![false; all as usize];
+    for last in preload..all {
+        let mut word = [0; 8];
+        draws.fill(&mut word);
+        let drawn = (u64::from_le_bytes(word) % (last + 1)) as usize;
+        let place = if differs[drawn] { last as usize } else { drawn };
+        differs[place] = true;
+    }
+    differs
+}
 
 impl Replica {
     /// Creates the collections and documents of the parameters. Every replica creates the same ones, so they
@@ -38,22 +68,16 @@ impl Replica {
 
     fn preload_documents(&mut self, name: &Name, schema: &Schema, cx: &mut Context<'_, Self>) {
         let parameters = self.config.parameters.clone();
-        let (common, own) = (parameters.preload, parameters.differ);
-        let all = common + own;
+        let all = parameters.preload + parameters.differ;
         // The common documents have an additional writer, of which every replica has all writes.
         let nobody = Writer::first(NodeId(self.config.nodes));
         let mine = Writer::first(self.me);
         let mut forged = Vec::new();
         let dots = self.body_of(".");
-        for place in 0..all {
-            // The replica's own documents come last, or are spread evenly.
-            let before = |place: u64| place * own / all.max(1);
-            let (is_own, nth) = if parameters.recent {
-                (place >= common, place.saturating_sub(common))
-            } else {
-                (before(place + 1) > before(place), before(place))
-            };
+        let mut nth = 0;
+        for (place, is_own) in (0..all).zip(differing_places(&parameters)) {
             let writer = Writer::first(NodeId((nth % u64::from(self.config.nodes.max(1))) as u32));
+            nth += u64::from(is_own);
             if is_own && writer != mine {
                 continue;
             }

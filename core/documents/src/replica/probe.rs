@@ -2,6 +2,7 @@
 
 mod acknowledged;
 mod agreement;
+mod preloaded;
 mod shown;
 mod spreading;
 mod witnesses;
@@ -13,6 +14,7 @@ use seedbed_contract::{
 
 use self::acknowledged::{Acknowledged, Content};
 use self::agreement::{Agreement, is_converged};
+use self::preloaded::Preloaded;
 use self::shown::{MONOTONE_READS, Shown, WRITES_EXCEED_READS};
 use self::spreading::{Spreading, WriteStep, collection_epoch};
 use self::witnesses::Witnesses;
@@ -103,6 +105,8 @@ pub struct ReplicaProbe {
     /// None if the probe sees no steps. The metrics that need them then have no value.
     spreading: Option<Spreading>,
     agreement: Agreement,
+    /// None once a client has asked for a change. Then only the writes of clients are judged.
+    preloaded: Option<Preloaded>,
 }
 
 impl Probe<Replica> for ReplicaProbe {
@@ -125,6 +129,7 @@ impl Probe<Replica> for ReplicaProbe {
             divergences: config.parameters.differ,
             spreading: None,
             agreement: Agreement::default(),
+            preloaded: Some(Preloaded::default()),
         }
     }
 
@@ -149,7 +154,11 @@ impl Probe<Replica> for ReplicaProbe {
                 self.look_for_agreement(view, findings);
             }
             // Nodes that start for the first time have nothing to agree on.
-            Observation::Up { life: Life(0), .. } if !self.has_written => {}
+            Observation::Up { node, life: Life(0) } if !self.has_written => {
+                if let Some(preloaded) = &mut self.preloaded {
+                    preloaded.on_first_start(node);
+                }
+            }
             Observation::Up { node, .. } => {
                 if view.lost_data(node) {
                     self.forget_lost(node, view);
@@ -180,6 +189,9 @@ impl Probe<Replica> for ReplicaProbe {
                 self.spreading = Some(Spreading::new(view.nodes(), measured_from))
             }
             RunEvent::Stepped { node } => {
+                if let Some(preloaded) = &mut self.preloaded {
+                    preloaded.on_step(node, view);
+                }
                 if let (Some(spreading), Some(replica)) = (&mut self.spreading, view.state(node))
                     && spreading.on_step(node, replica, view.now(), findings)
                 {
@@ -193,7 +205,7 @@ impl Probe<Replica> for ReplicaProbe {
 
     fn cases(&self, check: &str) -> Option<u64> {
         match check {
-            NOTHING_LOST => Some(self.acknowledged),
+            NOTHING_LOST => Some(self.preloaded.as_ref().map_or(self.acknowledged, |it| it.judged)),
             NO_RESURRECTION => Some(self.deleted.len() as u64),
             WRITES_EXCEED_READS => Some(self.shown.compared_writes),
             MONOTONE_READS => Some(self.shown.compared_reads),
@@ -230,6 +242,7 @@ impl ReplicaProbe {
         if command.is_read() {
             return;
         }
+        self.preloaded = None;
         self.divergences += 1;
         if let Some(unanswered) = self.unanswered_deletions(command) {
             *unanswered += 1;
@@ -437,6 +450,9 @@ impl ReplicaProbe {
         // Metrics of events that never happened are 0.
         COUNTS.iter().for_each(|count| findings.add(count, 0.0));
         let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
+        if let Some(preloaded) = &mut self.preloaded {
+            preloaded.judge(view, findings);
+        }
         let lost = self.look_for_losses(&replicas, view, findings);
         if let Some(spreading) = &self.spreading {
             self.agreement.censor(view.now(), findings);

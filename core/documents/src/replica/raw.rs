@@ -2,6 +2,8 @@
 //!
 //! They check the probe, so this file uses nothing of it.
 
+use std::sync::Arc;
+
 use seedbed_contract::frame::HEADER_SIZE;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::raw::{Cell, RawTable, RawWriter, Rows};
@@ -12,7 +14,7 @@ use super::{Command, DocumentView, Message, Notice, Replica, Reply, Version};
 use crate::collection::ID_FIELD;
 use crate::reconcile::{Method, SessionOutcome};
 use crate::store::{Change, Receipt};
-use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
+use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Stamp};
 
 /// Declares a table whose rows begin with a [`Moment`] and a node.
 macro_rules! table {
@@ -42,7 +44,8 @@ pub(super) struct ReplicaTables {
     copies: OrderedMap<NodeId, StoreCopy>,
     commands: OrderedMap<(NodeId, CommandId), OpenCommand>,
     /// The acknowledged writes that each node lacks.
-    lacking: OrderedMap<(NodeId, Key), Vec<Receipt>>,
+    lacking: OrderedMap<(NodeId, Key), Vec<LackedWrite>>,
+    shapes: OrderedMap<Shape, Arc<Shape>>,
     /// The event of each node that has not read its disk yet. It belongs to the same moment as the states from there.
     starting: OrderedMap<NodeId, &'static str>,
     left_down: OrderedSet<NodeId>,
@@ -65,6 +68,21 @@ struct OpenCommand {
     command: Command,
     /// Only its reply tells the stamp of a write, so the states that may have it are kept until then.
     states: OrderedMap<(NodeId, DocumentId), Vec<(Moment, DocumentState)>>,
+}
+
+/// An open row of `arrivals`. It must be small: there is one for each write while a replica is down.
+#[derive(Clone, Debug)]
+struct LackedWrite {
+    stamp: Stamp,
+    epoch: Stamp,
+    shape: Arc<Shape>,
+}
+
+/// The part of a receipt that many writes share.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+struct Shape {
+    collection_epoch: Stamp,
+    paths: Vec<Pointer>,
 }
 
 /// What a command asks to write to one document.
@@ -115,8 +133,8 @@ impl RawWriter<Replica> for ReplicaTables {
             Observation::Healed => now.event(None, "healed", rows),
             Observation::End => {
                 self.abandon_commands(|_| true, rows);
-                for ((node, _), receipts) in &self.lacking {
-                    receipts.iter().for_each(|receipt| write_arrival(None, *node, receipt.stamp, rows));
+                for ((node, _), writes) in &self.lacking {
+                    writes.iter().for_each(|write| write_arrival(None, *node, write.stamp, rows));
                 }
             }
         }
@@ -174,14 +192,15 @@ impl ReplicaTables {
                 open.states.entry((node, id)).or_default().push((now, state.clone()));
             }
             let place = (node, key);
-            let Some(receipts) = self.lacking.get_mut(&place) else { continue };
+            let Some(writes) = self.lacking.get_mut(&place) else { continue };
             let seen = state.seen();
-            let has_arrived =
-                |it: &mut Receipt| seen.covers(it.stamp) && (merges || store.holds(it) == Some(true));
-            for Receipt { stamp, .. } in receipts.extract_if(.., has_arrived) {
+            let has_arrived = |it: &mut LackedWrite| {
+                seen.covers(it.stamp) && (merges || store.holds(&it.receipt(&place.1)) == Some(true))
+            };
+            for LackedWrite { stamp, .. } in writes.extract_if(.., has_arrived) {
                 write_arrival(Some(now), node, stamp, rows);
             }
-            if receipts.is_empty() {
+            if writes.is_empty() {
                 self.lacking.remove(&place);
             }
         }
@@ -248,14 +267,11 @@ impl ReplicaTables {
                 rows,
             );
             let collection = replica.store().collection_states().find(|(name, _)| *name == intent.collection);
-            let receipt = Receipt {
-                collection: intent.collection.clone(),
+            let shape = self.share(Shape {
                 collection_epoch: collection.map_or(Stamp::ZERO, |(_, state)| state.epoch),
-                id,
-                epoch: state.epoch(),
-                stamp,
                 paths: state.written_at(stamp),
-            };
+            });
+            let write = LackedWrite { stamp, epoch: state.epoch(), shape };
             for other in
                 (0..view.nodes()).map(NodeId).filter(|other| *other != node && !view.is_left_down(*other))
             {
@@ -265,10 +281,24 @@ impl ReplicaTables {
                         .lacking
                         .entry((other, (intent.collection.clone(), id)))
                         .or_default()
-                        .push(receipt.clone()),
+                        .push(write.clone()),
                 }
             }
         }
+    }
+
+    fn share(&mut self, shape: Shape) -> Arc<Shape> {
+        /// Clients may write ever new paths. Forgetting a shape only costs another copy of it.
+        const SHAPES_MAX: usize = 1_000;
+        if let Some(known) = self.shapes.get(&shape) {
+            return Arc::clone(known);
+        }
+        if self.shapes.len() == SHAPES_MAX {
+            self.shapes.clear();
+        }
+        let shared = Arc::new(shape.clone());
+        self.shapes.insert(shape, Arc::clone(&shared));
+        shared
     }
 
     fn abandon_commands(&mut self, has_stopped: impl Fn(NodeId) -> bool, rows: &mut dyn Rows) {
@@ -278,6 +308,19 @@ impl ReplicaTables {
             }
             !has_stopped(node)
         });
+    }
+}
+
+impl LackedWrite {
+    fn receipt(&self, (collection, id): &Key) -> Receipt {
+        Receipt {
+            collection: collection.clone(),
+            collection_epoch: self.shape.collection_epoch,
+            id: *id,
+            epoch: self.epoch,
+            stamp: self.stamp,
+            paths: self.shape.paths.clone(),
+        }
     }
 }
 

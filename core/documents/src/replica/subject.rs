@@ -10,6 +10,7 @@ use seedbed_contract::{
 use super::forge::ENOUGH;
 use super::messages::{Command, Notice, Reply};
 use super::parameters::{Ask, Load};
+use super::preload::SEEDED;
 use super::raw::ReplicaTables;
 use super::{Config, Parameters, Peers, Replica, ReplicaProbe, Tombstones};
 use crate::policy::PeerPolicy;
@@ -41,11 +42,12 @@ impl Subject for Replica {
     }
 
     /// The cost of `riblt` and other methods depends on the hashes of the documents. Those of clients differ from seed to seed, but
-    /// preloaded ones do not, so the seed must draw the key of their hashes.
+    /// preloaded ones do not, so the seed must draw the key of their hashes. It also draws which of them differ: the cost
+    /// of `merkle` and `range` depends on that.
     fn config_of_run(config: &Config, seed: u64) -> Option<Config> {
         // Also without `preload`: another class of nodes may have it, and all need the same key.
         let mut config = config.clone();
-        config.parameters.secret += &format!("/{seed}");
+        config.parameters.secret += &format!("/{seed}{SEEDED}");
         Some(config)
     }
 
@@ -62,6 +64,9 @@ impl Subject for Replica {
         add_if(method != Method::Overwrite, "params.break_ties", "only `method = \"overwrite\"` reads it");
         add_if(preload + differ == 0, "params.preload_bytes", "`preload` and `differ` are 0");
         add_if(preload == 0 || differ == 0, "params.recent", "it needs both `preload` and `differ`");
+        let mut hold_off = UnusedKey::new("params.hold_off", "no client writes");
+        hold_off.unless = &["workload", "command"];
+        unused.push(hold_off);
         unused
     }
 
@@ -194,7 +199,7 @@ impl Subject for Replica {
             check(
                 "nothing-acknowledged-is-lost",
                 "if all replicas are up at the end, at least one holds each acknowledged write, or a later \
-                 one that replaced it",
+                 one that replaced it; if no client writes, each preloaded document",
             ),
             check(
                 "no-resurrection",

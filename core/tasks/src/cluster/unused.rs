@@ -69,6 +69,15 @@ pub(super) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
         &["policy.queue"],
     );
     need(&["params.choices"], hub.node == NodePolicy::PowerOfD, "`node = \"power-of-d\"`", &["policy.node"]);
+    // A `[[command]]` may submit anything. A custom policy that is never asked has its own warning.
+    let workflows = &["workload.command.workflow", "command", "policy.workflow"];
+    need(&["params.dag", "policy.workflow"], false, "a `workflow` in `[workload.command]`", workflows);
+    need(
+        &["params.queue", "policy.queue"],
+        hub.queue != QueuePolicy::Edf,
+        "a `deadline` in `[workload.command]`; without one, `edf` acts like `first-fit`",
+        &["workload.command.deadline", "command", "policy.queue"],
+    );
     let has_plan = !matches!(hub.dag, DagPolicy::None | DagPolicy::DynamicList);
     need(&["params.plan_times"], has_plan, "a `dag` that plans, such as `heft`", &["policy.workflow"]);
     let of_detector = ["params.phi", "params.window", "params.deviation", "params.pause"];

@@ -1,0 +1,67 @@
+//! The documents that replicas have from the start. While no client writes, none of them may vanish.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{Findings, NodeId};
+
+use super::{NOTHING_LOST, WorldView, nodes};
+use crate::DocumentId;
+use crate::reconcile::Method;
+use crate::replica::Replica;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Preloaded {
+    /// The nodes that preload in their next step.
+    starting: OrderedSet<NodeId>,
+    /// For each collection and number of a document, whether a replica began with it. A full replica leaves some out.
+    existed: OrderedMap<String, Vec<bool>>,
+    /// The number of documents that were judged at the end.
+    pub(super) judged: u64,
+}
+
+impl Preloaded {
+    pub(super) fn on_first_start(&mut self, node: NodeId) {
+        self.starting.insert(node);
+    }
+
+    pub(super) fn on_step(&mut self, node: NodeId, view: WorldView<'_>) {
+        if !self.starting.remove(&node) {
+            return;
+        }
+        let Some(replica) = view.state(node) else { return };
+        let parameters = &replica.config.parameters;
+        let Some(collection) = parameters.collections.first() else { return };
+        let existed = self.existed.entry(collection.clone()).or_default();
+        existed.resize(existed.len().max((parameters.preload + parameters.differ) as usize), false);
+        for (number, existed) in (0..).zip(existed) {
+            *existed = *existed || has(replica, collection, DocumentId::numbered(number));
+        }
+    }
+
+    pub(super) fn judge(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
+        // A replica that is down may have a missing document, and `overwrite` discards one side by design.
+        let may_miss = replicas.len() < view.nodes() as usize
+            || replicas.iter().any(|replica| replica.config.parameters.method == Method::Overwrite);
+        let mut judged = 0;
+        for (collection, existed) in &self.existed {
+            for (number, _) in (0..).zip(existed).filter(|(_, existed)| **existed) {
+                let id = DocumentId::numbered(number);
+                judged += 1;
+                if replicas.iter().any(|replica| has(replica, collection, id)) {
+                    continue;
+                }
+                if may_miss {
+                    return;
+                }
+                findings.violation(NOTHING_LOST, view.now(), || {
+                    format!("no replica holds the preloaded document {id}")
+                });
+            }
+        }
+        self.judged = judged;
+    }
+}
+
+fn has(replica: &Replica, collection: &str, id: DocumentId) -> bool {
+    replica.store().state(collection, id).is_some_and(|state| state.is_alive())
+}

@@ -17,7 +17,7 @@ const GOLDEN: [(&str, &[&str]); 12] = [
     ("cloud", &["73bd13e156310866", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
     ("raft", &["acfbcaa9799540c8", "3df7b249134af6bd"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "eab2fdd2847bb395", "f7932848f6abc997"]),
-    ("documents", &["b877af330c51e395", "b053b08c7956b5f7", "56433a1e9030ef8b", "a533d903c5774b74"]),
+    ("documents", &["c6284e54ae59fbca", "a7418b37b4fdddbd", "e4b7c06d39cc4701", "08f7853d691da0e5"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
     ("network", &["25499dc0b63022b1", "5f7e988a0add0dc1"]),
     ("clocks", &["bd405219f00c50e8", "9838a0c9154a725b"]),

@@ -12,8 +12,8 @@ use crate::replica::Replica;
 pub(super) struct Preloaded {
     /// The nodes that preload in their next step.
     starting: OrderedSet<NodeId>,
-    /// For each collection and number of a document, whether a replica began with it. A full replica leaves some out.
-    existed: OrderedMap<String, Vec<bool>>,
+    /// For each collection, the documents with which some replica began, in ascending order. A full replica leaves some out.
+    existed: OrderedMap<String, Vec<DocumentId>>,
     /// The number of documents that were judged at the end.
     pub(super) judged: u64,
 }
@@ -31,10 +31,10 @@ impl Preloaded {
         let parameters = &replica.config.parameters;
         let Some(collection) = parameters.collections.first() else { return };
         let existed = self.existed.entry(collection.clone()).or_default();
-        existed.resize(existed.len().max((parameters.preload + parameters.differ) as usize), false);
-        for (number, existed) in (0..).zip(existed) {
-            *existed = *existed || has(replica, collection, DocumentId::numbered(number));
-        }
+        existed.extend(living(replica, collection));
+        // The stable sort merges two sorted runs in linear time.
+        existed.sort();
+        existed.dedup();
     }
 
     pub(super) fn judge(&mut self, view: WorldView<'_>, findings: &mut Findings) {
@@ -44,10 +44,13 @@ impl Preloaded {
             || replicas.iter().any(|replica| replica.config.parameters.method == Method::Overwrite);
         let mut judged = 0;
         for (collection, existed) in &self.existed {
-            for (number, _) in (0..).zip(existed).filter(|(_, existed)| **existed) {
-                let id = DocumentId::numbered(number);
+            // The first replica usually has all of them, and one pass through its store is cheaper than a search for each.
+            let mut of_first = replicas.iter().take(1).flat_map(|first| living(first, collection)).peekable();
+            for &id in existed {
                 judged += 1;
-                if replicas.iter().any(|replica| has(replica, collection, id)) {
+                if of_first.next_if_eq(&id).is_some()
+                    || replicas.iter().any(|replica| has(replica, collection, id))
+                {
                     continue;
                 }
                 if may_miss {
@@ -60,6 +63,13 @@ impl Preloaded {
         }
         self.judged = judged;
     }
+}
+
+/// The documents of a collection, in ascending order. Without tombstones, no state needs decoding.
+fn living(replica: &Replica, collection: &str) -> impl Iterator<Item = DocumentId> {
+    let store = replica.store();
+    let has_tombstones = store.tombstones(collection).next().is_some();
+    store.entries(collection).filter(move |(_, state)| !has_tombstones || state.is_alive()).map(|(id, _)| id)
 }
 
 fn has(replica: &Replica, collection: &str, id: DocumentId) -> bool {

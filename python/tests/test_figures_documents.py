@@ -265,3 +265,10 @@ def test_raw_tables_keep_little_for_replicas_that_are_down(folder):
         return int(subprocess.check_output(words).split()[-1])
 
     assert peak_memory("--raw", "raw") <= 1.2 * peak_memory()
+
+
+def test_a_replica_takes_back_the_second_deletion_that_its_old_disk_lacks(folder):
+    # Node 0 deletes a returned document again at 54.5 s, and gets an old copy of its disk 0.15 s later.
+    printed = folder.seedbed("replay", "sync-old-copies", "--seed", 824, "--log", "-")
+    assert "was deleted everywhere" in printed
+    assert "\u2713 eventually converged" in printed

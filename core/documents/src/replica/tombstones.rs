@@ -100,6 +100,12 @@ impl Replica {
         let Some(SyncIndex { confirmed, .. }) = self.indexes.get(collection) else { return false };
         let is_remembered = self.config.parameters.tombstones == Tombstones::Acknowledged
             && self.config.parameters.flaw != Flaw::CollectEarly;
+        // An old copy of this replica's disk may lack a second deletion that it has made. The others keep that tombstone until its
+        // writer confirms it, which the writer can do only after it has taken the tombstone back.
+        let is_own_lost_write = |write: Stamp| write.writer.node() == self.me && !confirmed.covers(write);
+        if !state.is_alive() && state.seen().writes().any(is_own_lost_write) {
+            return false;
+        }
         // A new life of a replica is not listed yet. Its documents are new, even if its clock is behind.
         let began = write_that_began(state);
         is_remembered

@@ -82,7 +82,7 @@ pub(crate) fn sentence(data: &Data<'_>) -> Option<String> {
     let points = by_point(data, &runs);
     let worst = Failed::worst(points.values().copied())?;
     let run = runs.iter().find(|run| points.get(&run.point) == Some(&worst))?;
-    let kind = data.failing_kinds.get(&run.point).filter(|_| worst.is_of_one_kind);
+    let kind = if worst.is_of_one_kind { data.failing_kinds.get(&run.point) } else { None };
     let which = kind.map_or_else(String::new, |it| format!(" `{}` of `workload.{}`", it.kind, it.workload));
     let mut text = format!("{} of the commands{which} failed", worst.percentage());
     let place = data.labels(&data.varying(&runs), run);

@@ -128,7 +128,8 @@ pub(crate) fn is_named_in(text: &str, unit: &Unit) -> bool {
 
 /// The unit called `name`, as a multiple of one that measures the same.
 fn relative(unit: &Unit, name: &str) -> Option<Unit> {
-    let (from, to) = (one(symbol(unit.name()))?, one(name)?);
+    let from = one(symbol(unit.name()))?;
+    let to = one(name)?;
     (from.dimension == to.dimension).then(|| unit.multiple(name, to.factor / from.factor))
 }
 

@@ -210,7 +210,7 @@ impl Filling {
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
         let kept = journal.map_or(Ok(()), Journal::finish);
-        let note = note_on_finding(experiment, &runs).filter(|_| !is_part);
+        let note = if is_part { None } else { note_on_finding(experiment, &runs) };
         let JudgedResults { results: Results { mut tables, tally }, verdicts, stalled_runs, .. } =
             runs.judged_results(experiment);
         let data = experiment.finish_data().map_err(anyhow::Error::msg)?;

@@ -21,7 +21,8 @@ impl Saboteurs {
         if groups.is_empty() {
             return Ok(Self::default());
         }
-        let (first, last) = (workers.start, workers.end - 1);
+        let first = workers.start;
+        let last = workers.end - 1;
         let mut conduct = vec![None; workers.end as usize];
         for group in groups {
             for node in &group.nodes {

@@ -75,11 +75,9 @@ impl Vertical {
         let factor = scale.value(1.0);
         let label = with_unit(name, scale.to.name());
         // Zeros lie on the lower edge of a logarithmic axis, so no other value may.
-        let has_zeros = values.contains(&0.0);
-        let below = values
-            .iter()
-            .filter(|_| has_zeros && chart.log_y && chart.y_min.is_empty())
-            .map(|value| value / 2.0);
+        let needs_room_below = values.contains(&0.0) && chart.log_y && chart.y_min.is_empty();
+        let halves = values.iter().map(|value| value / 2.0);
+        let below: Vec<f64> = if needs_room_below { halves.collect() } else { Vec::new() };
         let shown = values.iter().copied().chain(below).map(|value| value * factor);
         Ok(Self { axis: range.axis(shown, Zero::Always, label), factor })
     }

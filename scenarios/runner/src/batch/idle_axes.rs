@@ -83,12 +83,13 @@ struct Figures<'a> {
 impl Figures<'_> {
     /// Whether several points agree in all the seeds that they share. In a shard, they may share none, which shows nothing.
     fn are_equal(&self, line: &[usize]) -> bool {
-        let agree = |pair: &[usize]| {
-            let (ones, others) = (&self.by_point[pair[0]], &self.by_point[pair[1]]);
+        let agree = |&[point, next]: &[usize; 2]| {
+            let ones = &self.by_point[point];
+            let others = &self.by_point[next];
             let mut shared = ones.iter().filter_map(|(seed, one)| Some((one, others.get(seed)?))).peekable();
             shared.peek().is_some() && shared.all(|(one, other)| self.are_equal_runs(one, other))
         };
-        line.len() > 1 && line.windows(2).all(agree)
+        line.len() > 1 && line.array_windows().all(agree)
     }
 
     fn are_equal_runs(&self, one: &FinishedRun, other: &FinishedRun) -> bool {

@@ -210,7 +210,9 @@ impl fmt::Display for Judgement {
         if !not_exercised.is_empty() {
             writeln!(f, "\u{2013} not exercised: {}", not_exercised.join(", "))?;
         }
-        if let Some(note) = self.note.as_ref().filter(|_| !self.is_stalled) {
+        if !self.is_stalled
+            && let Some(note) = &self.note
+        {
             writeln!(f, "note: {note}")?;
         }
         self.warnings.iter().try_for_each(|warning| writeln!(f, "warning: {}", indented(warning)))

@@ -14,7 +14,8 @@ pub(super) struct Cases {
 impl ClusterProbe {
     /// None for the checks of the log.
     pub(super) fn own_cases(&self, check: &str) -> Option<Cases> {
-        let (submitted, ended) = (self.tasks.submitted, self.tasks.ended);
+        let submitted = self.tasks.submitted;
+        let ended = self.tasks.ended;
         let (count, if_none) = match check {
             "accepted-once" => (ended.validated + ended.failed + ended.cancelled, "no task has ended"),
             "nothing-acknowledged-is-lost" => {

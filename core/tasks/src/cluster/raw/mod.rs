@@ -72,7 +72,8 @@ impl ClusterWriter {
         if sender.is_replicated() && !sender.log().leads() {
             return;
         }
-        let (hub, now) = (sender.hub(), view.now());
+        let hub = sender.hub();
+        let now = view.now();
         match *notice {
             // After a pause, a hub may lead for a moment although it has a successor.
             Notice::Resumed { .. } if sender.is_replicated() && sender.log().term() < self.term => {}

@@ -1,13 +1,12 @@
 //! What the tracer knows of the threads and processes of a program.
 
-use std::fs::File;
 use std::io;
 
 use syscalls::Sysno;
 
 use crate::calls::{Awaited, Timers};
 use crate::clock::Clock;
-use crate::system::{Descriptors, Id, Memory, Registers};
+use crate::system::{Descriptors, Id, Registers};
 
 /// A system call at which a thread has stopped.
 #[derive(Clone, Copy)]
@@ -31,10 +30,6 @@ impl Call {
         [rdi, rsi, rdx, r10, r8, r9]: [u64; 6],
     ) -> Registers {
         Registers { orig_rax: name.id() as u64, rdi, rsi, rdx, r10, r8, r9, ..self.registers }
-    }
-
-    pub(crate) const fn memory(&self) -> Memory {
-        Memory(self.thread)
     }
 }
 
@@ -150,11 +145,6 @@ impl Process {
             ended_children: Vec::new(),
             last_sender: 0,
         })
-    }
-
-    /// The error for a descriptor that is not open is `EBADF`.
-    pub(crate) fn file(&self, descriptor: u64) -> io::Result<File> {
-        self.descriptors.copy(descriptor as i32)
     }
 
     /// The address of its [room](crate::image::SCRATCH_BYTES) for the tracer.

@@ -6,7 +6,7 @@ use libc::{POLLERR, POLLHUP, POLLIN, POLLOUT};
 use syscalls::Sysno;
 
 use super::files::would_wait;
-use super::{Answer, Awaited, mistake};
+use super::{Answer, Awaited, CallError};
 use crate::Failure;
 use crate::bells::{BellId, Owner};
 use crate::net::Errno;
@@ -43,17 +43,17 @@ impl Tracer {
         &mut self,
         call: &Call,
         flags: i32,
-        owner: impl FnOnce(&mut Self) -> Result<Owner, Failure>,
-    ) -> Result<i64, Failure> {
+        owner: impl FnOnce(&mut Self) -> Result<Owner, CallError>,
+    ) -> Result<i64, CallError> {
         self.update_bells()?;
         if self.bells.count() >= BELLS_MAX {
-            return Err(Failure::Limit(format!("{BELLS_MAX} open sockets")));
+            return Err(Failure::Limit(format!("{BELLS_MAX} open sockets")).into());
         }
         let kind = libc::SOCK_STREAM | flags & (libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK);
         let descriptor =
             self.carry_out(call, Sysno::socket, [libc::AF_UNIX as u64, kind as u64, 0, 0, 0, 0])?;
         if descriptor >= 0 {
-            let theirs = self.processes[&call.process].file(descriptor as u64)?;
+            let theirs = self.processes[&call.process].descriptors.copy(descriptor as i32)?;
             let owner = owner(self)?;
             let bell = self.bells.hang(&theirs, owner)?;
             self.show_state(bell, &theirs)?;
@@ -61,7 +61,7 @@ impl Tracer {
         Ok(descriptor)
     }
 
-    pub(super) fn emulate(&mut self, call: &Call, bell: BellId, file: File) -> Result<Answer, Failure> {
+    pub(super) fn emulate(&mut self, call: &Call, bell: BellId, file: File) -> Result<Answer, CallError> {
         // The program may have closed the peer, or another socket with the same port.
         self.update_bells()?;
         let mut attempt = Attempt { bell, waits: would_wait(call, &file), file, is_repeated: false, done: 0 };
@@ -99,7 +99,7 @@ impl Tracer {
         call: &Call,
         attempt: &mut Attempt,
         is_due: bool,
-    ) -> Result<Option<Resume>, Failure> {
+    ) -> Result<Option<Resume>, CallError> {
         let awaited_events = POLLERR | POLLHUP | if is_sending(call) { POLLOUT } else { POLLIN };
         if attempt.is_repeated && !is_due && self.events_of(attempt.bell) & awaited_events == 0 {
             return Ok(None);
@@ -107,7 +107,7 @@ impl Tracer {
         let outcome = loop {
             let outcome = match self.try_once(call, attempt) {
                 Ok(result) => Ok(result),
-                Err(failure) => Err(mistake(failure)?),
+                Err(error) => Err(error.into_errno()?),
             };
             let is_first = !std::mem::replace(&mut attempt.is_repeated, true);
             self.kernel.report_doubts();
@@ -129,7 +129,7 @@ impl Tracer {
         })
     }
 
-    fn try_once(&mut self, call: &Call, attempt: &mut Attempt) -> Result<i64, Failure> {
+    fn try_once(&mut self, call: &Call, attempt: &mut Attempt) -> Result<i64, CallError> {
         if call.name == Sysno::ioctl {
             return self.control_bell(call, attempt.bell);
         }

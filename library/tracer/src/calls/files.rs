@@ -8,7 +8,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use syscalls::Sysno;
 
 use super::transfer::{Transfer, flags_of};
-use super::{Answer, Awaited, Opened};
+use super::{Answer, Awaited, CallError, Opened, as_programs};
 use crate::Failure;
 use crate::net::timeout_in;
 use crate::scheduler::Tracer;
@@ -42,16 +42,16 @@ pub(super) fn would_wait(call: &Call, file: &File) -> bool {
 }
 
 /// Whether the kernel refuses a read or an `accept` at once, although its file is not ready.
-fn is_misdirected(call: &Call, file: &File, is_socket: bool) -> io::Result<bool> {
+fn is_misdirected(call: &Call, file: &File, is_socket: bool) -> Result<bool, CallError> {
     if !is_socket {
         return Ok(system::flags(file) & libc::O_ACCMODE == libc::O_WRONLY);
     }
-    let is_listening = sockets::option(file, libc::SO_ACCEPTCONN)? != 0;
+    let is_listening = sockets::option(file, libc::SO_ACCEPTCONN).map_err(as_programs)? != 0;
     Ok(is_listening != matches!(call.name, Sysno::accept | Sysno::accept4))
 }
 
 /// The bytes of a write, or `None` if they are more than so many.
-fn content(call: &Call, bytes_max: usize) -> io::Result<Option<Vec<u8>>> {
+fn content(call: &Call, bytes_max: usize) -> Result<Option<Vec<u8>>, CallError> {
     let transfer = Transfer::of(call)?;
     (transfer.length() <= bytes_max).then(|| transfer.gather(0, transfer.length())).transpose()
 }
@@ -66,10 +66,12 @@ pub(crate) struct Reading {
 }
 
 impl Reading {
-    pub(super) fn end(&self, is_due: bool) -> io::Result<Option<Resume>> {
+    pub(super) fn end(&self, is_due: bool) -> Result<Option<Resume>, CallError> {
         let events = system::poll(&self.file, libc::POLLIN | libc::POLLRDHUP, 0);
         let is_ready = match events {
-            libc::POLLIN if self.bytes_min > 1 => sockets::unread_bytes(&self.file)? >= self.bytes_min,
+            libc::POLLIN if self.bytes_min > 1 => {
+                sockets::unread_bytes(&self.file).map_err(as_programs)? >= self.bytes_min
+            }
             _ => events != 0,
         };
         Ok(if is_ready { Some(Resume::Proceed) } else { is_due.then_some(self.overdue) })
@@ -122,7 +124,7 @@ impl Tracer {
         std::mem::take(&mut self.earlier_output)
     }
 
-    pub(super) fn read(&mut self, call: &Call, opened: Opened) -> Result<Answer, Failure> {
+    pub(super) fn read(&mut self, call: &Call, opened: Opened) -> Result<Answer, CallError> {
         let [_, _, third, ..] = call.arguments();
         let kind = opened.metadata.file_type();
         if matches!(call.name, Sysno::read | Sysno::readv | Sysno::preadv2) {
@@ -131,20 +133,18 @@ impl Tracer {
             }
             if kind.is_char_device() && RANDOM_DEVICES.contains(&opened.metadata.rdev()) {
                 let first = Transfer::of(call)?.buffers.into_iter().find(|buffer| buffer.length > 0);
-                return Ok(
-                    first.map_or(Ok(Answer::DONE), |it| self.give_random(call, it.address, it.length))?
-                );
+                return first.map_or(Ok(Answer::DONE), |it| self.give_random(call, it.address, it.length));
             }
         } else if !kind.is_socket() {
             return Ok(Answer::PROCEED);
         }
         let waits = would_wait(call, &opened.file);
         if call.name == Sysno::recvmmsg && waits {
-            return Ok(self.try_without_waiting(call, super::unix::without_waiting(call))?);
+            return self.try_without_waiting(call, super::unix::without_waiting(call));
         }
         let waits_for_all = waits
             && flags_of(call) & libc::MSG_WAITALL != 0
-            && sockets::option(&opened.file, libc::SO_TYPE)? == libc::SOCK_STREAM;
+            && sockets::option(&opened.file, libc::SO_TYPE).map_err(as_programs)? == libc::SOCK_STREAM;
         let timeout = if waits { self.deadline_of_socket(&opened, libc::SO_RCVTIMEO)? } else { None };
         let reading = Reading {
             file: opened.file,
@@ -173,15 +173,16 @@ impl Tracer {
     }
 
     /// The deadline of a call that waits, by `SO_RCVTIMEO` or `SO_SNDTIMEO`.
-    fn deadline_of_socket(&self, opened: &Opened, option: i32) -> io::Result<Option<u64>> {
+    fn deadline_of_socket(&self, opened: &Opened, option: i32) -> Result<Option<u64>, CallError> {
         if !opened.metadata.file_type().is_socket() {
             return Ok(None);
         }
-        let timeval: [u8; size_of::<libc::timeval>()] = sockets::option_bytes(&opened.file, option)?;
+        let timeval: [u8; size_of::<libc::timeval>()] =
+            sockets::option_bytes(&opened.file, option).map_err(as_programs)?;
         Ok(timeout_in(&timeval).map(|timeout| self.clock.deadline_after(timeout)))
     }
 
-    pub(super) fn write(&mut self, call: &Call, opened: Opened) -> Result<Answer, Failure> {
+    pub(super) fn write(&mut self, call: &Call, opened: Opened) -> Result<Answer, CallError> {
         let bytes_max = self.limits.output_bytes_max;
         let file = FileId::of(&opened.metadata);
         if self.kernel.has_disk() && file == self.streams.standard && !self.output.errors.is_empty() {

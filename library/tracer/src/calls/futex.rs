@@ -3,8 +3,7 @@
 use std::io;
 
 use super::time::{Unit, read_time};
-use super::{Answer, Awaited, unmodelled};
-use crate::Failure;
+use super::{Answer, Awaited, CallError, unmodelled};
 use crate::scheduler::Tracer;
 use crate::system::Id;
 use crate::threads::{Call, Resume, State};
@@ -57,7 +56,7 @@ pub(crate) struct Waiter {
 }
 
 impl Waiter {
-    pub(super) fn end(&mut self, call: &Call, is_due: bool) -> io::Result<Option<Resume>> {
+    pub(super) fn end(&mut self, call: &Call, is_due: bool) -> Result<Option<Resume>, CallError> {
         if std::mem::take(&mut self.must_look_again)
             && self.word != 0
             && call.memory().bytes(self.address)? == [0; 4]
@@ -69,7 +68,7 @@ impl Waiter {
 }
 
 impl Tracer {
-    pub(super) fn futex(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn futex(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [address, operation, value, fourth, other_address, sixth] = call.arguments();
         let (operation, value, memory) = (operation as i32, value as u32, call.memory());
         let word = || memory.bytes(address).map(u32::from_le_bytes);

@@ -2,11 +2,11 @@
 
 use syscalls::Sysno;
 
-use super::Answer;
+use super::{Answer, CallError};
+use crate::Refusal;
 use crate::disk::stand_ins::{FREE_MEMORY_BYTES, KERNEL_RELEASE, MEMORY_BYTES, USER};
 use crate::scheduler::Tracer;
 use crate::threads::Call;
-use crate::{Failure, Refusal};
 
 /// The length of each field of a `utsname`.
 const NAME_BYTES: usize = 65;
@@ -14,7 +14,7 @@ const UPTIME_SECONDS: u64 = 1000;
 
 impl Tracer {
     /// `None` for any other call.
-    pub(super) fn tell_of_machine(&mut self, call: &Call) -> Result<Option<Answer>, Failure> {
+    pub(super) fn tell_of_machine(&mut self, call: &Call) -> Result<Option<Answer>, CallError> {
         use Sysno::*;
         if !self.kernel.has_disk() {
             return Ok(None);

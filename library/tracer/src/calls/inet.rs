@@ -10,11 +10,11 @@ use syscalls::Sysno;
 use super::emulated::{Attempt, is_receiving};
 use super::interfaces::{ETH0_INDEX, LO_INDEX, Netlink};
 use super::transfer::{Buffer, Transfer, write_address};
-use super::{Answer, as_programs, fail, unmodelled};
+use super::{Answer, CallError, ProgramMemory, as_programs, fail, unmodelled};
 use crate::bells::Owner;
 use crate::net::{Errno, Protocol, SocketId, Stack};
 use crate::scheduler::Tracer;
-use crate::system::{self, Memory};
+use crate::system;
 use crate::threads::Call;
 use crate::{Event, Failure, Refusal};
 
@@ -26,7 +26,7 @@ const WRITES_PER_JOIN: u32 = 2;
 /// A program that sends so many datagrams without waiting probably never stops.
 const PACKETS_AT_ONCE_MAX: usize = 100_000;
 
-fn read_address(memory: Memory, name: Buffer) -> Result<SocketAddr, Failure> {
+fn read_address(memory: ProgramMemory, name: Buffer) -> Result<SocketAddr, CallError> {
     if (name.length as u32 as usize) < size_of::<libc::sockaddr_in>() {
         return fail(libc::EINVAL);
     }
@@ -55,7 +55,7 @@ pub(super) fn encoded(address: SocketAddrV4) -> Vec<u8> {
 }
 
 impl Tracer {
-    pub(super) fn create_socket(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn create_socket(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [family, flags, protocol, ..] = call.arguments().map(|argument| argument as i32);
         let kind = flags & !(libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK);
         let protocol = match (family, kind, protocol) {
@@ -86,7 +86,7 @@ impl Tracer {
         call: &Call,
         socket: SocketId,
         attempt: &mut Attempt,
-    ) -> Result<i64, Failure> {
+    ) -> Result<i64, CallError> {
         let [_, second, third, ..] = call.arguments();
         let memory = call.memory();
         let is_alone_with_tcp = !self.kernel.has_disk() && self.kernel.net.protocol(socket) == Protocol::Tcp;
@@ -131,7 +131,7 @@ impl Tracer {
     }
 
     /// That of `bind` or `connect`.
-    fn address_in(&self, call: &Call) -> Result<SocketAddrV4, Failure> {
+    fn address_in(&self, call: &Call) -> Result<SocketAddrV4, CallError> {
         let [_, address, length, ..] = call.arguments();
         match read_address(call.memory(), Buffer { address, length })? {
             SocketAddr::V4(address) => Ok(address),
@@ -140,7 +140,7 @@ impl Tracer {
         }
     }
 
-    fn accept(&mut self, call: &Call, listener: SocketId) -> Result<i64, Failure> {
+    fn accept(&mut self, call: &Call, listener: SocketId) -> Result<i64, CallError> {
         let [_, address_at, length_at, flags, ..] = call.arguments();
         let peer = self.kernel.net.next_peer(listener)?;
         write_address(call.memory(), address_at, length_at, &encoded(peer))?;
@@ -148,7 +148,7 @@ impl Tracer {
         self.give_bell(call, flags, |tracer| Ok(Owner::Socket(tracer.kernel.net.accept(listener)?)))
     }
 
-    fn connect(&mut self, call: &Call, socket: SocketId) -> Result<(), Failure> {
+    fn connect(&mut self, call: &Call, socket: SocketId) -> Result<(), CallError> {
         let [_, address, ..] = call.arguments();
         if call.memory().bytes(address)? == (libc::AF_UNSPEC as u16).to_le_bytes() {
             self.kernel.net.disconnect(socket);
@@ -164,7 +164,7 @@ impl Tracer {
         call: &Call,
         socket: SocketId,
         attempt: &mut Attempt,
-    ) -> Result<i64, Failure> {
+    ) -> Result<i64, CallError> {
         let [_, _, count, ..] = call.arguments();
         let count = u64::from(count as u32).min(libc::UIO_MAXIOV as u64);
         for nth in 0..count {
@@ -177,8 +177,8 @@ impl Tracer {
             }
             match self.move_message(call, socket, &transfer, attempt) {
                 Ok(length) => transfer.tell_length(length)?,
-                Err(Failure::System(_)) if nth > 0 => return Ok(nth as i64),
-                Err(failure) => return Err(failure),
+                Err(CallError::Errno(_)) if nth > 0 => return Ok(nth as i64),
+                Err(error) => return Err(error),
             }
         }
         Ok(count as i64)
@@ -190,7 +190,7 @@ impl Tracer {
         socket: SocketId,
         transfer: &Transfer,
         attempt: &mut Attempt,
-    ) -> Result<usize, Failure> {
+    ) -> Result<usize, CallError> {
         if transfer.has_flag(libc::MSG_OOB) {
             return Err(unmodelled(call, " with `MSG_OOB`"));
         }
@@ -207,7 +207,7 @@ impl Tracer {
         socket: SocketId,
         transfer: &Transfer,
         attempt: &mut Attempt,
-    ) -> Result<usize, Failure> {
+    ) -> Result<usize, CallError> {
         let room = transfer.length() - attempt.done;
         let is_stream = self.kernel.net.protocol(socket) == Protocol::Tcp;
         let only_peeks = transfer.has_flag(libc::MSG_PEEK);
@@ -270,7 +270,7 @@ impl Tracer {
     }
 
     /// A call that has moved some bytes ends with their number, so it must not take the error of the socket.
-    fn keep_error_for_next_call(&self, socket: SocketId, attempt: &Attempt) -> Result<(), Failure> {
+    fn keep_error_for_next_call(&self, socket: SocketId, attempt: &Attempt) -> Result<(), CallError> {
         let has_error = self.kernel.net.events(socket) & libc::POLLERR != 0;
         if has_error && attempt.done > 0 { fail(libc::EPIPE) } else { Ok(()) }
     }
@@ -280,7 +280,7 @@ impl Tracer {
     }
 
     /// The bytes that a write may have now. It raises `SIGPIPE` as Linux does.
-    fn room(&mut self, call: &Call, socket: SocketId, attempt: &Attempt) -> Result<usize, Failure> {
+    fn room(&mut self, call: &Call, socket: SocketId, attempt: &Attempt) -> Result<usize, CallError> {
         self.keep_error_for_next_call(socket, attempt)?;
         let room = self.kernel.net.room(socket);
         let is_quiet = super::transfer::flags_of(call) & libc::MSG_NOSIGNAL != 0 || attempt.done > 0;
@@ -297,7 +297,7 @@ impl Tracer {
         socket: SocketId,
         transfer: &Transfer,
         attempt: &mut Attempt,
-    ) -> Result<usize, Failure> {
+    ) -> Result<usize, CallError> {
         if transfer.has_flag(libc::MSG_FASTOPEN) {
             if !self.kernel.has_disk() {
                 return Err(unmodelled(call, FOR_NETWORK));
@@ -317,13 +317,15 @@ impl Tracer {
     fn send_datagram(
         &mut self,
         socket: SocketId,
-        memory: Memory,
+        memory: ProgramMemory,
         transfer: &Transfer,
-    ) -> Result<usize, Failure> {
+    ) -> Result<usize, CallError> {
         let length = transfer.length();
         Stack::admit_datagram(length)?;
         if self.kernel.net.waiting_packets() >= PACKETS_AT_ONCE_MAX {
-            return Err(Failure::Limit(format!("{PACKETS_AT_ONCE_MAX} datagrams that leave at one instant")));
+            return Err(
+                Failure::Limit(format!("{PACKETS_AT_ONCE_MAX} datagrams that leave at one instant")).into()
+            );
         }
         let named = transfer.has_destination().then(|| read_address(memory, transfer.name)).transpose()?;
         if named.is_some_and(|to| to.port() == 0) {
@@ -348,7 +350,7 @@ impl Tracer {
         Ok(length)
     }
 
-    fn send_file(&mut self, call: &Call, socket: SocketId, attempt: &mut Attempt) -> Result<i64, Failure> {
+    fn send_file(&mut self, call: &Call, socket: SocketId, attempt: &mut Attempt) -> Result<i64, CallError> {
         let [_, source, offset_at, count, ..] = call.arguments();
         let memory = call.memory();
         let mut source = self.opened(call, source)?;
@@ -356,7 +358,7 @@ impl Tracer {
             return fail(libc::EINVAL);
         }
         let offset = match offset_at {
-            0 => source.file.stream_position()?,
+            0 => source.file.stream_position().map_err(as_programs)?,
             _ => memory.words::<1>(offset_at)?[0],
         };
         let left = (count - attempt.done as u64).min(source.metadata.len().saturating_sub(offset));

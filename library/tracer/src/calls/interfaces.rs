@@ -6,10 +6,9 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use syscalls::Sysno;
 
 use super::emulated::{is_receiving, is_sending};
-use super::fail;
 use super::inet::encoded;
 use super::transfer::{Transfer, write_address};
-use crate::Failure;
+use super::{CallError, fail};
 use crate::net::Host;
 use crate::threads::Call;
 
@@ -122,14 +121,12 @@ impl Netlink {
         !self.answers.is_empty()
     }
 
-    pub(super) fn answer(&mut self, call: &Call, host: &Host) -> Result<i64, Failure> {
+    pub(super) fn answer(&mut self, call: &Call, host: &Host) -> Result<i64, CallError> {
         let [_, second, third, ..] = call.arguments();
         let address = |port: u32| [libc::AF_NETLINK as u32, port, 0].map(u32::to_le_bytes).concat();
         match call.name {
             Sysno::bind | Sysno::connect | Sysno::setsockopt => Ok(0),
-            Sysno::getsockname => {
-                Ok(write_address(call.memory(), second, third, &address(PORT)).map(|()| 0)?)
-            }
+            Sysno::getsockname => write_address(call.memory(), second, third, &address(PORT)).map(|()| 0),
             Sysno::sendfile | Sysno::sendmmsg | Sysno::recvmmsg => fail(libc::EOPNOTSUPP),
             _ if is_sending(call) => {
                 let transfer = Transfer::of(call)?;
@@ -151,7 +148,7 @@ impl Netlink {
     }
 
     /// `request` is a header, and the family of which it asks.
-    fn take_request(&mut self, request: &[u8], host: &Host) -> Result<(), Failure> {
+    fn take_request(&mut self, request: &[u8], host: &Host) -> Result<(), CallError> {
         let Some((header, family)) = request.split_at_checked(HEADER_BYTES) else {
             return fail(libc::EINVAL);
         };
@@ -195,7 +192,7 @@ pub(super) const fn is_of_network(request: u64) -> bool {
     matches!(request, 0x8910..=0x89FF | 0x890B..=0x890D | 0x8B00..=0x8BFF)
 }
 
-pub(super) fn control(call: &Call, request: u64, host: &Host) -> Result<i64, Failure> {
+pub(super) fn control(call: &Call, request: u64, host: &Host) -> Result<i64, CallError> {
     let [_, _, argument, ..] = call.arguments();
     let memory = call.memory();
     let all = interfaces(host);
@@ -214,14 +211,14 @@ pub(super) fn control(call: &Call, request: u64, host: &Host) -> Result<i64, Fai
         if buffer != 0 {
             memory.write(buffer, &entries)?;
         }
-        return Ok(memory.write(argument, &(entries.len() as u32).to_le_bytes()).map(|()| 0)?);
+        return memory.write(argument, &(entries.len() as u32).to_le_bytes()).map(|()| 0);
     }
     // An `ifreq` is a name, and a value.
     let value_at = argument.wrapping_add(libc::IFNAMSIZ as u64);
     if request == libc::SIOCGIFNAME {
         let index = memory.integer(value_at)? as u32;
         let Some(interface) = all.iter().find(|it| it.index == index) else { return fail(libc::ENODEV) };
-        return Ok(memory.write(argument, &interface.name_with_zero()).map(|()| 0)?);
+        return memory.write(argument, &interface.name_with_zero()).map(|()| 0);
     }
     let name: [u8; libc::IFNAMSIZ] = memory.bytes(argument)?;
     let Some(interface) = all.iter().find(|it| name.starts_with(&it.name_with_zero())) else {
@@ -239,5 +236,5 @@ pub(super) fn control(call: &Call, request: u64, host: &Host) -> Result<i64, Fai
         }
         _ => return fail(libc::EOPNOTSUPP),
     };
-    Ok(memory.write(value_at, &value).map(|()| 0)?)
+    memory.write(value_at, &value).map(|()| 0)
 }

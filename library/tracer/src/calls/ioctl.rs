@@ -2,8 +2,7 @@
 
 use std::os::unix::fs::FileTypeExt;
 
-use super::{Answer, FileId, Opened, fail, interfaces};
-use crate::Failure;
+use super::{Answer, CallError, FileId, Opened, fail, interfaces};
 use crate::bells::{BellId, Owner};
 use crate::scheduler::Tracer;
 use crate::threads::Call;
@@ -25,7 +24,7 @@ impl Tracer {
         self.kernel.has_disk() && file == self.streams.standard
     }
 
-    pub(super) fn control_file(&mut self, call: &Call, opened: &Opened) -> Result<Answer, Failure> {
+    pub(super) fn control_file(&mut self, call: &Call, opened: &Opened) -> Result<Answer, CallError> {
         let [_, _, argument, ..] = call.arguments();
         let memory = call.memory();
         let request = request_of(call);
@@ -51,7 +50,7 @@ impl Tracer {
         Ok(Answer::PROCEED)
     }
 
-    pub(super) fn control_bell(&mut self, call: &Call, bell: BellId) -> Result<i64, Failure> {
+    pub(super) fn control_bell(&mut self, call: &Call, bell: BellId) -> Result<i64, CallError> {
         let [_, _, argument, ..] = call.arguments();
         let net = &self.kernel.net;
         let count = match (request_of(call), &*self.bells.owner(bell)) {
@@ -68,6 +67,6 @@ impl Tracer {
             (libc::FIOASYNC, _) => return Ok(0),
             _ => return fail(libc::ENOTTY),
         };
-        Ok(call.memory().write(argument, &(count as u32).to_le_bytes()).map(|()| 0)?)
+        call.memory().write(argument, &(count as u32).to_le_bytes()).map(|()| 0)
     }
 }

@@ -1,16 +1,14 @@
 //! Locks on files. Linux keeps them, but no thread may wait for one in the kernel.
 
-use std::io;
-
 use syscalls::Sysno;
 
-use super::Answer;
+use super::{Answer, CallError};
 use crate::scheduler::Tracer;
 use crate::threads::Call;
 
 impl Tracer {
     /// `flock`, and those commands of `fcntl` that wait or name a process.
-    pub(super) fn lock(&mut self, call: &Call) -> io::Result<Answer> {
+    pub(super) fn lock(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [descriptor, command, lock, ..] = call.arguments();
         let without_waiting = match (call.name, command as i32) {
             (Sysno::flock, operation) if operation & (libc::LOCK_NB | libc::LOCK_UN) != 0 => {
@@ -24,7 +22,7 @@ impl Tracer {
         self.try_without_waiting(call, [descriptor, without_waiting as u64, lock, 0, 0, 0])
     }
 
-    fn tell_holder(&mut self, call: &Call) -> io::Result<Answer> {
+    fn tell_holder(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [_, _, lock, ..] = call.arguments();
         let holder_at = lock.wrapping_add(std::mem::offset_of!(libc::flock, l_pid) as u64);
         let result = self.carry_out(call, call.name, call.arguments())?;

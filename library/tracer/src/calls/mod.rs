@@ -1,6 +1,7 @@
 //! The answers to the system calls at which the filter stops a thread.
 
 mod emulated;
+mod error;
 mod files;
 mod futex;
 mod identity;
@@ -8,6 +9,7 @@ mod inet;
 mod interfaces;
 mod ioctl;
 mod locks;
+mod memory;
 mod paths;
 mod polling;
 mod processes;
@@ -24,10 +26,11 @@ mod transfer;
 mod unix;
 
 use std::fs::File;
-use std::io;
 
+use error::{CallError, as_programs, as_programs_if, fail, unmodelled};
 pub(crate) use files::FileId;
 pub(crate) use interfaces::Netlink;
+use memory::ProgramMemory;
 use rand_chacha::rand_core::Rng;
 pub(crate) use segments::Segment;
 pub(crate) use semaphores::Semaphore;
@@ -120,37 +123,6 @@ impl Awaited {
     }
 }
 
-/// An error for the program travels as a failure, until [`mistake`] takes it out.
-impl From<Errno> for Failure {
-    fn from(error: Errno) -> Self {
-        Self::System(io::Error::other(error))
-    }
-}
-
-fn fail<T>(number: i32) -> Result<T, Failure> {
-    Err(Errno(number).into())
-}
-
-/// The error that the program gets, unless the failure is the tracer's own. A wrong address or descriptor is the program's mistake,
-/// too, of which the kernel would tell it.
-fn mistake(failure: Failure) -> Result<Errno, Failure> {
-    use libc::{EBADF, EFAULT, EINVAL, ENAMETOOLONG, ENOTSOCK, EOPNOTSUPP};
-    let Failure::System(error) = &failure else { return Err(failure) };
-    match error.raw_os_error() {
-        Some(number @ (EFAULT | EBADF | EINVAL | ENAMETOOLONG | ENOTSOCK | EOPNOTSUPP)) => Ok(Errno(number)),
-        _ => error.get_ref().and_then(|inner| inner.downcast_ref().copied()).ok_or(failure),
-    }
-}
-
-/// The error of a call that the tracer has made for the program, on the program's own file.
-fn as_programs(error: io::Error) -> Failure {
-    error.raw_os_error().map_or_else(|| error.into(), |number| Errno(number).into())
-}
-
-fn unmodelled(call: &Call, detail: &str) -> Failure {
-    Failure::Unmodelled(format!("`{}`{detail}", call.name))
-}
-
 /// A copy of an open file of the program.
 struct Opened {
     file: File,
@@ -159,10 +131,10 @@ struct Opened {
 
 impl Tracer {
     pub(crate) fn answer_to(&mut self, call: &Call) -> Result<Answer, Failure> {
-        self.model(call).or_else(|failure| mistake(failure).map(|Errno(number)| Answer::error(number)))
+        self.model(call).or_else(|error| error.into_errno().map(|Errno(number)| Answer::error(number)))
     }
 
-    fn model(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn model(&mut self, call: &Call) -> Result<Answer, CallError> {
         use Sysno::*;
         let [first, second, _, fourth, ..] = call.arguments();
         Ok(match call.name {
@@ -242,7 +214,7 @@ impl Tracer {
     }
 
     /// A call whose first argument is a socket, or a file that may be one.
-    fn on_descriptor(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn on_descriptor(&mut self, call: &Call) -> Result<Answer, CallError> {
         use Sysno::*;
         let [descriptor, ..] = call.arguments();
         let opened = self.opened(call, descriptor)?;
@@ -260,8 +232,13 @@ impl Tracer {
         }
     }
 
-    fn opened(&self, call: &Call, descriptor: u64) -> io::Result<Opened> {
-        let file = self.processes[&call.process].file(descriptor)?;
+    /// A copy of the file that the program has named by a descriptor.
+    fn file(&self, call: &Call, descriptor: u64) -> Result<File, CallError> {
+        self.processes[&call.process].descriptors.copy(descriptor as i32).map_err(as_programs_if(libc::EBADF))
+    }
+
+    fn opened(&self, call: &Call, descriptor: u64) -> Result<Opened, CallError> {
+        let file = self.file(call, descriptor)?;
         Ok(Opened { metadata: file.metadata()?, file })
     }
 
@@ -274,10 +251,10 @@ impl Tracer {
     /// How the call of the thread with this index ends, if it can end now.
     pub(crate) fn end_of(&mut self, wait: &mut Wait, index: usize) -> Result<Option<Resume>, Failure> {
         self.try_to_end(wait, index)
-            .or_else(|failure| mistake(failure).map(|Errno(number)| Some(Resume::error(number))))
+            .or_else(|error| error.into_errno().map(|Errno(number)| Some(Resume::error(number))))
     }
 
-    fn try_to_end(&mut self, wait: &mut Wait, index: usize) -> Result<Option<Resume>, Failure> {
+    fn try_to_end(&mut self, wait: &mut Wait, index: usize) -> Result<Option<Resume>, CallError> {
         let call = &wait.call;
         let is_due = wait.deadline.is_some_and(|deadline| deadline <= self.clock.steady);
         let ended = match &mut wait.awaited {
@@ -301,7 +278,7 @@ impl Tracer {
             Awaited::OtherThreads => return Ok(self.is_alone(call).then_some(Resume::Proceed)),
         };
         match ended {
-            None if std::mem::take(&mut self.threads[index].may_have_signal) => Ok(self.interruption(wait)?),
+            None if std::mem::take(&mut self.threads[index].may_have_signal) => self.interruption(wait),
             ended => Ok(ended),
         }
     }
@@ -328,7 +305,7 @@ impl Tracer {
     }
 
     /// Carries out a form of the call that does not wait. If that would have had to, the call is made again a little later.
-    fn try_without_waiting(&mut self, call: &Call, arguments: [u64; 6]) -> io::Result<Answer> {
+    fn try_without_waiting(&mut self, call: &Call, arguments: [u64; 6]) -> Result<Answer, CallError> {
         let result = self.carry_out(call, call.name, arguments)?;
         if result != -i64::from(libc::EAGAIN) {
             self.note_useful_call(call);
@@ -339,7 +316,7 @@ impl Tracer {
         Ok(Answer::Later { awaited: Awaited::Retry, deadline })
     }
 
-    fn give_random(&mut self, call: &Call, address: u64, length: u64) -> io::Result<Answer> {
+    fn give_random(&mut self, call: &Call, address: u64, length: u64) -> Result<Answer, CallError> {
         let mut bytes = vec![0; length.min(RANDOM_BYTES_MAX) as usize];
         self.random.fill_bytes(&mut bytes);
         call.memory().write(address, &bytes).map(|()| Answer::value(bytes.len() as i64))

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use syscalls::Sysno;
 
 use super::target::{Place, Target, working_folder};
-use super::{Answer, as_programs, fail, unmodelled};
+use super::{Answer, CallError, as_programs, fail, unmodelled};
 use crate::disk::{Realm, normalised};
 use crate::scheduler::Tracer;
 use crate::system;
 use crate::threads::Call;
-use crate::{Event, Failure, Refusal};
+use crate::{Event, Refusal};
 
 const WRITABLE_DEVICES: [&str; 5] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom"];
 /// The kernel follows no longer chain.
@@ -65,7 +65,7 @@ fn purpose_of(name: Sysno) -> Option<(Purpose, Place)> {
 
 impl Tracer {
     /// `None` for any other call.
-    pub(super) fn on_path(&mut self, call: &Call) -> Result<Option<Answer>, Failure> {
+    pub(super) fn on_path(&mut self, call: &Call) -> Result<Option<Answer>, CallError> {
         if call.name == Sysno::getcwd {
             return self.tell_working_folder(call).map(Some);
         }
@@ -104,7 +104,7 @@ impl Tracer {
         answer.map(Some)
     }
 
-    fn tell_working_folder(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn tell_working_folder(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [buffer, room, ..] = call.arguments();
         let real = working_folder(call)?;
         if real.as_os_str().as_bytes().ends_with(b" (deleted)") && !real.exists() {
@@ -123,7 +123,7 @@ impl Tracer {
         self.refuse(Refusal::Write(target.seen.clone()))
     }
 
-    fn open(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, Failure> {
+    fn open(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, CallError> {
         let flags = match call.name {
             Sysno::creat => libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC,
             _ => call.arguments()[place.path + 1] as i32,
@@ -175,7 +175,7 @@ impl Tracer {
         Ok(Answer::value(result))
     }
 
-    fn create(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, Failure> {
+    fn create(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, CallError> {
         // Through a link without a file, the call would make one wherever that leads.
         let follow = |link: &PathBuf| {
             let file = link.with_file_name(link.read_link().ok()?);
@@ -203,7 +203,7 @@ impl Tracer {
         Ok(Answer::value(result))
     }
 
-    fn open_real(&mut self, call: &Call, place: Place, target: &Target) -> Result<i64, Failure> {
+    fn open_real(&mut self, call: &Call, place: Place, target: &Target) -> Result<i64, CallError> {
         let mut arguments = self.real_arguments(call, &[(place, target)])?;
         // It makes nothing durable, and not every real file system has it.
         if call.name != Sysno::creat {
@@ -212,7 +212,7 @@ impl Tracer {
         Ok(self.carry_out(call, call.name, arguments)?)
     }
 
-    fn read_link(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, Failure> {
+    fn read_link(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, CallError> {
         if target.realm == Realm::Outside && !target.is_of_process() {
             return self.pass(call, place, target);
         }
@@ -230,7 +230,7 @@ impl Tracer {
     }
 
     /// The call does not return, so the tracer cannot carry it out. The new path stays in the registers if it fails after all.
-    fn execute(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, Failure> {
+    fn execute(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, CallError> {
         if target.is_as_written() {
             return Ok(Answer::PROCEED);
         }
@@ -242,7 +242,7 @@ impl Tracer {
     }
 
     /// The kernel follows a link without the tracer, so an absolute one must have the real path.
-    fn content_of_link(&mut self, call: &Call) -> Result<Target, Failure> {
+    fn content_of_link(&mut self, call: &Call) -> Result<Target, CallError> {
         let [content_at, ..] = call.arguments();
         let content = PathBuf::from(OsStr::from_bytes(&call.memory().text(content_at)?));
         let view = &self.kernel.disk().view;
@@ -257,7 +257,7 @@ impl Tracer {
         place: Place,
         target: &Target,
         content: Option<&Target>,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, CallError> {
         let kind = call.arguments()[place.path + 1] as u32 & libc::S_IFMT;
         if matches!(call.name, Sysno::mknod | Sysno::mknodat) && matches!(kind, libc::S_IFCHR | libc::S_IFBLK)
         {
@@ -275,7 +275,7 @@ impl Tracer {
         Ok(Answer::value(result))
     }
 
-    fn remove(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, Failure> {
+    fn remove(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, CallError> {
         if !self.may_change(target) {
             target.real.symlink_metadata().map_err(as_programs)?;
             return Ok(self.refuse_write(target));
@@ -294,7 +294,7 @@ impl Tracer {
         (place, old): (Place, &Target),
         new_place: Place,
         is_link: bool,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, CallError> {
         let Some(new) = self.target(call, new_place)? else { return fail(libc::ENOENT) };
         if !self.may_change(old) {
             old.real.symlink_metadata().map_err(as_programs)?;

@@ -7,8 +7,9 @@ use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI, POLLRDNORM, POL
 use syscalls::Sysno;
 
 use super::time::{Unit, read_time, write_time};
-use super::{Answer, Awaited};
+use super::{Answer, Awaited, CallError, as_programs};
 use crate::bells::BellId;
+use crate::net::Errno;
 use crate::scheduler::Tracer;
 use crate::system::{self, events};
 use crate::threads::{Call, Resume};
@@ -59,27 +60,24 @@ pub(crate) enum Polling {
 }
 
 impl Polling {
-    fn of(call: &Call, tracer: &Tracer) -> io::Result<Self> {
+    fn of(call: &Call, tracer: &Tracer) -> Result<Self, CallError> {
         let [first, second, ..] = call.arguments();
         let memory = call.memory();
-        let process = &tracer.processes[&call.process];
         let limited = |count: u64| {
-            Some(count & u64::from(u32::MAX))
-                .filter(|it| *it <= DESCRIPTORS_MAX)
-                .ok_or(io::Error::from_raw_os_error(libc::EINVAL))
+            Some(count & u64::from(u32::MAX)).filter(|it| *it <= DESCRIPTORS_MAX).ok_or(Errno(libc::EINVAL))
         };
         match call.name {
             Sysno::poll | Sysno::ppoll => {
                 let entries = memory.vector(first, limited(second)? as usize * size_of::<libc::pollfd>())?;
                 let asked = |entry: u64| {
-                    let file = match process.file(entry) {
-                        Err(error) if error.raw_os_error() == Some(libc::EBADF) => None,
+                    let file = match tracer.file(call, entry) {
+                        Err(CallError::Errno(_)) => None,
                         file => Some(file?),
                     };
-                    Asked::new(tracer, entry as i32, file, (entry >> i32::BITS) as i16)
+                    Ok(Asked::new(tracer, entry as i32, file, (entry >> i32::BITS) as i16)?)
                 };
                 let entries = entries.as_chunks().0.iter().copied().map(u64::from_le_bytes);
-                entries.map(asked).collect::<io::Result<_>>().map(Self::Poll)
+                entries.map(asked).collect::<Result<_, CallError>>().map(Self::Poll)
             }
             Sysno::select | Sysno::pselect6 => {
                 let (count, mut sets) = (limited(first)?, <[Vec<Asked>; 3]>::default());
@@ -92,14 +90,14 @@ impl Polling {
                         set.push(Asked::new(
                             tracer,
                             descriptor as i32,
-                            Some(process.file(descriptor)?),
+                            Some(tracer.file(call, descriptor)?),
                             events,
                         )?);
                     }
                 }
                 Ok(Self::Select(sets.into()))
             }
-            _ => process.file(first).map(Self::Epoll),
+            _ => tracer.file(call, first).map(Self::Epoll),
         }
     }
 
@@ -110,12 +108,12 @@ impl Polling {
         tracer: &Tracer,
         call: &Call,
         time_left: Option<u64>,
-    ) -> io::Result<Option<Resume>> {
+    ) -> Result<Option<Resume>, CallError> {
         let (arguments, memory, is_due) = (call.arguments(), call.memory(), time_left == Some(0));
         match self {
             Self::Epoll(set) => {
                 let [_, events_at, count_max, ..] = arguments;
-                let mut ready = events::take(set, count_max as i32)?;
+                let mut ready = events::take(set, count_max as i32).map_err(as_programs)?;
                 if ready.is_empty() {
                     return Ok(is_due.then_some(Resume::DONE));
                 }
@@ -172,7 +170,7 @@ impl Polling {
 }
 
 /// In nanoseconds. `None` if the call may wait for ever.
-fn timeout(call: &Call) -> io::Result<Option<u64>> {
+fn timeout(call: &Call) -> Result<Option<u64>, CallError> {
     let [_, _, third, fourth, fifth, _] = call.arguments();
     let milliseconds =
         |count: u64| Ok(u64::try_from(count as i32).ok().map(|count| count * NANOS_PER_MILLISECOND));
@@ -187,7 +185,7 @@ fn timeout(call: &Call) -> io::Result<Option<u64>> {
 }
 
 /// The signals that are blocked during the call, if it has a mask of its own.
-pub(super) fn mask_of(call: &Call) -> io::Result<Option<u64>> {
+pub(super) fn mask_of(call: &Call) -> Result<Option<u64>, CallError> {
     let [_, _, _, fourth, fifth, sixth] = call.arguments();
     let address = match call.name {
         Sysno::ppoll => fourth,
@@ -199,7 +197,7 @@ pub(super) fn mask_of(call: &Call) -> io::Result<Option<u64>> {
 }
 
 impl Tracer {
-    pub(super) fn poll(&mut self, call: &Call) -> io::Result<Answer> {
+    pub(super) fn poll(&mut self, call: &Call) -> Result<Answer, CallError> {
         self.update_bells()?;
         let polling = Polling::of(call, self)?;
         let timeout = timeout(call)?;

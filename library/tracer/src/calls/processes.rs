@@ -2,8 +2,7 @@
 
 use syscalls::Sysno;
 
-use super::{Answer, Awaited, fail};
-use crate::Failure;
+use super::{Answer, Awaited, CallError, fail};
 use crate::scheduler::Tracer;
 use crate::system::signals::SignalInfo;
 use crate::system::{self, Id};
@@ -36,7 +35,7 @@ impl Children {
 
 impl Tracer {
     /// `None` for any other call.
-    pub(super) fn tell_of_process(&mut self, call: &Call) -> Result<Option<Answer>, Failure> {
+    pub(super) fn tell_of_process(&mut self, call: &Call) -> Result<Option<Answer>, CallError> {
         let [first, second, third, ..] = call.arguments();
         let memory = call.memory();
         let identity = self.processes[&call.process].identity;
@@ -113,7 +112,7 @@ impl Tracer {
     }
 
     /// The process that the first argument names, where 0 stands for the caller.
-    fn named_process(&self, call: &Call) -> Result<Id, Failure> {
+    fn named_process(&self, call: &Call) -> Result<Id, CallError> {
         match call.arguments()[0] as Id {
             0 => Ok(call.process),
             known => self.real_process(known).map_or_else(|| fail(libc::ESRCH), Ok),
@@ -121,7 +120,7 @@ impl Tracer {
     }
 
     /// The same, and it may have ended, as long as its parent has not waited for it.
-    fn named_identity(&self, call: &Call) -> Result<Identity, Failure> {
+    fn named_identity(&self, call: &Call) -> Result<Identity, CallError> {
         let [known, ..] = call.arguments();
         let mut ended = self.processes.values().flat_map(|process| &process.ended_children);
         match ended.find(|it| it.identity.process == known as Id && system::signal(it.id, 0).is_ok()) {
@@ -153,7 +152,7 @@ impl Tracer {
             .or(self.former_ids.get(&real).copied())
     }
 
-    pub(super) fn wait_for_child(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn wait_for_child(&mut self, call: &Call) -> Result<Answer, CallError> {
         if let Some(resume) = self.reap(call)? {
             return Ok(Answer::Now(resume));
         }
@@ -171,7 +170,7 @@ impl Tracer {
     }
 
     /// Lets the caller wait for the first of its children that has ended. `None` if they all still run.
-    pub(super) fn reap(&mut self, call: &Call) -> Result<Option<Resume>, Failure> {
+    pub(super) fn reap(&mut self, call: &Call) -> Result<Option<Resume>, CallError> {
         let children = self.children_of(call)?;
         let is_any_alive = self
             .processes
@@ -208,7 +207,7 @@ impl Tracer {
         Ok(Some(Resume::Return(result)))
     }
 
-    fn children_of(&self, call: &Call) -> Result<Children, Failure> {
+    fn children_of(&self, call: &Call) -> Result<Children, CallError> {
         let [first, second, ..] = call.arguments().map(|argument| argument as Id);
         let own_group = Children::Group(self.processes[&call.process].identity.group);
         let process = |known| Children::Process(self.virtual_id(known).unwrap_or(known));

@@ -2,7 +2,7 @@
 
 use syscalls::Sysno;
 
-use super::{Answer, fail, unmodelled};
+use super::{Answer, CallError, fail, unmodelled};
 use crate::Failure;
 use crate::scheduler::Tracer;
 use crate::threads::Call;
@@ -20,7 +20,7 @@ pub(crate) struct Segment {
 }
 
 impl Tracer {
-    pub(super) fn on_segment(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn on_segment(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [first, second, third, ..] = call.arguments();
         match call.name {
             Sysno::shmget => self.get_segment(first as i32, second, third as i32),
@@ -42,12 +42,12 @@ impl Tracer {
         }
     }
 
-    fn segment(&mut self, number: u64) -> Result<&mut Segment, Failure> {
+    fn segment(&mut self, number: u64) -> Result<&mut Segment, CallError> {
         let segment = self.segments.get_mut(number as u32 as usize).filter(|segment| segment.key.is_some());
         segment.map_or_else(|| fail(libc::EINVAL), Ok)
     }
 
-    fn get_segment(&mut self, key: i32, bytes: u64, flags: i32) -> Result<Answer, Failure> {
+    fn get_segment(&mut self, key: i32, bytes: u64, flags: i32) -> Result<Answer, CallError> {
         let is_private = key == libc::IPC_PRIVATE;
         let creates = is_private || flags & libc::IPC_CREAT != 0;
         let known = self.segments.iter().position(|segment| !is_private && segment.key == Some(key));
@@ -58,7 +58,7 @@ impl Tracer {
             None if !creates => fail(libc::ENOENT),
             None if bytes == 0 => fail(libc::EINVAL),
             None if self.segments.len() == SEGMENTS_MAX => {
-                Err(Failure::Limit(format!("{SEGMENTS_MAX} segments of shared memory")))
+                Err(Failure::Limit(format!("{SEGMENTS_MAX} segments of shared memory")).into())
             }
             None => {
                 self.segments.push(Segment { key: Some(key), bytes, address: None });
@@ -68,7 +68,7 @@ impl Tracer {
     }
 
     /// The segment is anonymous memory, which no second call could find.
-    fn attach(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn attach(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [number, wanted_address, flags, ..] = call.arguments();
         let &mut Segment { bytes, address, .. } = self.segment(number)?;
         if address.is_some() || wanted_address != 0 || flags as i32 != 0 {

@@ -1,13 +1,11 @@
 //! Named semaphores. A program that is killed cannot remove its own, and its next run would draw the same names.
 
 use std::ffi::OsString;
-use std::io;
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
-use super::{Answer, FileId};
+use super::{Answer, CallError, FileId, ProgramMemory};
 use crate::scheduler::Tracer;
-use crate::system::Memory;
 use crate::threads::Call;
 
 /// `sem_open` fills a temporary file, and links it to a name with this beginning.
@@ -32,19 +30,12 @@ fn file_at(path: &Path) -> Option<FileId> {
     path.symlink_metadata().ok().as_ref().map(FileId::of)
 }
 
-fn read_path(memory: Memory, address: u64) -> io::Result<PathBuf> {
-    let mut path = Vec::new();
-    for offset in 0..libc::PATH_MAX as u64 {
-        match memory.bytes(address.wrapping_add(offset))? {
-            [0] => break,
-            [byte] => path.push(byte),
-        }
-    }
-    Ok(OsString::from_vec(path).into())
+fn read_path(memory: ProgramMemory, address: u64) -> Result<PathBuf, CallError> {
+    Ok(OsString::from_vec(memory.text(address)?).into())
 }
 
 impl Tracer {
-    pub(super) fn link(&mut self, call: &Call) -> io::Result<Answer> {
+    pub(super) fn link(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [old, new, ..] = call.arguments();
         let path = read_path(call.memory(), new)?;
         if path.to_string_lossy().starts_with(PREFIX)

@@ -7,8 +7,7 @@ use syscalls::Sysno;
 use super::emulated::is_receiving;
 use super::time::{Unit, read_time};
 use super::transfer::Transfer;
-use super::{Answer, Awaited, fail, polling, unmodelled};
-use crate::Failure;
+use super::{Answer, Awaited, CallError, fail, polling, unmodelled};
 use crate::bells::{BellId, Owner};
 use crate::disk::stand_ins::USER;
 use crate::scheduler::Tracer;
@@ -85,7 +84,10 @@ impl Tracer {
     }
 
     /// How a signal ends a wait, if one is pending.
-    pub(super) fn interruption(&self, Wait { call, awaited, deadline }: &Wait) -> io::Result<Option<Resume>> {
+    pub(super) fn interruption(
+        &self,
+        Wait { call, awaited, deadline }: &Wait,
+    ) -> Result<Option<Resume>, CallError> {
         let own_mask = match awaited {
             Awaited::Signal(mask) => *mask,
             Awaited::Polled(_) => polling::mask_of(call)?,
@@ -111,7 +113,7 @@ impl Tracer {
         }))
     }
 
-    pub(super) fn suspend(&mut self, call: &Call) -> io::Result<Answer> {
+    pub(super) fn suspend(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [mask_address, ..] = call.arguments();
         let [blocked] = call.memory().words(mask_address)?;
         // A signal that the thread has blocked so far may be pending.
@@ -119,7 +121,7 @@ impl Tracer {
         Ok(Answer::Later { awaited: Awaited::Signal(Some(blocked)), deadline: None })
     }
 
-    pub(super) fn wait_for_signal(&mut self, call: &Call) -> io::Result<Answer> {
+    pub(super) fn wait_for_signal(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [set_at, _, timeout_at, ..] = call.arguments();
         let [set] = call.memory().words(set_at)?;
         let deadline =
@@ -136,7 +138,7 @@ impl Tracer {
         call: &Call,
         set: u64,
         is_due: bool,
-    ) -> Result<Option<Resume>, Failure> {
+    ) -> Result<Option<Resume>, CallError> {
         let [_, info_at, ..] = call.arguments();
         let taken =
             if self.thread_mut(call.thread).may_have_signal { self.take_signal(call, set)? } else { None };
@@ -148,7 +150,7 @@ impl Tracer {
     }
 
     /// Lets the caller take a pending signal of a set, without its handler.
-    fn take_signal(&mut self, call: &Call, set: u64) -> Result<Option<SignalInfo>, Failure> {
+    fn take_signal(&mut self, call: &Call, set: u64) -> Result<Option<SignalInfo>, CallError> {
         const WORD: u64 = size_of::<u64>() as u64;
         if Masks::of(call.process, call.thread)?.pending & set == 0 {
             return Ok(None);
@@ -156,17 +158,17 @@ impl Tracer {
         let set_at = self.processes[&call.process].scratch();
         let no_time_at = set_at + WORD;
         let info_at = no_time_at + 2 * WORD;
-        call.memory().write_words(set_at, [set, 0, 0])?;
+        call.scratch_memory().write_words(set_at, [set, 0, 0])?;
         let result =
             self.carry_out(call, Sysno::rt_sigtimedwait, [set_at, info_at, no_time_at, WORD, 0, 0])?;
         if result < 0 {
             return Err(io::Error::other("a pending signal has vanished").into());
         }
         self.note_signal(call.process);
-        Ok(Some(self.as_seen(call.process, SignalInfo::from_words(call.memory().words(info_at)?))))
+        Ok(Some(self.as_seen(call.process, SignalInfo::from_words(call.scratch_memory().words(info_at)?))))
     }
 
-    pub(super) fn create_signal_file(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn create_signal_file(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [descriptor, set_at, _, flags, ..] = call.arguments();
         let [set] = call.memory().words(set_at)?;
         let file = SignalFile { process: call.process, set, has_pending: false, is_outdated: true };
@@ -181,7 +183,7 @@ impl Tracer {
         Ok(Answer::value(descriptor as i32))
     }
 
-    pub(super) fn read_signal_file(&mut self, call: &Call, bell: BellId) -> Result<i64, Failure> {
+    pub(super) fn read_signal_file(&mut self, call: &Call, bell: BellId) -> Result<i64, CallError> {
         let Owner::Signals(file) = self.bells.owner(bell) else { unreachable!("the caller has looked") };
         // After a `fork`, each process reads its own signals.
         file.process = call.process;
@@ -231,7 +233,7 @@ impl Tracer {
     }
 
     /// A signal reaches only the program's own processes.
-    pub(super) fn send_signal(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn send_signal(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [first, second, third, ..] = call.arguments().map(|argument| argument as i32);
         let (thread, signal) = match call.name {
             Sysno::tgkill | Sysno::rt_tgsigqueueinfo => (Some(second), third),
@@ -255,7 +257,7 @@ impl Tracer {
     }
 
     /// `whom` is the first argument of `kill`.
-    fn signal_processes(&mut self, call: &Call, whom: Id, signal: i32) -> Result<Answer, Failure> {
+    fn signal_processes(&mut self, call: &Call, whom: Id, signal: i32) -> Result<Answer, CallError> {
         let [_, _, info_at, ..] = call.arguments();
         let caller = self.processes[&call.process].identity;
         let is_meant = |id: Id, identity: &crate::threads::Identity| match whom {
@@ -287,7 +289,7 @@ impl Tracer {
         self.after_signal(call, &receivers, signal)
     }
 
-    fn after_signal(&mut self, call: &Call, receivers: &[Id], signal: i32) -> Result<Answer, Failure> {
+    fn after_signal(&mut self, call: &Call, receivers: &[Id], signal: i32) -> Result<Answer, CallError> {
         if signal == libc::SIGKILL {
             self.has_killed = true;
             receivers.iter().try_for_each(|process| self.await_end(*process))?;

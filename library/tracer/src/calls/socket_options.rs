@@ -4,11 +4,11 @@ use std::net::Ipv4Addr;
 
 use libc::{IPPROTO_IP, IPPROTO_TCP, IPPROTO_UDP, SOL_SOCKET};
 
-use super::fail;
+use super::{CallError, fail};
 use crate::net::{OptionKey, Protocol, SocketId};
 use crate::scheduler::Tracer;
 use crate::threads::Call;
-use crate::{Event, Failure, Refusal};
+use crate::{Event, Refusal};
 
 const VALUE_BYTES_MAX: usize = 256;
 const SO_ZEROCOPY: i32 = 60;
@@ -47,7 +47,7 @@ const TCP_CLOSE_WAIT: u8 = 8;
 const TCP_LISTEN: u8 = 10;
 
 impl Tracer {
-    fn admit_option(&mut self, key: OptionKey, socket: SocketId) -> Result<(), Failure> {
+    fn admit_option(&mut self, key: OptionKey, socket: SocketId) -> Result<(), CallError> {
         if let Some((_, name)) = REFUSED.iter().find(|(refused, _)| *refused == key) {
             self.kernel.report(Event::Refused(Refusal::Feature { name, error: libc::ENOPROTOOPT }));
             return fail(libc::ENOPROTOOPT);
@@ -62,7 +62,7 @@ impl Tracer {
         }
     }
 
-    pub(super) fn set_option(&mut self, call: &Call, socket: SocketId) -> Result<(), Failure> {
+    pub(super) fn set_option(&mut self, call: &Call, socket: SocketId) -> Result<(), CallError> {
         let [_, level, name, value_at, length, _] = call.arguments();
         let key = (level as i32, name as i32);
         self.admit_option(key, socket)?;
@@ -107,14 +107,14 @@ impl Tracer {
         Ok(())
     }
 
-    pub(super) fn tell_option(&mut self, call: &Call, socket: SocketId) -> Result<(), Failure> {
+    pub(super) fn tell_option(&mut self, call: &Call, socket: SocketId) -> Result<(), CallError> {
         let [_, level, name, value_at, length_at, _] = call.arguments();
         let key = (level as i32, name as i32);
         self.admit_option(key, socket)?;
         let mut value = self.option(socket, key);
         value.truncate(call.memory().integer(length_at)? as u32 as usize);
         call.memory().write(value_at, &value)?;
-        Ok(call.memory().write(length_at, &(value.len() as u32).to_le_bytes())?)
+        call.memory().write(length_at, &(value.len() as u32).to_le_bytes())
     }
 
     fn option(&mut self, socket: SocketId, key: OptionKey) -> Vec<u8> {

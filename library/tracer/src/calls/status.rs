@@ -9,13 +9,13 @@ use syscalls::Sysno;
 
 use super::target::{Place, Target};
 use super::time::{Unit, read_time};
-use super::{Answer, FileId, as_programs, fail};
+use super::{Answer, CallError, FileId, as_programs, fail};
 use crate::clock::NANOS_PER_SECOND;
 use crate::disk::Realm;
 use crate::disk::stand_ins::USER;
 use crate::scheduler::Tracer;
 use crate::threads::Call;
-use crate::{Failure, Refusal, system};
+use crate::{Refusal, system};
 
 const BLOCK_BYTES: u64 = 4096;
 /// The unit of `st_blocks`.
@@ -77,7 +77,7 @@ impl Status {
     }
 }
 
-fn write_words(call: &Call, address: u64, words: &[u64]) -> Result<Answer, Failure> {
+fn write_words(call: &Call, address: u64, words: &[u64]) -> Result<Answer, CallError> {
     call.memory().write(address, &words.iter().copied().flat_map(u64::to_le_bytes).collect::<Vec<u8>>())?;
     Ok(Answer::DONE)
 }
@@ -91,7 +91,7 @@ struct Subject {
 
 impl Tracer {
     /// `None` for any other call.
-    pub(super) fn tell_of_file(&mut self, call: &Call) -> Result<Option<Answer>, Failure> {
+    pub(super) fn tell_of_file(&mut self, call: &Call) -> Result<Option<Answer>, CallError> {
         use Sysno::*;
         let [_, second, ..] = call.arguments();
         let first_path = Some(Place::plain(0));
@@ -128,7 +128,7 @@ impl Tracer {
         answer.map(Some)
     }
 
-    fn subject(&mut self, call: &Call, place: Option<Place>) -> Result<Subject, Failure> {
+    fn subject(&mut self, call: &Call, place: Option<Place>) -> Result<Subject, CallError> {
         let target = place.map(|place| self.target(call, place)).transpose()?.flatten();
         self.subject_of(call, place, target)
     }
@@ -138,7 +138,7 @@ impl Tracer {
         call: &Call,
         place: Option<Place>,
         target: Option<Target>,
-    ) -> Result<Subject, Failure> {
+    ) -> Result<Subject, CallError> {
         let arguments = call.arguments();
         let flags = match call.name {
             Sysno::lstat | Sysno::lchown => libc::AT_SYMLINK_NOFOLLOW,
@@ -156,14 +156,14 @@ impl Tracer {
             Some(target) => target.real.metadata().map_err(as_programs)?,
             None if !means_descriptor => return fail(libc::ENOENT),
             None if arguments[0] as i32 == libc::AT_FDCWD => {
-                super::target::working_folder(call)?.metadata()?
+                super::target::working_folder(call)?.metadata().map_err(as_programs)?
             }
             None => self.opened(call, arguments[0])?.metadata,
         };
         Ok(Subject { named: place.zip(target), metadata })
     }
 
-    fn tell_status(&mut self, call: &Call, place: Option<Place>) -> Result<Answer, Failure> {
+    fn tell_status(&mut self, call: &Call, place: Option<Place>) -> Result<Answer, CallError> {
         let target = place.map(|place| self.target(call, place)).transpose()?.flatten();
         match place.zip(target.as_ref()) {
             Some((place, target)) if target.realm == Realm::Outside => return self.pass(call, place, target),
@@ -204,7 +204,7 @@ impl Tracer {
     }
 
     /// The mode, the owner, the times or the length.
-    fn change_status(&mut self, call: &Call, place: Option<Place>) -> Result<Answer, Failure> {
+    fn change_status(&mut self, call: &Call, place: Option<Place>) -> Result<Answer, CallError> {
         use Sysno::*;
         let Subject { named, metadata } = self.subject(call, place)?;
         let is_own = named.as_ref().is_none_or(|(_, target)| target.realm != Realm::StandIn)
@@ -234,7 +234,7 @@ impl Tracer {
     }
 
     /// Of the two times at this address, only the second counts: that of the last change.
-    fn set_time(&mut self, call: &Call, metadata: &Metadata, times_at: u64) -> Result<Answer, Failure> {
+    fn set_time(&mut self, call: &Call, metadata: &Metadata, times_at: u64) -> Result<Answer, CallError> {
         let memory = call.memory();
         let second_at = times_at.wrapping_add(size_of::<libc::timespec>() as u64);
         let disk = self.kernel.disk();
@@ -255,7 +255,7 @@ impl Tracer {
 
     /// Lists a folder in the order in which its files were made. The position of the descriptor is the last inode so far, so it stays
     /// valid while the program removes files.
-    fn list(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn list(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [descriptor, buffer, room, ..] = call.arguments();
         let mut opened = self.opened(call, descriptor)?;
         let disk = self.kernel.disk();
@@ -271,7 +271,7 @@ impl Tracer {
             entries
                 .extend(disk.entry(&metadata).map(|known| (known.inode, kind, entry.file_name().into_vec())));
         }
-        let mut position = opened.file.stream_position()?;
+        let mut position = opened.file.stream_position().map_err(as_programs)?;
         entries.retain(|(inode, ..)| *inode > position);
         entries.sort_unstable();
         let mut bytes = Vec::new();

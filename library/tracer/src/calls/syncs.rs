@@ -8,14 +8,14 @@ use syscalls::Sysno;
 
 use super::target::{Place, Target};
 use super::transfer::Transfer;
-use super::{Answer, Awaited, CURRENT_POSITION, Opened, as_programs, fail};
+use super::{Answer, Awaited, CURRENT_POSITION, CallError, Opened, as_programs, fail};
 use crate::scheduler::Tracer;
 use crate::threads::Call;
-use crate::{Event, Failure, system};
+use crate::{Event, system};
 
 impl Tracer {
     /// Whether an open file is a regular one of the disk. The disk is then ready for a change of it.
-    fn prepare_change(&mut self, opened: &Opened) -> Result<bool, Failure> {
+    fn prepare_change(&mut self, opened: &Opened) -> Result<bool, CallError> {
         let Some(disk) = &mut self.kernel.disk else { return Ok(false) };
         Ok(is_writable(opened) && disk.prepare_change(&opened.metadata, &system::path_of(&opened.file))?)
     }
@@ -29,7 +29,7 @@ impl Tracer {
         self.kernel.report(Event::Wrote(name));
     }
 
-    pub(super) fn write_file(&mut self, call: &Call, opened: &Opened) -> Result<Answer, Failure> {
+    pub(super) fn write_file(&mut self, call: &Call, opened: &Opened) -> Result<Answer, CallError> {
         if !self.prepare_change(opened)? {
             return Ok(Answer::PROCEED);
         }
@@ -61,7 +61,7 @@ impl Tracer {
         targets: &[(Place, &Target)],
         metadata: &Metadata,
         length: u64,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, CallError> {
         let [descriptor, ..] = call.arguments();
         let is_prepared = match targets {
             [(_, target)] => self.kernel.disk().prepare_change(metadata, &target.real)?,
@@ -75,7 +75,7 @@ impl Tracer {
         Ok(Answer::value(result))
     }
 
-    pub(super) fn allocate(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn allocate(&mut self, call: &Call) -> Result<Answer, CallError> {
         const PUNCHES_HOLE: i32 = libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE;
         let [descriptor, mode, offset, length, ..] = call.arguments();
         let opened = self.opened(call, descriptor)?;
@@ -103,7 +103,7 @@ impl Tracer {
     }
 
     /// A shared mapping. Even one that is only for reading can be made writable later, if its file is.
-    pub(super) fn map_file(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn map_file(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [_, _, _, _, descriptor, _] = call.arguments();
         let opened = self.opened(call, descriptor)?;
         if self.prepare_change(&opened)? {
@@ -112,7 +112,7 @@ impl Tracer {
         Ok(Answer::PROCEED)
     }
 
-    pub(super) fn sync(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn sync(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [first, length, flags, ..] = call.arguments();
         match call.name {
             Sysno::sync | Sysno::syncfs => self.sync_all(),
@@ -138,12 +138,12 @@ impl Tracer {
         }
     }
 
-    fn sync_all(&mut self) -> Result<Answer, Failure> {
+    fn sync_all(&mut self) -> Result<Answer, CallError> {
         let number = self.kernel.disk().begin_sync_of_all()?;
         Ok(self.await_sync(number, "/".into(), 0))
     }
 
-    fn sync_file(&mut self, metadata: &Metadata, real: &Path, result: i64) -> Result<Answer, Failure> {
+    fn sync_file(&mut self, metadata: &Metadata, real: &Path, result: i64) -> Result<Answer, CallError> {
         let number = self.kernel.disk().begin_sync(metadata, real)?;
         let name = self.name_of(metadata);
         Ok(self.await_sync(number, name, result))

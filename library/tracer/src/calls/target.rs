@@ -5,13 +5,13 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
-use super::{Answer, as_programs, fail};
+use super::{Answer, CallError, as_programs, as_programs_if, fail};
 use crate::disk::{Realm, normalised, stand_ins, way};
 use crate::image::SCRATCH_BYTES;
 use crate::scheduler::Tracer;
 use crate::system::Id;
 use crate::threads::Call;
-use crate::{Event, Failure, Refusal};
+use crate::{Event, Refusal};
 
 /// Where a call has a path, and the descriptor of the folder in which that begins.
 #[derive(Clone, Copy)]
@@ -60,7 +60,7 @@ impl Target {
 
 impl Tracer {
     /// `None` if the path is empty or missing, so that the call means the descriptor of the folder itself.
-    pub(super) fn target(&mut self, call: &Call, place: Place) -> Result<Option<Target>, Failure> {
+    pub(super) fn target(&mut self, call: &Call, place: Place) -> Result<Option<Target>, CallError> {
         let arguments = call.arguments();
         let text = if arguments[place.path] == 0 {
             Vec::new()
@@ -71,7 +71,7 @@ impl Tracer {
         (!text.is_empty()).then(|| self.resolve(call, folder, OsStr::from_bytes(&text).as_ref())).transpose()
     }
 
-    pub(super) fn resolve(&mut self, call: &Call, folder: i32, path: &Path) -> Result<Target, Failure> {
+    pub(super) fn resolve(&mut self, call: &Call, folder: i32, path: &Path) -> Result<Target, CallError> {
         let Some(disk) = &self.kernel.disk else { return Ok(self.with_real_numbers(path)) };
         let base = match folder {
             _ if path.is_absolute() => PathBuf::new(),
@@ -168,7 +168,7 @@ impl Tracer {
     }
 
     /// A path for the kernel that is short, and the same in each run. A program gets to see it in a few places.
-    pub(super) fn short_path(&mut self, call: &Call, target: &Target) -> io::Result<PathBuf> {
+    pub(super) fn short_path(&mut self, call: &Call, target: &Target) -> Result<PathBuf, CallError> {
         if let Some(written) = &target.written {
             return Ok(written.clone());
         }
@@ -187,7 +187,7 @@ impl Tracer {
         target.realm == Realm::Own && parent.is_none_or(|parent| self.kernel.disk().entry(&parent).is_some())
     }
 
-    pub(super) fn note_creation(&mut self, target: &Target) -> Result<(), Failure> {
+    pub(super) fn note_creation(&mut self, target: &Target) -> Result<(), CallError> {
         let disk = self.kernel.disk();
         disk.adopt(&target.real.symlink_metadata()?, target.seen.clone());
         disk.check_limits()?;
@@ -206,7 +206,7 @@ impl Tracer {
         &self,
         call: &Call,
         targets: &[(Place, &Target)],
-    ) -> Result<[u64; 6], Failure> {
+    ) -> Result<[u64; 6], CallError> {
         const ROOM: u64 = SCRATCH_BYTES / 2;
         let mut arguments = call.arguments();
         let scratch = self.processes[&call.process].scratch();
@@ -216,7 +216,7 @@ impl Tracer {
                 if bytes.len() as u64 > ROOM {
                     return fail(libc::ENAMETOOLONG);
                 }
-                call.memory().write(address, &bytes)?;
+                call.scratch_memory().write(address, &bytes)?;
                 arguments[place.path] = address;
             }
         }
@@ -224,13 +224,17 @@ impl Tracer {
     }
 
     /// Carries a call out on the real files, and returns its result.
-    pub(super) fn carry_out_on(&mut self, call: &Call, targets: &[(Place, &Target)]) -> Result<i64, Failure> {
+    pub(super) fn carry_out_on(
+        &mut self,
+        call: &Call,
+        targets: &[(Place, &Target)],
+    ) -> Result<i64, CallError> {
         let arguments = self.real_arguments(call, targets)?;
         Ok(self.carry_out(call, call.name, arguments)?)
     }
 
     /// The same for a call whose result the tracer does not need. That saves a stop if the path can stay.
-    pub(super) fn pass(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, Failure> {
+    pub(super) fn pass(&mut self, call: &Call, place: Place, target: &Target) -> Result<Answer, CallError> {
         match target.written {
             Some(_) => Ok(Answer::PROCEED),
             None => self.carry_out_on(call, &[(place, target)]).map(Answer::value),
@@ -239,6 +243,6 @@ impl Tracer {
 }
 
 /// The real one.
-pub(super) fn working_folder(call: &Call) -> io::Result<PathBuf> {
-    std::fs::read_link(format!("/proc/{}/cwd", call.thread))
+pub(super) fn working_folder(call: &Call) -> Result<PathBuf, CallError> {
+    std::fs::read_link(format!("/proc/{}/cwd", call.thread)).map_err(as_programs_if(libc::ENAMETOOLONG))
 }

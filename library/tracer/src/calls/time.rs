@@ -1,13 +1,10 @@
 //! Clocks and sleeps.
 
-use std::io;
-
 use syscalls::Sysno;
 
-use super::{Answer, Awaited, BUSY_PAUSE};
+use super::{Answer, Awaited, BUSY_PAUSE, CallError, ProgramMemory, fail};
 use crate::clock::NANOS_PER_SECOND;
 use crate::scheduler::Tracer;
-use crate::system::Memory;
 use crate::threads::{Call, Resume};
 
 /// What the second word of a time counts. The first one counts seconds.
@@ -18,7 +15,7 @@ pub(super) enum Unit {
 }
 
 /// In nanoseconds. `None` for a null pointer.
-pub(super) fn read_time(memory: Memory, address: u64, unit: Unit) -> io::Result<Option<u64>> {
+pub(super) fn read_time(memory: ProgramMemory, address: u64, unit: Unit) -> Result<Option<u64>, CallError> {
     if address == 0 {
         return Ok(None);
     }
@@ -26,13 +23,18 @@ pub(super) fn read_time(memory: Memory, address: u64, unit: Unit) -> io::Result<
     // Only `select` takes a fraction of a second or more.
     let is_too_large = matches!(unit, Unit::Nanos) && fraction >= NANOS_PER_SECOND;
     if (seconds as i64) < 0 || (fraction as i64) < 0 || is_too_large {
-        return Err(io::Error::from_raw_os_error(libc::EINVAL));
+        return fail(libc::EINVAL);
     }
     Ok(Some(seconds.saturating_mul(NANOS_PER_SECOND).saturating_add(fraction.saturating_mul(unit as u64))))
 }
 
 /// Does nothing for a null pointer.
-pub(super) fn write_time(memory: Memory, address: u64, nanos: u64, unit: Unit) -> io::Result<()> {
+pub(super) fn write_time(
+    memory: ProgramMemory,
+    address: u64,
+    nanos: u64,
+    unit: Unit,
+) -> Result<(), CallError> {
     if address == 0 {
         Ok(())
     } else {
@@ -41,7 +43,7 @@ pub(super) fn write_time(memory: Memory, address: u64, nanos: u64, unit: Unit) -
 }
 
 impl Tracer {
-    pub(super) fn tell_time(&mut self, call: &Call) -> io::Result<Answer> {
+    pub(super) fn tell_time(&mut self, call: &Call) -> Result<Answer, CallError> {
         let ([first, second, ..], memory) = (call.arguments(), call.memory());
         let is_busy = self.clock.is_used_up();
         let now = self.clock.read(if call.name == Sysno::clock_gettime {
@@ -66,7 +68,7 @@ impl Tracer {
         })
     }
 
-    pub(super) fn sleep(&mut self, call: &Call) -> io::Result<Answer> {
+    pub(super) fn sleep(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [first, flags, third, ..] = call.arguments();
         let is_plain = call.name == Sysno::nanosleep;
         let time =
@@ -88,7 +90,7 @@ impl Tracer {
     }
 
     /// Tells a sleep that a signal has ended how much of it is left.
-    pub(super) fn interrupt_sleep(&self, call: &Call, deadline: u64) -> io::Result<()> {
+    pub(super) fn interrupt_sleep(&self, call: &Call, deadline: u64) -> Result<(), CallError> {
         let address = match (call.name, call.arguments()) {
             (Sysno::nanosleep, [_, address, ..]) | (_, [_, 0, _, address, ..]) => address,
             _ => 0,

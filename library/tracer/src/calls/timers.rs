@@ -8,13 +8,13 @@ use syscalls::Sysno;
 use super::emulated::is_receiving;
 use super::time::{Unit, read_time, write_time};
 use super::transfer::Transfer;
-use super::{Answer, fail, unmodelled};
+use super::{Answer, CallError, ProgramMemory, fail, unmodelled};
 use crate::Failure;
 use crate::bells::Owner;
 use crate::clock::{Clock, NANOS_PER_SECOND};
 use crate::scheduler::Tracer;
+use crate::system::Id;
 use crate::system::signals::SignalInfo;
-use crate::system::{Id, Memory};
 use crate::threads::Call;
 
 /// The size of a `timespec` and of a `timeval`.
@@ -33,12 +33,12 @@ struct Schedule {
 impl Schedule {
     /// Reads an interval, and then the time of the first firing. With the number of a clock, that time is one of this clock.
     fn read(
-        memory: Memory,
+        memory: ProgramMemory,
         address: u64,
         unit: Unit,
         clock: &Clock,
         absolute: Option<i32>,
-    ) -> io::Result<Self> {
+    ) -> Result<Self, CallError> {
         if address == 0 {
             return Ok(Self::default());
         }
@@ -54,7 +54,7 @@ impl Schedule {
     }
 
     /// Does nothing for a null pointer.
-    fn write(self, memory: Memory, address: u64, unit: Unit, clock: &Clock) -> io::Result<()> {
+    fn write(self, memory: ProgramMemory, address: u64, unit: Unit, clock: &Clock) -> Result<(), CallError> {
         if address == 0 {
             return Ok(());
         }
@@ -63,7 +63,7 @@ impl Schedule {
     }
 
     /// `timer_settime` and `timerfd_settime` have the same arguments.
-    fn replace(&mut self, call: &Call, clock: &Clock, clock_id: i32) -> io::Result<()> {
+    fn replace(&mut self, call: &Call, clock: &Clock, clock_id: i32) -> Result<(), CallError> {
         let [_, flags, new_at, old_at, ..] = call.arguments();
         let absolute = (flags as i32 & libc::TIMER_ABSTIME != 0).then_some(clock_id);
         let new = Self::read(call.memory(), new_at, Unit::Nanos, clock, absolute)?;
@@ -116,7 +116,7 @@ impl TimerFile {
         self.firings > 0
     }
 
-    pub(super) fn answer(&mut self, call: &Call, clock: &Clock) -> Result<i64, Failure> {
+    pub(super) fn answer(&mut self, call: &Call, clock: &Clock) -> Result<i64, CallError> {
         let [_, second, ..] = call.arguments();
         match call.name {
             Sysno::timerfd_settime => {
@@ -125,7 +125,7 @@ impl TimerFile {
                 Ok(0)
             }
             Sysno::timerfd_gettime => {
-                Ok(self.schedule.write(call.memory(), second, Unit::Nanos, clock).map(|()| 0)?)
+                self.schedule.write(call.memory(), second, Unit::Nanos, clock).map(|()| 0)
             }
             _ if is_receiving(call) => {
                 let transfer = Transfer::of(call)?;
@@ -144,13 +144,13 @@ impl TimerFile {
 }
 
 impl Tracer {
-    pub(super) fn create_timer_file(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn create_timer_file(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [clock_id, flags, ..] = call.arguments().map(|argument| argument as i32);
         let timer = TimerFile { schedule: Schedule::default(), clock_id, firings: 0 };
         self.give_bell(call, flags, |_| Ok(Owner::Timer(timer))).map(Answer::value)
     }
 
-    pub(super) fn set_alarm(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn set_alarm(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [first, second, third, ..] = call.arguments();
         let memory = call.memory();
         let clock = self.clock;
@@ -177,7 +177,7 @@ impl Tracer {
     }
 
     /// `timer_create` and the calls on its timers.
-    pub(super) fn on_timer(&mut self, call: &Call) -> Result<Answer, Failure> {
+    pub(super) fn on_timer(&mut self, call: &Call) -> Result<Answer, CallError> {
         if call.name == Sysno::timer_create {
             return self.create_timer(call);
         }
@@ -198,7 +198,7 @@ impl Tracer {
         Ok(Answer::DONE)
     }
 
-    fn create_timer(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn create_timer(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [clock_id, event_at, number_at, ..] = call.arguments();
         let number = self.processes[&call.process].timers.next_number;
         // A `sigevent` has a value, a signal with a way to deliver it, and a thread.
@@ -217,7 +217,7 @@ impl Tracer {
         call.memory().write(number_at, &number.to_le_bytes())?;
         let timers = &mut self.process_mut(call.process).timers;
         if timers.created.len() >= TIMERS_MAX {
-            return Err(Failure::Limit(format!("{TIMERS_MAX} timers")));
+            return Err(Failure::Limit(format!("{TIMERS_MAX} timers")).into());
         }
         timers.next_number += 1;
         timers.created.insert(number, timer);

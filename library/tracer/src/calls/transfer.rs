@@ -1,12 +1,11 @@
 //! The buffers, flags and addresses of the many calls that read or write.
 
-use std::io;
 use std::mem::offset_of;
 
 use libc::{mmsghdr, msghdr};
 use syscalls::Sysno;
 
-use crate::system::Memory;
+use super::{CallError, ProgramMemory, fail};
 use crate::threads::Call;
 
 /// A part of the memory of a process.
@@ -18,7 +17,7 @@ pub(super) struct Buffer {
 
 /// One message of a call.
 pub(super) struct Transfer {
-    memory: Memory,
+    memory: ProgramMemory,
     pub(super) buffers: Vec<Buffer>,
     /// Such as `MSG_DONTWAIT`.
     pub(super) flags: i32,
@@ -43,9 +42,9 @@ pub(super) fn flags_of(call: &Call) -> i32 {
     }
 }
 
-fn list_of_buffers(memory: Memory, address: u64, count: u64) -> io::Result<Vec<Buffer>> {
+fn list_of_buffers(memory: ProgramMemory, address: u64, count: u64) -> Result<Vec<Buffer>, CallError> {
     if count > libc::UIO_MAXIOV as u64 {
-        return Err(io::Error::from_raw_os_error(libc::EINVAL));
+        return fail(libc::EINVAL);
     }
     let bytes = memory.vector(address, count as usize * size_of::<libc::iovec>())?;
     let words: Vec<u64> = bytes.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect();
@@ -53,12 +52,12 @@ fn list_of_buffers(memory: Memory, address: u64, count: u64) -> io::Result<Vec<B
 }
 
 impl Transfer {
-    pub(super) fn of(call: &Call) -> io::Result<Self> {
+    pub(super) fn of(call: &Call) -> Result<Self, CallError> {
         Self::nth_of(call, 0)
     }
 
     /// Only `sendmmsg` and `recvmmsg` have more than one.
-    pub(super) fn nth_of(call: &Call, nth: u64) -> io::Result<Self> {
+    pub(super) fn nth_of(call: &Call, nth: u64) -> Result<Self, CallError> {
         use Sysno::*;
         let [_, address, count, _, fifth, sixth] = call.arguments();
         let memory = call.memory();
@@ -119,7 +118,7 @@ impl Transfer {
         self.buffers.iter().map(piece).filter(|piece| piece.length > 0)
     }
 
-    pub(super) fn gather(&self, skipped: usize, count: usize) -> io::Result<Vec<u8>> {
+    pub(super) fn gather(&self, skipped: usize, count: usize) -> Result<Vec<u8>, CallError> {
         let mut bytes = vec![0; count];
         let mut rest = &mut bytes[..];
         for piece in self.pieces(skipped, count) {
@@ -131,7 +130,7 @@ impl Transfer {
         Ok(bytes)
     }
 
-    pub(super) fn scatter(&self, skipped: usize, mut bytes: &[u8]) -> io::Result<()> {
+    pub(super) fn scatter(&self, skipped: usize, mut bytes: &[u8]) -> Result<(), CallError> {
         for piece in self.pieces(skipped, bytes.len()) {
             self.memory
                 .write(piece.address, bytes.split_off(..piece.length as usize).expect("the pieces add up"))?;
@@ -140,7 +139,7 @@ impl Transfer {
     }
 
     /// Writes what comes with the bytes of a message.
-    pub(super) fn tell_sender(&self, sender: &[u8], is_cut: bool) -> io::Result<()> {
+    pub(super) fn tell_sender(&self, sender: &[u8], is_cut: bool) -> Result<(), CallError> {
         write_address(self.memory, self.name.address, self.name_length_at, sender)?;
         let Some(header) = self.header else { return Ok(()) };
         self.memory.write_words(header + offset_of!(msghdr, msg_controllen) as u64, [0])?;
@@ -149,7 +148,7 @@ impl Transfer {
     }
 
     /// Adds a control message after [`tell_sender`](Self::tell_sender), or says that it does not fit.
-    pub(super) fn tell_control(&self, message: &[u8]) -> io::Result<()> {
+    pub(super) fn tell_control(&self, message: &[u8]) -> Result<(), CallError> {
         let Some(header) = self.header else { return Ok(()) };
         if self.control.length < message.len() as u64 {
             let flags_at = header + offset_of!(msghdr, msg_flags) as u64;
@@ -165,14 +164,19 @@ impl Transfer {
     }
 
     /// `sendmmsg` and `recvmmsg` tell the length of each message beside its header.
-    pub(super) fn tell_length(&self, length: usize) -> io::Result<()> {
+    pub(super) fn tell_length(&self, length: usize) -> Result<(), CallError> {
         let header = self.header.expect("each of several messages has a header");
         self.memory.write(header + offset_of!(mmsghdr, msg_len) as u64, &(length as u32).to_le_bytes())
     }
 }
 
 /// Writes as much of an address as fits, and its whole length. Does nothing for a null pointer.
-pub(super) fn write_address(memory: Memory, at: u64, length_at: u64, address: &[u8]) -> io::Result<()> {
+pub(super) fn write_address(
+    memory: ProgramMemory,
+    at: u64,
+    length_at: u64,
+    address: &[u8],
+) -> Result<(), CallError> {
     if at == 0 {
         return Ok(());
     }

@@ -13,14 +13,14 @@ use syscalls::Sysno;
 
 use super::files::would_wait;
 use super::transfer::{Buffer, Transfer, write_address};
-use super::{Answer, Opened, fail, unmodelled};
+use super::{Answer, CallError, Opened, fail, unmodelled};
 use crate::disk::Realm;
 use crate::disk::stand_ins::USER;
 use crate::net::Errno;
 use crate::scheduler::Tracer;
 use crate::system::sockets::{self, ADDRESS_BYTES_MAX};
 use crate::threads::Call;
-use crate::{Event, Failure, Refusal};
+use crate::{Event, Refusal};
 
 const FAMILY: [u8; 2] = (libc::AF_UNIX as u16).to_le_bytes();
 
@@ -60,7 +60,7 @@ pub(super) fn without_waiting(call: &Call) -> [u64; 6] {
 }
 
 impl Tracer {
-    pub(super) fn on_unix_socket(&mut self, call: &Call, opened: Opened) -> Result<Answer, Failure> {
+    pub(super) fn on_unix_socket(&mut self, call: &Call, opened: Opened) -> Result<Answer, CallError> {
         let [_, second, third, ..] = call.arguments();
         if !opened.metadata.file_type().is_socket() {
             return fail(libc::ENOTSOCK);
@@ -80,7 +80,7 @@ impl Tracer {
         }
     }
 
-    fn bind_or_connect(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn bind_or_connect(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [descriptor, address, length, ..] = call.arguments();
         let mut named = read_address(call, Buffer { address, length })?;
         // It asks for any free abstract name. That of the kernel would differ from run to run.
@@ -89,7 +89,7 @@ impl Tracer {
         }
         let real = self.real_address(call, &named)?;
         let scratch = self.processes[&call.process].scratch();
-        call.memory().write(scratch, &real)?;
+        call.scratch_memory().write(scratch, &real)?;
         let result = self.carry_out(call, call.name, [descriptor, scratch, real.len() as u64, 0, 0, 0])?;
         if call.name == Sysno::bind && result == 0 {
             let named = match Address::parse(&named) {
@@ -107,7 +107,7 @@ impl Tracer {
     }
 
     /// The address for the kernel, if the program may use it.
-    fn real_address(&mut self, call: &Call, named: &[u8]) -> Result<Vec<u8>, Failure> {
+    fn real_address(&mut self, call: &Call, named: &[u8]) -> Result<Vec<u8>, CallError> {
         let real = match Address::parse(named) {
             Address::Other => return Ok(named.into()),
             // `recvfrom` and `accept` tell the real name of a peer.
@@ -135,7 +135,7 @@ impl Tracer {
         }
     }
 
-    fn socket_on_disk(&mut self, call: &Call, path: &Path) -> Result<PathBuf, Failure> {
+    fn socket_on_disk(&mut self, call: &Call, path: &Path) -> Result<PathBuf, CallError> {
         let target = self.resolve(call, libc::AT_FDCWD, path)?;
         let is_own = match call.name {
             Sysno::bind => self.may_change(&target),
@@ -146,7 +146,7 @@ impl Tracer {
             }
         };
         if is_own {
-            return Ok(self.short_path(call, &target)?);
+            return self.short_path(call, &target);
         }
         let refusal = if call.name == Sysno::bind {
             Refusal::Write(target.seen)
@@ -167,7 +167,7 @@ impl Tracer {
             .is_ok_and(|path| path.starts_with(folder))
     }
 
-    fn send_to_unix_socket(&mut self, call: &Call, opened: Opened) -> Result<Answer, Failure> {
+    fn send_to_unix_socket(&mut self, call: &Call, opened: Opened) -> Result<Answer, CallError> {
         let [_, _, count, ..] = call.arguments();
         let transfer = Transfer::of(call)?;
         let waits = would_wait(call, &opened.file);
@@ -196,37 +196,44 @@ impl Tracer {
         transfer: &Transfer,
         real: &[u8],
         arguments: &mut [u64; 6],
-    ) -> Result<(), Failure> {
-        let memory = call.memory();
+    ) -> Result<(), CallError> {
+        let scratch = call.scratch_memory();
         let address = self.processes[&call.process].scratch();
-        memory.write(address, real)?;
+        scratch.write(address, real)?;
         let Some(header) = transfer.header else {
             arguments[4..].copy_from_slice(&[address, real.len() as u64]);
             return Ok(());
         };
         let copy = address + ADDRESS_BYTES_MAX as u64;
-        memory.write(copy, &memory.vector(header, size_of::<libc::msghdr>())?)?;
-        memory.write_words(copy + offset_of!(libc::msghdr, msg_name) as u64, [address, real.len() as u64])?;
+        scratch.write(copy, &call.memory().vector(header, size_of::<libc::msghdr>())?)?;
+        scratch
+            .write_words(copy + offset_of!(libc::msghdr, msg_name) as u64, [address, real.len() as u64])?;
         arguments[1] = copy;
         Ok(())
     }
 
-    fn tell_name(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn tell_name(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [descriptor, address_at, length_at, ..] = call.arguments();
-        let memory = call.memory();
+        let scratch = call.scratch_memory();
         let real_at = self.processes[&call.process].scratch();
         let real_length_at = real_at + ADDRESS_BYTES_MAX as u64;
-        memory.write_words(real_length_at, [ADDRESS_BYTES_MAX as u64])?;
+        scratch.write_words(real_length_at, [ADDRESS_BYTES_MAX as u64])?;
         let result = self.carry_out(call, call.name, [descriptor, real_at, real_length_at, 0, 0, 0])?;
         if result == 0 {
-            let real = memory.vector(real_at, memory.integer(real_length_at)? as usize)?;
-            write_address(memory, address_at, length_at, self.socket_names.0.get(&real).unwrap_or(&real))?;
+            let mut real = vec![0; u32::from_le_bytes(scratch.bytes(real_length_at)?) as usize];
+            scratch.read(real_at, &mut real)?;
+            write_address(
+                call.memory(),
+                address_at,
+                length_at,
+                self.socket_names.0.get(&real).unwrap_or(&real),
+            )?;
         }
         Ok(Answer::value(result))
     }
 
     /// `SO_PEERCRED` has a process, a user and a group.
-    fn tell_peer(&mut self, call: &Call) -> Result<Answer, Failure> {
+    fn tell_peer(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [_, _, _, value_at, length_at, _] = call.arguments();
         let memory = call.memory();
         let result = self.carry_out(call, call.name, call.arguments())?;
@@ -247,9 +254,9 @@ impl Tracer {
     }
 }
 
-fn read_address(call: &Call, name: Buffer) -> Result<Vec<u8>, Failure> {
+fn read_address(call: &Call, name: Buffer) -> Result<Vec<u8>, CallError> {
     match name.length as u32 as usize {
-        length @ ..=ADDRESS_BYTES_MAX => Ok(call.memory().vector(name.address, length)?),
+        length @ ..=ADDRESS_BYTES_MAX => call.memory().vector(name.address, length),
         _ => fail(libc::EINVAL),
     }
 }

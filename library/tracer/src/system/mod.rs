@@ -186,32 +186,6 @@ impl Memory {
         self.write(address, words.map(u64::to_le_bytes).as_flattened())
     }
 
-    pub(crate) fn integer(self, address: u64) -> io::Result<i32> {
-        self.bytes(address).map(i32::from_le_bytes)
-    }
-
-    pub(crate) fn vector(self, address: u64, length: usize) -> io::Result<Vec<u8>> {
-        let mut bytes = vec![0; length];
-        self.read(address, &mut bytes).map(|()| bytes)
-    }
-
-    /// A text that ends with a zero, without that.
-    pub(crate) fn text(self, address: u64) -> io::Result<Vec<u8>> {
-        /// It divides the size of a page, so no piece reaches into a page that the text does not need.
-        const PIECE: u64 = 256;
-        let mut text = Vec::new();
-        while text.len() < libc::PATH_MAX as usize {
-            let at = address.wrapping_add(text.len() as u64);
-            let piece = self.vector(at, (PIECE - at % PIECE) as usize)?;
-            let end = piece.iter().position(|byte| *byte == 0);
-            text.extend_from_slice(&piece[..end.unwrap_or(piece.len())]);
-            if end.is_some() {
-                return Ok(text);
-            }
-        }
-        Err(io::Error::from_raw_os_error(libc::ENAMETOOLONG))
-    }
-
     /// Also writes where the process itself may not. It must be stopped, and the length must be a multiple of eight.
     pub(crate) fn overwrite_code(self, address: u64, code: &[u8]) -> io::Result<()> {
         for (at, word) in (address..).step_by(size_of::<u64>()).zip(code.as_chunks().0) {

@@ -11,7 +11,7 @@ pub const DEPTH_MAX: usize = 32;
 
 /// A whole document.
 pub(super) fn document(text: &str, source: u16) -> Result<Node, Problems> {
-    let mut reader = Reader { source, offset: 0, problems: Problems::default() };
+    let mut reader = Reader { text, source, offset: 0, problems: Problems::default() };
     reader.refuse_depth(text)?;
     let table = DeTable::parse(text).map_err(|error| reader.misformed(&error, text))?;
     let value = Value::Table(reader.table(table.into_inner(), 0));
@@ -20,24 +20,34 @@ pub(super) fn document(text: &str, source: u16) -> Result<Node, Problems> {
 
 /// One value, which begins at `offset` of its source.
 pub(super) fn value(text: &str, source: u16, offset: u32) -> Result<Node, Problems> {
-    let mut reader = Reader { source, offset, problems: Problems::default() };
+    let mut reader = Reader { text, source, offset, problems: Problems::default() };
     reader.refuse_depth(text)?;
     let value = DeValue::parse(text).map_err(|error| reader.misformed(&error, text))?;
     let node = reader.node(value, 0);
     reader.result(node)
 }
 
+/// The value of a string whose lines end as on Windows. An editor chooses these, unlike the escape `\r`, which stays.
+fn with_line_feeds(written: &str) -> Option<String> {
+    if !written.contains("\r\n") {
+        return None;
+    }
+    let written = written.replace("\r\n", "\n");
+    DeValue::parse(&written).ok()?.get_ref().as_str().map(str::to_owned)
+}
+
 fn too_deep(span: Span) -> Problem {
     Problem::new(span, "nested too deeply").expected(format!("at most {DEPTH_MAX} levels"))
 }
 
-struct Reader {
+struct Reader<'a> {
+    text: &'a str,
     source: u16,
     offset: u32,
     problems: Problems,
 }
 
-impl Reader {
+impl Reader<'_> {
     /// Deep nesting would exhaust the stack of the parser or of whoever drops its tree, so it is counted
     /// first.
     fn refuse_depth(&self, text: &str) -> Result<(), Problem> {
@@ -82,12 +92,15 @@ impl Reader {
 
     fn node(&mut self, value: Spanned<DeValue<'_>>, depth: usize) -> Node {
         let span = self.span(value.span());
+        let written = self.text.get(value.span()).unwrap_or_default();
         if depth > DEPTH_MAX {
             return self.refuse(too_deep(span));
         }
         let value = match value.into_inner() {
             DeValue::Boolean(value) => Value::Bool(value),
-            DeValue::String(text) => Value::Text(text.into_owned()),
+            DeValue::String(text) => {
+                Value::Text(with_line_feeds(written).unwrap_or_else(|| text.into_owned()))
+            }
             DeValue::Integer(digits) => match i64::from_str_radix(digits.as_str(), digits.radix()) {
                 Ok(value) => Value::Integer(value),
                 Err(_) => {

@@ -7,6 +7,7 @@ pub(crate) mod default_notes;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
 pub(crate) mod named_check;
+mod of_servers;
 mod policies;
 pub(crate) mod readings;
 pub(crate) mod references;
@@ -226,8 +227,11 @@ impl Experiment {
         let spelling = Spelling::new(&assigned.axes, &written, &document, registry);
         let mut ignored = Ignored::new(&assigned, request.sets.len(), request.is_quick);
         note_labels(&mut labels, &assigned.axes);
-        let expanded = expand_beside(&assigned.axes, &assigned.arguments)
-            .map_err(|problems| document.report(problems))?;
+        of_servers::check_variables(&document, &assigned.axes)
+            .map_err(|problem| document.report(problem.into()))?;
+        let expanded =
+            expand_beside(&assigned.axes, &assigned.arguments, |key| of_servers::braces_of(&document, key))
+                .map_err(|problems| document.report(problems))?;
         refuse_common(&expanded).map_err(|problems| document.report(problems))?;
         // They have been read: no point needs a copy.
         ["sweep", "quick"].iter().for_each(|key| document.remove(key));
@@ -237,6 +241,7 @@ impl Experiment {
         let mut at = |point: &format::Point| {
             let mut document = assigned.at(&document, point, registry)?;
             document.edit(|root| spelling.apply(root))?;
+            of_servers::complete(&mut document, &assigned.axes, point)?;
             if is_stored {
                 document.edit(|root| {
                     has_old_stays |= stored::renew_stays(root);

@@ -16,6 +16,17 @@ pub(super) struct Names<'a> {
     /// Each name with the index of its value.
     names: Vec<(&'a str, usize)>,
     values: Vec<Known<'a>>,
+    pub(super) braces: Braces,
+}
+
+/// Whose the braces in a text are.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub(crate) enum Braces {
+    /// Each pair holds a formula.
+    #[default]
+    Formulas,
+    /// The protocol has placeholders of its own, such as `{index}`. They stay for it to fill.
+    Shared,
 }
 
 /// A value that an expression can use. Each is computed once.
@@ -37,6 +48,30 @@ pub(super) fn is_computed(value: &Value) -> bool {
         Value::Table(table) => table.entries().iter().any(|entry| is_computed(&entry.node.value)),
         Value::Bool(_) | Value::Integer(_) | Value::Number(_) => false,
     }
+}
+
+/// Whether some braces in a value use this name.
+pub(super) fn uses(value: &Value, name: &str) -> bool {
+    match value {
+        Value::Text(text) => innermost_braces(text).any(|inner| has_word(&text[inner], name)),
+        Value::List(nodes) => nodes.iter().any(|node| uses(&node.value, name)),
+        Value::Table(table) => table.entries().iter().any(|entry| uses(&entry.node.value, name)),
+        Value::Bool(_) | Value::Integer(_) | Value::Number(_) => false,
+    }
+}
+
+/// The places of what stands between braces without further ones. `${NAME}` belongs to a shell.
+fn innermost_braces(text: &str) -> impl Iterator<Item = std::ops::Range<usize>> {
+    text.match_indices('{').filter(|(at, _)| !text[..*at].ends_with('$')).filter_map(|(at, _)| {
+        let end = at + 1 + text[at + 1..].find(['{', '}'])?;
+        text[end..].starts_with('}').then_some(at + 1..end)
+    })
+}
+
+fn has_word(text: &str, word: &str) -> bool {
+    let is_of_word = |letter: char| letter.is_alphanumeric() || letter == '_' || letter == '"';
+    text.match_indices(word)
+        .any(|(at, _)| !text[..at].ends_with(is_of_word) && !text[at + word.len()..].starts_with(is_of_word))
 }
 
 /// Whether a brace before this text is just a brace, as in JSON.
@@ -89,8 +124,16 @@ impl<'a> Names<'a> {
     /// A text with results in place of its expressions. The result of a single expression keeps its type.
     fn text(&mut self, text: &str, depth: usize) -> Result<Value, String> {
         let (mut written, mut rest) = (String::new(), text);
+        // `}}` also ends two objects of JSON. So it stands for one brace only as long as the text has too many.
+        let opening = text.matches('{').count() - text.matches("{{").count();
+        let mut surplus = text.matches('}').count().saturating_sub(opening).min(text.matches("{{").count());
+        let mut undoubled = |literal: &str| {
+            let pairs = literal.matches("}}").count().min(surplus);
+            surplus -= pairs;
+            literal.replacen("}}", "}", pairs)
+        };
         while let Some((before, after)) = rest.split_once('{') {
-            written.push_str(before);
+            written.push_str(&undoubled(before));
             rest = after;
             if let Some(after) = after.strip_prefix('{') {
                 written.push('{');
@@ -104,9 +147,18 @@ impl<'a> Names<'a> {
             let Some((expression, after)) = after.split_once('}') else {
                 return Err(format!("the brace of `{{{after}` is not closed"));
             };
-            let value = self
-                .formula(expression, depth)
-                .map_err(|problem| format!("`{{{expression}}}` cannot be computed: {problem}"))?;
+            let value = match self.formula(expression, depth) {
+                Ok(value) => value,
+                Err(_) if self.braces == Braces::Shared && self.has_foreign_name(expression) => {
+                    // It may also be a block of a script, with formulas inside.
+                    let (head, _) = expression.split_once('{').unwrap_or((expression, ""));
+                    written.push('{');
+                    written.push_str(&self.with_numbers(head, depth));
+                    rest = &rest[head.len()..];
+                    continue;
+                }
+                Err(problem) => return Err(format!("`{{{expression}}}` cannot be computed: {problem}")),
+            };
             if after.is_empty() && text.len() == expression.len() + 2 {
                 return Ok(value);
             }
@@ -119,7 +171,60 @@ impl<'a> Names<'a> {
             }
             rest = after;
         }
-        Ok(Value::Text(written + rest))
+        Ok(Value::Text(written + &undoubled(rest)))
+    }
+
+    fn knows(&self, name: &str) -> bool {
+        self.names.iter().any(|(known, _)| *known == name)
+    }
+
+    /// Whether what stands between two braces is no formula over the names of the sweep.
+    fn has_foreign_name(&self, text: &str) -> bool {
+        let names: Vec<&str> = self.names.iter().map(|(name, _)| *name).collect();
+        ExactFormula::parse(text, &names, |text| operand(&Value::Text(text.into())))
+            .map_or(true, |formula| formula.names().into_iter().any(|name| !self.knows(name)))
+    }
+
+    /// Puts whole numbers of the sweep into the sum of a placeholder: `port+index` becomes `8000+index`.
+    fn with_numbers(&mut self, sum: &str, depth: usize) -> String {
+        const OPERATORS: [char; 3] = ['+', '-', '*'];
+        let term = |term: &str| {
+            let name = term.trim_end_matches(OPERATORS).trim();
+            match self.knows(name).then(|| self.named(name, depth)) {
+                Some(Ok(Value::Integer(number))) => term.replacen(name, &number.to_string(), 1),
+                _ => term.to_owned(),
+            }
+        };
+        sum.split_inclusive(OPERATORS).map(term).collect()
+    }
+
+    /// Computes only the braces that use one of the names, and leaves all others as they are written.
+    ///
+    /// # Errors
+    /// What cannot be computed, and why.
+    pub(super) fn fill(&mut self, text: &str) -> Result<Value, String> {
+        let (mut written, mut copied) = (String::new(), 0);
+        for inner in innermost_braces(text) {
+            let expression = &text[inner.clone()];
+            if !self.names.iter().any(|(name, _)| has_word(expression, name)) {
+                continue;
+            }
+            written.push_str(&text[copied..inner.start - 1]);
+            copied = inner.end + 1;
+            if self.has_foreign_name(expression) {
+                written.extend(["{", &self.with_numbers(expression, 0), "}"]);
+                continue;
+            }
+            let value = self
+                .formula(expression, 0)
+                .map_err(|problem| format!("`{{{expression}}}` cannot be computed: {problem}"))?;
+            match value {
+                Value::Text(text) => written.push_str(&text),
+                whole if text.len() == expression.len() + 2 => return Ok(whole),
+                other => written.push_str(&other.to_string()),
+            }
+        }
+        Ok(Value::Text(written + &text[copied..]))
     }
 
     /// The result of the formula between two braces.
@@ -244,11 +349,16 @@ mod tests {
             ("{protocol}", "\"raft\""),
             ("to {protocol}s", "\"to rafts\""),
             ("{{N}", "\"{N}\""),
+            ("{{N}}", "\"{N}\""),
+            ("{{{N}}}", "\"{7}\""),
         ] {
             assert_eq!(compute(text).as_deref(), Ok(result), "{text}");
         }
         let json = r#"{"a": {"N": []}, "b": {}}"#;
         assert_eq!(compute(json), Ok(Value::Text(json.into()).to_string()));
+        for written in [r#"{"a": {{N}}"#, r#"{"a": {{N}}}"#] {
+            assert_eq!(compute(written), Ok(Value::Text(r#"{"a": {N}}"#.into()).to_string()));
+        }
     }
 
     #[test]

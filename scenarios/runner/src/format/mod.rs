@@ -22,12 +22,13 @@ use std::sync::Arc;
 use seedbed_contract::settings::{self, Aliases, Node, Problem, Problems, Setting, Span};
 
 pub use diagnostic::Report;
+pub(crate) use expression::Braces;
 pub use overlay::Assignments;
 pub(crate) use overlay::{find_path, set_path};
 pub use range::Range;
 pub use schema::{json_schema, listing};
-pub(crate) use sweep::expand_beside;
 pub use sweep::{Axis, Case, POINTS_MAX, Point, expand};
+pub(crate) use sweep::{expand_beside, refuse_unused_variables};
 pub(crate) use table_aliases::TableAliases;
 pub use tree::DEPTH_MAX;
 

@@ -167,7 +167,7 @@ pub(crate) fn set_path(
 }
 
 /// An argument's value: TOML if it is that, or else a text.
-fn loose(text: &str, span: Span) -> Result<Node, Problems> {
+pub(super) fn loose(text: &str, span: Span) -> Result<Node, Problems> {
     let meant_as_toml = text.trim_start().starts_with(['[', '{', '"', '\'']);
     match tree::value(text, span.source, span.start) {
         Err(_) if !meant_as_toml => Ok(Node { span, value: Value::Text(text.trim().into()) }),

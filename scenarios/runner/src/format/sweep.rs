@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use seedbed_contract::settings;
-use seedbed_contract::settings::{Node, Problem, Problems, Span, Spanned, Value};
+use seedbed_contract::settings::{Node, Problem, Problems, Span, Spanned, Table, Value};
 
-use super::expression::{Names, is_computed};
+use super::expression::{Braces, Names, is_computed, uses};
 use super::{Assignments, Range, overlay};
 
 /// A sweep has at most so many points.
@@ -15,9 +15,9 @@ pub const POINTS_MAX: usize = 10_000;
 const NAME_LEN: RangeInclusive<usize> = 1..=100;
 
 settings! {
-    /// One axis of a sweep: a key with its values, or cases that each set several keys.
+    /// One axis of a sweep: a key or a variable with its values, or cases that each set several keys.
     pub struct Axis {
-        /// The key that varies, with dots: `params.timeout_min`, `fault.leader-crash.every`.
+        /// The key that varies, with dots: `params.timeout_min`, `fault.leader-crash.every`. Without it, the axis is a variable.
         pub key: Option<Spanned<String>> = None;
         /// The name of the axis in tables and charts. Default: the key.
         pub name: Option<Spanned<String>> = None, in NAME_LEN;
@@ -69,11 +69,16 @@ struct AxisValue {
 /// If an axis repeats itself or another's key, if there are more than [`POINTS_MAX`] points, or if an expression
 /// cannot be computed.
 pub fn expand(axes: &[Axis]) -> Result<Vec<Point>, Problems> {
-    expand_beside(axes, &[])
+    expand_beside(axes, &[], |_| Braces::Formulas)
 }
 
-/// The same if arguments set some keys at every point: expressions then follow the arguments.
-pub(crate) fn expand_beside(axes: &[Axis], arguments: &[(String, Node)]) -> Result<Vec<Point>, Problems> {
+/// The same if arguments set some keys at every point: expressions then follow the arguments. `braces_of` tells whose the
+/// braces in the value of a key are.
+pub(crate) fn expand_beside(
+    axes: &[Axis],
+    arguments: &[(String, Node)],
+    braces_of: impl Fn(&str) -> Braces,
+) -> Result<Vec<Point>, Problems> {
     let (mut problems, mut names, mut keys) = (Problems::default(), BTreeSet::new(), BTreeSet::new());
     let mut points = vec![Point::default()];
     for axis in axes {
@@ -102,7 +107,7 @@ pub(crate) fn expand_beside(axes: &[Axis], arguments: &[(String, Node)]) -> Resu
     if problems.is_empty() {
         for (index, point) in points.iter_mut().enumerate() {
             point.index = index;
-            point.compute(axes, arguments)?;
+            point.compute(axes, arguments, &braces_of)?;
         }
         return Ok(points);
     }
@@ -119,7 +124,12 @@ impl Point {
     }
 
     /// Puts results in place of expressions such as `{N - 2}`.
-    fn compute(&mut self, axes: &[Axis], arguments: &[(String, Node)]) -> Result<(), Problem> {
+    fn compute(
+        &mut self,
+        axes: &[Axis],
+        arguments: &[(String, Node)],
+        braces_of: &dyn Fn(&str) -> Braces,
+    ) -> Result<(), Problem> {
         if !self.overlay.iter().any(|(_, node)| is_computed(&node.value)) {
             return Ok(());
         }
@@ -130,21 +140,75 @@ impl Point {
             let in_force = argument.map_or(node, |(_, node)| node);
             sets.push((key, names.add(key, &in_force.value)));
         }
-        // The name of an axis stands for the value of its key. Its cases have no value but their label.
-        let labels: Vec<Value> = self.labels.iter().map(|(_, label)| Value::Text(label.clone())).collect();
+        // The name of an axis stands for the value of its key.
+        let labels = self.own_values(axes);
         for (axis, label) in axes.iter().zip(&labels) {
             match sets.iter().find(|(key, _)| axis.key.as_ref().is_some_and(|own| own.value == key.value)) {
                 Some((_, value)) => names.call(axis.name(), *value),
                 None => _ = names.add(axis.name(), label),
             }
         }
-        let compute = |(key, node): &(Spanned<String>, Node)| match names.compute(&node.value) {
-            Ok(value) => Ok((key.clone(), Node { span: node.span, value })),
-            Err(problem) => Err(Problem::new(node.span, format!("`{}`: {problem}", key.value))),
+        let compute = |(key, node): &(Spanned<String>, Node)| {
+            names.braces = braces_of(key);
+            match names.compute(&node.value) {
+                Ok(value) => Ok((key.clone(), Node { span: node.span, value })),
+                Err(problem) => Err(Problem::new(node.span, format!("`{}`: {problem}", key.value))),
+            }
         };
         self.overlay = self.overlay.iter().map(compute).collect::<Result<_, _>>()?;
         Ok(())
     }
+
+    /// For each axis, its value here if it is a variable. Cases have no value but their label.
+    fn own_values(&self, axes: &[Axis]) -> Vec<Value> {
+        let value = |(axis, ((_, label), (_, argument))): (&Axis, (&(String, String), &(String, String)))| {
+            let read = axis.is_variable().then(|| overlay::loose(argument, Span::default()).ok());
+            read.flatten().map_or_else(|| Value::Text(label.clone()), |node| node.value)
+        };
+        axes.iter().zip(self.labels.iter().zip(&self.arguments)).map(value).collect()
+    }
+
+    /// Puts the values of the variables into all texts of a node that is no part of the sweep.
+    pub(crate) fn fill_variables(&self, axes: &[Axis], node: &mut Node) -> Result<(), Problem> {
+        let values = self.own_values(axes);
+        let mut names = Names::default();
+        for (axis, value) in axes.iter().zip(&values).filter(|(axis, _)| axis.is_variable()) {
+            names.add(axis.name(), value);
+        }
+        fill_texts(node, &mut names)
+    }
+}
+
+fn fill_texts(node: &mut Node, names: &mut Names<'_>) -> Result<(), Problem> {
+    match &mut node.value {
+        Value::Text(text) => node.value = names.fill(text).map_err(|why| Problem::new(node.span, why))?,
+        Value::List(nodes) => nodes.iter_mut().try_for_each(|node| fill_texts(node, names))?,
+        Value::Table(table) => {
+            let mut entries = table.entries().to_vec();
+            entries.iter_mut().try_for_each(|entry| fill_texts(&mut entry.node, names))?;
+            *table = Table::from_entries(entries);
+        }
+        Value::Bool(_) | Value::Integer(_) | Value::Number(_) => {}
+    }
+    Ok(())
+}
+
+/// Refuses a variable that neither the sweep nor one of the other nodes uses, because all its points would be equal.
+pub(crate) fn refuse_unused_variables(axes: &[Axis], others: &[&Node]) -> Result<(), Problem> {
+    for variable in axes.iter().filter(|axis| axis.is_variable()) {
+        let name = variable.name();
+        let mut swept = axes.iter().flat_map(Axis::steps).flat_map(|step| step.sets);
+        if !others.iter().any(|node| uses(&node.value, name))
+            && !swept.any(|(_, node)| uses(&node.value, name))
+        {
+            let problem = Problem::new(
+                variable.span(),
+                format!("this axis has no `key`, and nothing uses `{{{name}}}`"),
+            );
+            return Err(problem.help("write the `key` that varies, or use the name in a value of `set`"));
+        }
+    }
+    Ok(())
 }
 
 impl Axis {
@@ -158,6 +222,11 @@ impl Axis {
     #[must_use]
     pub fn span(&self) -> Span {
         self.key.as_ref().or(self.name.as_ref()).map_or(Span::default(), |name| name.span)
+    }
+
+    /// Whether it sets no key by itself: its values are for formulas.
+    const fn is_variable(&self) -> bool {
+        self.key.is_none() && self.cases.is_none()
     }
 
     /// Whether `--set` means it by this key.
@@ -210,11 +279,16 @@ impl Axis {
             };
             return cases.iter().map(step).collect();
         }
-        let key = self.key.clone().unwrap_or_else(|| String::new().into());
         let step = |node: Node| AxisValue {
             label: label(&node.value),
             argument: argument(&node.value),
-            sets: std::iter::once((key.clone(), node)).chain(self.set.0.iter().cloned()).collect(),
+            sets: self
+                .key
+                .clone()
+                .map(|key| (key, node))
+                .into_iter()
+                .chain(self.set.0.iter().cloned())
+                .collect(),
         };
         let listed = self.values.iter().flat_map(|values| values.iter().cloned());
         let ranged = self.range.iter().flat_map(|range| range.nodes(range.span));
@@ -236,7 +310,9 @@ impl Axis {
                 Err(("key", "cannot be combined with `cases`, which set their own keys".into()))
             }
             ([("cases", _)], None, None) => Err(("cases", "needs a `name` beside it".into())),
-            ([(only @ ("values" | "range"), _)], None, _) => Err((only, "needs a `key` beside it".into())),
+            ([(only @ ("values" | "range"), _)], None, None) => {
+                Err((only, "needs a `key` beside it, or a `name` for formulas".into()))
+            }
             _ => Ok(()),
         }
     }
